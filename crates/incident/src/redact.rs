@@ -17,13 +17,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const EXPRESSIONS_MAX: usize = 20;
 
 /// Ends of the names of fields whose values are secret, however plain they look.
-const SECRET_NAMES: [&str; 5] = ["password", "passwd", "secret", "authorization", "cookie"];
+const SECRET_NAMES: [&str; 6] = ["password", "passwd", "pwd", "secret", "authorization", "cookie"];
 
 /// Such fields in a text, and keys and tokens. The rules of the agent let weak passwords pass, to keep lines readable; a file
 /// leaves the company. The value is in the one group that takes part in a match.
 const SECRET_FIELDS: &str = concat!(
     r#"(?i)cookie: *([^\s"'\\\[][^\r\n"]*)|"#,
-    r#"(?:passw(?:or)?d|secret|authorization|cookie|api[_-]?key|(?:access|refresh|auth|id)[_-]?token)(?:\\?")?\s*[:=]\s*\[?"#,
+    r#"(?:(?:passw(?:or)?d|pwd|secret|authorization|cookie|api[_-]?key|(?:access|refresh|auth|id)[_-]?token)(?:\\?")?\s*[:=]\s*\[?|"#,
+    // Options of commands, also in lists of arguments.
+    r#"--[\w-]*(?:passw(?:or)?d|pwd|secret|api[_-]?key|token)(?: +|\\?", *))"#,
     r#"(?:\\"((?:[^\\]|\\[^"])+)|"((?:[^"\\]|\\.)+)|'([^']+)|(?:(?:bearer|basic) +)?([^\s,;&"'\\}]+))"#,
 );
 
@@ -93,12 +95,22 @@ impl Redactor {
     fn replace<'a>(&self, text: &'a str, places: impl Iterator<Item = Range<usize>>) -> Cow<'a, str> {
         let whole =
             |place: Range<usize>| text.floor_char_boundary(place.start)..text.ceil_char_boundary(place.end);
-        let places: Vec<_> =
+        let mut places: Vec<_> =
             places.filter(|place| !place.is_empty()).map(|place| ("", whole(place))).collect();
-        match places.is_empty() {
-            true => Cow::Borrowed(text),
-            false => Cow::Owned(secrets::replace(text, places, |_, secret| self.replacement(secret))),
+        if places.is_empty() {
+            return Cow::Borrowed(text);
         }
+        // A number of JSON becomes a string, so that parsers can still read the line.
+        let numbers = json_numbers(text);
+        for (quote, place) in &mut places {
+            let next = numbers.get(numbers.partition_point(|number| number.end < place.end));
+            if let Some(number) = next.filter(|number| number.start <= place.start) {
+                (*quote, *place) = ("\"", number.clone());
+            }
+        }
+        Cow::Owned(secrets::replace(text, places, |quote, secret| {
+            format!("{quote}{}{quote}", self.replacement(secret))
+        }))
     }
 
     /// `text` without secrets.
@@ -226,6 +238,22 @@ impl Redactor {
             _ => {}
         }
     }
+}
+
+/// Places of the numbers in `text`, if it is an object of JSON.
+fn json_numbers(text: &str) -> Vec<Range<usize>> {
+    let (mut numbers, mut is_in_string, mut is_escaped) = (Vec::<Range<usize>>::new(), false, false);
+    for (at, byte) in text.bytes().enumerate().take_while(|_| text.starts_with('{')) {
+        match (byte, numbers.last_mut()) {
+            _ if is_escaped => is_escaped = false,
+            (b'\\', _) => is_escaped = true,
+            (b'"', _) => is_in_string = !is_in_string,
+            (b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E', Some(last)) if last.end == at => last.end += 1,
+            (b'0'..=b'9' | b'-', _) if !is_in_string => numbers.push(at..at + 1),
+            _ => {}
+        }
+    }
+    numbers
 }
 
 #[cfg(test)]

@@ -29,13 +29,30 @@ fn secrets_leave_texts_and_the_rest_stays() {
         ("authorization=Bearer a Cookie: id=b; c=d".to_owned(), "authorization=Bearer * Cookie: *"),
         ("GET /?access_token=a&apiKey=b&tokens=3".to_owned(), "GET /?access_token=*&apiKey=*&tokens=3"),
         (r#"{"secret":{"name":"a"},"password":null,"cookie":[]} authorization failed"#.to_owned(), ""),
+        (
+            "Uid=ann;Pwd=a; mysql --password b --db-token 'c d'".to_owned(),
+            "Uid=ann;Pwd=*; mysql --password * --db-token '*'",
+        ),
+        (r#"["--password", "a", "--user", "b"]"#.to_owned(), r#"["--password", "*", "--user", "b"]"#),
+        (
+            r#"{"a":"\"","password":-12.5,"b":"secret=3"}"#.to_owned(),
+            r#"{"a":"\"","password":"*","b":"secret=*"}"#,
+        ),
         ("wrong password for ann, trace_id=4bf92f3577b34da6a3ce929d0e0e4736".to_owned(), ""),
     ] {
         let cleaned = redactor.text(&text);
         let expected = if expected.is_empty() { &text } else { expected };
         assert_eq!(String::from_utf8_lossy(&hash.replace_all(cleaned.as_bytes(), b"*")), expected);
     }
-    assert_eq!(redactor.count(), 11);
+    assert_eq!(redactor.count(), 17);
+}
+
+#[test]
+fn a_part_of_a_number_leaves_valid_json() {
+    let cleaned =
+        Redactor::new(&[r"4\d{15}"]).unwrap().text(r#"{"card":14111111111111111,"n":1}"#).into_owned();
+    let value: serde_json::Value = serde_json::from_str(&cleaned).unwrap();
+    assert!(value["card"].as_str().unwrap().starts_with("REDACTED-") && value["n"] == 1, "{cleaned}");
 }
 
 #[test]
