@@ -51,6 +51,8 @@ pub enum CacheKey {
     Indexes(u32),
     /// Times of all rows.
     Times,
+    /// Sections of samples, with the place of each run in them.
+    Floats,
     /// End of each body.
     Ends,
     /// Metadata set of each row.

@@ -6,6 +6,7 @@
 
 mod clocks;
 mod encode;
+mod float_runs;
 mod floats;
 mod integers;
 mod kinds;
@@ -14,7 +15,8 @@ mod scale;
 mod thin;
 
 pub use encode::encode;
-pub use read::{Reader, decode_times, read_floats};
+pub use float_runs::read_floats;
+pub use read::{Reader, decode_times};
 pub use thin::thin_out;
 
 use crate::section::Tag;

@@ -52,6 +52,9 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
         let _ = counts.into_rows();
     }
     scan(&some_runs, &[], &ScanRequest::all());
+    let floats =
+        ScanRequest::new(TimeRange::new(-5, i64::MAX), &[], Projection { body: true, metadata: false });
+    scan(&runs, &[], &floats.with_reduction(Some(Reduction::floats().into())));
 }
 
 /// Requests for complete rows: all of them, those with some texts, and those of a trace.

@@ -1,6 +1,7 @@
 //! Returns samples as floats. Their bodies are not put together, which would take longer than decoding the columns.
 
-use super::page_scan::{PageScan, RunSelection};
+use super::TIMES_TAG;
+use super::page_scan::{RunSelection, has_clocks, rows_in_range};
 use crate::sample;
 use crate::scan_request::ScanRequest;
 use crate::section::PageBody;
@@ -19,23 +20,18 @@ pub fn scan(
     request: &ScanRequest,
     stats: &ScanStats,
 ) -> Result<Option<Vec<(u32, RunRows)>>> {
-    let Some(mut page) = PageScan::open(body, runs, request)? else { return Ok(Some(Vec::new())) };
-    let starts = runs.iter().map(|run| (run.position, run.rows.start));
-    let mut starts = starts.peekable();
-    let selected = page.candidates.iter().filter_map(|candidate| {
-        while starts.next_if(|(position, _)| *position < candidate.position).is_some() {}
-        let (position, start) = *starts.peek()?;
-        Some((position, candidate.rows.start - start..candidate.rows.end - start))
-    });
-    let Some(floats) = sample::read_floats(body, runs.run_rows, selected)? else { return Ok(None) };
-    page.read_times(body, runs, |_| true)?;
-    let rows = page.candidate_count() as u64;
+    if !has_clocks(body) {
+        return Ok(None);
+    }
+    let rows_of = |ts_ns: &[i64]| rows_in_range(ts_ns, 0..ts_ns.len(), request.range);
+    let Some(floats) = sample::read_floats(body, (TIMES_TAG, runs.run_rows), runs.positions, rows_of)? else {
+        return Ok(None);
+    };
+    let rows = floats.iter().map(|(_, ts_ns, _)| ts_ns.len() as u64).sum();
     stats.block_rows.fetch_add(rows, Relaxed);
     stats.block_bytes.fetch_add(rows * FLOAT_BODY_BYTES as u64, Relaxed);
     stats.rows_passed.fetch_add(rows, Relaxed);
-    let runs = page.candidates.iter().zip(floats).map(|(candidate, values)| {
-        let ts_ns = page.ts_ns.get(candidate.rows.clone()).unwrap_or(&[]).to_vec();
-        (candidate.position, RunRows::Reduced(ReducedRows::from_floats(ts_ns, values)))
-    });
-    Ok(Some(runs.collect()))
+    let reduced =
+        |(position, ts_ns, values)| (position, RunRows::Reduced(ReducedRows::from_floats(ts_ns, values)));
+    Ok(Some(floats.into_iter().map(reduced).collect()))
 }

@@ -273,13 +273,20 @@ pub fn read_times(
     }
 }
 
+/// Whether times are stored as in a page of samples.
+pub fn has_clocks(body: &PageBody<'_>) -> bool {
+    body.sections
+        .iter()
+        .any(|section| section.tag == TIMES_TAG && !matches!(section.codec, Codec::Pco | Codec::Rises))
+}
+
 fn decode_times(
     body: &PageBody<'_>,
     run_rows: &[u32],
     is_needed: impl Fn(usize) -> bool,
 ) -> Result<Vec<i64>> {
     let (section, stored) = body.required(TIMES_TAG)?;
-    if matches!(section.codec, Codec::Pco | Codec::Rises) {
+    if !has_clocks(body) {
         return times::decode(stored, section.codec, run_rows, is_needed);
     }
     let mut raw = Vec::new();
@@ -288,7 +295,7 @@ fn decode_times(
 }
 
 /// The part of `rows`, which are sorted by time, that is in `range`.
-fn rows_in_range(ts_ns: &[i64], rows: Range<usize>, range: TimeRange) -> Range<usize> {
+pub fn rows_in_range(ts_ns: &[i64], rows: Range<usize>, range: TimeRange) -> Range<usize> {
     // A half-open range cannot include the greatest time, but `ALL` means all times. Times may not have been read then.
     if range == TimeRange::ALL {
         return rows;

@@ -5,6 +5,7 @@
 //! of a clock.
 
 use super::integers::{ColumnHead, IntegerColumn};
+use crate::cached_page::HeapSize;
 use base::{Error, Result};
 use hashbrown::HashMap;
 use model::varint;
@@ -65,23 +66,28 @@ impl<'a> ClockBuilder<'a> {
     }
 }
 
-/// Timestamps of the lanes of a page. Clocks are decoded when they are first needed.
+/// Places of the lanes of a page in its raw TIMES section.
 #[derive(Debug)]
-pub struct LaneTimes<'a> {
+pub struct Lanes {
     /// Clock of each lane, and the part of it that belongs to the lane.
     places: Vec<(usize, Range<usize>)>,
-    /// Column, length and byte planes of each clock.
-    clocks: Vec<(ColumnHead, usize, &'a [u8])>,
-    /// Timestamps of each clock that was decoded.
-    decoded: Vec<Option<Vec<i64>>>,
+    /// Column, length and place of the byte planes of each clock.
+    clocks: Vec<(ColumnHead, usize, Range<usize>)>,
 }
 
-impl<'a> LaneTimes<'a> {
+impl HeapSize for Lanes {
+    fn heap_bytes(&self) -> usize {
+        self.places.heap_bytes() + self.clocks.heap_bytes()
+    }
+}
+
+impl Lanes {
     /// Reads the places and column heads of lanes with the given lengths.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn read(mut raw: &'a [u8], lane_lengths: &[usize]) -> Result<Self> {
+    pub fn read(mut raw: &[u8], lane_lengths: &[usize]) -> Result<Self> {
+        let raw_len = raw.len();
         let corrupt = || Error::corrupt("times: wrong clocks");
         let input = &mut raw;
         let mut next = |limit: usize| -> Result<usize> {
@@ -106,26 +112,44 @@ impl<'a> LaneTimes<'a> {
         }
         let heads: Vec<ColumnHead> = (0..count).map(|_| ColumnHead::take(input)).collect::<Result<_>>()?;
         let columns = heads.into_iter().zip(clock_lengths);
-        let clocks: Vec<_> = columns
-            .map(|(head, length)| Ok((head, length, head.take_planes(length, input)?)))
-            .collect::<Result<_>>()?;
+        let place = |(head, length): (ColumnHead, usize)| {
+            let start = raw_len - input.len();
+            Ok((head, length, start..start + head.take_planes(length, input)?.len()))
+        };
+        let clocks = columns.map(place).collect::<Result<_>>()?;
         if !input.is_empty() {
             return Err(corrupt());
         }
-        Ok(Self { places, decoded: vec![None; clocks.len()], clocks })
+        Ok(Self { places, clocks })
+    }
+}
+
+/// Timestamps of the lanes of a page. Clocks are decoded when they are first needed.
+#[derive(Debug)]
+pub struct LaneTimes<'a> {
+    raw: &'a [u8],
+    lanes: &'a Lanes,
+    /// Timestamps of each clock that was decoded.
+    decoded: Vec<Option<Vec<i64>>>,
+}
+
+impl<'a> LaneTimes<'a> {
+    /// Timestamps of the `lanes` that were read from `raw`.
+    pub fn new(raw: &'a [u8], lanes: &'a Lanes) -> Self {
+        Self { raw, lanes, decoded: vec![None; lanes.clocks.len()] }
     }
 
     /// Timestamps of lane `lane`; empty if there is no such lane.
     pub fn get(&mut self, lane: usize) -> &[i64] {
-        let Some((clock, part)) = self.places.get(lane) else { return &[] };
+        let Some((clock, part)) = self.lanes.places.get(lane) else { return &[] };
         let (Some(decoded), Some((head, length, planes))) =
-            (self.decoded.get_mut(*clock), self.clocks.get(*clock))
+            (self.decoded.get_mut(*clock), self.lanes.clocks.get(*clock))
         else {
             return &[];
         };
         let ts_ns = decoded.get_or_insert_with(|| {
             let mut ts_ns = Vec::new();
-            head.decode(planes, *length, &mut ts_ns);
+            head.decode(&self.raw[planes.clone()], *length, &mut ts_ns);
             ts_ns
         });
         ts_ns.get(part.clone()).unwrap_or(&[])

@@ -1,6 +1,6 @@
 //! Decodes runs of samples from their sections.
 
-use super::clocks::LaneTimes;
+use super::clocks::{LaneTimes, Lanes};
 use super::floats::FloatColumn;
 use super::kinds::RowKinds;
 use super::{HEADS_TAG, KINDS_TAG, OTHERS_TAG, PLANES_TAG};
@@ -21,9 +21,8 @@ pub fn decode_times(
     is_needed: impl Fn(usize) -> bool,
 ) -> Result<Vec<i64>> {
     let kinds = RowKinds::read_all(body.decoded(KINDS_TAG)?.as_deref(), run_rows)?;
-    let lane_lengths =
-        kinds.iter().flat_map(|run| [run.float_count(), run.other_count()]).filter(|rows| *rows > 0);
-    let mut lanes = LaneTimes::read(raw, &lane_lengths.collect::<Vec<_>>())?;
+    let lanes = Lanes::read(raw, &lane_lengths(&kinds))?;
+    let mut lanes = LaneTimes::new(raw, &lanes);
     let mut out = vec![0; kinds.iter().map(|run| run.rows).sum()];
     let (mut rest, mut lane) = (out.as_mut_slice(), 0);
     for (at, run) in kinds.iter().enumerate() {
@@ -51,41 +50,9 @@ fn put_lane(run_times: &mut [i64], run: &RowKinds, floats: bool, lane: &[i64]) {
     }
 }
 
-/// Floats in `rows` of some runs, which ascend by position in the page; each is a position with the rows within the run. `None`
-/// if the page has no columns of floats, or if any of these runs has rows that are not floats.
-///
-/// # Errors
-/// [`base::ErrorKind::Corrupt`].
-pub fn read_floats(
-    body: &PageBody<'_>,
-    run_rows: &[u32],
-    selected: impl Iterator<Item = (u32, Range<usize>)>,
-) -> Result<Option<Vec<Vec<f64>>>> {
-    if !body.has(HEADS_TAG) {
-        return Ok(None);
-    }
-    let kinds = RowKinds::read_all(body.decoded(KINDS_TAG)?.as_deref(), run_rows)?;
-    let section = |tag| body.decoded(tag).map(Option::unwrap_or_default);
-    let (heads, planes) = (section(HEADS_TAG)?, section(PLANES_TAG)?);
-    let (mut heads, mut planes) = (heads.as_slice(), planes.as_slice());
-    let (mut integers, mut floats) = (Vec::new(), Vec::new());
-    let mut run = 0;
-    for (position, rows) in selected {
-        let skipped = kinds.get(run..position as usize).unwrap_or_default();
-        for kinds in skipped.iter().filter(|kinds| kinds.float_count() > 0) {
-            FloatColumn::take(kinds.float_count(), &mut heads, &mut planes)?;
-        }
-        run = position as usize + 1;
-        let Some(kinds) = kinds.get(position as usize).filter(|kinds| kinds.other_count() == 0) else {
-            return Ok(None);
-        };
-        let mut values = Vec::new();
-        FloatColumn::take(kinds.float_count(), &mut heads, &mut planes)?.decode(&mut integers, &mut values);
-        values.truncate(rows.end);
-        values.drain(..rows.start.min(values.len()));
-        floats.push(values);
-    }
-    Ok(Some(floats))
+/// Number of rows of each lane of a page.
+pub(super) fn lane_lengths(kinds: &[RowKinds]) -> Vec<usize> {
+    kinds.iter().flat_map(|run| [run.float_count(), run.other_count()]).filter(|rows| *rows > 0).collect()
 }
 
 /// Location of one run.

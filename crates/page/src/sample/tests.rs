@@ -124,6 +124,17 @@ proptest! {
         prop_assert_eq!(found, expected);
     }
 
+    #[test]
+    fn floats_are_the_rows_of_a_naive_scan(runs in any_runs(), mask: u8, start_ns in -35i64..35, length_ns in 0i64..70) {
+        let (sealed, range) = (seal_runs(&runs, BodyEncoding::Smallest), TimeRange::new(start_ns, start_ns + length_ns));
+        let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
+        let projection = Projection { body: true, metadata: false };
+        let request = ScanRequest::new(range, &[], projection).with_reduction(Some(model::Reduction::floats().into()));
+        let expected = selected.iter().map(|run| (*run, naive_scan(&runs[*run as usize], range, &[], projection)));
+        let expected: Vec<_> = expected.filter(|(_, rows)| !rows.is_empty()).collect();
+        prop_assert_eq!(scan(&sealed, &selected, &request), expected);
+    }
+
     /// The checksums of sections are not checked here, so that wrong bytes reach the decoders. They must not panic, and
     /// must not return more rows than the page has.
     #[test]

@@ -7,10 +7,11 @@ fn round_trip(lanes: &[Vec<i64>]) -> (usize, usize, Vec<Vec<i64>>) {
     let slices: Vec<&[i64]> = lanes.iter().map(Vec::as_slice).collect();
     encode(&slices, &mut bytes);
     let lengths: Vec<usize> = lanes.iter().map(Vec::len).collect();
-    let mut times = LaneTimes::read(&bytes, &lengths).unwrap();
+    let places = Lanes::read(&bytes, &lengths).unwrap();
+    let mut times = LaneTimes::new(&bytes, &places);
     let decoded = (0..lanes.len()).map(|lane| times.get(lane).to_vec()).collect();
     assert!(times.get(lanes.len()).is_empty());
-    (bytes.len(), times.clocks.len(), decoded)
+    (bytes.len(), places.clocks.len(), decoded)
 }
 
 /// Lanes that are parts of a few clocks.
@@ -37,7 +38,8 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_decode_or_are_refused(bytes: Vec<u8>, lengths in prop::collection::vec(1usize..50, 0..8)) {
-        if let Ok(mut times) = LaneTimes::read(&bytes, &lengths) {
+        if let Ok(places) = Lanes::read(&bytes, &lengths) {
+            let mut times = LaneTimes::new(&bytes, &places);
             for (lane, length) in lengths.iter().enumerate() {
                 prop_assert_eq!(times.get(lane).len(), *length);
             }

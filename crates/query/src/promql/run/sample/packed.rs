@@ -154,8 +154,13 @@ impl Values {
     fn new(values: &[f64]) -> Self {
         /// Adding this moves a whole number below it into the lowest bits of the float. Unlike a cast, it can be vectorized.
         const SHIFT: f64 = (1u64 << 52) as f64;
-        let least =
-            values.iter().fold(f64::INFINITY, |least, value| if *value < least { *value } else { least });
+        let less = |least: f64, value: &f64| if *value < least { *value } else { least };
+        // Four at a time, because the compiler keeps the order of operations on floats.
+        let (fours, rest) = values.as_chunks::<4>();
+        let lanes = fours
+            .iter()
+            .fold([f64::INFINITY; 4], |least, four| std::array::from_fn(|at| less(least[at], &four[at])));
+        let least = lanes.iter().chain(rest).fold(f64::INFINITY, less);
         let distance = |value: &f64| (value - least + SHIFT).to_bits() ^ SHIFT.to_bits();
         let (distance_bits, lost_bits) = values.iter().fold((0, 0), |(distance_bits, lost_bits), value| {
             let restored = least + (value - least + SHIFT - SHIFT);

@@ -27,6 +27,8 @@ pub struct FloatWindow {
     /// Number of samples that no window before had.
     pub new: usize,
     end_ns: i64,
+    /// Whether it is known that its samples have the same places as those of the window before.
+    is_repeated: bool,
 }
 
 impl FloatWindow {
@@ -40,9 +42,10 @@ impl MovingWindows<'_> {
     /// Calls `visit` for each window that has samples.
     #[inline(always)]
     fn each(&self, mut visit: impl FnMut(FloatWindow)) {
-        let (mut start, mut end, mut seen) = (0, 0, 0);
+        let (mut start, mut end, mut seen, mut step) = (0, 0, 0, 0);
         let is_until = |at: usize, ts_ns: i64| self.samples.get(at).is_some_and(|sample| sample.0 <= ts_ns);
-        for (step, end_ns) in (0u32..).zip(self.ends_ns.iter().copied()) {
+        let stride = self.stride();
+        while let Some(end_ns) = self.ends_ns.get(step).copied() {
             while is_until(end, end_ns) {
                 end += 1;
             }
@@ -51,10 +54,29 @@ impl MovingWindows<'_> {
                 start += 1;
             }
             if start < end {
-                visit(FloatWindow { step, start, end, new: end - seen.max(start), end_ns });
+                let new = end - seen.max(start);
+                visit(FloatWindow { step: step as u32, start, end, new, end_ns, is_repeated: false });
+                // With a sample on either side, the next windows have the same places until the series ends.
+                if let Some(stride) = stride.filter(|_| start > 0) {
+                    let new = stride.min(end - start);
+                    for end_ns in
+                        self.ends_ns[step + 1..].iter().copied().take((self.samples.len() - end) / stride)
+                    {
+                        (step, start, end) = (step + 1, start + stride, end + stride);
+                        visit(FloatWindow { step: step as u32, start, end, new, end_ns, is_repeated: true });
+                    }
+                }
                 seen = end;
             }
+            step += 1;
         }
+    }
+
+    /// Number of samples by which the window moves with each step, if samples and steps have equal distances that permit one.
+    fn stride(&self) -> Option<usize> {
+        let step_ns = steady_distance(self.ends_ns, |end_ns| *end_ns)?;
+        let interval_ns = steady_distance(self.samples, |sample| sample.0)?;
+        (step_ns % interval_ns == 0).then_some((step_ns / interval_ns) as usize)
     }
 
     /// Change over each window with at least two samples, divided by `divisor`. See
@@ -69,23 +91,36 @@ impl MovingWindows<'_> {
         let never_decreases = is_counter && self.samples.windows(2).all(|pair| pair[1].1 >= pair[0].1);
         // Samples of a scraped series mostly have the same places in each window, and the extrapolation takes five divisions.
         let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
-        self.each(|window| {
-            count(window);
-            let samples = self.samples.get(window.start..window.end).unwrap_or_default();
-            let [first, .., last] = samples else { return };
-            let before_ns = window.end_ns.saturating_sub(self.range_ns);
-            let places = (first.0.wrapping_sub(before_ns), window.end_ns.wrapping_sub(last.0), samples.len());
-            if places != known_places || before_ns == i64::MIN {
-                let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
-                (known_places, extrapolation) = (places, sampled.extrapolation(before_ns, window.end_ns));
-            }
-            let change = match is_counter && !never_decreases {
-                true => increase(samples),
-                false => last.1 - first.1,
-            };
-            let zero = distance_of_zero(first.1, change).filter(|_| is_counter);
-            put(window.step, change * extrapolation.factor(zero) / divisor);
-        });
+        self.each(
+            #[inline(always)]
+            |window| {
+                count(window);
+                let samples = self.samples.get(window.start..window.end).unwrap_or_default();
+                let [first, .., last] = samples else { return };
+                if !window.is_repeated {
+                    let before_ns = window.end_ns.saturating_sub(self.range_ns);
+                    let places =
+                        (first.0.wrapping_sub(before_ns), window.end_ns.wrapping_sub(last.0), samples.len());
+                    if places != known_places || before_ns == i64::MIN {
+                        let sampled =
+                            SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
+                        (known_places, extrapolation) =
+                            (places, sampled.extrapolation(before_ns, window.end_ns));
+                    }
+                }
+                let change = match is_counter && !never_decreases {
+                    true => increase(samples),
+                    false => last.1 - first.1,
+                };
+                // An extension is at most 1.1 sampled intervals long, so most counters need no division to tell that zero lies beyond.
+                let zero = if is_counter && first.1 < 2.0 * change {
+                    distance_of_zero(first.1, change)
+                } else {
+                    None
+                };
+                put(window.step, change * extrapolation.factor(zero) / divisor);
+            },
+        );
     }
 
     /// Sum of each window, or its mean, if the samples are whole numbers whose sums are exact. Otherwise returns false, and does
@@ -104,12 +139,15 @@ impl MovingWindows<'_> {
             self.samples.get(from..to).unwrap_or_default().iter().map(|sample| sample.1).sum::<f64>()
         };
         let (mut sum, mut start, mut end) = (0.0, 0, 0);
-        self.each(|window| {
-            count(window);
-            sum += total(end, window.end) - total(start, window.start);
-            (start, end) = (window.start, window.end);
-            put(window.step, if is_mean { sum / window.sample_count() as f64 } else { sum });
-        });
+        self.each(
+            #[inline(always)]
+            |window| {
+                count(window);
+                sum += total(end, window.end) - total(start, window.start);
+                (start, end) = (window.start, window.end);
+                put(window.step, if is_mean { sum / window.sample_count() as f64 } else { sum });
+            },
+        );
         true
     }
 
@@ -122,21 +160,24 @@ impl MovingWindows<'_> {
     ) {
         // Position and value of the extreme, and the first sample that was not compared with it.
         let (mut extreme, mut next): (Option<(usize, f64)>, usize) = (None, 0);
-        self.each(|window| {
-            count(window);
-            if extreme.is_none_or(|(at, _)| at < window.start) {
-                (extreme, next) = (None, window.start);
-            }
-            for (at, (_, value)) in (next..).zip(self.samples.get(next..window.end).unwrap_or_default()) {
-                if extreme.is_none_or(|(_, before)| before.is_nan() || replaces(*value, before)) {
-                    extreme = Some((at, *value));
+        self.each(
+            #[inline(always)]
+            |window| {
+                count(window);
+                if extreme.is_none_or(|(at, _)| at < window.start) {
+                    (extreme, next) = (None, window.start);
                 }
-            }
-            next = window.end;
-            if let Some((_, value)) = extreme {
-                put(window.step, value);
-            }
-        });
+                for (at, (_, value)) in (next..).zip(self.samples.get(next..window.end).unwrap_or_default()) {
+                    if extreme.is_none_or(|(_, before)| before.is_nan() || replaces(*value, before)) {
+                        extreme = Some((at, *value));
+                    }
+                }
+                next = window.end;
+                if let Some((_, value)) = extreme {
+                    put(window.step, value);
+                }
+            },
+        );
     }
 
     /// The newest sample of each window, unless it is a staleness marker, with its time.
@@ -155,6 +196,15 @@ impl MovingWindows<'_> {
             }
         }
     }
+}
+
+/// Distance between the times of neighbouring `items`, if it is always the same and positive.
+fn steady_distance<T>(items: &[T], ts_ns: impl Fn(&T) -> i64) -> Option<i64> {
+    let [first, second, ..] = items else { return None };
+    let distance_ns = ts_ns(second).checked_sub(ts_ns(first)).filter(|distance_ns| *distance_ns > 0)?;
+    let others_ns = items.iter().zip(&items[1..]).map(|(one, next)| ts_ns(next).wrapping_sub(ts_ns(one)));
+    // Without an early end, the compiler can vectorize the loop.
+    (others_ns.fold(0, |bits, other_ns| bits | (other_ns ^ distance_ns)) == 0).then_some(distance_ns)
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ fn series(seed: u64) -> Samples {
     };
     let (mut ts_ns, mut value) = (0, 0.0);
     let floats = (0..random(60)).map(|_| {
-        let is_steady = seed.is_multiple_of(3) && random(8) > 0;
+        let is_steady = seed % 3 == 1 || seed.is_multiple_of(3) && random(8) > 0;
         ts_ns += if is_steady {
             1 + seed as i64 % 40
         } else {
@@ -48,10 +48,11 @@ fn moving(run: impl FnOnce(&mut dyn FnMut(FloatWindow), &mut dyn FnMut(u32, f64)
 #[test]
 fn moving_windows_have_the_results_of_single_ones() {
     let mut exact_sums = 0;
-    for seed in 0..300 {
+    for seed in 0..900 {
         let samples = series(seed);
         let range_ns = 1 + (seed as i64 * 37) % 200;
-        let ends_ns: Vec<i64> = (0..50).map(|step| step * (1 + seed as i64 % 40) + 5).collect();
+        let ends_ns: Vec<i64> =
+            (0..50).map(|step| step * (1 + seed as i64 % 40) * (1 + seed as i64 / 7 % 3) + 5).collect();
         let windows = MovingWindows { samples: &samples.floats, range_ns, ends_ns: &ends_ns };
         let one_by_one = |function: &dyn Fn(Window<'_>) -> Option<Value>| {
             let points = (0u32..).zip(&ends_ns).filter_map(|(step, end_ns)| {
@@ -85,5 +86,5 @@ fn moving_windows_have_the_results_of_single_ones() {
         windows.newest(|step, _, value| points.push((step, bits(value))));
         assert_eq!(points, expected, "seed {seed}");
     }
-    assert!((100..500).contains(&exact_sums), "{exact_sums}");
+    assert!((300..1500).contains(&exact_sums), "{exact_sums}");
 }

@@ -1,0 +1,93 @@
+//! Reads runs of floats without putting their bodies together. A query mostly needs few runs of a page, so their places are cached.
+
+use super::clocks::{LaneTimes, Lanes};
+use super::floats::FloatColumn;
+use super::kinds::RowKinds;
+use super::read::lane_lengths;
+use super::{HEADS_TAG, KINDS_TAG, PLANES_TAG};
+use crate::cached_page::{CacheKey, HeapSize};
+use crate::section::{PageBody, Tag};
+use base::{Error, Result};
+use std::ops::Range;
+
+/// Position of a run in its page, with times and values of its floats.
+pub type FloatRun = (u32, Vec<i64>, Vec<f64>);
+
+/// Raw sections of a page, with the place of each run in them.
+struct FloatSections {
+    times: Vec<u8>,
+    heads: Vec<u8>,
+    planes: Vec<u8>,
+    lanes: Lanes,
+    /// `None` for a run with rows that are not floats.
+    places: Vec<Option<RunPlace>>,
+}
+
+#[derive(Clone, Copy)]
+struct RunPlace {
+    lane: usize,
+    heads_start: usize,
+    planes_start: usize,
+}
+
+impl HeapSize for FloatSections {
+    fn heap_bytes(&self) -> usize {
+        self.times.len()
+            + self.heads.len()
+            + self.planes.len()
+            + self.lanes.heap_bytes()
+            + self.places.heap_bytes()
+    }
+}
+
+impl FloatSections {
+    fn read(body: &PageBody<'_>, times_tag: Tag, run_rows: &[u32]) -> Result<Self> {
+        let kinds = RowKinds::read_all(body.decoded(KINDS_TAG)?.as_deref(), run_rows)?;
+        let section = |tag| body.decoded(tag).map(Option::unwrap_or_default);
+        let (times, heads, planes) = (section(times_tag)?, section(HEADS_TAG)?, section(PLANES_TAG)?);
+        let (mut next_heads, mut next_planes) = (heads.as_slice(), planes.as_slice());
+        let (mut places, mut lane) = (Vec::with_capacity(kinds.len()), 0);
+        for run in &kinds {
+            let (heads_start, planes_start) =
+                (heads.len() - next_heads.len(), planes.len() - next_planes.len());
+            let (has_floats, has_others) = (run.float_count() > 0, run.other_count() > 0);
+            places.push((has_floats && !has_others).then_some(RunPlace { lane, heads_start, planes_start }));
+            if has_floats {
+                FloatColumn::take(run.float_count(), &mut next_heads, &mut next_planes)?;
+            }
+            lane += usize::from(has_floats) + usize::from(has_others);
+        }
+        Ok(Self { lanes: Lanes::read(&times, &lane_lengths(&kinds))?, times, heads, planes, places })
+    }
+}
+
+/// Floats of the runs at `positions`. The section `times_tag` has clocks, and `rows_of` chooses rows by the times of a run. Runs
+/// without such rows are left out. `None` if the page has no columns of floats, or if any of these runs has other rows.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn read_floats(
+    body: &PageBody<'_>,
+    (times_tag, run_rows): (Tag, &[u32]),
+    positions: &[u32],
+    rows_of: impl Fn(&[i64]) -> Range<usize>,
+) -> Result<Option<Vec<FloatRun>>> {
+    if !body.has(HEADS_TAG) {
+        return Ok(None);
+    }
+    let sections = body.get_or_decode(CacheKey::Floats, || FloatSections::read(body, times_tag, run_rows))?;
+    let mut times = LaneTimes::new(&sections.times, &sections.lanes);
+    let (mut integers, mut values, mut runs) = (Vec::new(), Vec::new(), Vec::with_capacity(positions.len()));
+    for position in positions {
+        let Some(Some(place)) = sections.places.get(*position as usize) else { return Ok(None) };
+        let all_ts_ns = times.get(place.lane);
+        let rows = rows_of(all_ts_ns);
+        let Some(ts_ns) = all_ts_ns.get(rows.clone()).filter(|ts_ns| !ts_ns.is_empty()) else { continue };
+        let (mut heads, mut planes) =
+            (&sections.heads[place.heads_start..], &sections.planes[place.planes_start..]);
+        FloatColumn::take(all_ts_ns.len(), &mut heads, &mut planes)?.decode(&mut integers, &mut values);
+        let values = values.get(rows).ok_or_else(|| Error::corrupt("samples: fewer floats than times"))?;
+        runs.push((*position, ts_ns.to_vec(), values.to_vec()));
+    }
+    Ok(Some(runs))
+}
