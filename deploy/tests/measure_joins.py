@@ -27,7 +27,7 @@ from typing import Any
 SECOND_NS = 10**9
 MS_NS = 10**6
 HOUR_S = 3600
-RUNS = 5
+RUNS = 15
 QUESTIONS = Path(__file__).parents[2] / "docs/guide/ten-questions.md"
 SHOP = '{namespace="shop"}'
 EXHAUSTED = '{service_name="payment"} |= "exhausted"'

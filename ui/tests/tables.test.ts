@@ -41,3 +41,11 @@ test('a table is the query of a panel', async () => {
   expectNoErrors(page)
   await fetch(board, { method: 'DELETE' })
 })
+
+test('a subquery is drawn in the place of logs', async () => {
+  const { url, startMs, endMs } = openShop()
+  const query = 'max_over_time(sum by (service_name) (rate({service_name=~".+"}[1m]))[5m:1m])'
+  const page = await openPage(`${url}/ui/logs?from=${startMs}&to=${endMs}&q=${encodeURIComponent(query)}`)
+  for (const [service] of linesByService()) await page.getByRole('row', { name: service }).first().waitFor()
+  expectNoErrors(page)
+})

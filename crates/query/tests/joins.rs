@@ -510,3 +510,23 @@ fn trace_ids_are_parsed_as_numbers_are() {
         assert_eq!(trace_id::parse(&text).map(u128::from_be_bytes), expected, "{text:?}");
     }
 }
+
+#[test]
+fn an_id_in_a_text_is_found_among_many_lines_that_only_speak_of_traces() {
+    block_on(async {
+        let stores = PerSignal::new(|_| MemoryStore::new());
+        let with_id = format!("trace_id={:032x}", 7);
+        for number in 0..200 {
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, END_NS);
+            let text = if number == 100 { with_id.as_str() } else { "stack trace follows" };
+            let (ts_ns, metadata) = (START_NS + number * SECOND_NS, Labels::default());
+            batch.add_row(RowRef { ts_ns, body: text.as_bytes(), metadata: metadata.as_ref() });
+            batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", &number.to_string())]).as_ref());
+            stores.logs.append(batch.build()).await.unwrap();
+        }
+        let stores = stores.map(|store| -> Arc<dyn Select> { Arc::new(store) });
+        let stores = Stores::new(stores, Pool::new(1).unwrap(), Clock::manual(END_NS));
+        let times = line_times(&stores, r#"{app="a"} | trace in logql({app="a"})"#, 10).await;
+        assert_eq!(times, [START_NS + 100 * SECOND_NS]);
+    });
+}

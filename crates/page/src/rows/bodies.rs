@@ -14,6 +14,7 @@ use base::{Error, Result};
 use bytes::Bytes;
 use model::FieldProjection;
 use model::filter::BodyKey;
+use std::cell::Cell;
 use std::ops::Range;
 
 /// If fewer than one row in this many is needed, only those bodies are restored from columns.
@@ -51,6 +52,8 @@ enum LoadedBodies {
         rows: Vec<u32>,
         bytes: Vec<u8>,
         ends: Vec<u32>,
+        /// Position in `rows` behind the body that was returned last. Callers mostly go through them in order.
+        next: Cell<usize>,
     },
 }
 
@@ -193,7 +196,7 @@ impl<'b> BodyReader<'b> {
                     Columns::Samples(reader) => reader.rebuild_rows(&rows)?,
                     Columns::Spans(reader) => reader.rebuild_rows(&rows)?,
                 };
-                self.loaded = LoadedBodies::Rows { rows, bytes, ends };
+                self.loaded = LoadedBodies::Rows { rows, bytes, ends, next: Cell::new(0) };
                 self.check_lengths()
             }
             (_, LoadedBodies::None) if is_shared => {
@@ -248,7 +251,7 @@ impl<'b> BodyReader<'b> {
 
     /// Compares the lengths of restored bodies with those in the page, if these were decoded.
     fn check_lengths(&self) -> Result<()> {
-        let (LoadedBodies::Rows { rows, bytes, ends }, Some(all)) =
+        let (LoadedBodies::Rows { rows, bytes, ends, .. }, Some(all)) =
             (&self.loaded, self.body_ends.get_decoded())
         else {
             return Ok(());
@@ -273,11 +276,13 @@ impl<'b> BodyReader<'b> {
 
     /// Body of `row`, which must have been read.
     pub fn row(&self, row: usize) -> &[u8] {
-        let LoadedBodies::Rows { rows, bytes, ends } = &self.loaded else { return self.all().row(row) };
-        match u32::try_from(row).map(|row| rows.binary_search(&row)) {
-            Ok(Ok(at)) => TextBlock { bytes, ends }.row(at),
-            _ => &[],
-        }
+        let LoadedBodies::Rows { rows, bytes, ends, next } = &self.loaded else { return self.all().row(row) };
+        let is_next = rows.get(next.get()).is_some_and(|other| *other as usize == row);
+        let at =
+            if is_next { Ok(next.get()) } else { rows.binary_search_by_key(&row, |other| *other as usize) };
+        let Ok(at) = at else { return &[] };
+        next.set(at + 1);
+        TextBlock { bytes, ends }.row(at)
     }
 
     /// Length of the body of `row` in bytes. The body or the ends must have been read.

@@ -175,3 +175,35 @@ async fn no_window_reaches_behind_the_lookback() {
         assert_eq!(answer["series"][0]["last"].as_f64(), Some(1.0), "{query}: {answer}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn samples_and_traces_behind_the_lookback_are_not_read() {
+    for (limits, samples, old_trace) in [("", "2", 200), ("max_query_lookback: 1h", "1", 404)] {
+        let server = server_with_limits(limits).await;
+        let ask = async |method, path: &str, body: Value| {
+            send(method, &format!("{}{path}", server.url()), "", &body).await
+        };
+        for minutes in [180, 1] {
+            let time = (base::Clock::System.now_ns() - minutes * base::unit::MINUTE_NS).to_string();
+            let gauge =
+                json!({"name": "waiting", "gauge": {"dataPoints": [{"timeUnixNano": time, "asDouble": 1}]}});
+            let metrics = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [gauge]}]}]});
+            let span = json!({
+                "traceId": format!("{minutes:032}"), "spanId": "00000000000000a1", "name": "pay",
+                "startTimeUnixNano": time, "endTimeUnixNano": time,
+            });
+            let spans = json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]});
+            assert_eq!(ask(Method::POST, "/otlp/v1/metrics", metrics).await.0, 200);
+            assert_eq!(ask(Method::POST, "/otlp/v1/traces", spans).await.0, 200);
+        }
+        let count = server.get("/api/v1/query", &[("query", "count_over_time(waiting[1d])")]).await;
+        assert_eq!(count["result"][0]["value"][1], samples, "{limits}");
+        for (minutes, status) in [(1, 200), (180, old_trace)] {
+            assert_eq!(
+                ask(Method::GET, &format!("/tempo/api/traces/{minutes:032}"), Value::Null).await.0,
+                status,
+                "{limits}"
+            );
+        }
+    }
+}

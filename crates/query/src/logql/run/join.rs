@@ -16,13 +16,16 @@ use crate::shared::join::{Join, JoinScope, Keys, KeysBuilder, trace_id};
 use base::pool::check_cancelled;
 use base::{ByteBudget, Error, Result};
 use model::{
-    Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection, Reduction, Tenant, TimeGrid,
-    TimeRange,
+    Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection, Reduction, Selection, Tenant,
+    TimeGrid, TimeRange,
 };
 use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+/// Lines that are searched for a trace id before all are.
+const FIRST_LINES: usize = 16;
 
 fn has_joins(log: &LogExpr) -> bool {
     log.stages.iter().any(|stage| matches!(stage, Stage::Join(_)))
@@ -122,7 +125,14 @@ impl QueryContext<'_> {
             selection.projection = Projection { body: true, metadata: false };
             selection.limit_hint = Some(1);
         }
-        let search = Arc::new(IdSearch::default());
+        // Where lines have ids, the first few show it, and no page has to be restored.
+        let first = selections.iter().map(|all| Selection { row_limit: Some(FIRST_LINES), ..all.clone() });
+        let search = Arc::new(IdSearch { lines_max: FIRST_LINES, ..IdSearch::default() });
+        self.fetch(first.collect(), search.clone()).await?;
+        if search.is_found.load(Ordering::Relaxed) || search.lines.load(Ordering::Relaxed) < FIRST_LINES {
+            return Ok(search.is_found.load(Ordering::Relaxed));
+        }
+        let search = Arc::new(IdSearch { lines_max: usize::MAX, ..IdSearch::default() });
         self.fetch(selections, search.clone()).await?;
         Ok(search.is_found.load(Ordering::Relaxed))
     }
@@ -132,17 +142,21 @@ impl QueryContext<'_> {
 #[derive(Default)]
 struct IdSearch {
     is_found: AtomicBool,
+    /// Lines that were looked at, and the number after which the search ends.
+    lines: AtomicUsize,
+    lines_max: usize,
 }
 
 impl RunSink for IdSearch {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
+        self.lines.fetch_add(runs.iter().map(|fetched| fetched.run.rows.len()).sum(), Ordering::Relaxed);
         let mut rows = runs.iter().flat_map(|fetched| fetched.run.rows.rows());
         self.is_found.fetch_or(rows.any(|row| trace_id::find(row.body).is_some()), Ordering::Relaxed);
         Ok(())
     }
 
     fn is_done(&self, _bound_ns: i64) -> bool {
-        self.is_found.load(Ordering::Relaxed)
+        self.is_found.load(Ordering::Relaxed) || self.lines.load(Ordering::Relaxed) >= self.lines_max
     }
 }
 
@@ -182,7 +196,8 @@ impl Engine {
             selection.reduction = reduction.clone();
         }
         let keys = Mutex::new(Some(KeysBuilder::new(join.query.is_by_trace, &context.budget)?));
-        let sink = Arc::new(LineKeys { pipeline, labels: grouping.labels, searches_text, keys });
+        let has_stages = !pushdown.remaining_stages.is_empty();
+        let sink = Arc::new(LineKeys { pipeline, has_stages, labels: grouping.labels, searches_text, keys });
         context.fetch(selections, sink.clone()).await?;
         let keys = sink.keys.lock().take().ok_or_else(|| Error::bug("the values of a join were taken"))?;
         Ok(keys.build())
@@ -192,6 +207,8 @@ impl Engine {
 /// Collects the values of the lines that pass a pipeline.
 struct LineKeys {
     pipeline: Pipeline,
+    /// Whether the store has left stages for the pipeline. If not, the labels of a line depend only on its stream and metadata.
+    has_stages: bool,
     /// Labels of which the first one with a value counts.
     labels: Vec<String>,
     searches_text: bool,
@@ -207,18 +224,27 @@ impl RunSink for LineKeys {
             check_cancelled()?;
             let (pipeline, rows) = (self.pipeline.for_stream(labels), run.rows.as_ref());
             let mut is_seen = vec![false; rows.shared_contents()];
+            // Metadata of the last line that had none of the labels.
+            let mut without_value = None;
             for at in 0..rows.len() {
                 if is_seen.get_mut(rows.content(at)).is_some_and(|is_seen| std::mem::replace(is_seen, true)) {
                     continue;
                 }
                 let row = rows.row(at);
-                let Some(sample) = pipeline.sample(&mut scratch, row, rows.body_len(at)) else { continue };
-                let value =
-                    self.labels.iter().find_map(|name| sample.labels.get(name).filter(|v| !v.is_empty()));
-                if let Some(value) = value {
-                    values.push_str(value);
-                    ends.push(values.len());
-                } else if self.searches_text {
+                if self.has_stages || without_value != Some(row.metadata.bytes()) {
+                    let Some(sample) = pipeline.sample(&mut scratch, row, rows.body_len(at)) else {
+                        continue;
+                    };
+                    let value =
+                        self.labels.iter().find_map(|name| sample.labels.get(name).filter(|v| !v.is_empty()));
+                    if let Some(value) = value {
+                        values.push_str(value);
+                        ends.push(values.len());
+                        continue;
+                    }
+                    without_value = Some(row.metadata.bytes());
+                }
+                if self.searches_text {
                     ids.extend(trace_id::find(row.body));
                 }
             }

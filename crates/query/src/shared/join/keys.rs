@@ -2,12 +2,14 @@
 
 use super::trace_id;
 use base::{ByteBudget, Error, Lease, Result};
-use hashbrown::HashSet;
+use hashbrown::hash_table::Entry;
+use hashbrown::{HashSet, HashTable};
 use model::filter::KeySet;
 use model::span::TraceId;
+use std::hash::BuildHasher as _;
 use std::sync::OnceLock;
 
-/// Bytes of a trace id in a hash table that is half full, and in the copy that [`Keys::ids`] makes.
+/// Bytes of a trace id in a list and a hash table that are half full, and in the copy that [`Keys::ids`] makes.
 const ID_BYTES: u64 = 80;
 
 /// Bytes of a text besides its characters: its place in a hash table that is half full, and its allocation.
@@ -16,8 +18,38 @@ const TEXT_BYTES: u64 = 56;
 /// Memory is leased in steps of this size.
 const LEASE_STEP_BYTES: u64 = 16 << 10;
 
-type Ids = HashSet<u128, foldhash::fast::RandomState>;
 type Texts = HashSet<Box<str>, foldhash::fast::RandomState>;
+
+/// Set of trace ids. Both sides of a join meet ids roughly in the order of their times, so comparisons go through the list in
+/// order, and only the small table is read at random.
+#[derive(Debug, Default)]
+struct Ids {
+    list: Vec<TraceId>,
+    /// Positions in the list.
+    table: HashTable<u32>,
+    hasher: foldhash::fast::RandomState,
+}
+
+impl Ids {
+    fn contains(&self, id: &TraceId) -> bool {
+        let hash = self.hasher.hash_one(u128::from_ne_bytes(*id));
+        self.table.find(hash, |at| self.list[*at as usize] == *id).is_some()
+    }
+
+    /// Returns whether `id` is new.
+    fn insert(&mut self, id: TraceId) -> bool {
+        let hash = |id: TraceId| self.hasher.hash_one(u128::from_ne_bytes(id));
+        let at = |at: &u32| self.list[*at as usize];
+        let Entry::Vacant(slot) =
+            self.table.entry(hash(id), |other| at(other) == id, |other| hash(at(other)))
+        else {
+            return false;
+        };
+        slot.insert(self.list.len() as u32);
+        self.list.push(id);
+        true
+    }
+}
 
 /// Distinct values of the answer of a joined query. Empty texts are never among them.
 #[derive(Debug)]
@@ -40,17 +72,17 @@ impl PartialEq for Keys {
 impl Keys {
     /// Whether there is no value.
     pub fn is_empty(&self) -> bool {
-        self.ids.is_empty() && self.texts.is_empty()
+        self.ids.list.is_empty() && self.texts.is_empty()
     }
 
     /// The trace ids among the values, for a predicate on spans. The first call copies them.
     pub fn ids(&self) -> &KeySet {
-        self.key_set.get_or_init(|| self.ids.iter().map(|id| id.to_ne_bytes()).collect())
+        self.key_set.get_or_init(|| self.ids.list.iter().copied().collect())
     }
 
     /// Whether the trace id is one of the values.
     pub fn contains_id(&self, id: TraceId) -> bool {
-        self.ids.contains(&u128::from_ne_bytes(id))
+        self.ids.contains(&id)
     }
 
     /// Whether `text` is one of the values. For trace ids, case and zeros at the front do not matter.
@@ -102,8 +134,7 @@ impl KeysBuilder {
     /// # Errors
     /// See [`KeysBuilder::insert`].
     pub fn insert_id(&mut self, id: TraceId) -> Result<()> {
-        let id = u128::from_ne_bytes(id);
-        if id != 0 && self.ids.insert(id) { self.hold(ID_BYTES) } else { Ok(()) }
+        if id != TraceId::default() && self.ids.insert(id) { self.hold(ID_BYTES) } else { Ok(()) }
     }
 
     fn hold(&mut self, bytes: u64) -> Result<()> {
@@ -112,7 +143,7 @@ impl KeysBuilder {
             return Ok(());
         }
         self.lease.resize(self.held_bytes + LEASE_STEP_BYTES).map_err(|error| {
-            let count = self.ids.len() + self.texts.len();
+            let count = self.ids.list.len() + self.texts.len();
             let hint = "let the joined query select fewer rows, or shorten the time range";
             Error::new(error.kind(), format!("it has more than {count} values; {hint} ({})", error.message()))
         })

@@ -115,7 +115,16 @@ impl RunFilter {
             rows.retain(|row| columns.durations_ns.get(*row as usize).is_some_and(|ns| allowed.contains(ns)));
         }
         for ids in &self.trace_ids {
-            rows.retain(|row| ids.contains(&SpanRef::new(columns, *row as usize).trace_id()));
+            // Spans of a trace are mostly neighbours.
+            let mut last = None;
+            rows.retain(|row| {
+                let id = SpanRef::new(columns, *row as usize).trace_id();
+                let passes = last
+                    .filter(|(other, _)| *other == id)
+                    .map_or_else(|| ids.contains(&id), |(_, passes)| passes);
+                last = Some((id, passes));
+                passes
+            });
         }
         if !self.of_span.is_empty() {
             rows.retain(|row| holds(&self.of_span, *row as usize));

@@ -82,16 +82,16 @@ impl KnownSpans {
     /// Adds the spans of `run`, and returns the rows of those that are replaced.
     fn add(&mut self, run: &SpanRun) -> HashSet<usize> {
         let mut replaced = HashSet::new();
+        self.starts_ns.reserve(run.spans.len());
         for row in run.spans.range.clone().rev() {
             let span = SpanRef::new(&run.spans.columns, row);
             let (identity, start_ns) = ((span.trace_id(), span.id(), span.kind()), span.start_ns());
-            match self.starts_ns.get(&identity) {
-                // Versions with the same start are told apart by their arrival.
-                Some(newer_ns) if *newer_ns == start_ns => {}
-                Some(newer_ns) if newer_ns.saturating_sub(start_ns) <= DISTANCE_NS => {
-                    replaced.insert(row);
-                }
-                _ => drop(self.starts_ns.insert(identity, start_ns)),
+            let newer_ns = self.starts_ns.entry(identity).or_insert(start_ns);
+            // Versions with the same start are told apart by their arrival.
+            if *newer_ns != start_ns && newer_ns.saturating_sub(start_ns) <= DISTANCE_NS {
+                replaced.insert(row);
+            } else {
+                *newer_ns = start_ns;
             }
         }
         replaced
