@@ -414,6 +414,7 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
         projection: Projection::ALL,
         reduction: None,
         direction,
+        fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
         budget: base::ByteBudget::new("notifications", READ_BYTES_MAX),

@@ -73,7 +73,7 @@ impl AlertmanagerService {
         if tenants.is_empty() {
             return Ok(());
         }
-        let versions = self.environment.documents.versions("").await?;
+        let versions = self.environment.documents.watched_versions("").await?;
         for alertmanager in tenants {
             if let Err(error) = alertmanager.refresh(&versions).await {
                 tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager");

@@ -3,7 +3,7 @@
 //! Objects of a bucket never change, so each change creates an object with the next version number. Of two writers that
 //! replace the same version exactly one succeeds.
 
-use crate::Bucket;
+use crate::{Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -22,6 +22,8 @@ const READ_ATTEMPTS: usize = 5;
 #[derive(Clone, Debug)]
 pub struct Documents {
     bucket: Bucket,
+    /// Whether changes are announced, for [`Documents::watched_versions`].
+    is_watched: bool,
 }
 
 /// Version of a document.
@@ -35,7 +37,12 @@ pub struct Document {
 impl Documents {
     /// Documents whose objects are in `bucket`.
     pub fn new(bucket: Bucket) -> Self {
-        Self { bucket }
+        Self { bucket, is_watched: true }
+    }
+
+    /// Documents that change often, and that nobody reads by [`Documents::watched_versions`].
+    pub fn unwatched(bucket: Bucket) -> Self {
+        Self { bucket, is_watched: false }
     }
 
     /// Newest version of each document whose name begins with `prefix` and a `/`.
@@ -43,16 +50,15 @@ impl Documents {
     /// # Errors
     /// [`ErrorKind::Unavailable`].
     pub async fn versions(&self, prefix: &str) -> Result<BTreeMap<String, u64>> {
-        let mut versions = BTreeMap::new();
-        for object in self.bucket.list(prefix).await? {
-            if let Some((name, version)) = object.name.rsplit_once('/')
-                && let Ok(version) = version.parse::<u64>()
-            {
-                let newest = versions.entry(name.to_owned()).or_insert(version);
-                *newest = version.max(*newest);
-            }
-        }
-        Ok(versions)
+        Ok(newest_versions(self.bucket.list(prefix).await?))
+    }
+
+    /// The same for those who look for changes again and again, at the cost of [`Bucket::list_watched`].
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub async fn watched_versions(&self, prefix: &str) -> Result<BTreeMap<String, u64>> {
+        Ok(newest_versions(self.bucket.list_watched(prefix).await?))
     }
 
     /// Reads the newest version; `None` if the document was never written.
@@ -89,7 +95,12 @@ impl Documents {
             return Err(Error::limit(text));
         }
         let next = object_name(name, version + 1);
-        if !self.bucket.create(&next, encode(content)).await? {
+        let created = self.bucket.create(&next, encode(content)).await;
+        // After an error it may exist, and after a lost race this process has an outdated listing.
+        if self.is_watched {
+            self.bucket.announce_change().await;
+        }
+        if !created? {
             return Ok(false);
         }
         // The version before stays for readers that have just listed it.
@@ -100,6 +111,19 @@ impl Documents {
         }
         Ok(true)
     }
+}
+
+fn newest_versions(objects: Vec<Object>) -> BTreeMap<String, u64> {
+    let mut versions = BTreeMap::new();
+    for object in objects {
+        if let Some((name, version)) = object.name.rsplit_once('/')
+            && let Ok(version) = version.parse::<u64>()
+        {
+            let newest = versions.entry(name.to_owned()).or_insert(version);
+            *newest = version.max(*newest);
+        }
+    }
+    versions
 }
 
 fn object_name(name: &str, version: u64) -> String {

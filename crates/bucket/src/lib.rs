@@ -15,6 +15,7 @@
 //! conditional replacement (local directory), no conditional copy (S3). An object is uploaded in one request.
 
 mod backend;
+mod changes;
 mod create_only;
 mod disk_cache;
 pub mod documents;
@@ -26,6 +27,7 @@ pub mod ranges;
 mod request;
 mod temporary_files;
 
+pub use changes::{ChangeMark, OtherServers};
 pub use disk_cache::page;
 pub use documents::{Document, Documents};
 
@@ -33,6 +35,7 @@ use backend::Backend;
 use base::metrics::Registry;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
+use changes::Changes;
 use config::Config;
 use config::storage::FaultInjectionConfig;
 use disk_cache::DiskCache;
@@ -62,6 +65,7 @@ struct Inner {
     backend: Backend,
     requests: RequestExecutor,
     cache: Option<DiskCache>,
+    changes: Changes,
 }
 
 /// Entry of a listing.
@@ -94,8 +98,9 @@ impl Bucket {
         let cache = is_cached.then(open_cache).transpose()?;
         let faults = &config.trefoil.bucket_faults;
         let requests = RequestExecutor::new(&backend, RETRIES_MAX, faults, metrics);
-        let bucket = Self::new(Inner { backend, requests, cache });
-        match config.common.storage.object_store.storage_prefix.trim_matches('/') {
+        let root = config.common.storage.object_store.storage_prefix.trim_matches('/');
+        let bucket = Self::new(Inner { backend, requests, cache, changes: Changes::new(root) });
+        match root {
             "" => Ok(bucket),
             prefix => bucket.with_prefix(prefix),
         }
@@ -111,7 +116,7 @@ impl Bucket {
     pub fn faulty_memory(faults: &FaultInjectionConfig, retries_max: u32) -> Self {
         let (backend, metrics) = (backend::memory(), BucketMetrics::new(&Registry::default()));
         let requests = RequestExecutor::new(&backend, retries_max, faults, metrics);
-        Self::new(Inner { backend, requests, cache: None })
+        Self::new(Inner { backend, requests, cache: None, changes: Changes::default() })
     }
 
     fn new(inner: Inner) -> Self {
@@ -355,12 +360,27 @@ impl Bucket {
     /// # Errors
     /// [`ErrorKind::Unavailable`].
     pub async fn list(&self, prefix: &str) -> Result<Vec<Object>> {
+        self.list_from(prefix, None).await
+    }
+
+    /// Like [`Bucket::list`], for the objects whose names come after `name`. Some backends list the others, too.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub async fn list_after(&self, prefix: &str, name: &str) -> Result<Vec<Object>> {
+        self.list_from(prefix, Some(&self.path(name)?)).await
+    }
+
+    async fn list_from(&self, prefix: &str, after: Option<&Path>) -> Result<Vec<Object>> {
         let directory = match prefix.is_empty() {
             true => Path::from(self.prefix.trim_end_matches('/')),
             false => self.path(prefix)?,
         };
         let list = || async {
-            let mut listing = self.inner.backend.store.list(Some(&directory).filter(|path| !path.is_root()));
+            let (store, directory) =
+                (&self.inner.backend.store, Some(&directory).filter(|path| !path.is_root()));
+            let mut listing =
+                after.map_or_else(|| store.list(directory), |after| store.list_with_offset(directory, after));
             let mut objects = Vec::new();
             while let Some(object) = next_object(&mut listing).await? {
                 let name = object.location.as_ref().strip_prefix(&*self.prefix);

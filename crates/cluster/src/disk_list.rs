@@ -8,7 +8,7 @@ use crate::member::Member;
 use crate::members::Members;
 use crate::membership::MemberStatus;
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::Bucket;
+use bucket::{Bucket, OtherServers};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -62,7 +62,7 @@ impl DiskList {
     /// [`ErrorKind::Unavailable`]. Then the object before it may still be there.
     pub async fn write(&self, disk: &Disk) -> Result<()> {
         let name = object_name(&disk.id, disk.number);
-        self.bucket.put(&name, encode(disk)?.into()).await?;
+        self.bucket.put(&name, encode(disk)?.into()).await.inspect_err(|_| self.bucket.forget_listings())?;
         self.delete(&disk.id, |other| other != name).await
     }
 
@@ -72,8 +72,13 @@ impl DiskList {
     /// [`ErrorKind::Unavailable`]; [`ErrorKind::Invalid`] for an object of a newer program.
     pub async fn read(&self) -> Result<Vec<Disk>> {
         let mut newest: BTreeMap<String, String> = BTreeMap::new();
+        // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
+        let objects = match self.bucket.other_servers() {
+            OtherServers::None => self.bucket.list_watched(PREFIX).await?,
+            OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
+        };
         // Objects come sorted by name, so the newest of a disk is the last.
-        for object in self.bucket.list(PREFIX).await? {
+        for object in objects {
             if let Some(id) = disk_of(&object.name) {
                 newest.insert(id.to_owned(), object.name);
             }
@@ -150,14 +155,21 @@ impl DiskList {
         }
     }
 
-    /// Deletes the objects of the disk called `id` that are outdated.
+    /// Deletes the objects of the disk called `id` that are outdated, and tells servers without a cluster that the list has changed.
     async fn delete(&self, id: &str, is_outdated: impl Fn(&str) -> bool) -> Result<()> {
-        for object in self.bucket.list(&format!("{PREFIX}/{id}")).await? {
-            if disk_of(&object.name) == Some(id) && is_outdated(&object.name) {
-                self.bucket.delete(&object.name).await?;
+        let deleting = async {
+            for object in self.bucket.list(&format!("{PREFIX}/{id}")).await? {
+                if disk_of(&object.name) == Some(id) && is_outdated(&object.name) {
+                    self.bucket.delete(&object.name).await?;
+                }
             }
+            Ok(())
+        };
+        let deleted = deleting.await;
+        if self.bucket.other_servers() != OtherServers::Announcing {
+            self.bucket.announce_change().await;
         }
-        Ok(())
+        deleted
     }
 }
 

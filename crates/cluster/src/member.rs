@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Version of the protocol between nodes that this program speaks. Version 2 has [`crate::distribute::APPEND_PART`], version 3
-/// [`crate::report::REPORT`] and the fields of [`Member`] about disks.
-pub const PROTOCOL: u32 = 3;
+/// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents.
+pub const PROTOCOL: u32 = 4;
+/// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
+const ANNOUNCE_PROTOCOL: u32 = 4;
 /// First version of the protocol in which nodes report on their rows.
 const REPORT_PROTOCOL: u32 = 3;
 
@@ -125,6 +127,11 @@ impl Member {
     /// Whether it speaks of disks and copies.
     pub fn reports(&self) -> bool {
         self.protocol >= REPORT_PROTOCOL
+    }
+
+    /// Whether it announces its changes of documents in the bucket.
+    pub fn announces_changes(&self) -> bool {
+        self.protocol >= ANNOUNCE_PROTOCOL
     }
 
     /// Whether streams may be led by this node, unless it is read-only.

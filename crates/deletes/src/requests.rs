@@ -179,7 +179,7 @@ impl DeleteRequests {
     /// # Errors
     /// Errors of the bucket, and [`ErrorKind::Corrupt`]: rows that should be hidden would become visible otherwise.
     pub async fn refresh(&self) -> Result<()> {
-        let versions = self.documents.versions("").await?;
+        let versions = self.documents.watched_versions("").await?;
         let mut changed = Vec::new();
         for (name, version) in versions {
             let tenant = Tenant::new(&name)?;

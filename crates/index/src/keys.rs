@@ -7,11 +7,13 @@
 //! A lookup reads one directory and one segment, however many blocks the index has. Keys are hashes of which 40 bits are
 //! kept, so an index may name a block in vain, but never misses one.
 
+mod labels;
 mod manifest;
 mod merge;
 mod part;
 mod rice;
 
+pub use labels::{BlockSet, LabelSummary, SummaryWriter};
 pub use manifest::{IndexedBlock, Manifest, PartMeta};
 pub use merge::{KeyMerger, MergeStep};
 pub use part::{Directory, Segment};
@@ -36,7 +38,7 @@ fn block_of(entry: u64) -> u32 {
     (entry % BLOCKS_MAX as u64) as u32
 }
 
-/// Decodes `bytes` as a manifest, a directory and a segment, without checksums. This is the entry point of the fuzz target.
+/// Decodes `bytes` as a manifest, a directory, a segment and a summary of labels, without checksums. This is the entry point of the fuzz target.
 pub fn decode_untrusted(bytes: &[u8]) {
     let _ = Manifest::decode_unchecked(bytes);
     let directory = Directory::unchecked(bytes.to_vec());
@@ -44,6 +46,13 @@ pub fn decode_untrusted(bytes: &[u8]) {
         let _ = segment.decode_unchecked(bytes, 1000, |_| true);
     }
     let _ = directory.segments_of(1 << 63).count();
+    if let Ok(summary) = LabelSummary::open(bytes) {
+        let wanted = (1..9).collect();
+        let _ = [None, Some("a")].map(|name| summary.find(name, &wanted, |_| ()));
+        let mut writer = SummaryWriter::default();
+        writer.add_summary(summary, &[Some(1), None, Some(0), Some(2), Some(3)]);
+        let _ = writer.finish();
+    }
 }
 
 #[cfg(test)]

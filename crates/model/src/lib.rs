@@ -65,8 +65,8 @@ pub use row::{DETECTED_LEVEL, RowColumns, RowRef};
 pub use run_rows::{NumberBodies, NumberTemplate, ReducedBodies, ReducedRows, RowsRef, RunRows};
 pub use sample::{FLOAT_BODY_BYTES, decode_float, float_body};
 pub use select::{
-    BoxFuture, Deletions, Direction, EraseStep, Follow, FollowEvent, Operate, Run, RunStats, RunStream,
-    ScanCounts, ScanStats, Select, Selection, SeparationTimes, StreamQuery, StreamStats,
+    BoxFuture, Deletions, Direction, EraseStep, FieldValue, Follow, FollowEvent, Operate, Run, RunStats,
+    RunStream, ScanCounts, ScanStats, Select, Selection, SeparationTimes, StreamQuery, StreamStats,
 };
 pub use signal::Signal;
 pub use span_columns::{SpanColumns, SpanFields, SpanRef, SpanRows};

@@ -214,6 +214,15 @@ pub enum Direction {
     Forward,
 }
 
+/// Value that a row has under a name: as a stream label, as metadata, or as a field of its text in JSON or logfmt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FieldValue {
+    /// Name that a query gives the value. A field of the text may have another one.
+    pub name: String,
+    /// Text after escapes are resolved.
+    pub value: String,
+}
+
 /// Request for rows.
 #[derive(Clone, Debug)]
 pub struct Selection {
@@ -227,6 +236,8 @@ pub struct Selection {
     pub matchers: Vec<Matcher>,
     /// Conditions on rows; all must match. The store tests every row that it returns.
     pub predicates: Vec<Predicate>,
+    /// Values of which the client needs only rows with all. A hint: the store may return others.
+    pub fields: Vec<FieldValue>,
     /// Parts of rows that are returned.
     pub projection: Projection,
     /// Hint that less than complete rows is enough.
@@ -253,6 +264,7 @@ impl Selection {
             range,
             matchers: Vec::new(),
             predicates: Vec::new(),
+            fields: Vec::new(),
             projection: Projection::ALL,
             reduction: None,
             direction: Direction::Forward,

@@ -3,7 +3,7 @@
 mod literals;
 
 use crate::filter::{self, Filter, gram, word};
-pub use literals::{Literals, lowercase_pieces};
+pub use literals::{Literals, lowercase_pieces, pieces_of_alternatives};
 use model::filter::{BodyKey, KeySet, SearchText, TimeSet};
 use model::go_regex::GoRegex;
 use model::{LineFilter, MatchOp, Matcher, Needle, Predicate};

@@ -2,24 +2,29 @@
 //!
 //! The keys of a page's filters are too short for this: with six hexadecimal digits, every block has most of them.
 
+mod number;
+
 use crate::ScanRequest;
-use crate::condition::{Condition, TextPattern, lowercase_pieces};
+use crate::condition::{Condition, TextPattern, lowercase_pieces, pieces_of_alternatives};
 use crate::filter::word::{self, WordGrams};
 use crate::filter::{self, gram};
 use hashbrown::HashSet;
-use model::{MatchOp, Matcher, RowColumns, Signal};
+use model::{FieldValue, MatchOp, Matcher, RowColumns, Signal};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Most keys of a block. One with more, such as of encoded files, is searched without an index.
 const KEYS_MAX: usize = 4 << 20;
 /// Keys for short parts of long ids take five times the space of the others. A block gets one for this many of its bytes.
 const BYTES_PER_PART_KEY: u64 = 64;
+/// The same for keys of numbers, and of those after a dot.
+const BYTES_PER_NUMBER_KEY: u64 = 16;
+const BYTES_PER_FRACTION_KEY: u64 = 64;
 /// Most keys of ids and of words that are looked up for one text.
 const ID_PROBES_MAX: usize = 3;
 const WORD_PROBES_MAX: usize = 16;
 
-/// Class of a key, its two highest bits. An index has all keys of a class for a block, or says that it has not.
-#[derive(Clone, Copy)]
+/// Class of a key. An index has all keys of a class for a block, or says that it has not.
+#[derive(Clone, Copy, Debug)]
 enum Class {
     /// Names and values of labels, and names of metadata.
     Labels = 0,
@@ -28,7 +33,30 @@ enum Class {
     Values = 2,
     /// Short parts of ids.
     ShortIds = 3,
+    Escapes = 4,
+    Numbers = 5,
+    /// Numbers after a dot.
+    Fractions = 6,
+    /// No program has keys of this class yet.
+    Unused = 7,
 }
+
+impl Class {
+    fn bit(self) -> u8 {
+        1 << self as u8
+    }
+}
+
+/// A key that a query looks up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Key {
+    pub hash: u64,
+    /// A bit for each class in which it may be.
+    pub classes: u8,
+}
+
+/// Alternatives, of one of which a block must have all keys.
+pub type KeyCondition = Vec<Vec<Key>>;
 
 /// Tells apart equal hashes of different things.
 #[derive(Clone, Copy)]
@@ -41,17 +69,29 @@ enum Kind {
     Body = 5,
     LongId = 6,
     ShortId = 7,
+    /// A line has a byte of an id as an escape, so that the value of a field differs from its text.
+    Escape = 8,
+    Number = 9,
 }
 
 impl Kind {
-    fn key(self, hash: u64) -> u64 {
-        let class = match self {
+    fn class(self) -> Class {
+        match self {
             Self::LabelName | Self::Label | Self::MetadataName => Class::Labels,
             Self::Word => Class::Words,
             Self::Metadata | Self::Body | Self::LongId => Class::Values,
             Self::ShortId => Class::ShortIds,
-        };
-        (class as u64) << 62 | xxh3_64_with_seed(&hash.to_le_bytes(), self as u64) >> 2
+            Self::Escape => Class::Escapes,
+            Self::Number => Class::Numbers,
+        }
+    }
+
+    fn key(self, hash: u64) -> u64 {
+        (self.class() as u64 % 4) << 62 | xxh3_64_with_seed(&hash.to_le_bytes(), self as u64) >> 2
+    }
+
+    fn wanted(self, hash: u64) -> Key {
+        Key { hash: self.key(hash), classes: self.class().bit() }
     }
 }
 
@@ -79,26 +119,52 @@ impl Minimizer {
 
 type Keys = HashSet<u64, foldhash::fast::RandomState>;
 
+/// Keys of which a block gets only as many as its size allows, or none.
+#[derive(Debug)]
+struct LimitedKeys {
+    class: Class,
+    keys: Keys,
+    count_max: usize,
+}
+
+impl LimitedKeys {
+    fn new(class: Class, count_max: u64) -> Self {
+        Self { class, keys: Keys::default(), count_max: (count_max as usize).min(KEYS_MAX) }
+    }
+
+    /// The keys so far, unless they are too many.
+    fn complete(&mut self) -> Option<&mut Keys> {
+        (self.keys.len() <= self.count_max).then_some(&mut self.keys)
+    }
+}
+
 /// Collects the keys of a block.
 #[derive(Debug)]
 pub struct BlockKeys {
     signal: Signal,
     keys: Keys,
     /// Keys for short parts of long ids.
-    part_keys: Keys,
-    part_keys_max: usize,
+    part_keys: LimitedKeys,
+    numbers: LimitedKeys,
+    fractions: LimitedKeys,
     /// A bit for each class of which keys are missing.
     missing: u8,
 }
 
 impl BlockKeys {
     /// The bits of all classes.
-    pub const ALL_CLASSES: u8 = 0b1111;
+    pub const ALL_CLASSES: u8 = u8::MAX;
 
     /// No keys yet of a block with `size_bytes`.
     pub fn new(signal: Signal, size_bytes: u64) -> Self {
-        let part_keys_max = ((size_bytes / BYTES_PER_PART_KEY) as usize).min(KEYS_MAX);
-        Self { signal, keys: Keys::default(), part_keys: Keys::default(), part_keys_max, missing: 0 }
+        Self {
+            signal,
+            keys: Keys::default(),
+            part_keys: LimitedKeys::new(Class::ShortIds, size_bytes / BYTES_PER_PART_KEY),
+            numbers: LimitedKeys::new(Class::Numbers, size_bytes / BYTES_PER_NUMBER_KEY),
+            fractions: LimitedKeys::new(Class::Fractions, size_bytes / BYTES_PER_FRACTION_KEY),
+            missing: Class::Unused.bit(),
+        }
     }
 
     /// Whether rows of `signal` have keys. Otherwise only labels have.
@@ -135,10 +201,12 @@ impl BlockKeys {
                 id.extend(found.iter().map(u8::to_ascii_lowercase));
                 self.add_id(&id, &mut hashes);
             });
+            self.add_numbers(row.body);
+            self.keys.extend(has_escaped_id_byte(row.body).then(|| Kind::Escape.key(0)));
         }
         match words.keys() {
             Some(grams) => self.keys.extend(grams.iter().map(|gram| Kind::Word.key(*gram))),
-            None => self.missing |= 1 << Class::Words as u8,
+            None => self.missing |= Class::Words.bit(),
         }
     }
 
@@ -147,8 +215,18 @@ impl BlockKeys {
             return SHORT.add(id, hashes, &mut self.keys);
         }
         LONG.add(id, hashes, &mut self.keys);
-        if self.part_keys.len() <= self.part_keys_max {
-            SHORT.add(id, hashes, &mut self.part_keys);
+        if let Some(keys) = self.part_keys.complete() {
+            SHORT.add(id, hashes, keys);
+        }
+    }
+
+    fn add_numbers(&mut self, line: &[u8]) {
+        for place in number::numbers(line) {
+            let keys =
+                if number::is_fraction(line, &place) { &mut self.fractions } else { &mut self.numbers };
+            if let Some(keys) = keys.complete() {
+                keys.insert(number_key(&line[place]).hash);
+            }
         }
     }
 
@@ -157,25 +235,44 @@ impl BlockKeys {
         if self.keys.len() > KEYS_MAX {
             return (Vec::new(), Self::ALL_CLASSES);
         }
-        match self.part_keys.len() <= self.part_keys_max {
-            true => self.keys.extend(self.part_keys),
-            false => self.missing |= 1 << Class::ShortIds as u8,
+        let mut keys = Vec::new();
+        for mut limited in [self.part_keys, self.numbers, self.fractions] {
+            match limited.complete() {
+                Some(complete) => keys.extend(complete.drain()),
+                None => self.missing |= limited.class.bit(),
+            }
         }
-        let is_complete = |key: &u64| self.missing >> (key >> 62) & 1 == 0;
-        (self.keys.iter().copied().filter(is_complete).collect(), self.missing)
+        // The two highest bits are the class of these keys, or that of labels, which is never missing.
+        keys.extend(self.keys.into_iter().filter(|key| self.missing >> (key >> 62) & 1 == 0));
+        (keys, self.missing)
     }
 }
 
-/// Conditions on the keys of a block with a matching row. It fulfils each of them, by having all keys of one alternative.
+/// Key of a number, which is shorter than an id.
+fn number_key(number: &[u8]) -> Key {
+    let mut lowercase = [0; gram::ID_BYTES_MIN];
+    lowercase.iter_mut().zip(number).for_each(|(to, from)| *to = from.to_ascii_lowercase());
+    Kind::Number.wanted(xxh3_64(&lowercase))
+}
+
+/// Whether `line` has an escape of JSON and logfmt, such as `\u0041`, for a byte that ids may contain.
+fn has_escaped_id_byte(line: &[u8]) -> bool {
+    memchr::memchr_iter(b'\\', line).any(|at| {
+        let digits = line[at..].strip_prefix(b"\\u00").and_then(|rest| str::from_utf8(rest.get(..2)?).ok());
+        digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()).is_some_and(gram::is_id_byte)
+    })
+}
+
+/// Conditions on the keys of a block with a matching row. It fulfils each of them.
 pub fn required_keys(
     signal: Signal,
     matchers: &[Matcher],
     request: Option<&ScanRequest>,
-) -> Vec<Vec<Vec<u64>>> {
+) -> Vec<KeyCondition> {
     let of_labels = matchers.iter().map(|matcher| matcher_keys(matcher, Kind::LabelName, Kind::Label));
     let conditions =
         request.filter(|_| BlockKeys::needs_rows(signal)).map_or(&[][..], ScanRequest::conditions);
-    let body_key = |key: &[u8]| vec![Kind::Body.key(xxh3_64(key))];
+    let body_key = |key: &[u8]| vec![Kind::Body.wanted(xxh3_64(key))];
     let of_rows = conditions.iter().map(|condition| match (condition, signal) {
         (Condition::Metadata(matcher), _) => matcher_keys(matcher, Kind::MetadataName, Kind::Metadata),
         (Condition::Key(key), Signal::Span) => vec![body_key(key)],
@@ -186,40 +283,83 @@ pub fn required_keys(
         _ => Vec::new(),
     });
     let is_useful =
-        |alternatives: &Vec<Vec<u64>>| !alternatives.is_empty() && !alternatives.contains(&Vec::new());
+        |alternatives: &KeyCondition| !alternatives.is_empty() && !alternatives.contains(&Vec::new());
     of_labels.chain(of_rows).filter(is_useful).collect()
 }
 
-fn matcher_keys(matcher: &Matcher, name_kind: Kind, pair_kind: Kind) -> Vec<Vec<u64>> {
+/// Condition on the keys of a block with a line that has `field`. `None` unless the value is an id or has a number.
+pub fn field_keys(field: &FieldValue) -> Option<KeyCondition> {
+    let value = field.value.as_bytes();
+    let text = [b"\"", &*value.to_ascii_lowercase(), b"\""].concat();
+    let keys = [id_keys(std::slice::from_ref(&text)), number_keys(&[text])].concat();
+    let pair = filter::value_key(field.name.as_bytes(), value);
+    let others = [Kind::Label.wanted(pair), Kind::Metadata.wanted(pair), Kind::Escape.wanted(0)];
+    let is_useful = !keys.is_empty() && value.iter().copied().all(gram::is_id_byte);
+    is_useful.then(|| others.into_iter().map(|key| vec![key]).chain([keys]).collect())
+}
+
+fn matcher_keys(matcher: &Matcher, name_kind: Kind, pair_kind: Kind) -> KeyCondition {
     let (name, value) = (matcher.name.as_bytes(), matcher.value.as_bytes());
     match matcher.op {
         _ if matcher.matches_empty() => Vec::new(),
-        MatchOp::Equal => vec![vec![pair_kind.key(filter::value_key(name, value))]],
-        _ => vec![vec![name_kind.key(xxh3_64(name))]],
+        MatchOp::Equal => vec![vec![pair_kind.wanted(filter::value_key(name, value))]],
+        _ => vec![vec![name_kind.wanted(xxh3_64(name))]],
     }
 }
 
-fn pattern_keys(pattern: &TextPattern) -> Vec<Vec<u64>> {
+fn pattern_keys(pattern: &TextPattern) -> KeyCondition {
     match pattern {
-        TextPattern::Text(text) => vec![text_keys(&[text.bytes().to_ascii_lowercase()])],
+        TextPattern::Text(text) => {
+            let texts = [text.bytes().to_ascii_lowercase()];
+            vec![text_keys(&texts, &texts)]
+        }
         TextPattern::Regex(prepared) => {
-            lowercase_pieces(&prepared.regex).iter().map(|all| text_keys(all)).collect()
+            // A dot, because a word that begins there may be a fraction.
+            let bounded = pieces_of_alternatives(&prepared.regex, Some(b'.'));
+            let alternatives = lowercase_pieces(&prepared.regex).into_iter().zip(bounded);
+            alternatives.map(|(texts, bounded)| text_keys(&texts, &bounded)).collect()
         }
     }
 }
 
-/// Some keys of each line that contains all `texts`, which are in lower case.
-fn text_keys(texts: &[Vec<u8>]) -> Vec<u64> {
-    let (mut ids, mut words, mut hashes) = (Vec::new(), Vec::new(), Vec::new());
+/// Some keys of each line that contains all `texts`, which are in lower case. `bounded` are the same with the known ends of words.
+fn text_keys(texts: &[Vec<u8>], bounded: &[Vec<u8>]) -> Vec<Key> {
+    let ids = id_keys(texts);
+    if !ids.is_empty() {
+        return ids;
+    }
+    let words = texts.iter().flat_map(|text| word::needle_keys(text)).map(|gram| Kind::Word.wanted(gram));
+    [number_keys(bounded), some_of(words.collect(), WORD_PROBES_MAX)].concat()
+}
+
+fn id_keys(texts: &[Vec<u8>]) -> Vec<Key> {
+    let (mut keys, mut hashes) = (Vec::new(), Vec::new());
     for text in texts {
         gram::for_each_id(text, |id| {
-            let minimizer = if id.len() < LONG.window_bytes { SHORT } else { LONG };
-            minimizer.add(id, &mut hashes, &mut ids);
+            let (minimizer, mut found) =
+                (if id.len() < LONG.window_bytes { SHORT } else { LONG }, Vec::new());
+            minimizer.add(id, &mut hashes, &mut found);
+            keys.extend(found.into_iter().map(|hash| Key { hash, classes: minimizer.kind.class().bit() }));
         });
-        words.extend(word::needle_keys(text).into_iter().map(|gram| Kind::Word.key(gram)));
     }
-    let (keys, count) = if ids.is_empty() { (words, WORD_PROBES_MAX) } else { (ids, ID_PROBES_MAX) };
-    // From the end, where ids with a common beginning differ.
+    some_of(keys, ID_PROBES_MAX)
+}
+
+/// Keys of the numbers within `texts`. One at the end of a text may be a part of a longer word.
+fn number_keys(texts: &[Vec<u8>]) -> Vec<Key> {
+    let of_text = |text: &Vec<u8>| -> Vec<Key> {
+        let whole = number::numbers(text).filter(|place| place.start > 0 && place.end < text.len());
+        let key = |place| {
+            let fraction = if number::is_fraction(text, &place) { Class::Fractions.bit() } else { 0 };
+            Key { classes: Class::Numbers.bit() | fraction, ..number_key(&text[place]) }
+        };
+        whole.map(key).collect()
+    };
+    some_of(texts.iter().flat_map(of_text).collect(), ID_PROBES_MAX)
+}
+
+/// At most `count` of `keys`, from the end, where ids with a common beginning differ.
+fn some_of(keys: Vec<Key>, count: usize) -> Vec<Key> {
     keys.iter().rev().step_by(keys.len().div_ceil(count).max(1)).copied().collect()
 }
 

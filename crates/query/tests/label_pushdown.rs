@@ -90,3 +90,46 @@ proptest! {
         });
     }
 }
+
+#[test]
+fn the_search_for_the_value_of_a_field_does_not_change_the_answer() {
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    runtime.block_on(async {
+        let lines = [
+            r#"{"id":"ab1234"}"#,
+            r#"{"id":"\u0061b1234"}"#,
+            r#"id="a\u00621234""#,
+            "id=ab1234",
+            "id=ab12345",
+            "other=ab1234",
+            "no",
+        ];
+        let sets = [vec![], vec![("id", "ab1234")], vec![("id", "x")]];
+        let store = MemoryStore::new();
+        for labels in &sets {
+            let metadata = sets.clone().map(Labels::from_pairs);
+            let rows =
+                metadata.iter().flat_map(|metadata| lines.map(|line| (metadata.as_ref(), line.as_bytes())));
+            let rows =
+                (1..).zip(rows).map(|(ms, (metadata, body))| RowRef { ts_ns: ms * MS_NS, body, metadata });
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+            batch.add_rows(Labels::from_pairs(labels.iter().copied().chain([("app", "x")])).as_ref(), rows);
+            store.append(batch.build()).await.unwrap();
+        }
+        let engine = Engine::new(Arc::new(store), Pool::new(1).unwrap());
+        let answer = async |query: String| {
+            let request = RangeQuery { limit: 100, ..request(query, &[Tenant::single()]) };
+            engine.range(request, &Limits::default()).await.unwrap().answer
+        };
+        for parser in ["json", "logfmt", "json id", r#"logfmt id="other""#] {
+            for (before, after) in [("", ""), ("sum(count_over_time(", r#"| __error__="" [20ms]))"#)] {
+                // A filter after `drop` is left to the engine.
+                let query =
+                    |between| format!(r#"{before}{{app="x"}} | {parser} {between} | id="ab1234" {after}"#);
+                let found = answer(query("")).await;
+                assert_eq!(found, answer(query("| drop nothing")).await, "{}", query(""));
+                assert!(!matches!(&found, QueryResult::Streams(streams) if streams.is_empty()));
+            }
+        }
+    });
+}

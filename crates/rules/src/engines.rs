@@ -241,6 +241,7 @@ impl Engines {
                     projection: Projection { body: false, metadata: false },
                     reduction: None,
                     direction: Direction::Backward,
+                    fields: Vec::new(),
                     limit_hint: Some(1),
                     row_limit: Some(1),
                     budget: ByteBudget::new("rule's query", limits.max_query_memory.0),

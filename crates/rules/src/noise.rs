@@ -58,6 +58,7 @@ pub async fn noise(select: &dyn Select, tenant: &Tenant, range: TimeRange) -> Re
         projection: Projection { body: true, metadata: false },
         reduction: None,
         direction: Direction::Forward,
+        fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
         budget: ByteBudget::new("history of alerts", READ_BYTES_MAX),

@@ -48,7 +48,7 @@ impl RuleStore {
     /// # Errors
     /// Errors of the bucket. Damaged documents are logged, and the others are read.
     pub async fn refresh(&self) -> Result<()> {
-        for (name, version) in self.documents.versions("").await? {
+        for (name, version) in self.documents.watched_versions("").await? {
             let Some(key) = document_key(&name) else { continue };
             let known = self.loaded.lock().as_ref().and_then(|loaded| Some(loaded.get(&key)?.version));
             if known.is_some_and(|known| known >= version) {

@@ -12,6 +12,9 @@ use std::sync::atomic::Ordering;
 const ORPHAN_INTERVAL: Period = Period(6 * HOUR_NS);
 /// Interval between checks for new catalogue entries of other processes.
 const REFRESH_INTERVAL: Period = Period::seconds(60);
+/// Time before the older blocks of a large catalogue are read, unless a query needs them. Clients that have waited for the start
+/// come first.
+const OLDER_BLOCKS_PAUSE: Period = Period::seconds(10);
 /// Interval between searches for copies whose rows are in blocks.
 const COPIES_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
@@ -51,13 +54,25 @@ pub async fn run(engine: Arc<Engine>) {
     }
     // Separate loops, so that flushes continue while the bucket does not respond.
     let ended = phase.wait_for(|phase| *phase != Phase::Ready);
+    let work_on_blocks = async {
+        read_older_blocks(&engine).await;
+        tokio::join!(run_retention_loop(&engine), run_compaction_loop(&engine), run_key_index_loop(&engine));
+    };
     tokio::select! {
         () = run_flush_loop(&engine) => {}
-        () = run_retention_loop(&engine) => {}
-        () = run_compaction_loop(&engine) => {}
-        () = run_key_index_loop(&engine) => {}
+        () = work_on_blocks => {}
         () = run_copies_loop(&engine) => {}
         _ = ended => {}
+    }
+}
+
+/// Returns when the catalogue has all blocks.
+async fn read_older_blocks(engine: &Engine) {
+    while !engine.catalogue.state().is_complete() {
+        tokio::time::sleep(OLDER_BLOCKS_PAUSE.duration()).await;
+        if let Err(error) = engine.catalogue.complete_state().await {
+            tracing::warn!(%error, "cannot read the older blocks of the catalogue; will try again");
+        }
     }
 }
 
@@ -95,7 +110,7 @@ async fn run_retention_loop(engine: &Engine) {
     loop {
         let now_ns = engine.clock.now_ns();
         if refresh.is_due(now_ns)
-            && let Err(error) = engine.catalogue.refresh().await
+            && let Err(error) = engine.catalogue.refresh_if_changed().await
         {
             tracing::warn!(%error, "cannot read new catalogue entries; will try again");
         }
@@ -208,7 +223,9 @@ fn start_due_flushes(engine: &Arc<Engine>) {
     }
     let log_bytes = engine.wal.usage().bytes;
     flush_for_log(engine, &tenants, log_bytes);
-    engine.metrics.blocks.set(engine.catalogue.state().block_count() as f64);
+    if let Some(state) = Some(engine.catalogue.state()).filter(|state| state.is_complete()) {
+        engine.metrics.blocks.set(state.block_count() as f64);
+    }
     engine.metrics.memory_runs.set(runs as f64);
     engine.metrics.head_bytes.set(engine.head_budget.share_bytes() as f64);
     engine.metrics.wal_bytes.set(log_bytes as f64);

@@ -9,7 +9,7 @@ use bucket::Bucket;
 use bytes::Bytes;
 use config::MemoryPlan;
 use hashbrown::HashSet;
-use index::keys::PartMeta;
+use index::keys::{LabelSummary, PartMeta};
 use model::ScanStats;
 use page::CachedPage;
 use quick_cache::sync::{Cache, DefaultLifecycle};
@@ -40,13 +40,17 @@ pub struct BlockCache {
     /// Filters and counts of all pages of a block, by name.
     filters: Arc<Cache<String, SearchRegions, ByteWeighter>>,
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
-    /// Directories and segments of key indexes.
+    /// Directories, segments and label summaries of key indexes.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
     metrics: PageCacheMetrics,
 }
 
-/// Hash of a part of a key index, and the start of a range in it.
+/// Hash of a part of a key index or of the name of a summary, and the start of a range in it.
 type KeyRange = (u128, u64);
+
+fn summary_key(name: &str) -> KeyRange {
+    (xxhash_rust::xxh3::xxh3_128(name.as_bytes()), 0)
+}
 
 /// Name of a block and number of a page in it.
 type PageKey = (Arc<str>, u32);
@@ -278,6 +282,23 @@ impl BlockCache {
             Ok(bytes)
         };
         self.keys.get_or_insert_async(&key, read).await
+    }
+
+    /// Returns the label summary `name` of a key index.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::get`]; [`ErrorKind::Corrupt`].
+    pub async fn label_summary(&self, name: &str) -> Result<Bytes> {
+        let read = async {
+            let bytes = self.bucket.get(name).await?;
+            LabelSummary::check(&bytes).map(|()| bytes)
+        };
+        self.keys.get_or_insert_async(&summary_key(name), read).await
+    }
+
+    /// Removes a label summary that was written again.
+    pub fn remove_label_summary(&self, name: &str) {
+        self.keys.remove(&summary_key(name));
     }
 
     /// Removes what was read of a damaged part of a key index.

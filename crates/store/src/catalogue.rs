@@ -18,29 +18,41 @@ mod blocks;
 mod entry;
 mod group;
 mod load;
+mod outline;
 mod rebuild;
 mod state;
 
 pub(crate) use blocks::{Day, ListedBlock, TenantBlocks};
 pub use entry::{Change, Checkpoint, Header, ObjectKind, TakenRecords, Tombstone, decode, encode};
 use group::FlushGroup;
+pub use outline::OUTLINE_ENTRIES;
 pub use state::State;
 
 use arc_swap::ArcSwap;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::Bucket;
+use bucket::{Bucket, ChangeMark, OtherServers};
 use model::Signal;
 use parking_lot::RwLock;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Mutex;
 
 /// After this time the state must be read again before an entry is created.
 const STALE_NS: i64 = 10 * MINUTE_NS;
+/// Time after which the only server of a bucket looks for entries that nobody has announced. It keeps the state from becoming stale.
+const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
+/// Time for which the catalogues of all signals share one reading of the change mark.
+const MARK_AGE: Duration = Duration::from_secs(5);
 /// Time for which entries are kept after a snapshot has replaced them.
 const KEEP_NS: i64 = HOUR_NS;
 /// Minimum number of entries for a snapshot. Fewer entries are read faster than a snapshot is written.
 const SNAPSHOT_ENTRIES_MIN: usize = 64;
+/// A snapshot is due when it would have at most this many times the lines of the entries behind the last one. A request for an
+/// entry takes as long as a thousand lines of a snapshot.
+const SNAPSHOT_RATIO: usize = 64;
+/// Most lines of a snapshot that are encoded or decoded without another thread.
+const SHORT_JOB_LINES: usize = 1000;
 /// Maximum number of attempts to create an entry. More lost races in a row mean that the bucket contradicts
 /// itself.
 const RACES_MAX: usize = 1000;
@@ -55,6 +67,8 @@ pub struct Catalogue {
     state: ArcSwap<State>,
     /// Held while the log is read or written.
     log: Mutex<LogStatus>,
+    /// Held while the blocks are read that an outline lacks.
+    completing: Mutex<()>,
     /// Flushes that wait for their commit.
     flushes: FlushGroup,
 }
@@ -69,6 +83,8 @@ struct LogStatus {
     /// Number of entries behind the newest snapshot, and of the lines in them.
     entries: usize,
     lines: usize,
+    /// Change mark of the bucket before the last reading of [`Catalogue::refresh_if_changed`].
+    mark: Option<ChangeMark>,
     /// Whether a part of the log cannot be read.
     is_damaged: bool,
 }
@@ -78,10 +94,19 @@ impl Catalogue {
     /// write-ahead log of this process.
     pub fn new(bucket: Bucket, signal: Signal, writer: String, clock: Clock) -> Self {
         let (writer, state, log) = (RwLock::new(writer.into()), ArcSwap::default(), Mutex::default());
-        Self { bucket, signal, writer, clock, state, log, flushes: FlushGroup::default() }
+        Self {
+            bucket,
+            signal,
+            writer,
+            clock,
+            state,
+            log,
+            completing: Mutex::default(),
+            flushes: FlushGroup::default(),
+        }
     }
 
-    /// State as of the last time the log was read or written.
+    /// State as of the last time the log was read or written. After [`Catalogue::open_recent`] it may lack older blocks.
     pub fn state(&self) -> Arc<State> {
         self.state.load_full()
     }
@@ -104,6 +129,31 @@ impl Catalogue {
     pub async fn refresh(&self) -> Result<()> {
         let mut log = self.log.lock().await;
         self.catch_up(&mut log).await?;
+        self.rebuild_if_damaged(&mut log).await
+    }
+
+    /// Like [`Catalogue::refresh`], but the only server of a bucket does so only after a command has announced a change, and now
+    /// and then.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub async fn refresh_if_changed(&self) -> Result<()> {
+        if self.bucket.other_servers() != OtherServers::None {
+            return self.refresh().await;
+        }
+        let mark = self.bucket.change_mark(MARK_AGE).await;
+        let mut log = self.log.lock().await;
+        let is_recent = |read_ns: i64| (0..UNANNOUNCED_NS).contains(&(self.clock.now_ns() - read_ns));
+        if mark.is_some() && mark == log.mark && log.read_ns.is_some_and(is_recent) {
+            return Ok(());
+        }
+        let known = self.state().sequence;
+        self.catch_up(&mut log).await?;
+        log.mark = mark;
+        if self.state().sequence != known {
+            // An older program that has restored blocks may have restored requests to delete their rows, too.
+            self.bucket.forget_listings();
+        }
         self.rebuild_if_damaged(&mut log).await
     }
 
@@ -208,11 +258,19 @@ impl Catalogue {
             + change.taken.len();
     }
 
-    /// Writes a snapshot if the entries behind the last one have become longer than a new one, and deletes
-    /// replaced objects. Errors are only logged, because the next commit tries again.
+    /// Writes an outline and a snapshot if they are due, and deletes replaced objects. Errors are only logged, because a later commit
+    /// tries again.
     async fn maintain_log(&self, log: &mut LogStatus) {
         let state = self.state();
-        if log.entries < SNAPSHOT_ENTRIES_MIN || log.lines < state.line_count() {
+        if !state.is_complete() {
+            return;
+        }
+        if !log.is_damaged
+            && let Err(error) = self.write_outline(&state).await
+        {
+            tracing::warn!(%error, "cannot write an outline of the catalogue; will try again");
+        }
+        if log.entries < SNAPSHOT_ENTRIES_MIN || log.lines * SNAPSHOT_RATIO < state.line_count() {
             return;
         }
         if let Err(error) = self.write_snapshot(log, &state).await {
@@ -222,12 +280,15 @@ impl Catalogue {
         }
     }
 
-    async fn write_snapshot(&self, log: &mut LogStatus, state: &State) -> Result<()> {
+    async fn write_snapshot(&self, log: &mut LogStatus, state: &Arc<State>) -> Result<()> {
         let header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
         let name = object_name(self.signal, state.sequence, ObjectKind::Snapshot);
+        let (shared, now_ns) = (state.clone(), self.clock.now_ns());
+        let bytes =
+            run_snapshot_job(state.line_count(), move || encode(&header, &shared.as_change(now_ns))).await?;
         // Fails if another writer has created this snapshot, which has the same content.
-        self.bucket.create(&name, encode(&header, &state.as_change(self.clock.now_ns()))?).await?;
+        self.bucket.create(&name, bytes).await?;
         log.snapshots.push((state.sequence, self.clock.now_ns()));
         (log.entries, log.lines) = (0, 0);
         Ok(())
@@ -253,6 +314,19 @@ impl Catalogue {
         log.snapshots.drain(..at);
         Ok(())
     }
+}
+
+/// Runs a job on a snapshot with `lines`. A long one must not hold up the requests on this thread.
+async fn run_snapshot_job<T: Send + 'static>(
+    lines: usize,
+    job: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    if lines <= SHORT_JOB_LINES {
+        return job();
+    }
+    tokio::task::spawn_blocking(job)
+        .await
+        .map_err(|e| Error::bug("work on a snapshot panicked").with_source(e))?
 }
 
 fn too_many_races() -> Error {

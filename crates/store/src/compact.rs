@@ -68,7 +68,10 @@ impl Engine {
     pub async fn compact(&self, mode: CompactionMode) -> Result<CompactionStats> {
         let mut unmergeable = self.unmergeable_blocks.lock().await;
         let mut done = CompactionStats::default();
-        self.catalogue.refresh().await?;
+        match mode {
+            CompactionMode::Background => self.catalogue.refresh_if_changed().await?,
+            CompactionMode::Forced => self.catalogue.refresh().await?,
+        }
         let tenants: Vec<Tenant> = self.catalogue.state().tenants().cloned().collect();
         for tenant in tenants {
             while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {

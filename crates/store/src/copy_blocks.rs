@@ -160,6 +160,7 @@ impl BlockCopy {
         }
         drop(copies);
         self.target.commit(&Change { added, ..Change::default() }).await?;
+        self.to.announce_change().await;
         self.missing.drain(..group.len());
         self.stats = stats;
         self.is_outdated |= !gone.is_empty();

@@ -85,7 +85,8 @@ impl Engine {
         let in_heads =
             move || heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>();
         let mut ended = tenant.admission.remove(&self.pool.run(in_heads).await?, until_ns);
-        let mut blocks = self.catalogue.state().blocks(&tenant.name, deletion.range());
+        let mut blocks =
+            self.catalogue.state_of(deletion.range()).await?.blocks(&tenant.name, deletion.range());
         blocks.retain(|meta| meta.received_max_ns >= since_ns);
         for meta in &blocks {
             let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
@@ -125,7 +126,8 @@ impl Engine {
         loop {
             // Meanwhile, another process may have merged blocks that still had such rows.
             self.catalogue.refresh().await?;
-            let mut blocks = self.catalogue.state().blocks(deletion.tenant(), deletion.range());
+            let mut blocks =
+                self.catalogue.complete_state().await?.blocks(deletion.tenant(), deletion.range());
             let concerns = |meta: &BlockMeta| deletion.concerns(meta.received_min_ns, meta.received_max_ns);
             blocks.retain(|meta| !clean.contains(&meta.name) && concerns(meta));
             if blocks.is_empty() {

@@ -59,6 +59,7 @@ pub async fn free(engines: &[&Arc<Engine>], missing_bytes: u64) -> Result<()> {
     let (mut blocks, mut freed_bytes) = (Vec::new(), 0);
     for engine in engines {
         let now_ns = engine.clock.now_ns();
+        engine.catalogue.complete_state().await?;
         engine.catalogue.refresh().await?;
         // Before the deletion: the missing bytes were counted when these objects were there.
         for tombstone in engine.catalogue.state().tombstones() {

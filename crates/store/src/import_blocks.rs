@@ -49,6 +49,7 @@ pub async fn import_blocks(bucket: &Bucket, tenant: &Tenant, blocks: &[Bytes]) -
         let added = metas.iter().filter(|meta| meta.signal == signal).cloned().collect();
         catalogue.commit(&Change { added, ..Change::default() }).await?;
     }
+    bucket.announce_change().await;
     Ok(metas)
 }
 

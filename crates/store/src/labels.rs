@@ -1,12 +1,12 @@
-//! Names and values of labels. Without matchers, they come from the index of each block and from lists in the heads,
-//! without work for each stream. Other nodes send the streams of their heads.
+//! Names and values of labels. Without matchers, they come from key indexes, the index of each other block and lists in the
+//! heads, without work for each stream. Other nodes send the streams of their heads.
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::QUICK_TEXTS;
-use crate::key_index::find_blocks;
+use crate::key_index::{RowConditions, find_blocks, find_label_texts};
 use crate::label_set::{LabelPart, TextSet};
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -39,8 +39,13 @@ pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPa
         let mut texts = texts.lock();
         others.streams.iter().for_each(|(stream, _)| part.add_of(stream.labels.as_ref(), &mut texts));
     }
-    let metas =
-        find_blocks(engine, (&query.tenant, query.range), &query.matchers, None, &ScanStats::default()).await;
+    let blocks_in = (&query.tenant, query.range);
+    let metas = match query.matchers.as_slice() {
+        [] => find_label_texts(engine, blocks_in, &part, &texts).await?,
+        matchers => {
+            find_blocks(engine, blocks_in, RowConditions::streams(matchers), &ScanStats::default()).await?
+        }
+    };
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
         async move {

@@ -6,6 +6,7 @@ use index::keys::{Manifest, PartMeta};
 use model::{Signal, Tenant};
 use parking_lot::Mutex;
 use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -24,6 +25,8 @@ pub struct Maintenance {
     pub unused: HashMap<String, i64>,
     /// Whether the bucket had no object of an index.
     pub was_empty: bool,
+    /// Number of the catalogue's last entry and the time before the last round, if that left nothing to do.
+    pub finished: Option<(u64, i64)>,
 }
 
 /// Indexes of a tenant, as far as this process knows them.
@@ -39,6 +42,8 @@ pub struct TenantIndexes {
 #[derive(Default)]
 pub struct IndexSet {
     pub indexes: Vec<Arc<KeyIndex>>,
+    /// Names of manifests that a newer program has written. Their objects are left alone.
+    pub newer: Vec<String>,
     /// Blocks that are in none of them, by the folder of their day.
     pub unindexed: Mutex<HashMap<Arc<str>, UnindexedBlocks>>,
 }
@@ -54,11 +59,13 @@ pub struct KeyIndex {
     /// Numbers of the blocks, by their names.
     numbers: HashTable<u32>,
     /// For each class of keys, the numbers of the blocks of which the index lacks them.
-    pub incomplete: [Vec<u32>; 4],
+    pub incomplete: [Vec<u32>; 7],
     /// Time of the oldest and of the newest row.
     pub times_ns: (i64, i64),
     /// Set when a part is damaged. The index is then not used, and is written again.
     pub is_damaged: AtomicBool,
+    /// The same for the label summary alone.
+    pub has_damaged_summary: AtomicBool,
 }
 
 impl KeyIndex {
@@ -75,12 +82,20 @@ impl KeyIndex {
         let times_ns = blocks().fold((i64::MAX, i64::MIN), |(min, max), (_, block)| {
             (min.min(block.min_ns), max.max(block.max_ns))
         });
-        Self { name, manifest, numbers, incomplete, times_ns, is_damaged: AtomicBool::new(false) }
+        let (is_damaged, has_damaged_summary) = Default::default();
+        Self { name, manifest, numbers, incomplete, times_ns, is_damaged, has_damaged_summary }
     }
 
-    pub fn has(&self, block: &str) -> bool {
+    /// Number of the block with this name, if the index has it.
+    pub fn number_of(&self, block: &str) -> Option<u32> {
         let is_it = |number: &u32| &*self.manifest.blocks[*number as usize].name == block;
-        self.numbers.find(xxh3_64(block.as_bytes()), is_it).is_some()
+        self.numbers.find(xxh3_64(block.as_bytes()), is_it).copied()
+    }
+
+    /// Name of the label summary, which has the hash of the manifest.
+    pub fn summary_name(&self) -> String {
+        let (folder, file) = self.name.rsplit_once("/manifests/").unwrap_or_default();
+        format!("{folder}/labels/{}.labels", file.trim_end_matches(".manifest"))
     }
 }
 
@@ -92,7 +107,9 @@ impl IndexSet {
         {
             return blocks.clone();
         }
-        let is_indexed = |block: &ListedBlock| self.indexes.iter().any(|index| index.has(&block.meta.name));
+        let is_indexed = |block: &ListedBlock| {
+            self.indexes.iter().any(|index| index.number_of(&block.meta.name).is_some())
+        };
         let blocks: Arc<[_]> = day.blocks().filter(|block| !is_indexed(block)).cloned().collect();
         self.unindexed.lock().insert(folder.clone(), (Arc::downgrade(day), blocks.clone()));
         blocks
@@ -102,6 +119,16 @@ impl IndexSet {
 impl KeyIndexes {
     pub fn of(&self, tenant: &Tenant) -> Arc<TenantIndexes> {
         self.tenants.lock().entry(tenant.clone()).or_default().clone()
+    }
+
+    /// Whether a query has found damage in an index.
+    pub fn has_damage(&self) -> bool {
+        let is_damaged =
+            |index: &Arc<KeyIndex>| index.is_damaged.load(Relaxed) || index.has_damaged_summary.load(Relaxed);
+        let tenants = self.tenants.lock();
+        tenants
+            .values()
+            .any(|known| known.listed.lock().iter().any(|(set, _)| set.indexes.iter().any(is_damaged)))
     }
 
     /// Names of the parts that queries of this process read.

@@ -178,7 +178,7 @@ impl Engine {
 
     async fn try_start(self: &Arc<Self>, replay: Replay) -> Result<()> {
         let refreshed = || async {
-            match self.catalogue.open().await {
+            match self.catalogue.open_recent().await {
                 // A catalogue of a newer program stays unreadable, so retrying would not help.
                 Err(e) if e.kind() == base::ErrorKind::Invalid => Ok(Err(e)),
                 done => done.map(Ok),

@@ -8,7 +8,8 @@ use crate::block::BlockMeta;
 use crate::metrics::ResultCacheMetrics;
 use base::metrics::Registry;
 use model::{
-    Matcher, Needle, Predicate, Projection, Reduction, Run, Selection, Signal, Tenant, TimeGrid, TimeRange,
+    FieldValue, Matcher, Needle, Predicate, Projection, Reduction, Run, Selection, Signal, Tenant, TimeGrid,
+    TimeRange,
 };
 use quick_cache::sync::Cache;
 use std::sync::Arc;
@@ -31,6 +32,7 @@ pub struct ResultKey {
     range: TimeRange,
     matchers: Vec<Matcher>,
     predicates: Vec<Predicate>,
+    fields: Vec<FieldValue>,
     projection: Projection,
     reduction: Reduction,
     /// Names of the blocks with rows in the time range.
@@ -54,6 +56,7 @@ impl ResultKey {
             range: selection.range,
             matchers: selection.matchers.clone(),
             predicates: selection.predicates.clone(),
+            fields: selection.fields.clone(),
             projection: selection.projection,
             reduction,
             blocks,

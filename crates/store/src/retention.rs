@@ -102,15 +102,18 @@ impl Engine {
     /// # Errors
     /// Errors of [`Engine::delete_removed`].
     pub async fn delete_removed_after(&self, now_ns: i64, delay: Period) -> Result<usize> {
+        let delay_ns = delay.min(self.config.compactor.retention_delete_delay).ns();
+        let is_due = |tombstone: &&Tombstone| now_ns.saturating_sub(tombstone.at_ns) >= delay_ns;
+        let is_alone = self.bucket.other_servers() == bucket::OtherServers::None;
+        if is_alone && !self.catalogue.state().tombstones().any(|tombstone| is_due(&tombstone)) {
+            return Ok(0);
+        }
         // Another process may have deleted the object and put the same block again. Without the refresh, this
         // would delete the new object.
         self.catalogue.refresh().await?;
         let state = self.catalogue.state();
-        let delay_ns = delay.min(self.config.compactor.retention_delete_delay).ns();
         let mut deleted = Vec::new();
-        for tombstone in
-            state.tombstones().filter(|tombstone| now_ns.saturating_sub(tombstone.at_ns) >= delay_ns)
-        {
+        for tombstone in state.tombstones().filter(is_due) {
             self.bucket.delete(&tombstone.name).await?;
             self.block_cache.remove(&tombstone.name);
             deleted.push(tombstone.name.clone());

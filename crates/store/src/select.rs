@@ -33,7 +33,7 @@ use crate::block_cache::RoundTrips;
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::Head;
-use crate::key_index::find_blocks;
+use crate::key_index::{RowConditions, find_blocks};
 use base::{ByteBudget, Error, Lease, Result};
 pub use estimate::estimate;
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -148,8 +148,13 @@ pub async fn streams(
     let (recent, lease) = recent_streams(engine, &query, &deletions).await?;
     table.extend(recent);
     let mut leases = vec![lease];
-    let metas =
-        find_blocks(engine, (&query.tenant, query.range), &query.matchers, None, &ScanStats::default()).await;
+    let metas = find_blocks(
+        engine,
+        (&query.tenant, query.range),
+        RowConditions::streams(&query.matchers),
+        &ScanStats::default(),
+    )
+    .await?;
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, deletions) =
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));

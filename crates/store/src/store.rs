@@ -99,7 +99,7 @@ impl Store {
         self.engine.check_ready()
     }
 
-    /// Tenants that have blocks.
+    /// Tenants that have blocks. Shortly after a start, those with only old blocks may be missing.
     pub fn tenants_with_blocks(&self) -> Vec<Tenant> {
         self.engine.catalogue.state().tenants().cloned().collect()
     }
@@ -131,6 +131,7 @@ impl Store {
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
     pub async fn retain(&self, now_ns: i64) -> Result<RetentionStats> {
         self.engine.check_ready()?;
+        self.engine.catalogue.complete_state().await?;
         let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
         let rewritten = self.engine.drop_expired_rows(now_ns, CompactionMode::Forced).await?;
         let blocks = self.engine.retain(now_ns).await?;
@@ -144,6 +145,7 @@ impl Store {
     /// [`base::ErrorKind::Unavailable`]. Finished merges stay.
     pub async fn compact_now(&self) -> Result<CompactionStats> {
         self.engine.check_ready()?;
+        self.engine.catalogue.complete_state().await?;
         let stats = self.engine.compact(CompactionMode::Forced).await?;
         self.engine.maintain_key_indexes(CompactionMode::Forced).await?;
         Ok(stats)
@@ -156,7 +158,8 @@ impl Store {
     /// Errors of [`Bucket::retain_cached`].
     pub async fn clean_caches(stores: &[&Self]) -> Result<()> {
         let Some(first) = stores.first() else { return Ok(()) };
-        let states: Vec<_> = stores.iter().map(|store| store.engine.catalogue.state()).collect();
+        let states = stores.iter().map(|store| store.engine.catalogue.complete_state());
+        let states = futures_util::future::try_join_all(states).await?;
         let parts = stores.iter().flat_map(|store| store.engine.key_indexes.part_names(store.engine.signal));
         let parts: Vec<String> = parts.collect();
         let mut names: HashSet<&str> = parts.iter().map(String::as_str).collect();

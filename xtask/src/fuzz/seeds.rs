@@ -50,9 +50,11 @@ fn origins(target: &str) -> &'static [Origin] {
         "grafana_alerting" => &[Tests("crates/migrate/src/grafana")],
         "incident_file" => &[Files("crates/incident/src/file", ".trefoil")],
         "jaeger" => &[Tests("crates/wire/src/jaeger")],
-        "key_index" => {
-            &[Files("crates/index/src/keys", ".manifest"), Files("crates/index/src/keys", ".keys")]
-        }
+        "key_index" => &[
+            Files("crates/index/src/keys", ".manifest"),
+            Files("crates/index/src/keys", ".keys"),
+            Files("crates/index/src/keys", ".labels"),
+        ],
         "log_file" => &[Tests("crates/logfile")],
         "logql" => &[Scripts("tests/scripts/logql"), Tests("crates/query/src/logql")],
         "logql_pipeline" => &[Scripts("tests/scripts/logql/eval"), Tests("crates/query/src/logql/run")],

@@ -118,6 +118,7 @@ async fn listings(bucket: &Bucket) {
         "sorted, and without names that only begin with the same letters"
     );
     assert_eq!(bucket.list("list/1").await.unwrap(), expected[6..]);
+    assert!(bucket.list_after("list", &expected[3].name).await.unwrap().ends_with(&expected[4..]));
     assert_eq!(bucket.list("nothing").await.unwrap(), []);
 
     let part = bucket.with_prefix("list/0").unwrap();

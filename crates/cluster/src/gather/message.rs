@@ -442,6 +442,7 @@ impl CountMessage {
             range,
             matchers,
             predicates,
+            fields: Vec::new(),
             projection: Projection { body: false, metadata: self.needs_metadata },
             reduction: Some(Arc::new(Reduction { names, grid, ..Reduction::default() })),
             direction,

@@ -201,6 +201,7 @@ pub fn selection(direction: Direction) -> Selection {
         projection: Projection::ALL,
         reduction: None,
         direction,
+        fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
         budget: ByteBudget::unbounded("query"),

@@ -17,6 +17,7 @@ fn selection() -> Selection {
         projection: Projection::ALL,
         reduction: None,
         direction: Direction::Forward,
+        fields: Vec::new(),
         limit_hint: None,
         row_limit: Some(1),
         budget: ByteBudget::unbounded("query"),

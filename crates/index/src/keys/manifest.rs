@@ -9,6 +9,9 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Magic and version at the start of a manifest.
 const MAGIC: &[u8; 4] = b"TFM\x01";
 
+/// Bits of classes that are stored inverted, because the first programs left them 0 and had none of these keys.
+const INVERTED_CLASSES: u8 = 0xf0;
+
 /// Description of a key index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Manifest {
@@ -29,7 +32,7 @@ pub struct IndexedBlock {
     pub min_ns: i64,
     /// Time of the newest row.
     pub max_ns: i64,
-    /// A bit for each class of keys that the index lacks. The class of a key is its two highest bits.
+    /// A bit for each class of keys that the index lacks.
     pub missing_classes: u8,
 }
 
@@ -69,7 +72,7 @@ impl Manifest {
         for block in &self.blocks {
             varint::put_bytes(&mut out, block.name.as_bytes());
             out.extend([block.min_ns, block.max_ns].into_iter().flat_map(i64::to_le_bytes));
-            out.push(block.missing_classes);
+            out.push(block.missing_classes ^ INVERTED_CLASSES);
         }
         for part in &self.parts {
             out.extend_from_slice(&part.hash.to_le_bytes());
@@ -85,12 +88,17 @@ impl Manifest {
     /// Reads the stored form.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Corrupt`], also for another version.
+    /// [`base::ErrorKind::Corrupt`]; [`base::ErrorKind::Invalid`] for a manifest of a newer program.
     pub fn decode(bytes: &[u8]) -> Result<Self> {
+        let damaged = || Error::corrupt("key index: the manifest is damaged");
         let checked =
             bytes.split_last_chunk().filter(|(content, sum)| xxh3_64(content).to_le_bytes() == **sum);
-        let manifest = checked.and_then(|(content, _)| Self::decode_unchecked(content));
-        manifest.ok_or_else(|| Error::corrupt("key index: the manifest is damaged or has another version"))
+        match checked.ok_or_else(damaged)?.0 {
+            [b'T', b'F', b'M', version @ 2..=u8::MAX, ..] => {
+                Err(Error::invalid(format!("key index: version {version} is newer than this program")))
+            }
+            content => Self::decode_unchecked(content).ok_or_else(damaged),
+        }
     }
 
     pub(super) fn decode_unchecked(bytes: &[u8]) -> Option<Self> {
@@ -101,7 +109,7 @@ impl Manifest {
                 name: str::from_utf8(varint::take_bytes(input)?).ok()?.into(),
                 min_ns: i64::from_le_bytes(take(input)?),
                 max_ns: i64::from_le_bytes(take(input)?),
-                missing_classes: u8::from_le_bytes(take(input)?),
+                missing_classes: u8::from_le_bytes(take(input)?) ^ INVERTED_CLASSES,
             });
         }
         while !input.is_empty() {

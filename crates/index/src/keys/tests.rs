@@ -45,7 +45,7 @@ fn index_of(blocks: std::ops::Range<u64>, count: u64, parts: &mut Parts) -> Mani
         name: block.to_string().into(),
         min_ns: -1,
         max_ns: 7,
-        missing_classes: 2,
+        missing_classes: 0xf2,
     };
     let entries = (0..)
         .zip(blocks.clone())
@@ -84,6 +84,7 @@ proptest! {
     fn any_bytes_are_decoded_without_a_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         decode_untrusted(&bytes);
         decode_untrusted(&[b"TFM\x01", &bytes[..]].concat());
+        decode_untrusted(&[b"TFL\x01\0\x01a", &bytes[..]].concat());
     }
 }
 

@@ -3,7 +3,7 @@
 
 use model::go_regex::GoRegex;
 use regex_syntax::hir::literal::{Extractor, Seq};
-use regex_syntax::hir::{Class, Hir, HirKind};
+use regex_syntax::hir::{Class, Hir, HirKind, Look};
 use std::sync::Arc;
 
 /// Shortest useful literal. Most lines contain shorter ones, and then it is cheaper to test each line.
@@ -138,12 +138,17 @@ pub fn lowercase_texts(regex: &GoRegex) -> Option<Vec<Vec<u8>>> {
 
 /// For each alternative of the expression, pieces of text in lower case, all of which its matches contain in some case.
 pub fn lowercase_pieces(regex: &GoRegex) -> Vec<Vec<Vec<u8>>> {
+    pieces_of_alternatives(regex, None)
+}
+
+/// The same with the byte `boundary` wherever a word must begin or end, as at `\b`.
+pub fn pieces_of_alternatives(regex: &GoRegex, boundary: Option<u8>) -> Vec<Vec<Vec<u8>>> {
     let Some(hir) = parse(regex) else { return vec![Vec::new()] };
     let alternatives = alternatives(without_groups(&hir));
     if alternatives.len() > ALTERNATIVES_MAX {
         return vec![Vec::new()];
     }
-    alternatives.iter().map(pieces).collect()
+    alternatives.iter().map(|hir| pieces(hir, boundary)).collect()
 }
 
 /// The expression without the capture groups around it.
@@ -179,8 +184,8 @@ fn split_alternation(hir: &Hir) -> Vec<Hir> {
     branches.iter().map(with_context).collect()
 }
 
-fn pieces(hir: &Hir) -> Vec<Vec<u8>> {
-    let mut collector = PieceCollector::default();
+fn pieces(hir: &Hir, boundary: Option<u8>) -> Vec<Vec<u8>> {
+    let mut collector = PieceCollector { boundary, ..PieceCollector::default() };
     collector.visit(hir);
     collector.finish_piece();
     collector.pieces
@@ -189,6 +194,7 @@ fn pieces(hir: &Hir) -> Vec<Vec<u8>> {
 /// Collects sequences of bytes that each match contains, in lower case.
 #[derive(Default)]
 struct PieceCollector {
+    boundary: Option<u8>,
     current: Vec<u8>,
     pieces: Vec<Vec<u8>>,
 }
@@ -208,6 +214,9 @@ impl PieceCollector {
                 Some(byte) => self.current.push(byte),
                 None => self.finish_piece(),
             },
+            HirKind::Look(Look::WordAscii | Look::WordUnicode | Look::Start | Look::End) => {
+                self.current.extend(self.boundary);
+            }
             // These match no bytes, so the text around them is contiguous.
             HirKind::Empty | HirKind::Look(_) => {}
             HirKind::Capture(capture) => self.visit(&capture.sub),

@@ -290,6 +290,14 @@ pub fn read_names(body: &PageBody<'_>) -> Result<Vec<String>> {
     decode_names(&raw)
 }
 
+/// Whether it is known that no row of a page has metadata called `name`.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn lacks_name(body: &PageBody<'_>, name: &str) -> Result<bool> {
+    Ok(!body.has(REST_TAG) && !read_names(body)?.iter().any(|other| other == name))
+}
+
 /// Names of all metadata of a page, also of those without a column.
 ///
 /// # Errors

@@ -1,6 +1,6 @@
 //! Scans a page: returns the rows that match a request.
 //!
-//! 1. The column filter tests conditions on texts. It may rule out the page.
+//! 1. The names of metadata may rule out the page, and so may the column filter, which tests conditions on texts.
 //! 2. The other conditions are tested, cheap ones first: times, keys, metadata, texts.
 //! 3. The row limit is applied.
 //! 4. Rows are returned, reduced if the request permits it.
@@ -12,7 +12,7 @@ use super::body_ends::BodyEnds;
 use super::column_filter::{ColumnFilter, SPARSE_ONE_IN};
 use super::contents::{ContentDictionary, ResultRows};
 use super::float_scan;
-use super::metadata_reader::MetadataReader;
+use super::metadata_reader::{MetadataReader, lacks_name};
 use super::page_scan::{CandidateRun, PageScan, RunSelection};
 use super::text_search::{self, TextBlock};
 use crate::bitmap::Bitmap;
@@ -45,6 +45,14 @@ pub fn scan(
     }
     if let Some(fields) = request.span_fields().filter(|_| span::has_columns(body)) {
         return spans::scan(body, runs, request, fields, stats);
+    }
+    for condition in request.conditions() {
+        if let Condition::Metadata(matcher) = condition
+            && !matcher.matches_empty()
+            && lacks_name(body, &matcher.name)?
+        {
+            return Ok(Vec::new());
+        }
     }
     let lines = if request.reads_bodies() { bodies::open_lines(body)? } else { None };
     let column_filter = lines.as_ref().map(|lines| ColumnFilter::new(lines, runs, request));

@@ -111,6 +111,9 @@ pub struct Header {
     pub writer: String,
     /// Random number, so that two writers never write the same bytes.
     pub nonce: u64,
+    /// Only in an outline: it has all blocks with rows from this time on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ns: Option<i64>,
 }
 
 /// Kind of a catalogue object.
@@ -134,6 +137,7 @@ impl Header {
             sequence,
             writer: writer.to_owned(),
             nonce,
+            since_ns: None,
         }
     }
 }

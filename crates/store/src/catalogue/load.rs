@@ -1,25 +1,26 @@
 //! Reading of the catalogue log.
 
 use super::entry::{Change, ObjectKind, decode};
-use super::{Catalogue, LogStatus, State, key_prefix, object_name, parse_name};
+use super::{Catalogue, LogStatus, State, key_prefix, object_name, parse_name, run_snapshot_job};
 use base::{Error, ErrorKind, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use std::sync::Arc;
 
 /// Number of entries that are fetched in parallel.
-const FETCHES_IN_FLIGHT: usize = 16;
+pub(super) const FETCHES_IN_FLIGHT: usize = 16;
+/// Usual size of a line in a snapshot.
+const LINE_BYTES: usize = 300;
 /// Number of attempts if objects are deleted while the log is read.
 const READS_MAX: usize = 5;
 
 /// Result of reading the whole log.
-struct LoadedLog {
-    state: State,
-    /// Number of the last entry, even if it cannot be read.
-    last: u64,
+pub(super) struct LoadedLog {
+    /// Has the number of the last entry, even if that cannot be read.
+    pub state: State,
     snapshots: Vec<u64>,
     entries: usize,
     /// Whether an entry, or the snapshot before the first entry, cannot be read.
-    is_damaged: bool,
+    pub is_damaged: bool,
 }
 
 impl Catalogue {
@@ -83,7 +84,7 @@ impl Catalogue {
         }
     }
 
-    async fn read_entry(&self, sequence: u64) -> Result<Change> {
+    pub(super) async fn read_entry(&self, sequence: u64) -> Result<Change> {
         let bytes = self.bucket.get(&object_name(self.signal, sequence, ObjectKind::Entry)).await?;
         let (header, change) = decode(&bytes)?;
         if header.sequence != sequence || header.kind != ObjectKind::Entry {
@@ -97,47 +98,56 @@ impl Catalogue {
 
     async fn read_snapshot(&self, sequence: u64) -> Result<State> {
         let bytes = self.bucket.get(&object_name(self.signal, sequence, ObjectKind::Snapshot)).await?;
-        let (header, change) = decode(&bytes)?;
-        if header.sequence != sequence || header.kind != ObjectKind::Snapshot {
-            return Err(Error::corrupt(format!(
-                "the object of catalogue snapshot {sequence} contains snapshot {}",
-                header.sequence
-            )));
+        run_snapshot_job(bytes.len() / LINE_BYTES, move || {
+            let (header, change) = decode(&bytes)?;
+            if header.sequence != sequence || header.kind != ObjectKind::Snapshot {
+                return Err(Error::corrupt(format!(
+                    "the object of catalogue snapshot {sequence} contains snapshot {}",
+                    header.sequence
+                )));
+            }
+            let mut state = State::default();
+            state.apply(sequence, &change);
+            Ok(state)
+        })
+        .await
+    }
+
+    async fn reload(&self, log: &mut LogStatus) -> Result<()> {
+        let now_ns = self.clock.now_ns();
+        let loaded = self.load_log().await?;
+        log.read_ns = Some(now_ns);
+        self.use_loaded(log, loaded);
+        Ok(())
+    }
+
+    /// Makes `loaded` the current state.
+    pub(super) fn use_loaded(&self, log: &mut LogStatus, loaded: LoadedLog) {
+        log.entries = loaded.entries;
+        log.lines = loaded.entries;
+        for sequence in loaded.snapshots {
+            if !log.snapshots.iter().any(|(other, _)| *other == sequence) {
+                log.snapshots.push((sequence, self.clock.now_ns()));
+            }
         }
-        let mut state = State::default();
-        state.apply(sequence, &change);
-        Ok(state)
+        log.snapshots.sort_unstable();
+        log.is_damaged = loaded.is_damaged;
+        self.state.store(Arc::new(loaded.state));
     }
 
     /// Reads the newest snapshot and the entries behind it.
-    async fn reload(&self, log: &mut LogStatus) -> Result<()> {
+    pub(super) async fn load_log(&self) -> Result<LoadedLog> {
         for _ in 0..READS_MAX {
-            let now_ns = self.clock.now_ns();
-            let loaded = match self.load_log().await {
-                Ok(loaded) => loaded,
+            match self.load_listed().await {
                 // A listed object was deleted because a newer snapshot has replaced it.
-                Err(e) if e.kind() == ErrorKind::Missing => continue,
-                Err(e) => return Err(e),
-            };
-            log.read_ns = Some(now_ns);
-            log.entries = loaded.entries;
-            log.lines = loaded.entries;
-            for sequence in loaded.snapshots {
-                if !log.snapshots.iter().any(|(other, _)| *other == sequence) {
-                    log.snapshots.push((sequence, now_ns));
-                }
+                Err(e) if e.kind() == ErrorKind::Missing => {}
+                loaded => return loaded,
             }
-            log.snapshots.sort_unstable();
-            log.is_damaged = loaded.is_damaged;
-            let mut state = loaded.state;
-            state.sequence = loaded.last;
-            self.state.store(Arc::new(state));
-            return Ok(());
         }
         Err(Error::unavailable("the catalogue changes faster than it can be read"))
     }
 
-    async fn load_log(&self) -> Result<LoadedLog> {
+    async fn load_listed(&self) -> Result<LoadedLog> {
         let listed = self.bucket.list(&key_prefix(self.signal)).await?;
         let named = listed.iter().filter_map(|object| parse_name(self.signal, &object.name));
         let (mut entries, mut snapshots) = (Vec::new(), Vec::new());
@@ -191,6 +201,7 @@ impl Catalogue {
             }
         }
         is_damaged |= state.sequence < last;
-        Ok(LoadedLog { state, last, snapshots, entries: count, is_damaged })
+        state.sequence = last;
+        Ok(LoadedLog { state, snapshots, entries: count, is_damaged })
     }
 }

@@ -5,6 +5,7 @@ use super::entry::{Change, Checkpoint, TakenRecords, Tombstone};
 use crate::block::BlockMeta;
 use base::unit::DAY_NS;
 use model::{Tenant, TimeRange};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use wal::Position;
@@ -19,6 +20,8 @@ const TAKEN_KEPT_NS: i64 = 30 * DAY_NS;
 pub struct State {
     /// Number of the last entry.
     pub sequence: u64,
+    /// Set after a start from an outline: blocks without a row from this time on may be missing.
+    pub(super) since_ns: Option<i64>,
     /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end, merged
     /// blocks take the position of their inputs.
     blocks: BTreeMap<Tenant, Arc<TenantBlocks>>,
@@ -73,6 +76,39 @@ impl State {
 
     /// Snapshot of the state at `now_ns`, as a change to an empty catalogue. Leaves out what nobody needs of logs that are gone.
     pub fn as_change(&self, now_ns: i64) -> Change {
+        Change {
+            added: self.all_blocks().map(|meta| (**meta).clone()).collect(),
+            ..self.without_blocks(now_ns)
+        }
+    }
+
+    /// The same with at most `count` blocks, the newest. Returns also the time from which on no other block has rows.
+    pub(super) fn outline(&self, count: usize, now_ns: i64) -> (i64, Change) {
+        let blocks = self.blocks.values().flat_map(|blocks| blocks.overlapping(TimeRange::ALL));
+        let mut ends_ns: Vec<_> = blocks.map(|block| Reverse(block.meta.max_ns)).collect();
+        let since_ns = match count < ends_ns.len() {
+            true => ends_ns.select_nth_unstable(count).1.0.saturating_add(1),
+            false => i64::MIN,
+        };
+        let newest =
+            self.tenants().flat_map(|tenant| self.blocks(tenant, TimeRange::new(since_ns, i64::MAX)));
+        (
+            since_ns,
+            Change { added: newest.map(|meta| (*meta).clone()).collect(), ..self.without_blocks(now_ns) },
+        )
+    }
+
+    /// Whether no block is missing. Work that changes or deletes blocks needs that.
+    pub fn is_complete(&self) -> bool {
+        self.since_ns.is_none()
+    }
+
+    /// Whether no block with rows in `range` is missing.
+    pub fn covers(&self, range: TimeRange) -> bool {
+        self.since_ns.is_none_or(|since_ns| since_ns <= range.start_ns)
+    }
+
+    fn without_blocks(&self, now_ns: i64) -> Change {
         let is_recent = |taken: &&TakenRecords| now_ns.saturating_sub(taken.at_ns) < TAKEN_KEPT_NS;
         let is_gone = |taken: &TakenRecords| taken.is_retirement() && !is_recent(&taken);
         let is_needed = |checkpoint: &Checkpoint| {
@@ -82,7 +118,7 @@ impl State {
         checkpoints.retain(is_needed);
         Change {
             reset: true,
-            added: self.all_blocks().map(|meta| (**meta).clone()).collect(),
+            added: Vec::new(),
             removed: self.removed.values().cloned().collect(),
             deleted: Vec::new(),
             checkpoints,
@@ -162,18 +198,26 @@ impl State {
 
     /// Blocks of `tenant` that may have rows in `range`. Rows with equal time are returned in the order of
     /// the blocks.
+    ///
+    /// # Panics
+    /// Unless the state [`State::covers`] the range.
     pub fn blocks(&self, tenant: &Tenant, range: TimeRange) -> Vec<Arc<BlockMeta>> {
+        assert!(self.covers(range), "older blocks are not read yet");
         let blocks = self.blocks.get(tenant).into_iter().flat_map(|blocks| blocks.overlapping(range));
         ListedBlock::in_order(blocks).cloned().collect()
     }
 
-    /// All blocks of `tenant`.
+    /// All blocks of `tenant` that the state has.
     pub(crate) fn blocks_of(&self, tenant: &Tenant) -> Option<&Arc<TenantBlocks>> {
         self.blocks.get(tenant)
     }
 
     /// Blocks of all tenants.
+    ///
+    /// # Panics
+    /// Unless the state [`State::is_complete`]: the caller would take the missing blocks for orphans.
     pub fn all_blocks(&self) -> impl Iterator<Item = &Arc<BlockMeta>> {
+        assert!(self.is_complete(), "older blocks are not read yet");
         self.blocks.values().flat_map(|blocks| blocks.all())
     }
 

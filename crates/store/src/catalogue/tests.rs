@@ -6,18 +6,18 @@ use model::{LabelsRef, RowColumns, RowRef, Stream, Tenant, TimeRange};
 use std::collections::BTreeSet;
 use wal::Position;
 
-const NOW_NS: i64 = 1_700_000_000 * SECOND_NS;
+pub(super) const NOW_NS: i64 = 1_700_000_000 * SECOND_NS;
 
-fn tenant() -> Tenant {
+pub(super) fn tenant() -> Tenant {
     Tenant::single()
 }
 
-fn open(bucket: &Bucket, writer: &str, clock: &Clock) -> Catalogue {
+pub(super) fn open(bucket: &Bucket, writer: &str, clock: &Clock) -> Catalogue {
     Catalogue::new(bucket.clone(), Signal::Line, writer.to_owned(), clock.clone())
 }
 
 /// Block with one row, so that its catalogue data can be read from its tail.
-fn block(number: i64) -> (BlockMeta, Bytes) {
+pub(super) fn block(number: i64) -> (BlockMeta, Bytes) {
     let text = format!("row {number}");
     let row = RowRef { ts_ns: number, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
     let rows = RowColumns::from_rows([row]);
@@ -26,7 +26,7 @@ fn block(number: i64) -> (BlockMeta, Bytes) {
 }
 
 /// Puts a block and commits it with a checkpoint.
-async fn add(catalogue: &Catalogue, number: i64) -> BlockMeta {
+pub(super) async fn add(catalogue: &Catalogue, number: i64) -> BlockMeta {
     let (meta, bytes) = block(number);
     catalogue.bucket.put(&meta.name, bytes).await.unwrap();
     let position = Position { segment: 1, sequence: number as u64 };

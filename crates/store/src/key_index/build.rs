@@ -54,7 +54,7 @@ impl Engine {
         }
         let part_bytes = self.part_bytes();
         let merger = self.work(mode, move || KeyMerger::of_entries(blocks, entries, part_bytes)).await?;
-        self.write_index(tenant, merger, mode).await
+        self.write_index(tenant, merger, &[], mode).await
     }
 
     /// Reads a block with one request and past the caches, which queries need, and returns what [`BlockKeys::finish`] does.
@@ -106,7 +106,7 @@ impl Engine {
             let manifests: Vec<_> = indexes.iter().map(|index| &index.manifest).collect();
             KeyMerger::of_indexes(&manifests, |name| state.has(&owner, name), part_bytes)
         };
-        let written = self.write_index(tenant, self.work(mode, open).await??, mode).await;
+        let written = self.write_index(tenant, self.work(mode, open).await??, inputs, mode).await;
         written.inspect_err(|error| {
             if error.kind() == ErrorKind::Corrupt {
                 inputs.iter().for_each(|index| index.is_damaged.store(true, Relaxed));
@@ -114,11 +114,12 @@ impl Engine {
         })
     }
 
-    /// Puts the parts of `merger`, then the manifest, whose name it returns.
+    /// Puts the parts of `merger`, which merges `inputs`, then the label summary and the manifest, whose name it returns.
     async fn write_index(
         &self,
         tenant: &Tenant,
         mut merger: KeyMerger,
+        inputs: &[Arc<KeyIndex>],
         mode: CompactionMode,
     ) -> Result<String> {
         loop {
@@ -134,17 +135,22 @@ impl Engine {
                 }
                 MergeStep::End(mut manifest) => {
                     manifest.written_ns = self.clock.now_ns();
-                    let bytes = self.work(mode, move || manifest.encode()).await?;
-                    let hash = xxhash_rust::xxh3::xxh3_128(&bytes);
-                    let name = format!("{}/{hash:032x}.manifest", manifest_folder(self.signal, tenant));
-                    return self.bucket.put(&name, bytes.into()).await.map(|()| name);
+                    let folder = manifest_folder(self.signal, tenant);
+                    let encode = move || {
+                        let bytes = manifest.encode();
+                        let name = format!("{folder}/{:032x}.manifest", xxhash_rust::xxh3::xxh3_128(&bytes));
+                        (Arc::new(KeyIndex::new(name, manifest)), bytes)
+                    };
+                    let (index, bytes) = self.work(mode, encode).await?;
+                    self.write_label_summary(tenant, &index, inputs, mode).await?;
+                    return self.bucket.put(&index.name, bytes.into()).await.map(|()| index.name.clone());
                 }
             }
         }
     }
 
     /// Runs `job` on the compute threads. In the background it then pauses as long.
-    async fn work<T: Send + 'static>(
+    pub(super) async fn work<T: Send + 'static>(
         &self,
         mode: CompactionMode,
         job: impl FnOnce() -> T + Send + 'static,

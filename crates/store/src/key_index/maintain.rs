@@ -3,7 +3,7 @@
 //! An index exists as soon as its manifest does, which is put last and deleted first. So an interrupted step leaves unused parts,
 //! or two indexes of the same block; later rounds remove both. Two processes that do this work at once do no harm either.
 
-use super::{BLOCKS_MIN, IndexSet, KeyIndex, REFRESH_NS, part_name, prefix};
+use super::{BLOCKS_MIN, IndexSet, KeyIndex, QUIET_NS, REFRESH_NS, part_name, prefix};
 use crate::block::BlockMeta;
 use crate::catalogue::{ListedBlock, State};
 use crate::compact::CompactionMode;
@@ -40,12 +40,18 @@ impl Engine {
         let is_large = |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
         let mut tenants: BTreeMap<Tenant, Vec<Object>> =
             state.tenants().filter(is_large).map(|tenant| (tenant.clone(), Vec::new())).collect();
-        if tenants.is_empty() && maintenance.was_empty {
+        let now_ns = self.clock.now_ns();
+        let is_current =
+            |(entry, at_ns): (u64, i64)| entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns));
+        let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
+        if tenants.is_empty() && maintenance.was_empty || is_quiet && !self.key_indexes.has_damage() {
             return Ok(());
         }
+        maintenance.finished = None;
         for object in self.bucket.list(&prefix(self.signal)).await? {
             // A tenant may be called like the prefix, and have its blocks here.
-            let is_ours = object.name.ends_with(".manifest") || object.name.ends_with(".keys");
+            let is_ours =
+                [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
             if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
                 tenants.entry(tenant).or_default().push(object);
             }
@@ -55,12 +61,23 @@ impl Engine {
         for (tenant, objects) in tenants {
             let maintained = async {
                 let set = self.intact_indexes(&tenant, &objects).await?;
+                if !set.newer.is_empty() {
+                    tracing::warn!(%tenant, "key indexes are of a newer program, and none are written; update, or delete keys/ in the bucket");
+                    return Ok(());
+                }
+                for index in &set.indexes {
+                    let name = index.summary_name();
+                    let is_stored = objects.iter().any(|object| object.name == name);
+                    self.renew_label_summary(&tenant, index, is_stored, mode).await?;
+                }
                 let set = self.update_indexes(&tenant, set, mode).await?;
                 maintenance.unused.extend(self.delete_unused(&tenant, &set, objects, &unused).await?);
                 Ok(())
             };
             result = maintained.await.and(result);
         }
+        maintenance.finished =
+            (result.is_ok() && maintenance.unused.is_empty()).then_some((state.sequence, now_ns));
         result
     }
 
@@ -77,7 +94,9 @@ impl Engine {
             let parts = index.map_or(&[][..], |index| &index.manifest.parts);
             let is_whole =
                 parts.iter().all(|part| has_size(part_name(self.signal, tenant, part), part.size_bytes));
-            if is_whole && index.is_some_and(|index| !index.is_damaged.load(Relaxed)) {
+            if is_whole && index.is_some_and(|index| !index.is_damaged.load(Relaxed))
+                || set.newer.contains(&name)
+            {
                 intact.push(name);
                 continue;
             }
@@ -150,7 +169,7 @@ impl Engine {
         Ok(metas)
     }
 
-    /// Deletes the parts among `objects` that have long been in no index. Returns the other unused ones with their times.
+    /// Deletes the parts and summaries among `objects` that have long been in no index. Returns the other unused ones with their times.
     async fn delete_unused(
         &self,
         tenant: &Tenant,
@@ -159,10 +178,11 @@ impl Engine {
         unused: &HashMap<String, i64>,
     ) -> Result<Vec<(String, i64)>> {
         let parts = set.indexes.iter().flat_map(|index| &index.manifest.parts);
-        let used: HashSet<String> = parts.map(|part| part_name(self.signal, tenant, part)).collect();
+        let mut used: HashSet<String> = parts.map(|part| part_name(self.signal, tenant, part)).collect();
+        used.extend(set.indexes.iter().map(|index| index.summary_name()));
         let (now_ns, mut waiting) = (self.clock.now_ns(), Vec::new());
         for Object { name, .. } in objects {
-            if !name.ends_with(".keys") || used.contains(&name) {
+            if name.ends_with(".manifest") || used.contains(&name) {
                 continue;
             }
             match unused.get(&name).copied().unwrap_or(now_ns) {

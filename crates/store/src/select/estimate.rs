@@ -4,7 +4,7 @@ use super::plan::{self, BlockPlan, ReadPlan};
 use crate::block::BlockMeta;
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
-use crate::key_index::find_blocks;
+use crate::key_index::{RowConditions, find_blocks};
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashSet;
@@ -32,9 +32,9 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
             estimate.heads.add(RowsEstimate { rows: run.rows, bytes: run.bytes });
         }
     }
-    let metas =
-        find_blocks(engine, (&selection.tenant, range), &plan.matchers, Some(&plan.request), &plan.stats)
-            .await;
+    let wanted =
+        RowConditions { matchers: &plan.matchers, request: Some(&plan.request), fields: &selection.fields };
+    let metas = find_blocks(engine, (&selection.tenant, range), wanted, &plan.stats).await?;
     let in_range =
         engine.catalogue.state().blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
     estimate.blocks_in_range = in_range.saturating_sub(metas.len()) as u64;

@@ -27,8 +27,11 @@ pub fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
     if !windows::counts_only(selection) || engine.peers.get().is_none_or(|peers| peers.queriers() < 2) {
         return Vec::new();
     }
-    let mut bytes_by_hour: BTreeMap<i64, u64> = BTreeMap::new();
-    for meta in engine.catalogue.state().blocks(&selection.tenant, selection.range) {
+    let (state, mut bytes_by_hour) = (engine.catalogue.state(), BTreeMap::<i64, u64>::new());
+    if !state.covers(selection.range) {
+        return Vec::new();
+    }
+    for meta in state.blocks(&selection.tenant, selection.range) {
         *bytes_by_hour.entry(meta.min_ns.div_euclid(HOUR_NS)).or_default() += meta.raw_bytes;
     }
     let piece_bytes = engine.config.tuning.count_piece.0;

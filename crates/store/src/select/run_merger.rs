@@ -174,13 +174,13 @@ impl RunMerger {
         }
     }
 
-    /// Whether the rows of `stream` in `source` overlap rows of the stream in another source. Such rows may
-    /// be duplicates.
-    pub fn overlaps_other_source(&self, stream: u32, source: u32) -> bool {
+    /// Whether the rows that `stream` has in `source` and `within` these keys overlap rows of the stream in another source. Such
+    /// rows may be duplicates.
+    pub fn overlaps_other_source(&self, stream: u32, source: u32, within: KeyRange) -> bool {
         let Some(state) = self.streams.get(stream as usize) else { return false };
         let own = state.source_keys.iter().find(|(other, _)| *other == source);
-        own.is_some_and(|(_, own)| {
-            state.source_keys.iter().any(|(other, keys)| *other != source && keys.overlaps(own))
+        own.and_then(|(_, own)| own.intersection(within)).is_some_and(|own| {
+            state.source_keys.iter().any(|(other, keys)| *other != source && keys.overlaps(&own))
         })
     }
 
@@ -208,8 +208,7 @@ impl RunMerger {
         }
     }
 
-    /// Group with spans that are returned as they are, although others may overlap them. Notes the times for which there are
-    /// others.
+    /// Group with a run that is returned as it is. Others may overlap it if it has spans, which are told the times of these.
     pub fn unmerged_group(&mut self, stream: u32, mut run: SourceRun) -> Option<OverlapGroup> {
         let state = self.streams.get_mut(stream as usize)?;
         if let (Some(own), RunRows::Spans(spans)) = (keys_of(self.order, &run.rows), &mut run.rows) {

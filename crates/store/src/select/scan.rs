@@ -8,7 +8,7 @@ use crate::block::BlockMeta;
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, StreamView};
-use crate::key_index::find_blocks;
+use crate::key_index::{RowConditions, find_blocks};
 use base::{Error, Lease, Result};
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
@@ -43,9 +43,20 @@ struct UnopenedBlock {
 
 /// Result of a background job.
 enum JobOutput {
-    BlockPlanned { source: u32, block: BlockPlan },
-    BlockSkipped { source: u32 },
-    TaskFinished { number: u64, expected: Vec<ExpectedRun>, output: TaskOutput, lease: Lease },
+    BlockPlanned {
+        source: u32,
+        block: BlockPlan,
+    },
+    BlockSkipped {
+        source: u32,
+    },
+    TaskFinished {
+        number: u64,
+        expected: Vec<ExpectedRun>,
+        output: TaskOutput,
+        needs_merge: bool,
+        lease: Lease,
+    },
 }
 
 /// Running selection.
@@ -161,9 +172,9 @@ impl Scan {
     /// Finds the heads and blocks that may have matching rows. The heads come first: rows that are flushed in
     /// between are then seen twice and merged, instead of being missed.
     async fn find_sources(&mut self, heads: &[Arc<Head>], deletions: &Deletions) -> Result<()> {
-        let Selection { tenant, range, matchers, stats, .. } = &self.selection;
-        let metas =
-            find_blocks(&self.engine, (tenant, *range), matchers, Some(&self.plan.request), stats).await;
+        let Selection { tenant, range, matchers, fields, stats, .. } = &self.selection;
+        let wanted = RowConditions { matchers, request: Some(&self.plan.request), fields };
+        let metas = find_blocks(&self.engine, (tenant, *range), wanted, stats).await?;
         let first_head = metas.len() as u32;
         if !deletions.is_empty() {
             let blocks = (0..).zip(metas.iter().map(|meta| (meta.received_min_ns, meta.received_max_ns)));
@@ -249,7 +260,11 @@ impl Scan {
                 || self.opening.values().any(|near| is_required(*near));
             // A task beyond those of all threads would only hold its rows longer.
             let computes_enough = self.computing.len() > self.engine.pool.threads();
-            if is_blocked || next.is_none() || self.running.len() >= self.parallel_tasks || computes_enough {
+            // Rows behind a slow task wait for it, so the client cannot say that it has enough.
+            let is_slow = |number: &u64| self.next_number - number >= 2 * self.parallel_tasks_max as u64;
+            let is_far_ahead = self.plan.is_limited && self.running.keys().next().is_some_and(is_slow);
+            let is_busy = self.running.len() >= self.parallel_tasks || computes_enough || is_far_ahead;
+            if is_blocked || next.is_none() || is_busy {
                 return Ok(());
             }
             if !self.start_task()? {
@@ -302,18 +317,32 @@ impl Scan {
         };
         let Some(task) = self.tasks.pop() else { return Ok(false) };
         let source = task.source;
-        let overlaps = |stream: u32| self.merger.overlaps_other_source(stream, source);
-        let has_overlap = |task: &ScanTask| task.expected.iter().any(|(stream, _)| overlaps(*stream));
+        // Rows in a time grid need no order, so those of a block are merged only at the times that another source has, too.
+        // Otherwise a run could be merged with its neighbour, and both need all columns.
+        let has_grid = self.selection.reduction.as_ref().is_some_and(|reduction| reduction.grid.is_some());
+        let overlaps = |stream: u32, keys: KeyRange| {
+            self.merger.overlaps_other_source(stream, source, if has_grid { keys } else { self.plan.keys })
+        };
+        let has_overlap =
+            |task: &ScanTask| task.expected.iter().any(|(stream, _)| overlaps(*stream, task.keys));
         if matches!(task.input, TaskInput::CountedBlock(..)) && has_overlap(&task) {
             self.plan_by_page(task);
             return Ok(true);
         }
-        let (task, read_tasks) = task.split_overlapping(self.plan.order, overlaps);
-        let request = match has_overlap(&task) && !self.plan.request.returns_spans() {
+        let (mut task, mut later_tasks) = task.split_overlapping(self.plan.order, overlaps);
+        let (has_overlap, needs_merge) = match task.input {
+            TaskInput::Pages(..) if has_grid => {
+                let (other, has_overlap) = task.split_pages(self.plan.order, overlaps);
+                later_tasks.extend(other);
+                (has_overlap, has_overlap)
+            }
+            _ => (has_overlap(&task), true),
+        };
+        let request = match has_overlap && !self.plan.request.returns_spans() {
             true => self.full_request.clone(),
             false => self.plan.request.clone(),
         };
-        self.tasks.extend(read_tasks);
+        self.tasks.extend(later_tasks);
         let number = self.next_number;
         self.next_number += 1;
         self.running.insert(number, task.keys.near);
@@ -330,7 +359,7 @@ impl Scan {
             if let Some((deletions, streams)) = deletions {
                 output = pool.run(move || output.without(&deletions, &streams)).await?;
             }
-            Ok(JobOutput::TaskFinished { number, expected, output, lease })
+            Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, lease })
         };
         match fetches {
             true => drop(self.jobs.spawn(finished)),
@@ -355,23 +384,28 @@ impl Scan {
                 self.opening.remove(&source);
                 Ok(!self.output.is_closed())
             }
-            JobOutput::TaskFinished { number, expected, output, lease } => {
+            JobOutput::TaskFinished { number, expected, output, needs_merge, lease } => {
                 self.running.remove(&number);
                 drop(lease);
-                let groups = self.merge_output(expected, output)?;
+                let groups = self.merge_output(expected, output, needs_merge)?;
                 self.send(groups).await
             }
         }
     }
 
     /// Passes the output of a task to the merger. Returns the groups that are now complete.
-    fn merge_output(&mut self, expected: Vec<ExpectedRun>, output: TaskOutput) -> Result<Vec<OverlapGroup>> {
+    fn merge_output(
+        &mut self,
+        expected: Vec<ExpectedRun>,
+        output: TaskOutput,
+        needs_merge: bool,
+    ) -> Result<Vec<OverlapGroup>> {
         let mut groups: Vec<OverlapGroup> = Vec::new();
         for (stream, run) in output.runs {
             self.lease.grow(run.rows.held_bytes())?;
-            match run.rows {
-                RunRows::Spans(_) => groups.extend(self.merger.unmerged_group(stream, run)),
-                _ => self.merger.add_run(stream, run),
+            match needs_merge && !matches!(run.rows, RunRows::Spans(_)) {
+                true => self.merger.add_run(stream, run),
+                false => groups.extend(self.merger.unmerged_group(stream, run)),
             }
         }
         for (stream, near) in &expected {
@@ -403,7 +437,11 @@ impl Scan {
             run.rows.project(self.selection.projection);
             with_keys.extend(keys_of(order, &run.rows).map(|keys| (keys, run)));
         }
-        with_keys.sort_by_key(|(keys, _)| keys.near);
+        match self.plan.request.returns_floats() {
+            // Queries of samples read all runs and sort them by their labels, which is nearly the order of a block.
+            true => with_keys.reverse(),
+            false => with_keys.sort_by_key(|(keys, _)| keys.near),
+        }
         // Goes from the last run to the first. The bound of a run is the nearest key of everything behind it.
         let mut bound = self.nearest_pending();
         let mut runs = Vec::with_capacity(with_keys.len());

@@ -112,15 +112,15 @@ impl ScanTask {
     pub fn split_overlapping(
         mut self,
         order: ReadOrder,
-        overlaps_other_source: impl Fn(u32) -> bool,
+        overlaps_other_source: impl Fn(u32, KeyRange) -> bool,
     ) -> (Self, Vec<Self>) {
         let (task_keys, source) = (self.keys, self.source);
         let mut read_tasks = Vec::new();
         if let TaskInput::CountedPages(block, pages) = &mut self.input {
             for (page, expected) in std::mem::take(pages) {
-                if expected.iter().any(|(stream, _)| overlaps_other_source(*stream)) {
-                    let keys = order.key_range(page.min_ns(), page.max_ns());
-                    let keys = keys.intersection(task_keys).unwrap_or(task_keys);
+                let keys = order.key_range(page.min_ns(), page.max_ns());
+                let keys = keys.intersection(task_keys).unwrap_or(task_keys);
+                if expected.iter().any(|(stream, _)| overlaps_other_source(*stream, keys)) {
                     let input = TaskInput::Pages(block.clone(), vec![page]);
                     read_tasks.push(Self { keys, expected, source, input });
                 } else {
@@ -130,6 +130,39 @@ impl ScanTask {
             }
         }
         (self, read_tasks)
+    }
+
+    /// Splits off the pages to read that have a run which overlaps another source, unless all have. Returns also whether the
+    /// remaining pages have such a run.
+    pub fn split_pages(
+        &mut self,
+        order: ReadOrder,
+        overlaps_other_source: impl Fn(u32, KeyRange) -> bool,
+    ) -> (Option<Self>, bool) {
+        let TaskInput::Pages(block, pages) = &mut self.input else { return (None, false) };
+        let mut expected = self.expected.as_slice();
+        let [mut apart, mut overlapping]: [(Vec<PagePlan>, Vec<ExpectedRun>); 2] = Default::default();
+        for page in std::mem::take(pages) {
+            let keys = page
+                .runs
+                .iter()
+                .filter_map(|run| order.key_range(run.min_ns, run.max_ns).intersection(self.keys));
+            let own = expected.split_off(..keys.clone().count()).unwrap_or_default();
+            let has_overlap =
+                own.iter().zip(keys).any(|((stream, _), keys)| overlaps_other_source(*stream, keys));
+            let (pages, runs) = if has_overlap { &mut overlapping } else { &mut apart };
+            runs.extend_from_slice(own);
+            pages.push(page);
+        }
+        debug_assert!(expected.is_empty(), "each run in the time range is expected");
+        if apart.0.is_empty() {
+            *pages = overlapping.0;
+            return (None, true);
+        }
+        let input = TaskInput::Pages(block.clone(), overlapping.0);
+        (*pages, self.expected) = apart;
+        let other = Self { keys: self.keys, expected: overlapping.1, source: self.source, input };
+        (Some(other).filter(|other| !other.expected.is_empty()), false)
     }
 
     /// All blocks with rows at this key or nearer must be open before the task starts. Only then is it known

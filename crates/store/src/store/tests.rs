@@ -10,6 +10,7 @@ mod downsampling;
 mod estimate;
 mod full_log;
 mod key_index;
+mod outline;
 mod requests;
 mod retention;
 mod signals;
@@ -108,6 +109,7 @@ fn selection(direction: Direction) -> Selection {
         projection: Projection::ALL,
         reduction: None,
         direction,
+        fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
         budget: ByteBudget::unbounded("query"),

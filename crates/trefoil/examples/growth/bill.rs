@@ -1,7 +1,7 @@
 //! Requests and bytes to the object store in a day, beside the least that Loki, Mimir and Tempo need with their default sizes.
 //!
 //! The day is replayed without pauses: rows of two hours, a flush, a dashboard over all rows so far, and after every fourth flush a
-//! merge, as the background work does. What a server asks by the clock is counted for ten minutes.
+//! merge, as the background work does. What a server asks by the clock is counted for an hour.
 
 use crate::corpus::{self, Corpus};
 use crate::object_store::Traffic;
@@ -18,9 +18,9 @@ use std::time::Duration;
 /// Flushes of a day, by `ingester.max_chunk_age`. Loki's chunks and Mimir's blocks have the same age.
 const FLUSHES: u64 = 12;
 const FLUSHES_PER_MERGE: u64 = 4;
-/// The longest interval of periodic work, and how often it passes in a day.
-const IDLE: Duration = Duration::from_secs(605);
-const IDLE_PER_DAY: u64 = 144;
+/// Time in which all periodic work is done at least once, and how often it passes in a day.
+const IDLE: Duration = Duration::from_secs(3665);
+const IDLE_PER_DAY: u64 = 24;
 /// Panels of each signal's dashboard.
 const PANELS: u64 = 3;
 /// Prices of S3 in dollars for a million requests.
@@ -95,6 +95,7 @@ pub async fn run(options: &Options) -> Result<()> {
             book(1, 1);
         }
     }
+    println!("counting the requests of an idle server for an hour");
     tokio::time::sleep(IDLE).await;
     book(3, IDLE_PER_DAY);
     println!("a day of {} lines, {} samples and {spans} spans", lines.line_count(), scrapes.sample_count());
@@ -104,16 +105,23 @@ pub async fn run(options: &Options) -> Result<()> {
         ("Mimir", mimir(scrapes.sample_count() as u64)),
         ("Tempo", tempo(spans as u64)),
     ];
+    let (mut our_sum, mut their_sum) = (print("no signal", &bills.remove("").unwrap_or_default()), [0.0; 3]);
     for (signal, (peer, theirs)) in [Signal::Line, Signal::Sample, Signal::Span].into_iter().zip(peers) {
         let (ours, theirs) =
             (print(signal.name(), &bills.remove(signal.name()).unwrap_or_default()), print(peer, &theirs));
-        let [requests, bytes, price] = std::array::from_fn(|at| ours[at] / theirs[at]);
-        println!(
-            "  as a share of {peer}: requests {requests:.2}, bytes {bytes:.2}, price of requests {price:.2}\n"
-        );
+        print_shares(peer, ours, theirs);
+        our_sum = std::array::from_fn(|at| our_sum[at] + ours[at]);
+        their_sum = std::array::from_fn(|at| their_sum[at] + theirs[at]);
     }
-    print("no signal", &bills.remove("").unwrap_or_default());
+    print_shares("all three, with the requests for no signal", our_sum, their_sum);
     Ok(())
+}
+
+fn print_shares(peer: &str, ours: [f64; 3], theirs: [f64; 3]) {
+    let [requests, bytes, price] = std::array::from_fn(|at| ours[at] / theirs[at]);
+    println!(
+        "  as a share of {peer}: requests {requests:.3}, bytes {bytes:.2}, price of requests {price:.3}\n"
+    );
 }
 
 /// Prints a bill. Returns its requests, bytes and price.

@@ -42,6 +42,17 @@ pub fn trace_of_day(id: [u8; 16], day: usize) -> [u8; 16] {
     (u128::from_be_bytes(id) ^ (u128::from(id_of_day(0, day)) * (1 << 64 | 1))).to_be_bytes()
 }
 
+/// Digits that the copy for `day` has before the numbers of orders.
+pub fn order_prefix(day: usize) -> String {
+    (100_000 + day).to_string()
+}
+
+/// Start of the number of an order in `line`.
+pub fn order_start(line: &[u8]) -> Option<usize> {
+    const BEFORE: &[u8] = b" for order ";
+    memchr::memmem::find(line, BEFORE).map(|at| at + BEFORE.len())
+}
+
 /// The id with these digits.
 pub fn parse_id(digits: &[u8]) -> Option<u64> {
     u64::from_str_radix(str::from_utf8(digits).ok().filter(|text| text.len() == ID_DIGITS)?, 16).ok()
@@ -114,6 +125,9 @@ impl Day {
                     (Signal::Span, Some(id)) => *id = trace_of_day(*id, day),
                     (Signal::Line, _) if day > 0 => change_line(&mut body, day, &rare_word),
                     _ => {}
+                }
+                if let Some(at) = order_start(&body).filter(|_| self.signal == Signal::Line) {
+                    body.splice(at..at, order_prefix(day).into_bytes());
                 }
                 let metadata = (!row.metadata.is_empty()).then(|| labels_of_day(row.metadata, day));
                 let metadata = metadata.as_ref().map_or(LabelsRef::EMPTY, Labels::as_ref);

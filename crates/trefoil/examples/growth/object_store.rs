@@ -65,7 +65,7 @@ impl ObjectStore {
             Traffic { writes: writes as u64, reads: u64::from(writes == 0), bytes: bytes as u64 };
     }
 
-    fn list(&self, prefix: &str, is_flat: bool) -> std::io::Result<Response> {
+    fn list(&self, prefix: &str, after: &str, is_flat: bool) -> std::io::Result<Response> {
         let (mut folders, mut items) = (vec![prefix.to_owned()], Vec::new());
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(self.folder.join(&folder)).into_iter().flatten().flatten() {
@@ -74,6 +74,7 @@ impl ObjectStore {
                 match (metadata.is_dir(), is_flat) {
                     (true, true) => items.push(format!("<CommonPrefixes><Prefix>{name}/</Prefix></CommonPrefixes>")),
                     (true, false) => folders.push(format!("{name}/")),
+                    (false, _) if name.as_str() <= after => {}
                     (false, _) => items.push(format!(
                         "<Contents><Key>{name}</Key><Size>{}</Size><LastModified>2100-01-01T00:00:00Z</LastModified></Contents>",
                         metadata.len()
@@ -133,7 +134,8 @@ async fn answer(
             std::fs::remove_file(store.folder.join(name)).map(|()| StatusCode::NO_CONTENT.into_response())
         }
         _ if name.is_empty() => {
-            store.list(query.get("prefix").map_or("", String::as_str), query.contains_key("delimiter"))
+            let text = |name: &str| query.get(name).map_or("", String::as_str);
+            store.list(text("prefix"), text("start-after"), query.contains_key("delimiter"))
         }
         _ => {
             let range = headers.get("range").and_then(|range| range.to_str().ok());

@@ -1,6 +1,8 @@
 //! Questions, with the numbers of results that they must have. They go over all days unless their names say otherwise.
 
-use crate::copies::{Day, ID_DIGITS, id_of_day, name_of_day, parse_id, trace_of_day};
+use crate::copies::{
+    Day, ID_DIGITS, id_of_day, name_of_day, order_prefix, order_start, parse_id, trace_of_day,
+};
 use base::unit::{DAY_NS, SECOND_NS};
 use model::{RowRef, Signal};
 use std::ops::RangeInclusive;
@@ -102,10 +104,20 @@ fn of_lines(day: &Day, days: usize, all: Period, last: Period) -> Vec<Question> 
     let in_text =
         ids(day, |row| row.body.get(field.find(row.body)? + field.needle().len()..)?.get(..ID_DIGITS));
     let in_metadata = ids(day, |row| Some(row.metadata.get("trace_id")?.as_bytes()));
+    let order = |row: RowRef<'_>| -> Option<u64> {
+        str::from_utf8(&row.body[order_start(row.body)?..]).ok()?.lines().next()?.parse().ok()
+    };
+    let orders: Vec<u64> = day.rows().filter_map(order).collect();
     let lines = |filter: String| all.logql(&format!("{{kind=~\".+\"}} {filter}"));
     vec![
         each("a request id in the text", &in_text, days, |id, day| {
             lines(format!("|= \"{:016x}\"", id_of_day(id, day))).exactly(1)
+        }),
+        each("a request id as a field", &in_text, days, |id, day| {
+            lines(format!("| logfmt | request_id=\"{:016x}\"", id_of_day(id, day))).exactly(1)
+        }),
+        each("an order number as a word", &orders, days, |order, day| {
+            lines(format!("|~ `\\b{}{order}\\b`", order_prefix(day)))
         }),
         each("a trace id in metadata", &in_metadata, days, |id, day| {
             lines(format!("| trace_id=\"{:016x}\"", id_of_day(id, day))).exactly(1)

@@ -20,7 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 use store::block::BlockMeta;
-use store::catalogue::{Catalogue, Change};
+use store::catalogue::{Catalogue, Change, OUTLINE_ENTRIES};
 
 const REAL_DAYS: usize = 10;
 /// Keys of each block that is not real.
@@ -48,15 +48,18 @@ async fn bench_catalogue(options: &Options, day: &Day, bucket: &Path, blocks: us
     let Cost { cpu_ms, requests, bytes, .. } = server.restart().await?;
     println!("\n{blocks} blocks of a year");
     println!("  start: {cpu_ms:.0} CPU ms, {requests} requests, {:.1} MB read", bytes as f64 / 1e6);
+    let search = Period::until(day.end_ns, HOUR_NS).search("{ status = error }");
+    let (first, again) = (server.ask(&search).await?, server.ask(&search).await?);
+    println!(
+        "  errors of the last hour: {:.1} CPU ms, {} requests; again: {:.1} CPU ms",
+        first.cpu_ms, first.requests, again.cpu_ms
+    );
     let [cold_ms, requests, mb, _, distant_ms, later_ms, later_requests, again_ms] =
         measure(&mut server, &questions::trace_by_id(day, REAL_DAYS)).await?;
     println!(
         "  a trace by id, cold: {cold_ms:.1} CPU ms, {requests} requests, {mb:.1} MB, {distant_ms:.0} ms at 30 ms"
     );
     println!("  later: {later_ms:.1} CPU ms, {later_requests:.1} requests; again: {again_ms:.1} CPU ms");
-    let search = Period::until(day.end_ns, HOUR_NS).search("{ status = error }");
-    server.ask(&search).await?;
-    println!("  errors of the last hour: {:.1} CPU ms", server.ask(&search).await?.cpu_ms);
     for body in bodies(Signal::Span, 1) {
         server.write(Signal::Span, body).await?;
     }
@@ -83,6 +86,10 @@ async fn add_blocks(folder: &Path, count: usize, end_ns: i64) -> Result<()> {
         entries.extend((0..KEYS_PER_BLOCK).map(|_| entry(random.random(), number as u32)));
     }
     catalogue.commit(&Change { added, ..Change::default() }).await?;
+    // A start finds half as many entries behind the outline as there can be.
+    while catalogue.state().sequence < OUTLINE_ENTRIES * 3 / 2 {
+        catalogue.commit(&Change::default()).await?;
+    }
     let mut merger = KeyMerger::of_entries(indexed, entries, 16 << 20);
     loop {
         match merger.step()? {

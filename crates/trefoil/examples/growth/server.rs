@@ -74,15 +74,19 @@ impl Server {
         bail!("the server was not ready within two minutes")
     }
 
-    /// Starts the server anew with empty caches. Returns the cost until it is ready.
+    /// Starts the server anew with empty caches. Returns the cost until shortly after it is ready.
     pub async fn restart(&mut self) -> Result<Cost> {
         self.child.kill()?;
         self.child.wait()?;
         std::fs::remove_dir_all(self.dir.path().join("data"))?;
         self.child = spawn(&self.program, self.dir.path())?;
-        let ((), cost) = self.measure(self.wait_until_ready()).await?;
-        // Work that follows a start must not count for the first question.
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        let start = async {
+            self.wait_until_ready().await?;
+            // Work that follows belongs to the start, not to the first question.
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            Ok(())
+        };
+        let ((), cost) = self.measure(start).await?;
         Ok(cost)
     }
 

@@ -18,7 +18,7 @@ use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
 use base::metrics::Registry;
 use base::{Clock, Pool};
-use bucket::Bucket;
+use bucket::{Bucket, OtherServers};
 use cluster::Members;
 use cluster::disk_list::DiskList;
 use cluster::gossip::{self, Gossip, MemberMetrics};
@@ -106,8 +106,7 @@ impl ClusterNode {
         let (name, disk): (Arc<str>, _) = (own_name(config).into(), disk_id::of(&config.wal_directory()));
         let disks = Arc::new(DiskList::new(bucket.clone(), Clock::System));
         let kvstore = &config.common.ring.kvstore;
-        let is_alone = config.memberlist.join_members.is_empty() && !kvstore.is_used() && roles == Role::ALL;
-        if is_alone {
+        if config.memberlist.join_members.is_empty() && !kvstore.is_used() && roles == Role::ALL {
             let address = format!("127.0.0.1:{}", config.server.http_listen_port);
             let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
             find_missing(&disks, &members).await;
@@ -117,6 +116,7 @@ impl ClusterNode {
             if let Some(lost) = LostRows::of(&members.view()) {
                 tracing::warn!("{lost}");
             }
+            watch_other_servers(bucket, &members, OtherServers::None);
             return Ok(Self {
                 members,
                 metrics,
@@ -155,6 +155,7 @@ impl ClusterNode {
         }));
         gossip.join().await?;
         find_missing(&disks, &members).await;
+        watch_other_servers(bucket, &members, OtherServers::Announcing);
         let network = Network { client, services, security, gossip, stop, server };
         let readiness = Readiness::new(Some("joining the cluster"));
         Ok(Self {
@@ -443,6 +444,17 @@ impl ClusterNode {
             let _ = network.server.await;
         }
     }
+}
+
+/// Tells `bucket` who else uses it: the `expected` servers, unless there are older nodes, or disks of servers that are no members.
+fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
+    let members = members.clone();
+    bucket.set_other_servers(move || {
+        let view = members.view();
+        let all_announce = view.members().iter().all(|status| status.member.announces_changes());
+        let are_known = view.knows_disks() && view.missing_disks().is_empty();
+        if all_announce && are_known { expected } else { OtherServers::Unknown }
+    });
 }
 
 /// Finds out which ingesters have rows in no block, before this node answers queries.

@@ -23,7 +23,7 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
     let tracker = HaTracker::new(config.ha_tracker_failover_timeout.ns());
     let admission = Arc::new(AdmissionState::new(tracker));
     if config.enable_ha_tracker {
-        let documents = Documents::new(bucket.with_prefix("ha-tracker")?);
+        let documents = Documents::unwatched(bucket.with_prefix("ha-tracker")?);
         let interval = config.ha_tracker_update_timeout.duration().max(Duration::from_secs(1));
         let first = exchange(&admission, &documents, interval);
         match tokio::time::timeout(START_TIMEOUT, first).await {

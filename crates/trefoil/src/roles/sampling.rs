@@ -24,7 +24,7 @@ pub fn start(
     let sampler = Sampler::new(SamplerParts {
         select: traces.select.clone(),
         operate: traces.operate.clone(),
-        documents: Documents::new(bucket.with_prefix("sampling")?),
+        documents: Documents::unwatched(bucket.with_prefix("sampling")?),
         limits: limits.clone(),
         clock: Clock::System,
         tenants: Box::new(move || store.tenants_with_blocks()),

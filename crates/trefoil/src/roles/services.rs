@@ -87,7 +87,8 @@ pub async fn start(
     let alertmanager = alertmanager::start(config, &by_signal.logs, bucket, registry, &owners)?;
     let query_memory = api::context::query_memory(config);
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
-    let detail = Arc::new(DetailRequests::new(Documents::new(bucket.with_prefix("detail")?), Clock::System));
+    let unwatched = |folder| bucket.with_prefix(folder).map(Documents::unwatched);
+    let detail = Arc::new(DetailRequests::new(unwatched("detail")?, Clock::System));
     let mut rules = ruler::start(&RulerParts {
         config,
         stores,
@@ -107,7 +108,6 @@ pub async fn start(
     sampling::start(stores, &by_signal.traces, bucket, limits, node.maintenance())?;
     let append = by_signal.metrics.append.clone();
     let name = node.name_in_cluster();
-    let name_of_node = name.clone();
     let shared_limits = node.limits(limits.clone());
     let span_metrics = node.join_service_graphs(SpanMetrics::new(
         append,
@@ -125,14 +125,14 @@ pub async fn start(
     context.incidents.encoder = Some(super::open::ENCODER);
     context.detail = Some(detail);
     context.span_metrics = Some(span_metrics.clone());
-    context.documents = Some(Documents::new(bucket.with_prefix("web")?));
+    context.documents = Some(unwatched("web")?);
     super::kubernetes::provide_boards(&context, registry)?;
     // An operator who names the file gives it to each node, and takes tokens back by changing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
     let documents = Documents::new(bucket.with_prefix(ACCESS_FOLDER)?);
     context.shared_tokens = Some(SharedTokens::new(documents, disk));
-    context.audit = audit_log(config, &context, name_of_node)?;
+    context.audit = audit_log(config, &context, node.name_in_cluster())?;
     context.registry = registry.clone();
     context.process = Arc::new(process);
     context.cluster = Arc::new(node.http_cluster(older_blocks));
@@ -161,7 +161,7 @@ fn audit_log(
 
 /// Loads the metadata of metrics, and stores them from now on.
 fn keep_metric_metadata(context: &api::Context, bucket: &Bucket) -> Result<Arc<StoredMetricMetadata>> {
-    let documents = Documents::new(bucket.with_prefix("metadata")?);
+    let documents = Documents::unwatched(bucket.with_prefix("metadata")?);
     let metadata = Arc::new(StoredMetricMetadata::new(context.admission.clone(), documents));
     tokio::spawn(metadata.clone().run());
     Ok(metadata)

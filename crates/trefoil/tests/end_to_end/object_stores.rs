@@ -1,9 +1,11 @@
 //! Data in S3 and Azure Blob Storage survives the loss of the server and its disk.
 
+use crate::command_line::{run, trefoil};
 use crate::server::Server;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 /// Bucket and credentials of the servers that `.ci/servers` starts; not secret.
 const BUCKET: &str = "trefoil-test";
@@ -70,6 +72,41 @@ fn a_missing_bucket_is_named_at_the_start() {
     let err = String::from_utf8(done.stderr).unwrap();
     assert_eq!(done.status.code(), Some(1), "{err}");
     assert!(err.contains("no-such-bucket") && err.contains("does not exist; create it"), "{err}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_idle_server_does_not_list_its_bucket_and_sees_a_restore() {
+    let Some(endpoint) = endpoint_from_env("TREFOIL_TEST_S3_ENDPOINT") else { return };
+    let s3 = format!("s3: {{endpoint: '{endpoint}', bucketnames: {BUCKET}, {S3}}}");
+    let (mut server, mut source) =
+        (Server::new(&format!("storage: {{{}, {s3}}}", own_prefix("idle"))), Server::new(""));
+    server.add_config("alertmanager: {poll_interval: 1s}\nruler: {enable_api: true, poll_interval: 1s}\n");
+    tokio::join!(server.start(), source.start());
+    let stream = Stream::generate("restored", &base::Clock::System.now_ns().to_string());
+    source.push(&stream.body()).await;
+    source.flush().await;
+    let (folder, config) =
+        (source.dir().join("backup"), |of: &Server| format!("-config.file={}", of.config().display()));
+    run(trefoil(&["backup"]).arg(&folder).arg(config(&source)));
+
+    // Rules and silences are looked for twice a second, and other things once each at first.
+    let listings =
+        async || server.metric("loki_objstore_bucket_operations_total", "operation=\"iter\"").await;
+    let (mut known, mut since, began) = (listings().await, Instant::now(), Instant::now());
+    while since.elapsed() < Duration::from_secs(5) {
+        assert!(began.elapsed() < Duration::from_secs(60), "the server goes on listing: {known}");
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        let count = listings().await;
+        if std::mem::replace(&mut known, count) != count {
+            since = Instant::now();
+        }
+    }
+    run(trefoil(&["restore"]).arg(&folder).arg(config(&server)));
+    let began = Instant::now();
+    while stream.read(&server).await != stream.rows {
+        assert!(began.elapsed() < Duration::from_secs(150), "the restored lines are missing");
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
 }
 
 /// Setting for objects apart from those of other tests and runs: a server that merges theirs reads more than its own.

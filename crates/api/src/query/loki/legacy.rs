@@ -6,9 +6,8 @@ use crate::query::loki::query::{range_query, run_range};
 use crate::query::{QueryRequest, json_response};
 use axum::extract::Path;
 use model::labels::GoQuoted;
-use model::{QueryResult, ResultStream, StreamStats};
+use model::{QueryResult, ResultStream};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 
 /// `/api/prom/query`: returns lines. `regexp` adds a line filter to the query.
 pub async fn query(request: QueryRequest) -> HttpResult {
@@ -41,19 +40,15 @@ pub fn stream_json(stream: &ResultStream) -> Value {
 
 /// `/api/prom/label`
 pub async fn label_names(request: QueryRequest) -> HttpResult {
-    let streams = labels::selected_streams(&request).await?;
-    let encode = |streams: &[StreamStats]| values_json(&labels::label_names(streams));
-    Ok(json_response(request.encode_streams(streams, encode).await?))
+    labels::respond(&request, None, values_json).await
 }
 
 /// `/api/prom/label/{name}/values`
 pub async fn label_values(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
-    let streams = labels::selected_streams(&request).await?;
-    let encode = move |streams: &[StreamStats]| values_json(&labels::label_values(streams, &name));
-    Ok(json_response(request.encode_streams(streams, encode).await?))
+    labels::respond(&request, Some(&name), values_json).await
 }
 
-fn values_json(texts: &BTreeSet<&str>) -> Vec<u8> {
+fn values_json(texts: &[String]) -> Vec<u8> {
     let body = if texts.is_empty() { json!({}) } else { json!({ "values": texts }) };
     body.to_string().into_bytes()
 }

@@ -8,7 +8,7 @@ use crate::shared::join::{Join, trace_id};
 use base::{Error, Result};
 use model::filter::TimeSet;
 use model::go_regex::GoRegex;
-use model::{Matcher, Needle, Predicate};
+use model::{FieldValue, MatchOp, Matcher, Needle, Predicate};
 use std::sync::Arc;
 
 /// Most labels that pushed-down label filters may name. Each label doubles the number of selections, because
@@ -22,6 +22,8 @@ pub struct Pushdown {
     pub predicates: Vec<Predicate>,
     /// Conditions on labels. Where a stream lacks the label, they apply to the metadata of its rows.
     pub label_matchers: Vec<Matcher>,
+    /// Values that filters after a parser ask for.
+    pub fields: Vec<FieldValue>,
     /// Stages for the engine. They rely on the store having applied all conditions above.
     pub remaining_stages: Vec<Stage>,
     /// Place of evaluation of each stage, in the order of the query.
@@ -52,6 +54,7 @@ impl Pushdown {
         let mut pushdown = Self {
             predicates: Vec::new(),
             label_matchers: Vec::new(),
+            fields: required_fields(stages),
             remaining_stages: Vec::new(),
             placements: Vec::with_capacity(stages.len()),
         };
@@ -136,6 +139,23 @@ impl Pushdown {
         self.label_matchers.extend(matchers.into_iter().cloned());
         Placement::Store
     }
+}
+
+/// Values that each line which passes `stages` has: those of `=` after `json` or `logfmt`, until another stage sets labels or text.
+fn required_fields(stages: &[Stage]) -> Vec<FieldValue> {
+    let is_parser = |stage: &&Stage| matches!(stage, Stage::Json(_) | Stage::Logfmt { .. });
+    let plain = stages.iter().take_while(|stage| is_parser(stage) || stage.properties().is_filter());
+    let mut matchers = Vec::new();
+    for stage in plain.skip_while(|stage| !is_parser(stage)) {
+        if let Stage::LabelFilter(filter) = stage {
+            // The collected matchers must hold, whatever else the filter has.
+            collect_matchers(filter, &mut matchers);
+        }
+    }
+    matchers.retain(|matcher| {
+        matcher.op == MatchOp::Equal && !matcher.value.is_empty() && is_stored_label(&matcher.name)
+    });
+    matchers.iter().map(|m| FieldValue { name: m.name.to_string(), value: m.value.to_string() }).collect()
 }
 
 /// Collects the matchers of `filter`. Returns false if the filter is more than matchers that must all hold.

@@ -10,13 +10,17 @@ use crate::shared::eval::series::matrix_bytes;
 use crate::shared::join::Joins;
 use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
 use model::{
-    Estimate, Labels, LabelsBuilder, Limits, MatchOp, Matcher, Predicate, QueryResult, ResultLine,
-    ResultStream, ScanCounts, ScanStats, Select, Selection, Signal, Stream, StreamQuery, Tenant, TimeRange,
+    Estimate, FieldValue, Labels, LabelsBuilder, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate,
+    QueryResult, ResultLine, ResultStream, ScanCounts, ScanStats, Select, Selection, Signal, Stream,
+    StreamQuery, Tenant, TimeRange,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
+
+/// Shortest value of a field that is searched as a text.
+const ID_BYTES_MIN: usize = 6;
 
 /// Store, limits, budget and cost of one query.
 pub(super) struct QueryContext<'a> {
@@ -76,6 +80,7 @@ impl<'a> QueryContext<'a> {
         let selection = |(tenant, matchers): (&Tenant, Vec<Matcher>)| Selection {
             matchers,
             predicates: pushdown.predicates.clone(),
+            fields: pushdown.fields.clone(),
             stats: self.scan.clone(),
             ..Selection::new(tenant.clone(), Signal::Line, range, self.budget.clone())
         };
@@ -85,6 +90,10 @@ impl<'a> QueryContext<'a> {
         for same_label in label_matchers.chunk_by(|a, b| a.name == b.name) {
             selections =
                 selections.into_iter().flat_map(|selection| split_by_label(selection, same_label)).collect();
+        }
+        if let Some(field) = pushdown.fields.iter().find(|field| is_searched_as_text(&field.value)) {
+            selections =
+                selections.into_iter().flat_map(|selection| split_by_field(selection, field)).collect();
         }
         selections
     }
@@ -254,4 +263,27 @@ fn split_by_label(selection: Selection, conditions: &[&Matcher]) -> [Selection; 
     without_label.matchers.extend(compare_to_empty(MatchOp::Equal));
     without_label.predicates.extend(conditions.map(Predicate::Metadata));
     [with_label, without_label]
+}
+
+/// Whether the value of a field looks like an id. Then few lines have its text, and searching for that is quicker than parsing.
+fn is_searched_as_text(value: &str) -> bool {
+    let is_plain = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
+    is_plain && value.len() >= ID_BYTES_MIN && value.bytes().any(|byte| byte.is_ascii_digit())
+}
+
+/// Divides `selection` by where its rows may have `field`: in a label of the stream, in metadata, or else in their text.
+fn split_by_field(selection: Selection, field: &FieldValue) -> [Selection; 3] {
+    let compare_to_empty = |op| Matcher::new(&field.name, op, "").ok();
+    let [in_label, mut in_text] = [MatchOp::NotEqual, MatchOp::Equal].map(|op| {
+        let mut part = selection.clone();
+        part.matchers.extend(compare_to_empty(op));
+        part
+    });
+    let mut in_metadata = in_text.clone();
+    in_metadata.predicates.extend(compare_to_empty(MatchOp::NotEqual).map(Predicate::Metadata));
+    in_text.predicates.extend(compare_to_empty(MatchOp::Equal).map(Predicate::Metadata));
+    // JSON and logfmt can write any of its bytes as an escape.
+    let any = vec![Needle::text(field.value.as_bytes()), Needle::text(b"\\u00")];
+    in_text.predicates.push(Predicate::Line(LineFilter { negated: false, any }));
+    [in_label, in_metadata, in_text]
 }

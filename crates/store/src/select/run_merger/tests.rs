@@ -98,7 +98,9 @@ fn check(
             break;
         }
         let mut task = pending.swap_remove(pick % pending.len());
-        if task.is_block && !merger.overlaps_other_source(number, task.source) {
+        if task.is_block
+            && !merger.overlaps_other_source(number, task.source, KeyRange { near: i64::MAX, far: i64::MIN })
+        {
             task.run.rows.project(projection);
         }
         merger.add_run(number, task.run);

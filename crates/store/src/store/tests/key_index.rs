@@ -2,7 +2,7 @@
 
 use super::*;
 use base::unit::{DAY_NS, HOUR_NS};
-use model::{LineFilter, Needle, Predicate};
+use model::{FieldValue, LineFilter, Needle, Predicate};
 use xxhash_rust::xxh3::xxh3_128;
 
 const DAYS: i64 = 24;
@@ -22,9 +22,10 @@ fn lines(day: i64) -> Vec<String> {
             ["Quota", "Timeout", "Unknown"][day as usize % 3].repeat(1 + day as usize / 20)
         ),
     ];
+    lines.push(format!("paid order={} ", 7_000_000 + day));
     lines.extend((10..if day % 3 == 0 { 200 } else { 0 }).map(|kind| id(day, kind)));
     // Numbers that make the block large enough for the keys of a few ids.
-    lines.extend((0..=255).map(|kind| (xxh3_128(&[day as u8, kind, 0]) % 10u128.pow(15)).to_string()));
+    lines.extend((0..=255).map(|kind| (xxh3_128(&[day as u8, kind, 0]) % 10u128.pow(14)).to_string() + "s"));
     lines
 }
 
@@ -115,15 +116,21 @@ async fn a_search_opens_only_the_blocks_with_its_keys() {
     assert_eq!(cost(&store, containing(&["QuotaQuota"], false)).await, (1, 1));
     assert_eq!(cost(&store, with_metadata("name2", MatchOp::Equal, &id(7, 4))).await, (lines(7).len(), 1));
     assert_eq!(cost(&store, with_metadata("name4", MatchOp::Regex, ".+")).await.1, 4);
+    assert_eq!(cost(&store, containing(&["order=7000003 "], false)).await, (1, 1));
+    let fields = vec![FieldValue { name: "order".to_owned(), value: "7000003".to_owned() }];
+    assert_eq!(
+        cost(&store, Selection { fields, ..selection(Direction::Backward) }).await,
+        (lines(3).len(), 1)
+    );
     let matchers = vec![Matcher::new("app", MatchOp::Equal, "app8").unwrap()];
     let found = crate::key_index::find_blocks(
         &store.engine,
         (&Tenant::single(), TimeRange::ALL),
-        &matchers,
-        None,
+        crate::key_index::RowConditions::streams(&matchers),
         &ScanStats::default(),
     )
-    .await;
+    .await
+    .unwrap();
     assert_eq!(found.iter().map(|meta| meta.min_ns).collect::<Vec<_>>(), [NOW_NS - 8 * DAY_NS]);
     check(&store, 0..DAYS).await;
 }
@@ -186,4 +193,88 @@ async fn the_background_work_indexes_small_blocks_after_a_day() {
         store.engine.maintain_key_indexes(CompactionMode::Background).await.unwrap();
         assert_eq!(cost(&store, containing(&[&id(7, 2)], false)).await, (1, opened));
     }
+}
+
+/// Checks the values of the label `app` in `days`. Returns the number of blocks that this has to open.
+async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64) -> usize {
+    let range = TimeRange::new(NOW_NS - (days.end - 1) * DAY_NS, NOW_NS - days.start * DAY_NS + HOUR_NS);
+    let Selection { tenant, signal, budget, .. } = selection(Direction::Forward);
+    let query =
+        StreamQuery { tenant, signal, range, matchers: Vec::new(), warnings: Default::default(), budget };
+    let mut expected: Vec<_> =
+        (days.start..days.end.min(stored_days)).map(|day| format!("app{day}")).collect();
+    expected.sort();
+    assert_eq!(store.label_values(query.clone(), "app").await.unwrap(), expected);
+    assert_eq!(store.label_names(query.clone()).await.unwrap(), ["app"]);
+    let (part, texts) = (Arc::new(crate::label_set::LabelPart::Values("app".to_owned())), Arc::default());
+    crate::key_index::find_label_texts(&store.engine, (&query.tenant, range), &part, &texts)
+        .await
+        .unwrap()
+        .len()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn labels_come_from_summaries_of_exactly_the_blocks_in_the_range() {
+    let mut setup = setup();
+    setup.limits = Limits { retention_period: Period(30 * DAY_NS), ..Limits::default() }.fixed();
+    let store = setup.open().await;
+    for days in [0..10, 10..20] {
+        write(&store, days).await;
+        store.compact_now().await.unwrap();
+    }
+    write(&store, 20..DAYS).await;
+    assert_eq!(objects(&setup, ".manifest").await.len(), 1);
+    assert_eq!(check_apps(&store, 0..DAYS, DAYS).await, 4);
+    assert_eq!(check_apps(&store, 5..15, DAYS).await, 0);
+    store.retain(NOW_NS + 18 * DAY_NS + HOUR_NS).await.unwrap();
+    assert_eq!(check_apps(&store, 0..DAYS, 12).await, 0);
+    // The index stays, because more than half of its blocks do.
+    let manifests = objects(&setup, ".manifest").await;
+    store.compact_now().await.unwrap();
+    assert_eq!(objects(&setup, ".manifest").await, manifests);
+    assert_eq!(check_apps(&store, 0..DAYS, 12).await, 0);
+    let name = manifests[0].replace("manifests", "labels").replace(".manifest", ".labels");
+    let summary = String::from_utf8_lossy(&setup.bucket.get(&name).await.unwrap()).into_owned();
+    assert!(summary.contains("app11") && !summary.contains("app12"), "labels of removed blocks stay");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_or_damaged_summary_hides_no_label_and_is_written_again() {
+    let setup = setup();
+    let mut store = setup.open().await;
+    write(&store, 0..10).await;
+    store.compact_now().await.unwrap();
+    for is_deleted in [true, false] {
+        kill(store).await;
+        let name = objects(&setup, ".labels").await.remove(0);
+        let mut bytes = setup.bucket.get(&name).await.unwrap().to_vec();
+        bytes[15] ^= 1;
+        setup.bucket.delete(&name).await.unwrap();
+        if !is_deleted {
+            setup.bucket.put(&name, bytes.into()).await.unwrap();
+        }
+        store = setup.open().await;
+        assert_eq!(check_apps(&store, 0..10, 10).await, 10);
+        store.compact_now().await.unwrap();
+        assert_eq!(check_apps(&store, 0..10, 10).await, 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn indexes_of_a_newer_program_are_left_alone() {
+    let setup = setup();
+    let store = setup.open().await;
+    write(&store, 0..10).await;
+    let folder = format!("keys/logs/{}", Tenant::single());
+    let manifest = [&b"TFM\x02"[..], &xxhash_rust::xxh3::xxh3_64(b"TFM\x02").to_le_bytes()].concat();
+    let names = [format!("{folder}/manifests/1.manifest"), format!("{folder}/parts/2.keys")];
+    for name in &names {
+        setup.bucket.put(name, manifest.clone().into()).await.unwrap();
+    }
+    for _ in 0..2 {
+        store.compact_now().await.unwrap();
+        setup.clock.advance(HOUR_NS);
+    }
+    assert_eq!(objects(&setup, "").await, names);
+    assert_eq!(cost(&store, containing(&[&id(7, 2)], false)).await, (1, 10));
 }

@@ -160,6 +160,43 @@ async fn rows_are_counted_without_reading_them_unless_duplicates_are_possible() 
 }
 
 #[tokio::test]
+async fn a_count_compares_rows_only_where_blocks_overlap() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    let level = Labels::from_pairs([(DETECTED_LEVEL, "info")]);
+    // Hundreds of rows have the same time, also at the borders of pages.
+    for numbers in [0..30_000, 29_500..60_000] {
+        let texts: Vec<String> = numbers.clone().map(|number| format!("{number:0500}")).collect();
+        let rows = numbers.zip(&texts).map(|(number, text)| RowRef {
+            ts_ns: 1 + number / 300 * SECOND_NS,
+            body: text.as_bytes(),
+            metadata: level.as_ref(),
+        });
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, NOW_NS);
+        batch.add_rows(Labels::from_pairs([("app", "a")]).as_ref(), rows);
+        assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
+        store.flush(None).await.unwrap();
+    }
+    for (text, width_ns) in
+        [(None, 600 * SECOND_NS), (None, SECOND_NS), (Some("0"), 600 * SECOND_NS), (Some("0"), SECOND_NS)]
+    {
+        let mut query = selection(Direction::Forward);
+        let any = text.map(|text: &str| vec![model::Needle::text(text.as_bytes())]);
+        query
+            .predicates
+            .extend(any.map(|any| model::Predicate::Line(model::LineFilter { negated: false, any })));
+        query.projection = Projection { body: false, metadata: true };
+        let (names, grid) = (Some(Vec::new()), Some(TimeGrid { edge_ns: 0, width_ns }));
+        query.reduction = Some(Arc::new(Reduction { names, grid, ..Reduction::default() }));
+        let (stats, runs) = (query.stats.clone(), runs(&store, query).await);
+        let rows = runs.iter().map(|run| run.rows.as_ref().count_in(0..run.rows.len())).sum::<usize>();
+        assert_eq!((rows, stats.duplicates.load(Ordering::Relaxed)), (60_000, 500), "{text:?} {width_ns}");
+        let single_rows: usize = runs.iter().map(|run| run.rows.len()).sum();
+        assert!(single_rows < 15_000, "{single_rows} rows were compared");
+    }
+}
+
+#[tokio::test]
 async fn counted_streams_are_grouped_by_the_requested_labels() {
     let setup = TestSetup::new();
     let store = setup.open().await;
@@ -412,7 +449,7 @@ async fn a_limited_selection_reads_few_pages() {
             Direction::Forward => assert_eq!((lines.ts_ns(), first.bound_ns), (&[0, 5][..], 10)),
         }
         let read = stats.pages_read.load(Ordering::Relaxed);
-        // 16 blocks are read in parallel, and on a busy machine all of them before the first rows are taken.
+        // On a busy machine, later pages are read before the first one.
         assert!(read <= 16, "{read} of 20 pages were read");
     }
 }

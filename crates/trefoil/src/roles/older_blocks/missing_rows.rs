@@ -123,7 +123,7 @@ impl MissingRows {
     /// Errors of the bucket.
     pub async fn refresh(&self) -> Result<()> {
         let mut changed = Vec::new();
-        for (name, version) in self.documents.versions("").await? {
+        for (name, version) in self.documents.watched_versions("").await? {
             if self.nodes.read().get(&name).is_some_and(|(known, _)| *known >= version) {
                 continue;
             }

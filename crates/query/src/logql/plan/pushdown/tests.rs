@@ -48,3 +48,19 @@ fn label_filters_after_only_filters_are_pushed_down() {
     assert_eq!(pushed("| json | a=`b`"), pair("", r#"| json | a="b""#));
     assert_eq!(pushed("| __error__=`` | a_extracted=`b`"), pair("", r#"| __error__="" | a_extracted="b""#));
 }
+
+#[test]
+fn values_of_parsed_fields_are_hints_while_they_come_from_the_stored_line() {
+    let fields = |text: &str| {
+        let fields = Pushdown::new(&stages(text)).expect("it compiles").fields;
+        fields.iter().map(|field| format!("{}={}", field.name, field.value)).collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(
+        fields("| a=`1` | json | b=`2`, c!=`3` |= `x` | logfmt | d=`4` | e=`` | f_extracted=`5`"),
+        "b=2 d=4"
+    );
+    assert_eq!(fields("| json | a=`1` or b=`2`"), "");
+    for stage in ["line_format `a=1`", "label_format a=`1`", "unpack", "decolorize", "pattern `1<a>`"] {
+        assert_eq!(fields(&format!("| json | b=`2` | {stage} | logfmt | a=`1`")), "b=2");
+    }
+}

@@ -1,0 +1,208 @@
+//! The change mark: one request tells whether another process has changed a document, instead of a listing for each kind.
+//!
+//! ```text
+//! writer: changes a document, then deletes the mark
+//! reader: reads the mark, or creates it with new random digits; then lists. The listing holds while the mark is the same.
+//! ```
+//!
+//! Older programs and a writer that dies between its two steps leave the mark alone. So a listing also expires.
+
+use crate::{Bucket, Object};
+use base::{Error, ErrorKind, Result};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::sync::OnceLock;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+/// Name of the mark in the root of the bucket.
+const NAME: &str = "change-mark";
+/// Time that the bucket has for a request about the mark.
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// Time without the mark after it could not be read or created, as with credentials that only read.
+const PAUSE: Duration = Duration::from_secs(600);
+/// Time for which the only server of a bucket relies on a mark that it has read, and on a listing.
+const ALONE_MARK_AGE: Duration = Duration::from_secs(65);
+const ALONE_LISTING_AGE: Duration = Duration::from_secs(3600);
+/// The same for a node of a cluster, which reads the mark each time.
+const CLUSTER_LISTING_AGE: Duration = Duration::from_secs(300);
+
+/// Servers that use the bucket besides this one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OtherServers {
+    /// There are none. Commands such as `restore` may write, and announce it.
+    None,
+    /// All of them announce their changes of documents.
+    Announcing,
+    /// Some may change anything without a sign.
+    Unknown,
+}
+
+/// Content of the mark. No two marks have the same.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangeMark(Bytes);
+
+/// Knowledge of a process about changes of its bucket.
+#[derive(Default)]
+pub(crate) struct Changes {
+    /// Prefix of the bucket that has the mark.
+    root: String,
+    others: OnceLock<Box<dyn Fn() -> OtherServers + Send + Sync>>,
+    known: Mutex<MarkState>,
+    /// Held while the mark is read, so that callers at the same time share the request.
+    reading: tokio::sync::Mutex<()>,
+}
+
+#[derive(Default)]
+struct MarkState {
+    /// The mark, with the time before its request.
+    mark: Option<(ChangeMark, Instant)>,
+    /// Listings by their prefix, each with the mark and the time before it.
+    listings: HashMap<String, (ChangeMark, Instant, Vec<Object>)>,
+    /// Grows when marks and listings become outdated, so that a request that is under way leaves none behind.
+    generation: u64,
+    /// Changes of this process, and how many of them are announced.
+    made: u64,
+    announced: u64,
+    failed_at: Option<Instant>,
+}
+
+impl Changes {
+    pub(crate) fn new(root: &str) -> Self {
+        Self { root: if root.is_empty() { String::new() } else { format!("{root}/") }, ..Self::default() }
+    }
+}
+
+impl std::fmt::Debug for Changes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Changes").field("root", &self.root).finish_non_exhaustive()
+    }
+}
+
+impl Bucket {
+    /// Says how to find out who else uses this bucket. Without that, the change mark is not relied on. Only the first call counts.
+    pub fn set_other_servers(&self, others: impl Fn() -> OtherServers + Send + Sync + 'static) {
+        let _ = self.inner.changes.others.set(Box::new(others));
+    }
+
+    /// Servers that use this bucket besides this one. A local directory counts as shared, because its listings cost nothing.
+    pub fn other_servers(&self) -> OtherServers {
+        let others = self.inner.changes.others.get().filter(|_| self.local_directory().is_none());
+        others.map_or(OtherServers::Unknown, |others| others())
+    }
+
+    /// Tells all processes that this one has changed something that they watch. After a failure, their next look repeats it.
+    pub async fn announce_change(&self) {
+        if self.local_directory().is_some() {
+            return;
+        }
+        self.inner.changes.known.lock().made += 1;
+        self.forget_listings();
+        self.announce_owed().await;
+    }
+
+    async fn announce_owed(&self) {
+        let known = &self.inner.changes.known;
+        let Some(made) =
+            Some(known.lock()).filter(|known| known.announced < known.made).map(|known| known.made)
+        else {
+            return;
+        };
+        if matches!(timeout(TIMEOUT, self.root().delete(NAME)).await, Ok(Ok(()))) {
+            let mut known = known.lock();
+            known.announced = known.announced.max(made);
+        }
+        self.forget_listings();
+    }
+
+    /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket.
+    pub fn forget_listings(&self) {
+        let known = &mut *self.inner.changes.known.lock();
+        known.generation += 1;
+        known.mark = None;
+        known.listings.clear();
+    }
+
+    /// Like [`Bucket::list`], for objects whose writers call [`Bucket::announce_change`]. Repeats an earlier listing if nobody has.
+    /// The only server of a bucket sees changes by commands up to a minute late.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::list`].
+    pub async fn list_watched(&self, prefix: &str) -> Result<Vec<Object>> {
+        let changes = &self.inner.changes;
+        self.announce_owed().await;
+        let (generation, began) = (changes.known.lock().generation, Instant::now());
+        let (mark, listing_age) = match self.other_servers() {
+            OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
+            OtherServers::Announcing => (self.change_mark(Duration::ZERO).await, CLUSTER_LISTING_AGE),
+            OtherServers::Unknown => (None, Duration::ZERO),
+        };
+        let Some(mark) = mark else {
+            self.forget_listings();
+            return self.list(prefix).await;
+        };
+        let key = format!("{} {prefix}", self.prefix);
+        if let Some((known, listed_at, objects)) = changes.known.lock().listings.get(&key)
+            && *known == mark
+            && listed_at.elapsed() < listing_age
+        {
+            return Ok(objects.clone());
+        }
+        let objects = self.list(prefix).await?;
+        let mut known = changes.known.lock();
+        if known.generation == generation {
+            known.listings.insert(key, (mark, began, objects.clone()));
+        }
+        Ok(objects)
+    }
+
+    /// The change mark as it was at most `age` ago; `None` if it cannot be read.
+    pub async fn change_mark(&self, age: Duration) -> Option<ChangeMark> {
+        let (changes, called) = (&self.inner.changes, Instant::now());
+        let _turn = changes.reading.lock().await;
+        let (generation, began) = {
+            let known = changes.known.lock();
+            if known.failed_at.is_some_and(|at| at.elapsed() < PAUSE) {
+                return None;
+            }
+            if let Some((mark, _)) = known.mark.as_ref().filter(|(_, read_at)| *read_at + age > called) {
+                return Some(mark.clone());
+            }
+            (known.generation, Instant::now())
+        };
+        let read = timeout(TIMEOUT, self.root().read_or_create_mark()).await;
+        let mut known = changes.known.lock();
+        match read.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
+            Ok(mark) => {
+                known.mark = mark.filter(|_| known.generation == generation).map(|mark| (mark, began));
+                known.mark.as_ref().map(|(mark, _)| mark.clone())
+            }
+            Err(error) => {
+                tracing::debug!(%error, "cannot read the change mark; listing the bucket instead");
+                known.failed_at = Some(began);
+                None
+            }
+        }
+    }
+
+    /// Returns `None` if another process creates the mark at the same time.
+    async fn read_or_create_mark(&self) -> Result<Option<ChangeMark>> {
+        match self.get(NAME).await {
+            Err(error) if error.kind() == ErrorKind::Missing => {}
+            content => return content.map(|content| Some(ChangeMark(content))),
+        }
+        let content = Bytes::from(format!("{:032x}", rand::random::<u128>()));
+        match self.put_new(NAME, content.clone()).await {
+            Err(error) if error.kind() == ErrorKind::Conflict => Ok(None),
+            created => created.map(|()| Some(ChangeMark(content))),
+        }
+    }
+
+    fn root(&self) -> Self {
+        Self { inner: self.inner.clone(), prefix: self.inner.changes.root.as_str().into() }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,83 @@
+use super::*;
+use crate::{Documents, backend};
+use base::metrics::Registry;
+use config::Config;
+
+/// A process over a bucket that others have, too.
+struct Process {
+    bucket: Bucket,
+    rules: Documents,
+}
+
+fn process(backend: &backend::Backend, others: OtherServers) -> Process {
+    let mut config = Config::for_tests();
+    config.trefoil.cache_size.0 = 0;
+    "blue".clone_into(&mut config.common.storage.object_store.storage_prefix);
+    let bucket = Bucket::open_backend(backend.clone(), &config, &Registry::default()).unwrap();
+    bucket.set_other_servers(move || others);
+    Process { rules: Documents::new(bucket.with_prefix("rules").unwrap()), bucket }
+}
+
+impl Process {
+    async fn version(&self) -> u64 {
+        self.rules.watched_versions("").await.unwrap().get("a").copied().unwrap_or(0)
+    }
+
+    /// Changes the document as a program that does not know the mark.
+    async fn replace_silently(&self, version: u64) {
+        let rules = Documents::unwatched(self.bucket.with_prefix("rules").unwrap());
+        assert!(rules.replace("a", version, b"").await.unwrap());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_sees_announced_changes_at_once_and_others_within_minutes() {
+    let backend = backend::memory();
+    let [reader, writer] = [(); 2].map(|()| process(&backend, OtherServers::Announcing));
+    for version in 0..3 {
+        assert_eq!([reader.version().await, writer.version().await], [version; 2]);
+        assert!(writer.rules.replace("a", version, b"").await.unwrap());
+    }
+    // The writer creates the next mark.
+    assert_eq!([writer.version().await, reader.version().await], [3; 2]);
+    assert_eq!(reader.bucket.size(NAME).await.unwrap(), 32, "it is below the prefix");
+    writer.replace_silently(3).await;
+    assert_eq!(reader.version().await, 3, "nothing is listed");
+    tokio::time::advance(CLUSTER_LISTING_AGE).await;
+    assert_eq!(reader.version().await, 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_only_server_sees_its_own_changes_at_once_and_those_of_commands_after_a_minute() {
+    let backend = backend::memory();
+    let (server, command) = (process(&backend, OtherServers::None), process(&backend, OtherServers::Unknown));
+    assert_eq!(server.version().await, 0);
+    assert!(server.rules.replace("a", 0, b"").await.unwrap());
+    assert_eq!(server.version().await, 1);
+    assert!(command.rules.replace("a", 1, b"").await.unwrap());
+    assert_eq!(server.version().await, 1, "the mark is not read");
+    tokio::time::advance(ALONE_MARK_AGE).await;
+    assert_eq!(server.version().await, 2);
+    command.replace_silently(2).await;
+    tokio::time::advance(ALONE_LISTING_AGE).await;
+    assert_eq!(server.version().await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn beside_unknown_servers_each_look_lists() {
+    let server = process(&backend::memory(), OtherServers::Unknown);
+    for version in 0..3 {
+        assert_eq!(server.version().await, version);
+        server.replace_silently(version).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_announcement_that_was_not_made_follows_with_the_next_look() {
+    let backend = backend::memory();
+    let [reader, writer] = [(); 2].map(|()| process(&backend, OtherServers::Announcing));
+    assert_eq!(reader.version().await, 0);
+    writer.replace_silently(0).await;
+    writer.bucket.inner.changes.known.lock().made += 1;
+    assert_eq!([reader.version().await, writer.version().await, reader.version().await], [0, 1, 1]);
+}

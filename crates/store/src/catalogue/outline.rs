@@ -1,0 +1,129 @@
+//! Outlines: snapshots with only the newest blocks, from which a store with a large catalogue starts.
+//!
+//! ```text
+//! start ─▶ newest outline and the entries behind it ─▶ ready: appends, flushes, queries of recent rows
+//!                                                        └─▶ snapshot and entries ─▶ all other queries, merges, retention
+//! ```
+//!
+//! An outline repeats what the log says. Whatever is wrong with it, the whole log is read instead.
+
+use super::entry::{Header, ObjectKind, decode, encode};
+use super::{Catalogue, State, key_prefix, object_name, parse_name};
+use base::{Error, Result};
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::TimeRange;
+use std::sync::Arc;
+
+/// An outline follows each entry whose number is a multiple of this.
+pub const OUTLINE_ENTRIES: u64 = 64;
+/// Blocks of an outline. A catalogue gets none unless it has twice as many.
+pub(super) const OUTLINE_BLOCKS: usize = 2048;
+/// Most entries behind an outline that is used.
+const ENTRIES_MAX: usize = 1024;
+
+impl Catalogue {
+    fn outline_prefix(&self) -> String {
+        format!("{}/outlines", key_prefix(self.signal))
+    }
+
+    /// Like [`Catalogue::open`], but the state of a large catalogue has only the newest blocks, until
+    /// [`Catalogue::complete_state`] is called.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::open`].
+    pub async fn open_recent(&self) -> Result<()> {
+        let mut log = self.log.lock().await;
+        let now_ns = self.clock.now_ns();
+        match self.read_outline().await {
+            Ok(Some(state)) => {
+                log.read_ns = Some(now_ns);
+                self.state.store(Arc::new(state));
+                return Ok(());
+            }
+            Ok(None) => {}
+            Err(error) => tracing::debug!(%error, "cannot start from an outline of the catalogue"),
+        }
+        drop(log);
+        self.open().await
+    }
+
+    /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
+    async fn read_outline(&self) -> Result<Option<State>> {
+        let Some(newest) = self.bucket.list(&self.outline_prefix()).await?.pop() else { return Ok(None) };
+        let (Header { sequence, since_ns, .. }, change) = decode(&self.bucket.get(&newest.name).await?)?;
+        let before = object_name(self.signal, sequence.saturating_sub(1), ObjectKind::Entry);
+        let listed = self.bucket.list_after(&key_prefix(self.signal), &before).await?;
+        let mut numbers: Vec<u64> =
+            listed.iter().filter_map(|object| Some(parse_name(self.signal, &object.name)?.0)).collect();
+        numbers.retain(|number| *number >= sequence);
+        numbers.dedup();
+        let last = numbers.last().copied().filter(|_| numbers.first() == Some(&sequence));
+        let Some(last) = last.filter(|last| last - sequence <= ENTRIES_MAX as u64) else { return Ok(None) };
+        let mut state = State::default();
+        state.apply(sequence, &change);
+        state.since_ns = Some(since_ns.ok_or_else(|| Error::corrupt("an outline lacks its time"))?);
+        let entries = futures_util::stream::iter(sequence + 1..=last).map(|next| self.read_entry(next));
+        let mut entries = entries.buffered(super::load::FETCHES_IN_FLIGHT);
+        while let Some(change) = entries.try_next().await? {
+            state.apply(state.sequence + 1, &change);
+        }
+        Ok(Some(state))
+    }
+
+    /// Writes an outline of `state` if one is due, and deletes all but the one before it.
+    pub(super) async fn write_outline(&self, state: &State) -> Result<()> {
+        if !state.sequence.is_multiple_of(OUTLINE_ENTRIES) || state.block_count() < 2 * OUTLINE_BLOCKS {
+            return Ok(());
+        }
+        let (since_ns, change) = state.outline(OUTLINE_BLOCKS, self.clock.now_ns());
+        let mut header =
+            Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
+        header.since_ns = Some(since_ns);
+        let name = format!("{}/{:020}", self.outline_prefix(), state.sequence);
+        self.bucket.create(&name, encode(&header, &change)?).await?;
+        for object in self.bucket.list(&self.outline_prefix()).await?.iter().rev().skip(2) {
+            self.bucket.delete(&object.name).await?;
+        }
+        Ok(())
+    }
+
+    /// A state with all blocks that may have rows in `range`.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::complete_state`].
+    pub async fn state_of(&self, range: TimeRange) -> Result<Arc<State>> {
+        match self.state() {
+            state if state.covers(range) => Ok(state),
+            _ => self.complete_state().await,
+        }
+    }
+
+    /// The state with all blocks. After this has succeeded, each later state has them. Commits go on while they are read.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub async fn complete_state(&self) -> Result<Arc<State>> {
+        let _turn = self.completing.lock().await;
+        if self.state().is_complete() {
+            return Ok(self.state());
+        }
+        let mut loaded = self.load_log().await?;
+        let mut log = self.log.lock().await;
+        if loaded.is_damaged && !self.state().is_complete() {
+            // The checkpoints of the current state are right.
+            log.is_damaged = true;
+            self.rebuild_if_damaged(&mut log).await?;
+        }
+        if !self.state().is_complete() {
+            // Rows have left the heads for blocks of these entries.
+            for sequence in loaded.state.sequence + 1..=self.state().sequence {
+                loaded.state.apply(sequence, &self.read_entry(sequence).await?);
+            }
+            self.use_loaded(&mut log, loaded);
+        }
+        Ok(self.state())
+    }
+}
+
+#[cfg(test)]
+mod tests;

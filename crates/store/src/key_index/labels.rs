@@ -1,0 +1,173 @@
+//! Label summaries of key indexes: writes them, and finds names and values in them without opening blocks.
+
+use super::{BLOCKS_MIN, KeyIndex, TIMEOUT};
+use crate::block::{Block, BlockMeta};
+use crate::catalogue::ListedBlock;
+use crate::compact::CompactionMode;
+use crate::engine::Engine;
+use crate::label_set::{LabelPart, TextSet};
+use base::{ErrorKind, Result};
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use index::keys::{LabelSummary, SummaryWriter};
+use model::{Tenant, TimeRange};
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+/// Blocks whose labels are read at the same time for a summary.
+const PARALLEL_BLOCKS: usize = 4;
+
+/// Adds the label names or values of the blocks in `range` to `texts`. Returns the blocks for which no summary tells them.
+///
+/// # Errors
+/// Errors of [`super::find_blocks`].
+pub async fn find_label_texts(
+    engine: &Arc<Engine>,
+    (tenant, range): (&Tenant, TimeRange),
+    part: &Arc<LabelPart>,
+    texts: &Arc<Mutex<TextSet>>,
+) -> Result<Vec<Arc<BlockMeta>>> {
+    let state = engine.catalogue.state_of(range).await?;
+    let Some(blocks) = state.blocks_of(tenant).cloned() else { return Ok(Vec::new()) };
+    let summaries = async {
+        blocks.overlapping(range).nth(BLOCKS_MIN - 1)?;
+        let set = engine.current_key_indexes(tenant).await?;
+        let indexes = set.indexes.iter().filter(|index| range.overlaps(index.times_ns.0, index.times_ns.1));
+        let read =
+            indexes.map(|index| async { Some((index.clone(), engine.label_summary(index).await.ok()?)) });
+        Some(join_all(read).await)
+    };
+    let Ok(Some(summaries)) = tokio::time::timeout(TIMEOUT, summaries).await else {
+        return Ok(state.blocks(tenant, range));
+    };
+    let (part, texts) = (part.clone(), texts.clone());
+    let find = move || {
+        let name = match &*part {
+            LabelPart::Names => None,
+            LabelPart::Values(name) => Some(name.as_str()),
+        };
+        let mut left: Vec<&ListedBlock> = blocks.overlapping(range).collect();
+        for (index, bytes) in summaries.iter().flatten() {
+            let Ok(summary) = LabelSummary::open(bytes) else { continue };
+            let numbers: Vec<_> = left.iter().map(|block| index.number_of(&block.meta.name)).collect();
+            let (wanted, mut texts) = (numbers.iter().flatten().copied().collect(), texts.lock());
+            let others = summary.find(name, &wanted, |text| texts.add(text));
+            let mut numbers = numbers.into_iter();
+            left.retain(|_| numbers.next().flatten().is_none_or(|number| others.contains(number)));
+        }
+        left.into_iter().map(|block| block.meta.clone()).collect()
+    };
+    engine.pool.run(find).await
+}
+
+impl Engine {
+    async fn label_summary(&self, index: &KeyIndex) -> Result<Bytes> {
+        self.block_cache.label_summary(&index.summary_name()).await.inspect_err(|error| {
+            if error.kind() == ErrorKind::Corrupt {
+                tracing::warn!(index = index.name, %error, "queries for labels open the blocks of a key index");
+                index.has_damaged_summary.store(true, Relaxed);
+            }
+        })
+    }
+
+    /// Writes the summary of `index` again if it is missing or damaged, or has labels of removed blocks: their rows may be deleted.
+    pub(super) async fn renew_label_summary(
+        &self,
+        tenant: &Tenant,
+        index: &Arc<KeyIndex>,
+        is_stored: bool,
+        mode: CompactionMode,
+    ) -> Result<()> {
+        if is_stored && !index.has_damaged_summary.load(Relaxed) {
+            let metas = self.listed_metas(tenant, index, mode).await?;
+            let removed: Vec<u32> =
+                (0..).zip(&metas).filter(|(_, meta)| meta.is_none()).map(|(number, _)| number).collect();
+            if removed.is_empty() {
+                return Ok(());
+            }
+            let unknown =
+                self.label_summary(index).await.and_then(|bytes| Ok(LabelSummary::open(&bytes)?.unknown()));
+            if unknown.is_ok_and(|unknown| removed.iter().all(|number| unknown.contains(*number))) {
+                return Ok(());
+            }
+        }
+        self.write_label_summary(tenant, index, std::slice::from_ref(index), mode).await?;
+        index.has_damaged_summary.store(false, Relaxed);
+        Ok(())
+    }
+
+    /// The blocks of `index` by their numbers; `None` for those that the catalogue does not list.
+    async fn listed_metas(
+        &self,
+        tenant: &Tenant,
+        index: &Arc<KeyIndex>,
+        mode: CompactionMode,
+    ) -> Result<Vec<Option<Arc<BlockMeta>>>> {
+        let (listed, index) =
+            (self.catalogue.state().blocks_of(tenant).cloned().unwrap_or_default(), index.clone());
+        let metas = move || {
+            index.manifest.blocks.iter().map(|block| Some(listed.get(&block.name)?.meta.clone())).collect()
+        };
+        self.work(mode, metas).await
+    }
+
+    /// Writes the summary of `index`: from those of the indexes `inputs`, and from the blocks that they lack.
+    pub(super) async fn write_label_summary(
+        &self,
+        tenant: &Tenant,
+        index: &Arc<KeyIndex>,
+        inputs: &[Arc<KeyIndex>],
+        mode: CompactionMode,
+    ) -> Result<()> {
+        // A block leaves this list when its labels are added.
+        let mut lacking = self.listed_metas(tenant, index, mode).await?;
+        let mut writer = SummaryWriter::default();
+        (0..)
+            .zip(&lacking)
+            .filter(|(_, meta)| meta.is_none())
+            .for_each(|(number, _)| writer.add_unknown(number));
+        for input in inputs {
+            let bytes = match self.label_summary(input).await {
+                Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => continue,
+                bytes => bytes?,
+            };
+            let (index, input) = (index.clone(), input.clone());
+            let add = move || -> Result<_> {
+                let numbers = input.manifest.blocks.iter().map(|block| index.number_of(&block.name));
+                let numbers: Vec<_> = numbers
+                    .map(|number| number.filter(|at| lacking[*at as usize].take().is_some()))
+                    .collect();
+                writer.add_summary(LabelSummary::open(&bytes)?, &numbers);
+                Ok((writer, lacking))
+            };
+            (writer, lacking) = self.work(mode, add).await??;
+        }
+        let lacking: Vec<_> = (0..).zip(lacking).filter_map(|(number, meta)| Some((number, meta?))).collect();
+        let tails = futures_util::stream::iter(lacking).map(|(number, meta)| async move {
+            (number, self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await, meta)
+        });
+        let mut tails = tails.buffered(PARALLEL_BLOCKS);
+        while let Some((number, tail, meta)) = tails.next().await {
+            let add = move || {
+                match tail.and_then(|tail| Block::open((*meta).clone(), &tail)) {
+                    Ok(block) => block
+                        .index()
+                        .names()
+                        .for_each(|name| writer.add_label(number, name, block.index().values(name))),
+                    Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
+                        writer.add_unknown(number)
+                    }
+                    Err(error) => return Err(error),
+                }
+                Ok(writer)
+            };
+            writer = self.work(mode, add).await??;
+        }
+        let (name, bytes) = (index.summary_name(), self.work(mode, move || writer.finish()).await?);
+        self.bucket.delete(&name).await?;
+        self.block_cache.remove_label_summary(&name);
+        self.bucket.create(&name, bytes.into()).await.map(drop)
+    }
+}
