@@ -31,23 +31,27 @@ test('a pasted order number or mail address gives one timeline of all services',
   await pushSystem(server.url, orders(Date.now()))
   const page = await openPage(`${server.url}/ui/home`)
   const rows = page.locator('.timeline li')
-  const follow = async (text: string) => {
+  const follow = async (text: string, order: number) => {
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox', { name: 'Search or jump' }).fill(text)
     await page.keyboard.press('Enter')
     await expect.poll(() => new URL(page.url()).searchParams.get('q')).toBe(text)
-    await rows.first().waitFor()
+    // The rows of the search before stay until those of this one are there.
+    await rows
+      .filter({ hasText: `order ${order} is placed` })
+      .first()
+      .waitFor()
     return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' '))
   }
   await page.getByRole('row', { name: /warehouse/ }).waitFor()
 
-  const ofOrder = (await follow('7017')).join('\n')
+  const ofOrder = (await follow('7017', 7017)).join('\n')
   expect(ofOrder).toMatch(/shop line order 7017 is placed/)
   expect(ofOrder).toMatch(/warehouse line parcel is packed/)
   expect(ofOrder).toMatch(/bank span charge/)
   expect(ofOrder).not.toMatch(/order 70(?!17)\d\d/)
 
-  const ofCustomer = (await follow('customer7023@example.org')).join('\n')
+  const ofCustomer = (await follow('customer7023@example.org', 7023)).join('\n')
   expect(ofCustomer).toMatch(/shop line order 7023 is placed/)
   expect(ofCustomer).toMatch(/warehouse line parcel is packed/)
 
