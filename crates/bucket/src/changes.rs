@@ -92,7 +92,7 @@ impl Bucket {
         others.map_or(OtherServers::Unknown, |others| others())
     }
 
-    /// Tells all processes that this one has changed something that they watch. After a failure, their next look repeats it.
+    /// Tells all processes that this one has changed something that they watch. After a failure, its own next look tries again.
     pub async fn announce_change(&self) {
         if self.local_directory().is_some() {
             return;
@@ -116,7 +116,7 @@ impl Bucket {
         self.forget_listings();
     }
 
-    /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket.
+    /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.
     pub fn forget_listings(&self) {
         let known = &mut *self.inner.changes.known.lock();
         known.generation += 1;

@@ -40,7 +40,7 @@ impl Documents {
         Self { bucket, is_watched: true }
     }
 
-    /// Documents that change often, and that nobody reads by [`Documents::watched_versions`].
+    /// Documents that nobody reads by [`Documents::watched_versions`]. Their changes are not announced.
     pub fn unwatched(bucket: Bucket) -> Self {
         Self { bucket, is_watched: false }
     }

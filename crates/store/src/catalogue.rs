@@ -4,6 +4,7 @@
 //! catalogue/logs/00000000000000000041            entry 41: blocks added, removed or deleted; checkpoints
 //! catalogue/logs/00000000000000000041.snapshot   combined effect of the entries 1 to 41
 //! catalogue/logs/00000000000000000042            entry 42
+//! catalogue/logs/outlines/00000000000000000042   a snapshot with only the newest blocks, for a quick start
 //! ```
 //!
 //! Creating the next entry is the commit. If several writers try the same number, one succeeds; the others
