@@ -56,6 +56,18 @@ LOKI_GAUGES = {
 PROGRAM = os.environ.get("TREFOIL_BINARY", "")
 pytestmark = pytest.mark.skipif(not PROGRAM, reason="TREFOIL_BINARY is not set")
 
+IS_ROOT = os.geteuid() == 0
+
+
+@pytest.fixture(autouse=True)
+def empty_disk(tmp_path: Path) -> Iterator[None]:
+    """Gives the folder of a test its own disk, because that of the machine may be filling. Only what is written takes memory."""
+    if IS_ROOT:
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100g", "tmpfs", str(tmp_path)], check=True)
+    yield
+    if IS_ROOT:
+        subprocess.run(["umount", "--lazy", str(tmp_path)], check=True)
+
 
 def free_port() -> int:
     with socket.socket() as listener:
@@ -121,6 +133,9 @@ class Server:
         """What Prometheus reads, with the labels of the process."""
         with urllib.request.urlopen(f"{self.url}/metrics", timeout=30) as answer:
             found = SERIES.findall(answer.read().decode())
+        if not IS_ROOT:
+            # The data are on the disk of the machine, whose free space no test controls.
+            found = [(name, value) for name, value in found if not name.startswith("trefoil_disk_free_bytes")]
         own = series("", self.labels).strip("{}")
         values = {f"{name[:-1]},{own}}}" if name.endswith("}") else f"{name}{{{own}}}": value for name, value in found}
         return values | {self.series("up"): "1"}
@@ -285,7 +300,7 @@ def test_clock_behind(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilClockBehind"}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
+@pytest.mark.skipif(not IS_ROOT, reason="only root can mount a small disk")
 def test_disk_filling(tmp_path: Path) -> None:
     """Files of others leave less than a tenth."""
     data = tmp_path / "data"
@@ -296,7 +311,7 @@ def test_disk_filling(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilDiskFilling"}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
+@pytest.mark.skipif(not IS_ROOT, reason="only root can mount a small disk")
 def test_full_disk(tmp_path: Path) -> None:
     data = tmp_path / "data"
     data.mkdir()
