@@ -112,7 +112,7 @@ impl TokenRegistry {
     /// Reads the shared tokens for the first time, and says so if nobody has a token yet.
     pub async fn start(&self) {
         let Some(file) = &self.file else { return };
-        if let Err(error) = self.look(true).await {
+        if let Err(error) = self.look().await {
             tracing::warn!(%error, "cannot read the shared tokens yet");
         } else if self.users.is_none() && self.list().is_empty() {
             tracing::warn!(file = %file.path().display(), "there are no tokens yet, so no request is answered; \
@@ -191,7 +191,7 @@ impl TokenRegistry {
             self.note_file(change).await;
             if has_changed || looked.elapsed() >= SHARED_INTERVAL {
                 looked = Instant::now();
-                let error = self.look(false).await.err().map(|error| error.to_string());
+                let error = self.look().await.err().map(|error| error.to_string());
                 if let Some(error) = error.as_ref().filter(|error| last_error.as_ref() != Some(*error)) {
                     tracing::warn!(
                         error,
@@ -205,11 +205,11 @@ impl TokenRegistry {
     }
 
     /// Reads the shared tokens if they have changed, and shares those of this node's file.
-    async fn look(&self, is_urgent: bool) -> Result<()> {
+    async fn look(&self) -> Result<()> {
         let Some(shared) = &self.shared else { return Ok(()) };
         let known = self.known.lock().shared.as_ref().map(|known| known.version);
         let look = async {
-            if let Some(newer) = shared.read_newer(known, is_urgent).await? {
+            if let Some(newer) = shared.read_newer(known).await? {
                 self.set_shared(newer);
             }
             let Some(disk) = shared.disk() else { return Ok(()) };
@@ -248,7 +248,7 @@ impl TokenRegistry {
             let change = file.read().and_then(|tokens| self.set_file(tokens));
             self.note_file(change.unwrap_or_default()).await;
         }
-        self.look(true).await
+        self.look().await
     }
 
     /// All tokens, ordered by name, except for revoked ones and this process's own.

@@ -67,16 +67,10 @@ impl SharedTokens {
         self.disk.as_ref()
     }
 
-    /// Reads the document, if its version is not `known`. A look that `is_urgent` relies on no earlier one.
-    pub(super) async fn read_newer(
-        &self,
-        known: Option<u64>,
-        is_urgent: bool,
-    ) -> Result<Option<SharedVersion>> {
-        let versions = match is_urgent {
-            true => self.documents.versions(NAME).await?,
-            false => self.documents.watched_versions(NAME).await?,
-        };
+    /// Reads the document, if its version is not `known`.
+    pub(super) async fn read_newer(&self, known: Option<u64>) -> Result<Option<SharedVersion>> {
+        // The change mark may tell of a change minutes late, and a revoked token would be accepted that long.
+        let versions = self.documents.versions(NAME).await?;
         if known == Some(versions.get(NAME).copied().unwrap_or(0)) {
             return Ok(None);
         }

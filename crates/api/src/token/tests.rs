@@ -2,7 +2,7 @@ use super::*;
 use base::Clock;
 use base::unit::SECOND_NS;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use bucket::{Bucket, Documents};
+use bucket::{Bucket, Documents, OtherServers};
 use config::Config;
 use http::{HeaderMap, header};
 use std::sync::Arc;
@@ -197,6 +197,25 @@ async fn all_nodes_know_a_token_at_once() {
     tokio::spawn(async move { reloading.reload_on_change().await });
     tokio::time::sleep(Duration::from_secs(12)).await;
     assert_eq!((status_at(&a, &secret).await, status_at(&b, &secret).await), (401, 401));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revocation_counts_within_seconds_without_an_announcement() {
+    for others in [OtherServers::None, OtherServers::Announcing] {
+        let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+        bucket.set_other_servers(move || others);
+        let server = node(dirs[0].path(), &bucket, "a").await;
+        let shared = SharedTokens::new(Documents::unwatched(bucket), None);
+        let silent = TokenRegistry::open(&config(dirs[1].path()), Some(shared), Clock::manual(0)).unwrap();
+        let reloading = server.clone();
+        tokio::spawn(async move { reloading.reload_on_change().await });
+        let (secret, _) = silent.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
+        tokio::time::sleep(Duration::from_secs(12)).await;
+        assert_eq!(status_at(&server, &secret).await, 200);
+        assert!(silent.revoke("agents").await.unwrap());
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        assert_eq!(status_at(&server, &secret).await, 401, "{others:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -130,7 +130,7 @@ pub async fn start(
     // An operator who names the file gives it to each node, and takes tokens back by changing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
-    let documents = Documents::new(bucket.with_prefix(ACCESS_FOLDER)?);
+    let documents = Documents::unwatched(bucket.with_prefix(ACCESS_FOLDER)?);
     context.shared_tokens = Some(SharedTokens::new(documents, disk));
     context.audit = audit_log(config, &context, node.name_in_cluster())?;
     context.registry = registry.clone();
