@@ -103,17 +103,28 @@ impl Bucket {
     }
 
     async fn announce_owed(&self) {
+        if !matches!(timeout(TIMEOUT, self.finish_announcements()).await, Ok(Ok(()))) {
+            self.forget_listings();
+        }
+    }
+
+    /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
+    /// because it has no next look.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::delete`].
+    pub async fn finish_announcements(&self) -> Result<()> {
         let known = &self.inner.changes.known;
         let Some(made) =
             Some(known.lock()).filter(|known| known.announced < known.made).map(|known| known.made)
         else {
-            return;
+            return Ok(());
         };
-        if matches!(timeout(TIMEOUT, self.root().delete(NAME)).await, Ok(Ok(()))) {
-            let mut known = known.lock();
-            known.announced = known.announced.max(made);
-        }
+        self.root().delete(NAME).await?;
         self.forget_listings();
+        let mut known = known.lock();
+        known.announced = known.announced.max(made);
+        Ok(())
     }
 
     /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.

@@ -1,7 +1,9 @@
 use super::*;
 use crate::{Documents, backend};
 use base::metrics::Registry;
+use base::unit::{Period, SECOND_NS};
 use config::Config;
+use config::storage::FaultInjectionConfig;
 
 /// A process over a bucket that others have, too.
 struct Process {
@@ -10,7 +12,12 @@ struct Process {
 }
 
 fn process(backend: &backend::Backend, others: OtherServers) -> Process {
+    faulty_process(backend, others, FaultInjectionConfig::default())
+}
+
+fn faulty_process(backend: &backend::Backend, others: OtherServers, faults: FaultInjectionConfig) -> Process {
     let mut config = Config::for_tests();
+    config.trefoil.bucket_faults = faults;
     config.trefoil.cache_size.0 = 0;
     "blue".clone_into(&mut config.common.storage.object_store.storage_prefix);
     let bucket = Bucket::open_backend(backend.clone(), &config, &Registry::default()).unwrap();
@@ -73,11 +80,43 @@ async fn beside_unknown_servers_each_look_lists() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_announcement_that_was_not_made_follows_with_the_next_look() {
-    let backend = backend::memory();
-    let [reader, writer] = [(); 2].map(|()| process(&backend, OtherServers::Announcing));
-    assert_eq!(reader.version().await, 0);
-    writer.replace_silently(0).await;
-    writer.bucket.inner.changes.known.lock().made += 1;
-    assert_eq!([reader.version().await, writer.version().await, reader.version().await], [0, 1, 1]);
+async fn an_announcement_that_failed_follows_with_the_next_look_or_at_the_end_of_a_command() {
+    for is_command in [false, true] {
+        let mut repeated = 0;
+        for seed in 0..32 {
+            let backend = backend::memory();
+            let reader = process(&backend, OtherServers::Announcing);
+            // A request that hangs takes longer than an announcement may.
+            let slow = FaultInjectionConfig {
+                hang_percent: 100,
+                hang: Period(3 * SECOND_NS),
+                seed,
+                ..Default::default()
+            };
+            let writer = faulty_process(&backend, OtherServers::Announcing, slow);
+            assert_eq!(reader.version().await, 0);
+            assert!(writer.rules.replace("a", 0, b"").await.unwrap());
+            if reader.version().await == 1 {
+                continue;
+            }
+            match is_command {
+                true => writer.bucket.finish_announcements().await.unwrap(),
+                false => assert_eq!(writer.version().await, 1),
+            }
+            let version = reader.version().await;
+            // The next look is as short of time as the first attempt.
+            assert!(version == 1 || !is_command, "{seed}");
+            repeated += version;
+        }
+        assert!(repeated > 0, "no announcement was lost and repeated");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_command_learns_that_its_change_is_not_announced() {
+    let failing = FaultInjectionConfig { fail_percent: 100, ..Default::default() };
+    let command = faulty_process(&backend::memory(), OtherServers::Unknown, failing);
+    command.bucket.finish_announcements().await.expect("nothing has changed");
+    command.bucket.announce_change().await;
+    assert_eq!(command.bucket.finish_announcements().await.unwrap_err().kind(), ErrorKind::Unavailable);
 }

@@ -4,7 +4,7 @@ use crate::args::BackupOptions;
 use crate::config_file;
 use crate::document_copies::{self as documents, DocumentStats};
 use crate::roles::older_blocks;
-use crate::terminal::{ProgressBar, bytes_text, count_text};
+use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
 use base::Clock;
 use base::metrics::Registry;
@@ -52,6 +52,12 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     println!("{} to {}", summary(blocks, &documents), storage.address());
     for name in &documents.kept {
         println!("kept {name} as it is in {}, though the backup has another version", storage.address());
+    }
+    if let Err(error) = storage.finish_announcements().await {
+        let text = format!(
+            "Running servers could not be told of this: {error}\nThey find it within an hour, or when they are started again."
+        );
+        eprintln!("{}", Colors::stderr().warning(&text));
     }
     Ok(())
 }
