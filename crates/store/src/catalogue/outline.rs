@@ -26,6 +26,10 @@ impl Catalogue {
         format!("{}/outlines", key_prefix(self.signal))
     }
 
+    fn outline_name(&self, sequence: u64) -> String {
+        format!("{}/{sequence:020}", self.outline_prefix())
+    }
+
     /// Like [`Catalogue::open`], but the state of a large catalogue has only the newest blocks, until
     /// [`Catalogue::complete_state`] is called.
     ///
@@ -50,7 +54,12 @@ impl Catalogue {
     /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
     async fn read_outline(&self) -> Result<Option<State>> {
         let Some(newest) = self.bucket.list(&self.outline_prefix()).await?.pop() else { return Ok(None) };
-        let (Header { sequence, since_ns, .. }, change) = decode(&self.bucket.get(&newest.name).await?)?;
+        let (header, change) = decode(&self.bucket.get(&newest.name).await?)?;
+        let Header { kind, signal, sequence, since_ns, .. } = header;
+        if kind != ObjectKind::Snapshot || signal != self.signal || newest.name != self.outline_name(sequence)
+        {
+            return Err(Error::corrupt(format!("{} contains another object", newest.name)));
+        }
         let before = object_name(self.signal, sequence.saturating_sub(1), ObjectKind::Entry);
         let listed = self.bucket.list_after(&key_prefix(self.signal), &before).await?;
         let mut numbers: Vec<u64> =
@@ -79,8 +88,7 @@ impl Catalogue {
         let mut header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
         header.since_ns = Some(since_ns);
-        let name = format!("{}/{:020}", self.outline_prefix(), state.sequence);
-        self.bucket.create(&name, encode(&header, &change)?).await?;
+        self.bucket.create(&self.outline_name(state.sequence), encode(&header, &change)?).await?;
         for object in self.bucket.list(&self.outline_prefix()).await?.iter().rev().skip(2) {
             self.bucket.delete(&object.name).await?;
         }

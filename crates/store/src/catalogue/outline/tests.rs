@@ -82,6 +82,26 @@ async fn a_damaged_outline_and_one_that_the_log_has_left_behind_are_not_used() {
 }
 
 #[tokio::test]
+async fn an_object_with_another_header_is_no_outline() {
+    let (bucket, clock, writer) = large().await;
+    let name = writer.outline_name(OUTLINE_ENTRIES);
+    let outline = bucket.get(&name).await.unwrap();
+    let changes: [fn(&mut Header); 4] = [
+        |_| {},
+        |header| header.kind = ObjectKind::Entry,
+        |header| header.signal = model::Signal::Span,
+        |header| header.sequence += 1,
+    ];
+    for (at, change_header) in changes.into_iter().enumerate() {
+        let (mut header, change) = decode(&outline).unwrap();
+        change_header(&mut header);
+        bucket.delete(&name).await.unwrap();
+        bucket.put(&name, encode(&header, &change).unwrap()).await.unwrap();
+        assert_eq!(started(&bucket, &clock).await.state().is_complete(), at > 0, "{at}");
+    }
+}
+
+#[tokio::test]
 async fn damage_before_the_outline_is_repaired_when_the_older_blocks_are_read() {
     let (bucket, clock, writer) = large().await;
     for (sequence, kind) in [(3, ObjectKind::Entry), (OUTLINE_ENTRIES, ObjectKind::Snapshot)] {
