@@ -87,6 +87,13 @@ impl View {
         self.missing_disks.is_some()
     }
 
+    /// Whether every server that may use the bucket announces its changes: no member is of an older release, and no disk belongs to
+    /// a server that is no healthy member.
+    pub fn all_announce_changes(&self) -> bool {
+        let are_known = self.knows_disks() && self.missing_disks().is_empty();
+        are_known && self.members.iter().all(|status| status.member.announces_changes())
+    }
+
     /// Number of ingesters among which new rows are copied: those that are there, and those that are away with rows in no block.
     pub fn ingester_count(&self) -> usize {
         let staying = self.ingesters().filter(|status| status.member.state != State::Leaving).count();

@@ -1,5 +1,6 @@
 use super::*;
-use crate::member::{Role, State};
+use crate::member::{PROTOCOL, Role, State};
+use crate::view::View;
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
@@ -237,4 +238,26 @@ fn a_record_without_a_disk_gives_way_to_the_complete_one() {
         node.merge(News { entries: vec![news] }, 0).unwrap();
         assert_eq!(*node.members(0).last().unwrap().member, *expected);
     }
+}
+
+#[test]
+fn announcements_are_not_relied_on_beside_an_older_node_or_an_unknown_server() {
+    let all_announce = |node: &Membership| View::new(node, 0).all_announce_changes();
+    let hear = |node: &mut Membership, incarnation, protocol| {
+        let member = Arc::new(Member { protocol, ..member("b", incarnation) });
+        node.merge(News { entries: vec![NewsEntry { member, heartbeat: 0, age_ns: 0 }] }, 0).unwrap();
+    };
+    let mut node = Membership::new(Member { protocol: PROTOCOL, ..member("a", 1) }, 0);
+    assert!(!all_announce(&node), "the bucket has not told its disks");
+    node.set_missing_disks(Vec::new());
+    assert!(all_announce(&node));
+    // The other node is upgraded, and then goes back.
+    for (incarnation, protocol, expected) in
+        [(1, 3, false), (2, PROTOCOL, true), (3, 3, false), (4, PROTOCOL, true)]
+    {
+        hear(&mut node, incarnation, protocol);
+        assert_eq!(all_announce(&node), expected, "{incarnation}");
+    }
+    node.set_missing_disks(vec![Disk { id: "1".into(), node: "c".into(), number: 1, copies: Vec::new() }]);
+    assert!(!all_announce(&node));
 }

@@ -449,11 +449,9 @@ impl ClusterNode {
 /// Tells `bucket` who else uses it: the `expected` servers, unless there are older nodes, or disks of servers that are no members.
 fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
     let members = members.clone();
-    bucket.set_other_servers(move || {
-        let view = members.view();
-        let all_announce = view.members().iter().all(|status| status.member.announces_changes());
-        let are_known = view.knows_disks() && view.missing_disks().is_empty();
-        if all_announce && are_known { expected } else { OtherServers::Unknown }
+    bucket.set_other_servers(move || match members.view().all_announce_changes() {
+        true => expected,
+        false => OtherServers::Unknown,
     });
 }
 
