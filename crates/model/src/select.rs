@@ -67,7 +67,7 @@ pub trait Select: Send + Sync {
     }
 
     /// Returns the names of all labels of the streams that match `query`, sorted. Without matchers, the result may have names
-    /// of streams whose rows lie near the time range.
+    /// of streams whose rows lie within a day of the time range.
     fn label_names(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
         let streams = self.streams(query);
         Box::pin(async move {

@@ -32,7 +32,7 @@ pub use budget::HeadBudget;
 pub use run::Run;
 pub use shard::{RunView, StreamView};
 
-use crate::label_set::{LabelPart, TextSet};
+use crate::label_set::{LabelPart, TextSet, near};
 use metric_streams::name_metric;
 use model::batch::BatchStream;
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
@@ -287,7 +287,7 @@ impl Head {
 
     /// Does the same as [`Head::add_label_texts`] and returns true if that takes only microseconds.
     pub fn add_few_label_texts(&self, query: &StreamQuery, part: &LabelPart, texts: &mut TextSet) -> bool {
-        let is_quick = query.matchers.is_empty()
+        let is_quick = self.counts_in_whole(query)
             && self.lists.try_lock().is_some_and(|read| {
                 self.has_few_new_streams(&read) && read.lists.has_few_texts(part, QUICK_TEXTS)
             });
@@ -295,6 +295,13 @@ impl Head {
             self.add_label_texts(query, part, texts);
         }
         is_quick
+    }
+
+    /// Whether the labels for `query` are those of all streams, or none.
+    fn counts_in_whole(&self, query: &StreamQuery) -> bool {
+        let all = |holds: &dyn Fn(&Shard) -> bool| self.shards.iter().all(|shard| holds(&shard.lock()));
+        query.matchers.is_empty()
+            && (all(&|shard| shard.lies_in(near(query.range))) || all(&|shard| !shard.overlaps(query.range)))
     }
 
     /// Whether the lists need little work before they can be used.
@@ -345,10 +352,10 @@ impl Head {
         self.view(matchers, range).into_iter().map(stats).collect()
     }
 
-    /// Adds the label names or values in the streams that match `query` to `texts`. Without matchers, a head counts in
-    /// whole if it has any row in the time range.
+    /// Adds the label names or values in the streams that match `query` to `texts`. Without matchers, a head that is
+    /// [`near`] the time range counts in whole if it has any row in it.
     pub fn add_label_texts(&self, query: &StreamQuery, part: &LabelPart, texts: &mut TextSet) {
-        if query.matchers.is_empty() {
+        if self.counts_in_whole(query) {
             if self.shards.iter().any(|shard| shard.lock().overlaps(query.range)) {
                 self.with_lists(self.lists.lock(), |lists| lists.add_label_texts(part, texts));
             }

@@ -1,7 +1,14 @@
 //! Sets of label names and values.
 
+use base::unit::DAY_NS;
 use hashbrown::HashSet;
-use model::LabelsRef;
+use model::{LabelsRef, TimeRange};
+
+/// Times in which all rows of a head or block must lie, so that a list for `range` may have all its labels. One that has old rows
+/// beside new ones reaches further, and its streams are looked at one by one.
+pub fn near(range: TimeRange) -> TimeRange {
+    TimeRange::new(range.start_ns.saturating_sub(DAY_NS), range.end_ns.saturating_add(DAY_NS))
+}
 
 /// Part of the labels that a query asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::QUICK_TEXTS;
 use crate::key_index::{RowConditions, find_blocks, find_label_texts};
-use crate::label_set::{LabelPart, TextSet};
+use crate::label_set::{LabelPart, TextSet, near};
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{ScanStats, StreamQuery};
@@ -72,11 +72,12 @@ async fn add_block_texts(
         LabelPart::Names => block.index().name_count(),
         LabelPart::Values(name) => block.index().value_count(name),
     };
-    let is_short = query.matchers.is_empty() && count <= QUICK_TEXTS;
+    let counts_in_whole = query.matchers.is_empty() && near(query.range).covers(meta.min_ns, meta.max_ns);
+    let is_short = counts_in_whole && count <= QUICK_TEXTS;
     let read = move || -> Result<()> {
         let (index, mut texts) = (block.index(), texts.lock());
         let mut add = |text: &str| texts.add(text);
-        if query.matchers.is_empty() {
+        if counts_in_whole {
             match &*part {
                 LabelPart::Names => index.names().for_each(&mut add),
                 LabelPart::Values(name) => index.values(name).for_each(&mut add),

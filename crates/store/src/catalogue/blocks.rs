@@ -27,6 +27,11 @@ impl ListedBlock {
         range.overlaps(self.times_ns.0, self.times_ns.1)
     }
 
+    /// Whether all rows of the block are in `range`.
+    pub fn lies_in(&self, range: TimeRange) -> bool {
+        range.covers(self.times_ns.0, self.times_ns.1)
+    }
+
     /// Sorts `blocks` as the catalogue does, and removes repeated ones.
     pub fn in_order<'b>(blocks: impl Iterator<Item = &'b Self>) -> impl Iterator<Item = &'b Arc<BlockMeta>> {
         let mut blocks: Vec<_> = blocks.map(|block| (block.position.0, block)).collect();

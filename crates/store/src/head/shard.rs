@@ -237,6 +237,11 @@ impl Shard {
         range.overlaps(self.times.min_ns, self.times.max_ns)
     }
 
+    /// Whether all rows are in `range`.
+    pub fn lies_in(&self, range: TimeRange) -> bool {
+        range.covers(self.times.min_ns, self.times.max_ns)
+    }
+
     /// Adds the label names or values in the streams that match `query` to `texts`.
     pub fn add_label_texts(&self, query: &StreamQuery, part: &LabelPart, texts: &mut TextSet) {
         if !self.overlaps(query.range) {

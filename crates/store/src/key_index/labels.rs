@@ -5,7 +5,7 @@ use crate::block::{Block, BlockMeta};
 use crate::catalogue::ListedBlock;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
-use crate::label_set::{LabelPart, TextSet};
+use crate::label_set::{LabelPart, TextSet, near};
 use base::{ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -48,7 +48,8 @@ pub async fn find_label_texts(
             LabelPart::Names => None,
             LabelPart::Values(name) => Some(name.as_str()),
         };
-        let mut left: Vec<&ListedBlock> = blocks.overlapping(range).collect();
+        let (mut left, long): (Vec<&ListedBlock>, Vec<_>) =
+            blocks.overlapping(range).partition(|block| block.lies_in(near(range)));
         for (index, bytes) in summaries.iter().flatten() {
             let Ok(summary) = LabelSummary::open(bytes) else { continue };
             let numbers: Vec<_> = left.iter().map(|block| index.number_of(&block.meta.name)).collect();
@@ -57,7 +58,7 @@ pub async fn find_label_texts(
             let mut numbers = numbers.into_iter();
             left.retain(|_| numbers.next().flatten().is_none_or(|number| others.contains(number)));
         }
-        left.into_iter().map(|block| block.meta.clone()).collect()
+        left.into_iter().chain(long).map(|block| block.meta.clone()).collect()
     };
     engine.pool.run(find).await
 }

@@ -22,6 +22,7 @@ mod joins;
 mod kafka;
 mod kubernetes_api;
 mod kubernetes_objects;
+mod label_lists;
 mod load;
 mod metrics;
 mod object_stores;
