@@ -211,9 +211,7 @@ impl Collector {
         let selection = Selection { predicates, ..self.selection(Signal::Span, around, Vec::new()) };
         let (mut runs, mut count) = (self.export.stores.traces.select(selection), 0);
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
-            // Other nodes also return spans of other traces.
-            let wanted = rows.rows().filter(|row| trace_id_of(row.body).is_some_and(|id| ids.contains(&id)));
-            let rows = RowColumns::from_rows(wanted);
+            let rows = RowColumns::from_rows(rows.rows());
             count += rows.len() as u64;
             self.blocks.add(Signal::Span, stream, rows).await?;
         }

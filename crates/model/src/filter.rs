@@ -15,7 +15,7 @@ pub enum Predicate {
     Metadata(Matcher),
     /// Prefix of the body. Bodies of spans begin with their trace id.
     Key(BodyKey),
-    /// Prefix of the body that is one of several. Rows of other nodes may have other prefixes.
+    /// Prefix of the body that is one of several.
     Keys(KeySet),
     /// Exact times.
     Times(TimeSet),
@@ -39,11 +39,14 @@ const MARKS_PER_KEY: usize = 64;
 /// Most marks: they must fit into the cache of a processor core.
 const MARKS_MAX: usize = 1 << 20;
 
+/// Keys whose marks are read before the first of them is looked up.
+const MARKED_TOGETHER: usize = 256;
+
 impl MarkedKeys {
     /// Word and bit of a key's mark. The last bytes of ids are random.
     #[inline]
     fn mark(&self, key: &BodyKey) -> (usize, u32) {
-        let random = u32::from_le_bytes([key[12], key[13], key[14], key[15]]);
+        let random = (u128::from_le_bytes(*key) >> 96) as u32;
         ((random >> 6) as usize & (self.marks.len() - 1), random % 64)
     }
 }
@@ -64,6 +67,22 @@ impl KeySet {
     pub fn contains(&self, key: &BodyKey) -> bool {
         let (word, bit) = self.0.mark(key);
         self.0.marks[word] >> bit & 1 == 1 && self.0.keys.contains(key)
+    }
+
+    /// Positions in `list` of the keys that the set contains, ascending.
+    pub fn positions_in(&self, list: &[BodyKey]) -> Vec<u32> {
+        // Two loops, of which the first has no branch, so that the processor waits for the memory of many keys at once.
+        let (mut positions, mut marked) = (Vec::new(), [0u32; MARKED_TOGETHER]);
+        for (start, keys) in (0u32..).step_by(MARKED_TOGETHER).zip(list.chunks(MARKED_TOGETHER)) {
+            let mut count = 0;
+            for (position, key) in (start..).zip(keys) {
+                let (word, bit) = self.0.mark(key);
+                marked[count % MARKED_TOGETHER] = position;
+                count += (self.0.marks[word] >> bit & 1) as usize;
+            }
+            positions.extend(marked[..count].iter().filter(|at| self.0.keys.contains(&list[**at as usize])));
+        }
+        positions
     }
 
     /// The keys, in any order.
@@ -200,5 +219,21 @@ impl SearchText {
 impl PartialEq for SearchText {
     fn eq(&self, other: &Self) -> bool {
         self.bytes() == other.bytes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn positions_are_those_of_the_keys_in_the_set() {
+        // Keys with the same remainder by 500 have the same mark.
+        let key = |number: u128| (((number % 500) * 7919) << 96 | number).to_le_bytes();
+        for (length, every) in [(0, 1), (255, 1), (256, 1), (257, 1), (2000, 3), (2000, 700)] {
+            let list: Vec<BodyKey> = (0..length).map(key).collect();
+            let set: KeySet = list.iter().copied().step_by(every).collect();
+            assert_eq!(set.positions_in(&list), (0..length as u32).step_by(every).collect::<Vec<_>>());
+        }
     }
 }

@@ -44,9 +44,12 @@ pub struct Matcher {
     test: Option<ValueTest>,
 }
 
-/// Test of a value that has no text. It is equal only to itself.
+/// Test of values that has no text. It is equal only to itself.
 #[derive(Clone)]
-struct ValueTest(Arc<dyn Fn(&str) -> bool + Send + Sync>);
+struct ValueTest(Arc<TestEach>);
+
+/// Function with the parameters of [`Matcher::matches_each`].
+type TestEach = dyn Fn(&[&str], &mut [bool]) + Send + Sync;
 
 impl PartialEq for ValueTest {
     fn eq(&self, other: &Self) -> bool {
@@ -75,7 +78,8 @@ impl Matcher {
 
     /// Makes a matcher of the values that pass `test`, as a hint for [`crate::Predicate::Metadata`]. Operator and value
     /// say that everything matches. Other nodes do not get the test, so the store tests their rows when they have come.
-    pub fn hint(name: &str, test: impl Fn(&str) -> bool + Send + Sync + 'static) -> Self {
+    /// `test` has the parameters of [`Matcher::matches_each`].
+    pub fn hint(name: &str, test: impl Fn(&[&str], &mut [bool]) + Send + Sync + 'static) -> Self {
         let test = Some(ValueTest(Arc::new(test)));
         Self { name: name.to_owned(), op: MatchOp::Regex, value: "(?s).*".to_owned(), regex: None, test }
     }
@@ -88,13 +92,23 @@ impl Matcher {
     /// Whether a label with this `value` matches.
     pub fn matches(&self, value: &str) -> bool {
         if let Some(ValueTest(test)) = &self.test {
-            return test(value);
+            let mut result = [false];
+            test(&[value], &mut result);
+            return result[0];
         }
         match (&self.regex, self.op) {
             (None, MatchOp::NotEqual) => value != self.value,
             (None, _) => value == self.value,
             (Some(regex), MatchOp::NotRegex) => !regex.is_match(value.as_bytes()),
             (Some(regex), _) => regex.is_match(value.as_bytes()),
+        }
+    }
+
+    /// Sets each of `results` to whether the value at its position matches. A hint is faster with many values at once.
+    pub fn matches_each(&self, values: &[&str], results: &mut [bool]) {
+        match &self.test {
+            Some(ValueTest(test)) => test(values, results),
+            None => results.iter_mut().zip(values).for_each(|(result, value)| *result = self.matches(value)),
         }
     }
 

@@ -64,11 +64,15 @@ impl ScanRequest {
         Self { range: TimeRange::ALL, ..self.clone() }
     }
 
-    /// The same request for rows that another node has tested: by all predicates except hints, which it does not get.
+    /// The same request for rows that another node has tested. That node gets no hints, and searches for a set of keys as for
+    /// texts, if at all.
     #[must_use]
-    pub fn with_only_hints(&self) -> Self {
-        let is_hint = |condition: &&Condition| matches!(condition, Condition::Metadata(m) if m.is_hint());
-        let conditions = self.conditions().iter().filter(is_hint).cloned().collect();
+    pub fn for_rows_of_others(&self) -> Self {
+        let is_open = |condition: &&Condition| match condition {
+            Condition::Metadata(matcher) => matcher.is_hint(),
+            condition => matches!(condition, Condition::Keys(_)),
+        };
+        let conditions = self.conditions().iter().filter(is_open).cloned().collect();
         let prepared = PreparedPredicates { conditions, filter_probes: Vec::new() };
         Self { prepared: Arc::new(prepared), ..self.clone() }
     }

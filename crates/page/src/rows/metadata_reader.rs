@@ -9,9 +9,12 @@ use crate::value_ids::ValueIds;
 use base::{Error, Result};
 use hashbrown::HashSet;
 use model::span_columns::{AttributeColumns, OptionalTexts};
-use model::{LabelsRef, varint};
+use model::{LabelsRef, Matcher, varint};
 use std::iter::Peekable;
 use std::sync::Arc;
+
+/// Values that a matcher gets at once.
+const TESTED_TOGETHER: usize = 64;
 
 /// Decodes a column with a value, or none, for each set.
 fn read_column(raw: Vec<u8>, set_count: usize) -> Result<OptionalTexts> {
@@ -176,8 +179,9 @@ impl MetadataReader {
         LabelsRef::from_canonical(self.rest.get(index).unwrap_or(&[])).iter()
     }
 
-    /// Set numbers for whose value of `name` `matches` returns true, ascending. Sets without the name have the value `""`.
-    pub fn matching_sets(&self, name: &str, matches: impl Fn(&str) -> bool) -> Vec<u32> {
+    /// Numbers of the sets that pass `matcher`, ascending. Sets without its name have the value `""`.
+    pub fn matching_sets(&self, matcher: &Matcher) -> Vec<u32> {
+        let name = matcher.name.as_str();
         let column = self.names.binary_search_by(|other| other.as_str().cmp(name)).ok();
         let column = column.and_then(|at| self.columns.get(at));
         let value = |index: usize| match column {
@@ -185,14 +189,29 @@ impl MetadataReader {
             None => LabelsRef::from_canonical(self.rest.get(index)?).get(name),
         };
         // Most sets lack a rare name.
-        let matches_none = matches("");
+        let matches_none = matcher.matches_empty();
         let mut numbers = Vec::new();
         if matches_none {
             numbers.push(0);
         }
-        for index in 0..self.sets.count {
-            if value(index).map_or(matches_none, &matches) {
-                numbers.push(index as u32 + 1);
+        let (mut values, mut results) = (Vec::with_capacity(TESTED_TOGETHER), [false; TESTED_TOGETHER]);
+        for start in (0..self.sets.count).step_by(TESTED_TOGETHER) {
+            let indexes = start..self.sets.count.min(start + TESTED_TOGETHER);
+            let mut has_value = [false; TESTED_TOGETHER];
+            values.clear();
+            for (index, has_value) in indexes.clone().zip(&mut has_value) {
+                if let Some(value) = value(index) {
+                    *has_value = true;
+                    values.push(value);
+                }
+            }
+            matcher.matches_each(&values, &mut results[..values.len()]);
+            let mut results = results.iter();
+            for (index, has_value) in indexes.zip(has_value) {
+                let passes = if has_value { results.next() == Some(&true) } else { matches_none };
+                if passes {
+                    numbers.push(index as u32 + 1);
+                }
             }
         }
         numbers

@@ -22,7 +22,7 @@ use crate::section::PageBody;
 use crate::span;
 use base::Result;
 use bytes::Bytes;
-use model::{Projection, ReducedRows, RowColumns, RunRows, ScanStats};
+use model::{Matcher, Projection, ReducedRows, RowColumns, RunRows, ScanStats};
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
@@ -194,7 +194,7 @@ impl PageScan {
         // Metadata is cheap to test, and leaves fewer texts to search.
         for condition in request.conditions() {
             if let Condition::Metadata(matcher) = condition {
-                self.filter_by_metadata(&matcher.name, |value| matcher.matches(value), &mut matching);
+                self.filter_by_metadata(matcher, &mut matching);
             }
         }
         let undecided = self.search_columns(bodies, column_filter, request, &mut matching)?;
@@ -243,14 +243,14 @@ impl PageScan {
         }
     }
 
-    fn filter_by_metadata(&self, name: &str, matches: impl Fn(&str) -> bool, matching: &mut Bitmap) {
+    fn filter_by_metadata(&self, matcher: &Matcher, matching: &mut Bitmap) {
         let Some(metadata) = &self.metadata else {
-            if !matches("") {
+            if !matcher.matches_empty() {
                 *matching = matching.to_empty();
             }
             return;
         };
-        let sets = metadata.matching_sets(name, matches);
+        let sets = metadata.matching_sets(matcher);
         let with_value = Bitmap::of_numbers(metadata.row_numbers(), &sets, metadata.set_count() + 1);
         matching.intersect_with(&with_value);
     }

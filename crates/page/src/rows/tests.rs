@@ -271,6 +271,27 @@ fn long_runs_and_many_names_round_trip() {
 }
 
 #[test]
+fn a_hint_chooses_among_more_values_than_it_gets_at_once() {
+    let row = |n: i64| {
+        let name = if n % 7 == 0 { "other" } else { "id" };
+        Row { ts_ns: n, text: Vec::new(), metadata: Labels::from_pairs([(name, &*n.to_string())]) }
+    };
+    let run = sorted(&(0..500).map(row).collect::<Vec<_>>());
+    let sealed = seal_runs(std::slice::from_ref(&run));
+    for passes_missing in [false, true] {
+        let hint = [Predicate::Metadata(Matcher::hint("id", move |values, results| {
+            for (result, value) in results.iter_mut().zip(values) {
+                *result = value.parse::<i64>().map_or(passes_missing, |id| id % 3 == 0);
+            }
+        }))];
+        let request = ScanRequest::new(TimeRange::ALL, &hint, Projection::ALL);
+        let found = scanned(&sealed, &[0], &request, &ScanStats::default());
+        let expected = (0..500).filter(|n| if n % 7 == 0 { passes_missing } else { n % 3 == 0 });
+        assert_eq!(found[0].1.ts_ns, expected.collect::<Vec<_>>());
+    }
+}
+
+#[test]
 fn only_needed_sections_are_fetched() {
     let row = |n: i64| Row {
         ts_ns: n,

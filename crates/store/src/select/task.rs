@@ -409,7 +409,7 @@ fn scan_head_runs(
     let mut output = TaskOutput::default();
     // Rows of other nodes were searched and counted there.
     let is_own = head.content() == HeadContent::Rows;
-    let (all_rows, uncounted) = (request.with_only_hints(), ScanStats::default());
+    let (all_rows, uncounted) = (request.for_rows_of_others(), ScanStats::default());
     let (request, counted) = if is_own { (request, stats) } else { (&all_rows, &uncounted) };
     let has_hashes = head.content() == HeadContent::MatchingHashes;
     let returns_floats = request.returns_floats();

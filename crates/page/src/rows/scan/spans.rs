@@ -12,7 +12,6 @@ use crate::scan_request::ScanRequest;
 use crate::section::{PageBody, Tag};
 use crate::span;
 use base::Result;
-use model::filter::KeySet;
 use model::span::TraceId;
 use model::span_columns::{AttributeColumns, Dictionary};
 use model::{RunRows, ScanStats, SpanFields, SpanRows};
@@ -49,7 +48,7 @@ pub fn scan(
         page.filter_by_times(request, &ranges, matching);
         for condition in request.conditions() {
             if let Condition::Metadata(matcher) = condition {
-                page.filter_by_metadata(&matcher.name, |value| matcher.matches(value), matching);
+                page.filter_by_metadata(matcher, matching);
             }
         }
         if matching.is_empty() {
@@ -105,7 +104,7 @@ fn rows_with_keys(trace_ids: &Dictionary<TraceId>, request: &ScanRequest) -> Opt
     for condition in request.conditions() {
         let numbers = match condition {
             Condition::Key(key) => numbers_of_key(&trace_ids.values, key),
-            Condition::Keys(keys) => numbers_of_keys(&trace_ids.values, keys),
+            Condition::Keys(keys) => keys.positions_in(&trace_ids.values),
             _ => continue,
         };
         matching = Some(match matching {
@@ -130,17 +129,6 @@ fn numbers_of_key(ids: &[TraceId], key: &TraceId) -> Vec<u32> {
         if chunk.iter().fold(false, |is_found, id| is_found | is_key(id)) {
             let found = chunk.iter().enumerate().filter(|(_, id)| is_key(id));
             numbers.extend(found.map(|(offset, _)| (at * COMPARED_TOGETHER + offset) as u32));
-        }
-    }
-    numbers
-}
-
-/// Positions in `ids` of those that `keys` has, ascending.
-fn numbers_of_keys(ids: &[TraceId], keys: &KeySet) -> Vec<u32> {
-    let mut numbers = Vec::new();
-    for (number, id) in ids.iter().enumerate() {
-        if keys.contains(id) {
-            numbers.push(number as u32);
         }
     }
     numbers

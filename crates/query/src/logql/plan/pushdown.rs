@@ -111,9 +111,11 @@ impl Pushdown {
         let Some(keys) = join.keys.clone().filter(|_| is_possible) else { return Placement::Engine };
         let is_negated = join.is_negated;
         let passes_missing = is_negated || is_any_label || !follows_only_filters;
-        self.label_matchers.push(Matcher::hint(name, move |value| match value {
-            "" => passes_missing,
-            value => keys.contains(value) != is_negated,
+        self.label_matchers.push(Matcher::hint(name, move |values, results| {
+            keys.contains_each(values, results);
+            for (result, value) in results.iter_mut().zip(values) {
+                *result = if value.is_empty() { passes_missing } else { *result != is_negated };
+            }
         }));
         Placement::StoreAndEngine
     }

@@ -60,11 +60,20 @@ pub(super) fn parts(leaf: &Leaf, mut stages: SplitPipeline) -> Result<Vec<(Vec<M
         return Ok(vec![(matchers, stages)]);
     };
     let (name, passes_missing) = (hint.name.clone(), hint.matches_empty());
-    let join = std::mem::replace(hint, Matcher::hint(&name, move |value| value.is_empty() && passes_missing));
+    let lacks_value = Matcher::hint(&name, move |values, results| {
+        results
+            .iter_mut()
+            .zip(values)
+            .for_each(|(result, value)| *result = value.is_empty() && passes_missing);
+    });
+    let join = std::mem::replace(hint, lacks_value);
     let mut without_join = leaf.clone();
     without_join.range.log.stages.retain(|stage| !matches!(stage, Stage::Join(_)));
     let mut decided = range_aggregation::compile(&without_join)?;
-    let passes = Matcher::hint(&name, move |value| !value.is_empty() && join.matches(value));
+    let passes = Matcher::hint(&name, move |values, results| {
+        join.matches_each(values, results);
+        results.iter_mut().zip(values).for_each(|(result, value)| *result &= !value.is_empty());
+    });
     decided.pushdown.predicates.push(Predicate::Metadata(passes));
     // A label of the stream hides metadata of its name.
     let without_label = matchers.iter().cloned().chain([Matcher::new(&name, MatchOp::Equal, "")?]).collect();

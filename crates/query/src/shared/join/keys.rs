@@ -92,6 +92,18 @@ impl Keys {
             None => self.texts.contains(text),
         }
     }
+
+    /// Sets each of `results` to whether the text at its position is one of the values.
+    pub fn contains_each(&self, texts: &[&str], results: &mut [bool]) {
+        if !self.is_by_trace || texts.len() == 1 {
+            return results.iter_mut().zip(texts).for_each(|(result, text)| *result = self.contains(text));
+        }
+        // A large table is not in the processor's cache. Lookups without other work between them wait for memory together.
+        let ids: Vec<_> = texts.iter().map(|text| trace_id::parse(text.as_bytes())).collect();
+        for ((result, id), text) in results.iter_mut().zip(&ids).zip(texts) {
+            *result = id.as_ref().map_or_else(|| self.texts.contains(*text), |id| self.ids.contains(id));
+        }
+    }
 }
 
 /// Collects [`Keys`] within the memory of a query.
@@ -153,5 +165,25 @@ impl KeysBuilder {
     pub fn build(self) -> Keys {
         let Self { is_by_trace, ids, texts, lease, .. } = self;
         Keys { is_by_trace, ids, key_set: OnceLock::new(), texts, _lease: lease }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_texts_get_the_same_answers_as_each_alone() {
+        let texts = ["", "ab", "00AB", "cd", "order-1", "order-2", "0"];
+        for (is_by_trace, expected) in
+            [(true, ["ab", "00AB", "order-1"].as_slice()), (false, &["ab", "order-1"])]
+        {
+            let mut keys = KeysBuilder::new(is_by_trace, &ByteBudget::unbounded("test")).unwrap();
+            ["ab", "order-1", ""].into_iter().try_for_each(|text| keys.insert(text)).unwrap();
+            let (keys, mut results) = (keys.build(), [true; 7]);
+            keys.contains_each(&texts, &mut results);
+            assert_eq!(results, texts.map(|text| expected.contains(&text)));
+            assert_eq!(results, texts.map(|text| keys.contains(text)));
+        }
     }
 }

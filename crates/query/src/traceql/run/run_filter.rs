@@ -6,9 +6,10 @@
 use super::fetch::SpanRun;
 use super::pipeline::{OriginSpan, Trace, Value};
 use crate::traceql::parse::ast::{Comparison, Field, FieldExpr, FieldOp, Intrinsic, Literal, Scope};
-use model::SpanRef;
+use crate::traceql::plan::Prefilter;
 use model::filter::KeySet;
 use model::span_columns::{Dictionary, SpanForm};
+use model::{Predicate, SpanRef};
 use std::ops::{Range, RangeInclusive};
 
 /// Part of a span that decides the value of an expression. The variants are ordered: what is constant for each span of a
@@ -88,6 +89,17 @@ impl RunFilter {
                 (Decisive::Span, None) => self.of_span.push(condition.clone()),
             },
         }
+    }
+
+    /// The filter for spans that the store has chosen by `prefilters`; `None` if all of them pass.
+    pub fn after(mut self, prefilters: &[Prefilter]) -> Option<Self> {
+        self.trace_ids.retain(|ids| {
+            let tested = Predicate::Keys(ids.clone());
+            !prefilters.iter().all(|prefilter| prefilter.predicates.contains(&tested))
+        });
+        let Self { of_origin, of_form, durations_ns, trace_ids, of_span } = &self;
+        let count = of_origin.len() + of_form.len() + durations_ns.len() + trace_ids.len() + of_span.len();
+        (count > 0).then_some(self)
     }
 
     /// Whether no condition has to be evaluated for each span.

@@ -201,9 +201,9 @@ impl SpanAccumulation<'_> {
         let condition = local_condition(self.aggregate.pipeline());
         let filter =
             (condition != FieldExpr::Literal(Literal::Bool(true))).then(|| RunFilter::new(&condition));
-        let filter = filter.map(Arc::new);
         let (prefilters, _lease) =
             version_prefilters(self.fetcher, plan::filter_prefilters(&condition), range).await?;
+        let filter = filter.and_then(|filter| filter.after(&prefilters)).map(Arc::new);
         let columns = self.aggregate.columns();
         let mut runs = self.fetcher.prefiltered_runs(&prefilters, range, &columns, None);
         let mut newer = NewerVersions::new(self.fetcher.budget.lease(0)?);

@@ -9,7 +9,6 @@ use base::Lease;
 use base::unit::SECOND_NS;
 use hashbrown::{HashMap, HashSet};
 use model::SpanRef;
-use model::span::{SpanId, TraceId};
 
 /// Greatest distance between the starts of versions.
 const DISTANCE_NS: i64 = 10 * SECOND_NS;
@@ -27,8 +26,9 @@ const SPAN_BYTES: u64 = 64;
 /// Most memory of all remembered spans. Beyond it all are forgotten.
 const HELD_BYTES_MAX: u64 = 16 << 20;
 
-/// Identifies a span. Client and server of a call may share an id.
-type Identity = (TraceId, SpanId, u8);
+/// Identifies a span: trace id, span id and kind, as numbers, which are hashed faster than bytes. Client and server of a call may
+/// share an id.
+type Identity = (u64, u64, u64, u8);
 
 /// The newest versions of the spans that were read last, of each stream.
 pub struct NewerVersions {
@@ -85,7 +85,8 @@ impl KnownSpans {
         self.starts_ns.reserve(run.spans.len());
         for row in run.spans.range.clone().rev() {
             let span = SpanRef::new(&run.spans.columns, row);
-            let (identity, start_ns) = ((span.trace_id(), span.id(), span.kind()), span.start_ns());
+            let (trace, start_ns) = (u128::from_ne_bytes(span.trace_id()), span.start_ns());
+            let identity = ((trace >> 64) as u64, trace as u64, u64::from_ne_bytes(span.id()), span.kind());
             let newer_ns = self.starts_ns.entry(identity).or_insert(start_ns);
             // Versions with the same start are told apart by their arrival.
             if *newer_ns != start_ns && newer_ns.saturating_sub(start_ns) <= DISTANCE_NS {
