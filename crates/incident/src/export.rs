@@ -211,7 +211,7 @@ impl Collector {
         let selection = Selection { predicates, ..self.selection(Signal::Span, around, Vec::new()) };
         let (mut runs, mut count) = (self.export.stores.traces.select(selection), 0);
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
-            let rows = RowColumns::from_rows(rows.rows());
+            let rows = rows.into_plain();
             count += rows.len() as u64;
             self.blocks.add(Signal::Span, stream, rows).await?;
         }

@@ -89,6 +89,7 @@ fn is_worth_sending(predicate: &Predicate) -> bool {
 /// instead.
 pub fn counts_only(selection: &Selection) -> bool {
     let has_grid = selection.reduction.as_ref().is_some_and(|reduction| reduction.grid.is_some());
+    // This node tests the keys of their rows, and a hash has none.
     let tests_keys = selection.predicates.iter().any(|predicate| matches!(predicate, Predicate::Keys(_)));
     has_grid && !selection.projection.body && !tests_keys
 }
