@@ -39,7 +39,7 @@ export default defineConfig({
   plugins: [svelte({ compilerOptions: { runes: true, css: 'external' } }), embed()],
   server: { host: '127.0.0.1', proxy },
   build: {
-    outDir: '../crates/api/src/web/files',
+    outDir: '../crates/serve/api/src/web/files',
     emptyOutDir: true,
     target: 'es2022',
     modulePreload: false,

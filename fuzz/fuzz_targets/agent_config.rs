@@ -3,7 +3,7 @@
 
 use agent::entry::Entry;
 use agent::stage::{Flush, Pipeline, StageContext};
-use config::agent::AgentConfig;
+use agent_config::AgentConfig;
 use model::Labels;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {

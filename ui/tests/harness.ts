@@ -27,7 +27,7 @@ export async function startServer(settings: string[] = []): Promise<TestServer> 
 let browser: Promise<Browser> | undefined
 const errors = new WeakMap<BrowserContext, string[]>()
 
-const BUILT_FILES = join(import.meta.dirname, '../../crates/api/src/web/files')
+const BUILT_FILES = join(import.meta.dirname, '../../crates/serve/api/src/web/files')
 const TYPES: Record<string, string> = { js: 'text/javascript', css: 'text/css', svg: 'image/svg+xml' }
 
 /** Answers with the files of the last `npm run build`, so that the program need not be compiled for each change of them. */

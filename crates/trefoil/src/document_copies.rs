@@ -3,9 +3,9 @@
 use anyhow::{Context as _, Result};
 use base::Clock;
 use bucket::{Bucket, Documents};
-use deletes::DeleteRequests;
-use deletes::requests::{PARTS, with_forgotten};
 use model::Tenant;
+use retention::deletes::DeleteRequests;
+use retention::deletes::requests::{PARTS, with_forgotten};
 use std::collections::BTreeSet;
 
 /// Parts of a bucket whose documents are copied as they are. The first part of a document's name is the tenant.
@@ -98,7 +98,7 @@ fn belongs_to(name: &str, tenant: Option<&Tenant>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use deletes::requests::DeleteRequest;
+    use retention::deletes::requests::DeleteRequest;
 
     async fn write(bucket: &Bucket, part: &str, name: &str, version: u64, content: &str) {
         let documents = Documents::new(bucket.with_prefix(part).unwrap());

@@ -4,7 +4,7 @@
 #[macro_use]
 mod output;
 
-mod agent_config;
+mod agent_file;
 mod allocator;
 mod args;
 mod commands;

@@ -33,48 +33,55 @@ enum Origin {
 fn origins(target: &str) -> &'static [Origin] {
     use Origin::{Files, Manual, Pages, Records, Scripts, Tests};
     match target {
-        "agent_config" => &[Tests("crates/agent"), Tests("crates/migrate"), Manual],
-        "alert_matchers" => &[Tests("crates/alertmanager")],
-        "alertmanager_config" => &[Tests("crates/alertmanager"), Manual],
+        "agent_config" => &[Tests("crates/collect/agent"), Tests("crates/app/migrate"), Manual],
+        "alert_matchers" => &[Tests("crates/serve/alertmanager")],
+        "alertmanager_config" => &[Tests("crates/serve/alertmanager"), Manual],
         "batch" => &[Records("tests/data_directories")],
-        "calendar" => &[Tests("crates/alertmanager/src/schedule")],
-        "catalogue_entry" => &[Files("crates/store/src/catalogue", ".jsonl")],
-        "cluster_news" => &[Tests("crates/cluster")],
-        "config_file" => {
-            &[Tests("crates/migrate"), Tests("crates/config"), Manual, Files("deploy/tests/values", ".yaml")]
-        }
-        "disk_cache_page" => &[Files("crates/bucket/src/disk_cache", ".page")],
-        "document" => &[Files("crates/bucket/src/documents/golden", "")],
-        "exposition" => &[Tests("crates/wire/src/exposition"), Tests("crates/scrape")],
-        "go_template" => &[Tests("crates/template"), Tests("crates/alertmanager")],
-        "grafana_alerting" => &[Tests("crates/migrate/src/grafana")],
-        "incident_file" => &[Files("crates/incident/src/file", ".trefoil")],
-        "jaeger" => &[Tests("crates/wire/src/jaeger")],
-        "key_index" => &[
-            Files("crates/index/src/keys", ".manifest"),
-            Files("crates/index/src/keys", ".keys"),
-            Files("crates/index/src/keys", ".labels"),
+        "calendar" => &[Tests("crates/serve/alertmanager/src/schedule")],
+        "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
+        "cluster_news" => &[Tests("crates/engine/cluster")],
+        "config_file" => &[
+            Tests("crates/app/migrate"),
+            Tests("crates/core/config"),
+            Manual,
+            Files("deploy/tests/values", ".yaml"),
         ],
-        "log_file" => &[Tests("crates/logfile")],
-        "logql" => &[Scripts("tests/scripts/logql"), Tests("crates/query/src/logql")],
-        "logql_pipeline" => &[Scripts("tests/scripts/logql/eval"), Tests("crates/query/src/logql/run")],
-        "long_query" => &[Tests("crates/api/src/long_query")],
-        "loki_push_json" | "stream_labels" => &[Tests("crates/wire/src/loki")],
-        "metric_file" => &[Files("crates/metricfile/golden", ""), Tests("crates/metricfile")],
-        "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/wire/src/otlp")],
+        "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
+        "document" => &[Files("crates/engine/bucket/src/documents/golden", "")],
+        "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/collect/scrape")],
+        "go_template" => &[Tests("crates/core/template"), Tests("crates/serve/alertmanager")],
+        "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
+        "incident_file" => &[Files("crates/serve/incident/src/file", ".trefoil")],
+        "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
+        "key_index" => &[
+            Files("crates/engine/index/src/keys", ".manifest"),
+            Files("crates/engine/index/src/keys", ".keys"),
+            Files("crates/engine/index/src/keys", ".labels"),
+        ],
+        "log_file" => &[Tests("crates/collect/logfile")],
+        "logql" => &[Scripts("tests/scripts/logql"), Tests("crates/engine/query/src/logql")],
+        "logql_pipeline" => {
+            &[Scripts("tests/scripts/logql/eval"), Tests("crates/engine/query/src/logql/run")]
+        }
+        "long_query" => &[Tests("crates/serve/api/src/long_query")],
+        "loki_push_json" | "stream_labels" => &[Tests("crates/core/wire/src/loki")],
+        "metric_file" => &[Files("crates/collect/metricfile/golden", ""), Tests("crates/collect/metricfile")],
+        "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/core/wire/src/otlp")],
         "otlp_records" => &[
             Files("fuzz/seeds/otlp_logs", ""),
             Files("fuzz/seeds/otlp_metrics", ""),
             Files("fuzz/seeds/otlp_traces_protobuf", ""),
         ],
-        "ottl" => &[Tests("crates/processor")],
-        "page" => &[Pages("crates/page/src")],
-        "promql" => &[Scripts("tests/scripts/promql"), Tests("crates/query/src/promql")],
-        "rule_file" => &[Tests("crates/rules"), Manual],
-        "syslog_message" => &[Tests("crates/agent/src/source")],
-        "traceql" => &[Scripts("tests/scripts/traceql"), Tests("crates/query/src/traceql")],
-        "wal_segment" => &[Files("crates/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")],
-        "zipkin" => &[Tests("crates/wire/src/zipkin")],
+        "ottl" => &[Tests("crates/collect/processor")],
+        "page" => &[Pages("crates/engine/page/src")],
+        "promql" => &[Scripts("tests/scripts/promql"), Tests("crates/engine/query/src/promql")],
+        "rule_file" => &[Tests("crates/serve/rules"), Manual],
+        "syslog_message" => &[Tests("crates/collect/agent/src/source")],
+        "traceql" => &[Scripts("tests/scripts/traceql"), Tests("crates/engine/query/src/traceql")],
+        "wal_segment" => {
+            &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
+        }
+        "zipkin" => &[Tests("crates/core/wire/src/zipkin")],
         _ => &[],
     }
 }

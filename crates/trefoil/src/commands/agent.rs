@@ -77,7 +77,7 @@ fn age(ns: i64) -> String {
 
 /// Runs `trefoil agent reference`.
 pub fn reference() {
-    print!("{}", config::agent::reference_page());
+    print!("{}", agent_config::reference_page());
 }
 
 #[cfg(test)]

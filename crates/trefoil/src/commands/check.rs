@@ -4,7 +4,7 @@ mod pipelines;
 
 use crate::args::{AgentRunOptions, CheckOptions, RunOptions};
 use crate::terminal::Colors;
-use crate::{agent_config, config_file, error_text};
+use crate::{agent_file, config_file, error_text};
 use alertmanager::tenant::ConfigFiles;
 use anyhow::{Context as _, Result, bail};
 use config::Limits;
@@ -74,7 +74,7 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
         return Ok(());
     }
     println!("This is a configuration of {collector}.\n");
-    let loaded = agent_config::load(&run);
+    let loaded = agent_file::load(&run);
     let mut effects = match &loaded {
         Ok(file) => file.effects.clone(),
         Err(_) if !translated.components.is_empty() => translated.components,

@@ -2,7 +2,7 @@
 
 mod remote;
 
-use crate::agent_config::{load_in_cluster, modules};
+use crate::agent_file::{load_in_cluster, modules};
 use crate::args::AgentRunOptions;
 use crate::server_log;
 use agent::{Agent, AgentOptions};

@@ -5,9 +5,9 @@ use api::context::SignalStore;
 use base::{Clock, Pool};
 use bucket::Bucket;
 use config::Config;
-use deletes::worker::{self, WorkerConfig};
-use deletes::{DeleteRequests, VisibleRows};
 use model::{PerSignal, Signal, Tenant, TenantLimits};
+use retention::deletes::worker::{self, WorkerConfig};
+use retention::deletes::{DeleteRequests, VisibleRows};
 use std::sync::Arc;
 use store::Maintains;
 

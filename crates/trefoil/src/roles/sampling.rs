@@ -6,7 +6,7 @@ use api::context::SignalStore;
 use base::Clock;
 use bucket::{Bucket, Documents};
 use model::{Signal, TenantLimits};
-use sampling::{Sampler, SamplerParts};
+use retention::sampling::{Sampler, SamplerParts};
 use store::Maintains;
 
 /// Starts to sample the traces of tenants that have set `trace_sampling_after`.

@@ -405,7 +405,7 @@ async fn an_agent_reads_as_promtail_and_as_the_collector() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn brokers_get_credentials_over_tls() {
-    let file = |name: &str| format!("{}/tests/end_to_end/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     let (cert, key) = (file("server.pem"), file("server.key"));
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] {
         let user = format!("{mechanism}:ann:secret");
@@ -441,7 +441,7 @@ async fn brokers_get_credentials_over_tls() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn brokers_get_a_client_certificate_and_a_token_of_oauth() {
-    let file = |name: &str| format!("{}/tests/end_to_end/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     let (cert, key, authority) = (file("server.pem"), file("server.key"), file("authority.pem"));
     let flags = ["-token", "issued", "-cert", &cert, "-key", &key, "-client-ca", &authority];
     let Some(broker) = Program::broker("otlp_logs", &flags).await else { return };

@@ -153,7 +153,7 @@ async fn a_prometheus_is_replaced_in_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_of_other_programs_are_imported_once() {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../metricfile/golden");
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/metricfile/golden");
     let mut server = Server::new("");
     server.start().await;
     let import = |path: &str| {

@@ -33,7 +33,7 @@ fn trefoil() -> Command {
 
 /// Path of a file that `certificates/make.sh` has made.
 fn certificate(name: &str) -> String {
-    format!("{}/tests/end_to_end/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 impl<'a> Server<'a> {

@@ -1,6 +1,6 @@
 //! The pipelines of an agent as a tree: where each signal comes from, what happens to it, and where it goes.
 
-use config::agent::{
+use agent_config::{
     AgentConfig, ClientConfig, LogSourceConfig, OtlpReceiverConfig, ProcessorConfig, SendTo,
     TraceSamplingConfig,
 };

@@ -1,6 +1,6 @@
 //! Configuration that a server keeps for its agents.
 
-use crate::agent_config::load;
+use crate::agent_file::load;
 use crate::args::AgentRunOptions;
 use anyhow::{Context as _, Result, bail};
 use std::fs;

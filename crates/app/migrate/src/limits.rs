@@ -1,0 +1,103 @@
+//! Checks of limits that would have no effect. A rule of `retention_stream` or `downsampling` that cannot be applied is refused, because
+//! the lines that it keeps longer would be deleted after `retention_period`, and removed samples do not come back.
+
+use crate::effect::RefusedKey;
+use anyhow::Result;
+use base::unit::{DAY_NS, MINUTE_NS, Period};
+use config::{Config, Limits};
+use model::DETECTED_LEVEL;
+use model::limits::DownsamplingRule;
+
+/// Shortest period of a rule, as in Loki.
+const PERIOD_MIN: Period = Period(DAY_NS);
+
+/// Youngest samples that are thinned out. Rules and alerts read those of the last day.
+const AFTER_MIN: Period = Period(DAY_NS);
+
+/// Shortest interval to which samples are thinned out. Of shorter ones most samples would remain.
+const INTERVAL_MIN: Period = Period(MINUTE_NS);
+
+/// Checks selector and times of each rule, and brings `block_ingestion_until` into the form of RFC 3339.
+///
+/// # Errors
+/// A [`RefusedKey`] that names the first invalid rule or time.
+pub fn check(limits: &mut Limits) -> Result<()> {
+    let until = &mut limits.block_ingestion_until;
+    *until = rfc3339(until).ok_or_else(|| {
+        let reason = format!("{until:?} is no time; write it as 2026-12-31 or 2026-12-31T12:00:00Z");
+        RefusedKey::error("limits_config.block_ingestion_until", reason)
+    })?;
+    for (number, rule) in (1..).zip(&limits.retention_stream) {
+        let refuse = |reason: String| RefusedKey::error("limits_config.retention_stream", reason);
+        let selector = query::logql::parse_row_selector(&rule.selector).map_err(|error| {
+            let selector = &rule.selector;
+            refuse(format!("the selector of rule {number} is {selector:?}, which is invalid: {error}"))
+        })?;
+        if selector.streams.iter().any(|matcher| matcher.name == DETECTED_LEVEL) {
+            return Err(refuse(format!(
+                "the selector of rule {number} is {:?}, but {DETECTED_LEVEL} is no label of a stream; write it behind the braces, as in \
+                 {{app=\"shop\"}} | {DETECTED_LEVEL}=\"debug\"",
+                rule.selector
+            )));
+        }
+        if rule.period < PERIOD_MIN {
+            return Err(refuse(format!(
+                "the period of rule {number} is {}; it must be at least 24h",
+                rule.period
+            )));
+        }
+    }
+    (1..).zip(&limits.downsampling).try_for_each(|(number, rule)| check_downsampling(number, rule))
+}
+
+/// Checks that limits on what is kept have an effect.
+///
+/// # Errors
+/// A [`RefusedKey`] that names one without.
+pub fn check_retention(config: &Config) -> Result<()> {
+    let compactor = &config.compactor;
+    let sizes = [
+        ("blocks_retention_size", compactor.blocks_retention_size),
+        ("logs_retention_size", compactor.logs_retention_size),
+        ("traces_retention_size", compactor.traces_retention_size),
+        ("retention_free_space", compactor.retention_free_space),
+    ];
+    match sizes.iter().find(|(_, size)| size.0 > 0 && !compactor.retention_enabled) {
+        Some((key, size)) => Err(RefusedKey::error(
+            format!("compactor.{key}"),
+            format!(
+                "it is {size}, but nothing is deleted unless compactor.retention_enabled is true; set that, too"
+            ),
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The time `text` in the form of RFC 3339. Loki also takes a date, or minutes in UTC, and 0 for none.
+fn rfc3339(text: &str) -> Option<String> {
+    let forms = ["", ":00Z", "T00:00:00Z"].map(|rest| format!("{text}{rest}"));
+    match text {
+        "" | "0" => Some(String::new()),
+        _ => forms.into_iter().find(|form| model::time::parse_rfc3339(form).is_ok()),
+    }
+}
+
+fn check_downsampling(number: usize, rule: &DownsamplingRule) -> Result<()> {
+    let refuse = |reason: String| Err(RefusedKey::error("limits_config.downsampling", reason));
+    let selector = &rule.selector;
+    if !selector.is_empty()
+        && let Err(error) = query::logql::parse_selector(selector)
+    {
+        return refuse(format!("the selector of rule {number} is {selector:?}, which is invalid: {error}"));
+    }
+    if rule.after < AFTER_MIN {
+        return refuse(format!("`after` of rule {number} is {}; it must be at least 24h", rule.after));
+    }
+    if rule.interval < INTERVAL_MIN || rule.interval > rule.after {
+        return refuse(format!(
+            "the interval of rule {number} is {}; it must be at least 1m and at most `after`",
+            rule.interval
+        ));
+    }
+    Ok(())
+}

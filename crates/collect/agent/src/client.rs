@@ -1,0 +1,453 @@
+//! Sends the outbox to a server. Lines are sent until the server accepts them, or says that it never will.
+//!
+//! One request at a time keeps the order of lines. A request that is repeated has the same lines with the same times, of which the
+//! server keeps one.
+
+mod detail;
+mod http;
+mod kafka;
+mod report;
+mod request;
+
+pub use report::AgentFacts;
+
+use crate::entry::start_of;
+use crate::metrics::ClientMetrics;
+use crate::outbox::{Outbox, OutboxReader, Protocol};
+use crate::route::{known_name, server_name};
+use crate::status::ClientStatus;
+use ::kafka::Producer;
+use ::outbox::{Answer, Attempt, Portion, Verdict, retry};
+use agent_config::{AgentConfig, ClientConfig, HostMetricsConfig};
+use base::metrics::Registry;
+use base::{Backoff, Clock, Error, Result, masked};
+use connect::{HttpClient, IdentityOptions};
+use detail::DetailWork;
+use http::Addresses;
+use parking_lot::Mutex;
+use request::{Request, requests};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+
+/// Longest time for a small request. A busy server gets more time with each attempt, because it would never answer otherwise.
+const TIMEOUT_MAX: Duration = Duration::from_secs(60);
+/// Longest text of a server in the log and in the status.
+const REASON_BYTES_MAX: usize = 500;
+/// Requests with fewer lines are not split for a slow server.
+const SPLIT_LINES_MIN: u64 = 100;
+/// Smallest text of a request to a slow server.
+const SLOW_BATCH_BYTES: usize = 16 << 10;
+
+/// Names of signals in settings.
+const LOGS: &str = "logs";
+const METRICS: &str = "metrics";
+const TRACES: &str = "traces";
+
+/// Part of the outbox that a client sends. Lines do not wait for a server that has trouble with metrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OutboxPart {
+    /// Lines, and logs in OTLP.
+    Lines,
+    /// Metrics and traces.
+    Signals,
+}
+
+/// Sends a part of the outbox to one server.
+pub struct Client {
+    config: ClientConfig,
+    part: OutboxPart,
+    name: String,
+    /// Name by which records and the configuration call the server.
+    server: String,
+    addresses: Addresses,
+    http: HttpClient,
+    /// Takes the place of `http` for a client of Kafka.
+    producer: Option<Producer>,
+    outbox: Arc<Outbox>,
+    metrics: ClientMetrics,
+    status: Arc<Mutex<ClientStatus>>,
+    facts: AgentFacts,
+    /// Text of one request. It is smaller than `batchsize` as long as the server is too slow for that.
+    batch_bytes: AtomicUsize,
+    /// Whether the server has taken lines as old ones that it had refused.
+    takes_old_lines: AtomicBool,
+    detail_work: DetailWork,
+}
+
+/// Final result of a request.
+enum Outcome {
+    /// The server has everything.
+    Complete,
+    /// The server has stored a part, and will never take the other `refused` lines, spans or samples.
+    Partial { refused: u64, text: String },
+    /// The server will never take the data as they are. It may take a part.
+    Refused { status: u16, text: String },
+    /// The server will never take any of the data.
+    Unwanted { status: u16, text: String },
+    /// There was no answer in time. Sending fewer lines may succeed.
+    TooSlow,
+}
+
+impl OutboxPart {
+    /// The parts that the server in `config` gets.
+    pub fn wanted_by(config: &ClientConfig) -> impl Iterator<Item = Self> {
+        let wants = |signals: &[&str]| {
+            config.signals.is_empty() || config.signals.iter().any(|name| signals.contains(&name.as_str()))
+        };
+        let parts = [(Self::Lines, wants(&[LOGS])), (Self::Signals, wants(&[METRICS, TRACES]))];
+        parts.into_iter().filter_map(|(part, is_wanted)| is_wanted.then_some(part))
+    }
+
+    /// The part with requests of `protocol`.
+    pub fn of(protocol: Protocol) -> Self {
+        if protocol == Protocol::OtlpLogs { Self::Lines } else { Self::Signals }
+    }
+
+    /// Name in the outbox of the server `name` for this part.
+    fn name_of(self, name: &str) -> String {
+        match self {
+            Self::Lines => name.to_owned(),
+            Self::Signals => format!("{name} (metrics and traces)"),
+        }
+    }
+}
+
+/// Name of a client in the outbox.
+pub fn client_name(config: &ClientConfig, part: OutboxPart) -> String {
+    part.name_of(&server_name(config))
+}
+
+/// The name that earlier versions have given to a client in the outbox, with the password in its URL.
+pub fn former_client_name(config: &ClientConfig, part: OutboxPart) -> String {
+    part.name_of(known_name(config))
+}
+
+/// Checks the settings of a client.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+pub fn check(config: &ClientConfig) -> Result<()> {
+    if let Some(name) = config.signals.iter().find(|name| ![LOGS, METRICS, TRACES].contains(&name.as_str())) {
+        return Err(Error::invalid(format!(
+            "signals of a client are logs, metrics and traces, not {name:?}"
+        )));
+    }
+    producer(config)?;
+    Addresses::new(config)?;
+    http_client(config).map(drop)
+}
+
+/// Protocols of the requests that one of the servers gets.
+pub fn protocols<'c>(configs: impl Iterator<Item = &'c ClientConfig> + Clone) -> Vec<Protocol> {
+    let is_sent = |protocol: &Protocol| configs.clone().any(|config| request::is_wanted(*protocol, config));
+    Protocol::ALL.into_iter().filter(is_sent).collect()
+}
+
+/// Checks that a server gets the metrics that the agent collects for all of them.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if none does.
+pub fn check_metrics(config: &AgentConfig) -> Result<()> {
+    let of_host = |host: &HostMetricsConfig| host.enabled && host.send_to.is_none();
+    let sources = &config.prometheus;
+    let collects = of_host(&config.host_metrics)
+        || config.host_metrics_jobs.iter().any(of_host)
+        || (config.kubernetes_state.enabled && config.kubernetes_state.send_to.is_none())
+        || config.measured_ways().any(|to| to.is_none())
+        || sources.scrape_configs.iter().any(|job| !sources.send_to.contains_key(&job.job_name));
+    let clients = config.clients.iter().chain(&config.client);
+    let has_clients = clients.clone().next().is_some();
+    if collects && has_clients && !protocols(clients).contains(&Protocol::RemoteWrite) {
+        return Err(Error::invalid(
+            "no client gets the metrics of host_metrics and prometheus.scrape_configs; set metrics_url beside otlp_url, add metrics \
+             to signals, or do without these metrics",
+        ));
+    }
+    Ok(())
+}
+
+fn producer(config: &ClientConfig) -> Result<Option<Producer>> {
+    let Some(kafka) = &config.kafka_producer else { return Ok(None) };
+    let urls = [&config.url, &config.otlp_url, &config.metrics_url, &config.traces_url];
+    if urls.iter().any(|url| !url.is_empty())
+        || config.client_options() != ClientConfig::default().client_options()
+    {
+        return Err(Error::invalid(
+            "a client with kafka_producer has no URL and no options of HTTP; TLS and credentials stand in kafka_producer.authentication",
+        ));
+    }
+    Producer::new(kafka).map(Some).map_err(|error| Error::invalid(format!("kafka_producer: {error}")))
+}
+
+fn http_client(config: &ClientConfig) -> Result<HttpClient> {
+    let options = config.client_options();
+    let identity = IdentityOptions {
+        sigv4: config.sigv4.as_ref(),
+        azuread: config.azuread.as_ref(),
+        google_iam: config.google_iam.as_ref(),
+    };
+    let client = HttpClient::new(&options, Some(config.timeout.duration()))?;
+    Ok(client.with_identity(identity.open(&options)?))
+}
+
+impl Client {
+    /// A client for the server in `config`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub fn new(
+        config: &ClientConfig,
+        part: OutboxPart,
+        outbox: Arc<Outbox>,
+        facts: AgentFacts,
+        registry: &Registry,
+    ) -> Result<Self> {
+        let (producer, addresses) = (producer(config)?, Addresses::new(config)?);
+        let host = addresses.lines.host_str().unwrap_or_default();
+        let host = addresses.lines.port().map_or(host.to_owned(), |port| format!("{host}:{port}"));
+        let url = match part {
+            OutboxPart::Lines => &addresses.lines,
+            OutboxPart::Signals => &addresses.metrics,
+        };
+        let status = ClientStatus {
+            name: if config.name.is_empty() { host.clone() } else { config.name.clone() },
+            url: masked::url(url.as_str()),
+            ..ClientStatus::default()
+        };
+        Ok(Self {
+            config: config.clone(),
+            name: client_name(config, part),
+            server: server_name(config),
+            part,
+            http: http_client(config)?,
+            producer,
+            addresses,
+            outbox,
+            metrics: ClientMetrics::new(registry, &host),
+            status: Arc::new(Mutex::new(status)),
+            facts,
+            batch_bytes: AtomicUsize::new(batch_bytes_max(config)),
+            takes_old_lines: AtomicBool::new(false),
+            detail_work: DetailWork::default(),
+        })
+    }
+
+    /// State of the server.
+    pub fn status(&self) -> Arc<Mutex<ClientStatus>> {
+        self.status.clone()
+    }
+
+    /// Sends until `stop` becomes true. A request that is under way then is given up, and sent again after the next start.
+    pub async fn run(self, mut stop: watch::Receiver<bool>) {
+        let reader = self.outbox.reader(&self.name);
+        tokio::select! {
+            () = self.send_all(reader) => {}
+            () = self.report() => {}
+            () = self.send_detail() => {}
+            _ = stop.wait_for(|stop| *stop) => {}
+        }
+    }
+
+    async fn send_all(&self, mut reader: OutboxReader) {
+        loop {
+            let bytes = self.batch_bytes.load(Ordering::Relaxed) as u64;
+            let portion = Portion { enough: bytes, max: bytes, wait: self.config.batchwait.duration() };
+            let records = reader.next(portion).await;
+            for request in requests(&records, &self.config, self.part, &self.server) {
+                match &self.producer {
+                    Some(producer) => self.produce(producer, &request).await,
+                    None => self.deliver(request).await,
+                }
+            }
+            reader.confirm();
+            let waiting_bytes = self.outbox.waiting_bytes(&self.name);
+            let mut status = self.status.lock();
+            status.waiting_bytes = waiting_bytes;
+            if waiting_bytes == 0 {
+                status.waiting_since_ns = 0;
+            }
+        }
+    }
+
+    /// Sends a request until it is accepted or refused for good. Of a refused request, only the smallest part that the server does not
+    /// take is lost.
+    async fn deliver(&self, mut request: Request<'_>) {
+        if self.takes_old_lines.load(Ordering::Relaxed) && request.is_old(Clock::System.now_ns()) {
+            request.is_backfill = true;
+        }
+        let mut open = vec![request];
+        while let Some(request) = open.pop() {
+            match self.send(&request).await {
+                Outcome::Complete => {
+                    self.metrics.sent_lines.add(request.lines() as f64);
+                    let mut status = self.status.lock();
+                    status.sent_lines += request.lines();
+                    status.sent_requests += 1;
+                    drop(status);
+                    self.takes_old_lines.fetch_or(request.is_backfill, Ordering::Relaxed);
+                    self.resize_batches(|bytes| bytes.saturating_mul(2));
+                }
+                Outcome::Partial { refused, text } => self.note_rejection(&request, refused, 200, &text),
+                Outcome::Refused { status, text } => open.extend(self.rest(request, status, &text)),
+                Outcome::Unwanted { status, text } => {
+                    self.note_rejection(&request, request.lines(), status, &text);
+                }
+                Outcome::TooSlow => match request.split() {
+                    Ok((first, second)) => {
+                        self.resize_batches(|bytes| bytes / 2);
+                        open.push(second);
+                        open.push(first);
+                    }
+                    Err(request) => open.push(request),
+                },
+            }
+        }
+    }
+
+    /// Parts of a refused request that are sent again, the first one last.
+    fn rest<'r>(&self, mut request: Request<'r>, status: u16, text: &str) -> Vec<Request<'r>> {
+        if !request.is_backfill && request.has_old_lines(Clock::System.now_ns()) {
+            // Their age may be the reason. A server that knows this mark takes lines of any age.
+            request.is_backfill = true;
+            return vec![request];
+        }
+        // The server has stored the other lines.
+        if let Some(refused) = request::refused_lines(text).filter(|_| request.has_one_stream()) {
+            self.note_rejection(&request, refused, status, text);
+            return Vec::new();
+        }
+        match request.split() {
+            Ok((first, second)) => vec![second, first],
+            Err(request) => {
+                self.note_rejection(&request, request.lines(), status, text);
+                Vec::new()
+            }
+        }
+    }
+
+    fn resize_batches(&self, change: impl Fn(usize) -> usize) {
+        let bytes_max = batch_bytes_max(&self.config);
+        let bytes = change(self.batch_bytes.load(Ordering::Relaxed));
+        self.batch_bytes.store(bytes.clamp(SLOW_BATCH_BYTES.min(bytes_max), bytes_max), Ordering::Relaxed);
+    }
+
+    /// Notes that the server has refused `refused` rows of a request, and has stored the others.
+    fn note_rejection(&self, request: &Request<'_>, refused: u64, status: u16, text: &str) {
+        // Spans and samples are no lines.
+        let lines = refused.min(request.lines());
+        let reason = format!("status {status}: {}", start_of(text.trim(), REASON_BYTES_MAX));
+        let stream = request.describe();
+        tracing::warn!(%stream, refused, %reason, server = masked::url(&self.name), "the server refuses data for good; they are dropped");
+        self.metrics.count_rejected(&status.to_string(), lines);
+        self.metrics.sent_lines.add((request.lines() - lines) as f64);
+        let mut state = self.status.lock();
+        state.rejected_lines += lines;
+        state.sent_lines += request.lines() - lines;
+        state.last_rejection = Some(format!("{stream}: {reason}"));
+    }
+
+    /// Sends a request until the server accepts or refuses it, or is too slow for its size.
+    async fn send(&self, request: &Request<'_>) -> Outcome {
+        let body = &request.encode(self.addresses.line_protocol);
+        let pauses = &self.config.backoff_config;
+        let backoff = Backoff::new(pauses.min_period.duration(), pauses.max_period.duration());
+        let timeout = self.config.timeout.duration();
+        let slow_answers = &AtomicU32::new(0);
+        let outcome = retry(backoff, |_| async move {
+            {
+                let mut status = self.status.lock();
+                status.waiting_since_ns = request.received_ns();
+                status.waiting_bytes = self.outbox.waiting_bytes(&self.name);
+            }
+            let factor = 1u32.checked_shl(slow_answers.load(Ordering::Relaxed)).unwrap_or(u32::MAX);
+            let timeout = timeout.saturating_mul(factor).min(TIMEOUT_MAX.max(timeout));
+            let started = Instant::now();
+            match self.post(request, body.clone(), timeout).await {
+                Ok(answer) => self.meaning(request, &answer),
+                Err(reason) => {
+                    self.note_failure(&reason.to_string());
+                    if started.elapsed() < timeout {
+                        return Attempt::Again(None);
+                    }
+                    slow_answers.fetch_add(1, Ordering::Relaxed);
+                    match request.lines() >= SPLIT_LINES_MIN {
+                        true => Attempt::Last(Outcome::TooSlow),
+                        false => Attempt::Again(None),
+                    }
+                }
+            }
+        });
+        let outcome = outcome.await;
+        if !matches!(outcome, Outcome::TooSlow) {
+            self.status.lock().error = None;
+        }
+        outcome
+    }
+
+    /// The meaning of an answer for `request`.
+    fn meaning(&self, request: &Request<'_>, answer: &Answer) -> Attempt<Outcome> {
+        let unwanted = || Attempt::Last(Outcome::Unwanted { status: answer.status, text: answer.text() });
+        match answer.verdict() {
+            Verdict::Accepted => {
+                let is_otlp = request.is_otlp(self.addresses.line_protocol);
+                let rejected = wire::otlp::rejected_rows(&answer.body).filter(|_| is_otlp);
+                Attempt::Last(
+                    rejected.map_or(Outcome::Complete, |(refused, text)| Outcome::Partial { refused, text }),
+                )
+            }
+            Verdict::Refused => {
+                Attempt::Last(Outcome::Refused { status: answer.status, text: answer.text() })
+            }
+            Verdict::Blocked => unwanted(),
+            Verdict::Limited if self.config.drop_rate_limited_batches => unwanted(),
+            // A server for logs alone never takes metrics.
+            Verdict::Unknown if self.part == OutboxPart::Signals => unwanted(),
+            // A wrong token or path can be put right while lines wait.
+            Verdict::Unknown | Verdict::Denied | Verdict::Limited | Verdict::Busy => {
+                self.note_failure(&answer.reason());
+                Attempt::Again(answer.wanted_pause())
+            }
+        }
+    }
+
+    /// Notes why a request has to be sent again.
+    fn note_failure(&self, reason: &str) {
+        self.metrics.retries.inc();
+        if self.status.lock().error.replace(reason.to_owned()).is_none() {
+            tracing::warn!(%reason, server = masked::url(&self.name), "cannot send; lines wait in the outbox");
+        }
+    }
+
+    async fn post(&self, request: &Request<'_>, body: bytes::Bytes, timeout: Duration) -> Result<Answer> {
+        let (url, content_type) = request.target(&self.addresses);
+        let post = self.http.push(url.as_str())?.header("content-type", content_type);
+        let own = self.config.headers.iter();
+        let tenant = Some(("x-scope-orgid", request.tenant())).filter(|(_, tenant)| !tenant.is_empty());
+        let protocol = request.headers(self.addresses.line_protocol).iter().copied();
+        let backfill = request.is_backfill.then_some(("x-trefoil-backfill", "true"));
+        let headers = own.chain(tenant).chain(protocol).chain(backfill);
+        let post = headers.fold(post, |post, (name, value)| post.header(name, value));
+        let (started, bytes) = (Instant::now(), body.len() as f64);
+        self.metrics.encoded_bytes.add(bytes);
+        let response = self.http.send(post.timeout(timeout).body(body)).await;
+        let answer = match response {
+            Ok(response) => Ok(Answer::read(response).await),
+            Err(error) => Err(error),
+        };
+        let status = answer.as_ref().map_or(0, |answer| answer.status);
+        self.metrics.request_seconds(&status.to_string()).observe(started.elapsed().as_secs_f64());
+        if answer.as_ref().is_ok_and(|answer| answer.verdict() == Verdict::Accepted) {
+            self.metrics.sent_bytes.add(bytes);
+        }
+        answer
+    }
+}
+
+fn batch_bytes_max(config: &ClientConfig) -> usize {
+    usize::try_from(config.batchsize.0).unwrap_or(usize::MAX).max(1)
+}
+
+#[cfg(test)]
+mod tests;

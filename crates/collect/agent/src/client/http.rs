@@ -1,0 +1,144 @@
+//! Addresses of a server that gets lines.
+
+use agent_config::ClientConfig;
+use base::{Error, Result, masked};
+use reqwest::Url;
+
+/// Path of Loki's push API.
+const PUSH_PATH: &str = "/loki/api/v1/push";
+
+/// How a server gets lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LineProtocol {
+    /// Push API of Loki.
+    Loki,
+    /// OTLP, compressed with gzip.
+    Otlp,
+}
+
+/// Addresses of a server for each kind of data.
+#[derive(Clone, Debug)]
+pub struct Addresses {
+    /// Lines.
+    pub lines: Url,
+    /// Protocol of `lines`.
+    pub line_protocol: LineProtocol,
+    /// Remote write of Prometheus.
+    pub metrics: Url,
+    /// Traces in OTLP.
+    pub traces: Url,
+    /// Metrics in OTLP.
+    pub otlp_metrics: Url,
+    /// Logs in OTLP.
+    pub otlp_logs: Url,
+    /// Reports of the agent, which only Trefoil takes. `None` for a server of OTLP alone.
+    pub reports: Option<Url>,
+}
+
+impl Addresses {
+    /// Reads the addresses in `config`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a text that is no URL.
+    pub fn new(config: &ClientConfig) -> Result<Self> {
+        if config.kafka_producer.is_some() {
+            return Self::of_kafka(config);
+        }
+        if !config.otlp_url.is_empty() {
+            return Self::of_otlp_server(config);
+        }
+        let mut lines = parse_url(&config.url)?;
+        if matches!(lines.path(), "" | "/") {
+            lines.set_path(PUSH_PATH);
+        }
+        // Servers behind a proxy have a prefix that all their paths share.
+        let prefix = lines.path().strip_suffix(PUSH_PATH).unwrap_or("").to_owned();
+        let beside = |path: &str| {
+            let mut url = lines.clone();
+            url.set_path(&format!("{prefix}{path}"));
+            url
+        };
+        let or_beside =
+            |text: &str, path: &str| if text.is_empty() { Ok(beside(path)) } else { parse_url(text) };
+        Ok(Self {
+            metrics: or_beside(&config.metrics_url, "/api/v1/write")?,
+            traces: or_beside(&config.traces_url, "/v1/traces")?,
+            otlp_metrics: beside("/otlp/v1/metrics"),
+            otlp_logs: beside("/otlp/v1/logs"),
+            reports: Some(beside("/trefoil/api/v1/agents")),
+            lines,
+            line_protocol: LineProtocol::Loki,
+        })
+    }
+
+    /// The first broker, which stands for the cluster in metrics and in the status.
+    fn of_kafka(config: &ClientConfig) -> Result<Self> {
+        let first = config.server_url().split(',').next().unwrap_or_default().trim();
+        let broker = Url::parse(&format!("kafka://{first}")).map_err(|error| {
+            Error::invalid(format!("{first:?} is no address of a broker")).with_source(error)
+        })?;
+        Ok(Self {
+            lines: broker.clone(),
+            line_protocol: LineProtocol::Loki,
+            metrics: broker.clone(),
+            traces: broker.clone(),
+            otlp_metrics: broker.clone(),
+            otlp_logs: broker,
+            reports: None,
+        })
+    }
+
+    fn of_otlp_server(config: &ClientConfig) -> Result<Self> {
+        let server = parse_url(&config.otlp_url)?;
+        let prefix = server.path().trim_end_matches('/').to_owned();
+        let below = |path: &str| {
+            let mut url = server.clone();
+            url.set_path(&format!("{prefix}{path}"));
+            url
+        };
+        let or = |text: &str, other: Url| if text.is_empty() { Ok(other) } else { parse_url(text) };
+        Ok(Self {
+            lines: below("/v1/logs"),
+            line_protocol: LineProtocol::Otlp,
+            metrics: or(&config.metrics_url, below("/v1/metrics"))?,
+            traces: or(&config.traces_url, below("/v1/traces"))?,
+            otlp_metrics: below("/v1/metrics"),
+            otlp_logs: below("/v1/logs"),
+            reports: None,
+        })
+    }
+}
+
+/// Reads a URL; without a scheme, `http://` is meant.
+fn parse_url(text: &str) -> Result<Url> {
+    if text.is_empty() {
+        return Err(Error::invalid(
+            "a client needs a url, such as http://loki:3100/loki/api/v1/push, or an otlp_url",
+        ));
+    }
+    let with_scheme = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
+    let url = Url::parse(&with_scheme);
+    let url =
+        url.map_err(|error| Error::invalid(format!("{:?} is no URL", masked::url(text))).with_source(error))?;
+    match url.scheme() {
+        "http" | "https" => Ok(url),
+        other => Err(Error::invalid(format!("a client cannot use {other}://; use http:// or https://"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_otlp_server_gets_everything_below_its_url() {
+        let config =
+            ClientConfig { otlp_url: "https://collector:4318/otlp/".to_owned(), ..ClientConfig::default() };
+        let addresses = Addresses::new(&config).unwrap();
+        assert_eq!(addresses.line_protocol, LineProtocol::Otlp);
+        assert_eq!(addresses.lines.as_str(), "https://collector:4318/otlp/v1/logs");
+        assert_eq!(addresses.traces.as_str(), "https://collector:4318/otlp/v1/traces");
+        assert_eq!(addresses.otlp_metrics.as_str(), "https://collector:4318/otlp/v1/metrics");
+        assert!(Addresses::new(&ClientConfig::default()).is_err());
+    }
+}

@@ -1,0 +1,264 @@
+//! Requests made of records, and the meaning of their answers.
+
+use super::http::{Addresses, LineProtocol};
+use super::{LOGS, METRICS, OutboxPart, TRACES};
+use crate::outbox::{CLIENT_TENANT, Content, Protocol, Record, SignalRequest};
+use agent_config::{ClientConfig, TextMap};
+use base::unit::HOUR_NS;
+use bytes::Bytes;
+use indexmap::IndexMap;
+use kafka::Outgoing;
+use model::{Labels, LabelsBuilder, LabelsRef, RowRef};
+use reqwest::Url;
+
+/// Lines of this age may be too old for a server. Lines that are followed as they are written are younger.
+const OLD_NS: i64 = HOUR_NS;
+
+/// Something that is sent at once.
+#[derive(Debug)]
+pub struct Request<'r> {
+    tenant: String,
+    /// Time at which its oldest part came into the outbox.
+    received_ns: i64,
+    /// Whether the server is asked to take lines of any age.
+    pub is_backfill: bool,
+    body: Body<'r>,
+}
+
+#[derive(Debug)]
+enum Body<'r> {
+    Lines(Vec<(Labels, Vec<RowRef<'r>>)>),
+    Signal(&'r SignalRequest),
+}
+
+/// The requests for a part of `records`: one with the lines of each tenant, or the others as they came. Content for other servers than
+/// `server` is left out.
+pub fn requests<'r>(
+    records: &'r [Record],
+    config: &ClientConfig,
+    part: OutboxPart,
+    server: &str,
+) -> Vec<Request<'r>> {
+    let mut tenants: IndexMap<String, (i64, IndexMap<Labels, Vec<RowRef<'r>>>)> = IndexMap::new();
+    let mut others = Vec::new();
+    let own = records.iter().flat_map(|record| &record.parts).filter(|part| part.is_for(server));
+    for content in own.map(|part| &part.content) {
+        match content {
+            Content::Lines(batch) if part == OutboxPart::Lines => {
+                let tenant = match batch.tenant().as_str() {
+                    CLIENT_TENANT => &config.tenant_id,
+                    tenant => tenant,
+                };
+                let (_, streams) = tenants
+                    .entry(tenant.to_owned())
+                    .or_insert_with(|| (batch.received_ns(), IndexMap::new()));
+                for stream in batch.streams() {
+                    let labels = with_external_labels(stream.labels, &config.external_labels);
+                    streams.entry(labels).or_default().extend(stream.rows());
+                }
+            }
+            Content::Request(request)
+                if part == OutboxPart::of(request.protocol) && is_wanted(request.protocol, config) =>
+            {
+                let tenant =
+                    request.tenant.as_ref().map_or(config.tenant_id.as_str(), |tenant| tenant.as_str());
+                others.push(Request {
+                    tenant: tenant.to_owned(),
+                    received_ns: 0,
+                    is_backfill: false,
+                    body: Body::Signal(request),
+                });
+            }
+            Content::Lines(_) | Content::Request(_) => {}
+        }
+    }
+    let lines = tenants.into_iter().filter(|(_, (_, streams))| !streams.is_empty());
+    let lines = lines.map(|(tenant, (received_ns, streams))| Request {
+        tenant,
+        received_ns,
+        is_backfill: false,
+        body: Body::Lines(streams.into_iter().collect()),
+    });
+    lines.chain(others).collect()
+}
+
+/// Whether the server in `config` gets requests of `protocol`.
+pub fn is_wanted(protocol: Protocol, config: &ClientConfig) -> bool {
+    // A server for OTLP alone has no remote write.
+    if protocol == Protocol::RemoteWrite && !config.takes_remote_write() {
+        return false;
+    }
+    let signal = match protocol {
+        Protocol::RemoteWrite | Protocol::OtlpMetrics => METRICS,
+        Protocol::OtlpTraces => TRACES,
+        Protocol::OtlpLogs => LOGS,
+    };
+    config.signals.is_empty() || config.signals.iter().any(|name| name == signal)
+}
+
+/// `labels` with those of the client that they do not have. Servers refuse streams without any label.
+fn with_external_labels(labels: LabelsRef<'_>, external: &TextMap) -> Labels {
+    if external.0.is_empty() && !labels.is_empty() {
+        return labels.to_owned();
+    }
+    let mut builder = LabelsBuilder::from(labels);
+    for (name, value) in external.iter() {
+        if builder.get(name).is_none() {
+            builder.set(name, value);
+        }
+    }
+    if builder.is_empty() {
+        builder.set("job", "agent");
+    }
+    builder.build()
+}
+
+impl<'r> Request<'r> {
+    /// Tenant; empty if the server has none.
+    pub fn tenant(&self) -> &str {
+        &self.tenant
+    }
+
+    /// Time at which its oldest lines came into the outbox, Unix nanoseconds; 0 if it is unknown.
+    pub fn received_ns(&self) -> i64 {
+        self.received_ns
+    }
+
+    /// Number of lines.
+    pub fn lines(&self) -> u64 {
+        match &self.body {
+            Body::Lines(streams) => streams.iter().map(|(_, rows)| rows.len() as u64).sum(),
+            Body::Signal(_) => 0,
+        }
+    }
+
+    /// Whether some lines are so old that a server may refuse them for it.
+    pub fn has_old_lines(&self, now_ns: i64) -> bool {
+        self.times().any(|ts_ns| ts_ns < now_ns.saturating_sub(OLD_NS))
+    }
+
+    /// Whether all lines are so old.
+    pub fn is_old(&self, now_ns: i64) -> bool {
+        self.lines() > 0 && self.times().all(|ts_ns| ts_ns < now_ns.saturating_sub(OLD_NS))
+    }
+
+    fn times(&self) -> impl Iterator<Item = i64> {
+        let streams: &[_] = match &self.body {
+            Body::Lines(streams) => streams,
+            Body::Signal(_) => &[],
+        };
+        streams.iter().flat_map(|(_, rows)| rows.iter().map(|row| row.ts_ns))
+    }
+
+    /// Whether all lines are of one stream.
+    pub fn has_one_stream(&self) -> bool {
+        matches!(&self.body, Body::Lines(streams) if streams.len() == 1)
+    }
+
+    /// Names the content in messages.
+    pub fn describe(&self) -> String {
+        match &self.body {
+            Body::Lines(streams) => streams.first().map(|(labels, _)| labels.to_string()).unwrap_or_default(),
+            Body::Signal(request) => format!("{:?}", request.protocol),
+        }
+    }
+
+    /// The lines by their streams.
+    pub fn streams(&self) -> Vec<(LabelsRef<'_>, Vec<RowRef<'_>>)> {
+        let Body::Lines(streams) = &self.body else { return Vec::new() };
+        streams.iter().map(|(labels, rows)| (labels.as_ref(), rows.clone())).collect()
+    }
+
+    /// The content for Kafka. `streams` are those of [`Request::streams`].
+    pub fn outgoing<'o>(&'o self, streams: &'o [(LabelsRef<'o>, Vec<RowRef<'o>>)]) -> Outgoing<'o> {
+        match &self.body {
+            Body::Lines(_) => Outgoing::Lines(streams),
+            Body::Signal(request) if request.protocol == Protocol::RemoteWrite => {
+                Outgoing::RemoteWrite(&request.body)
+            }
+            Body::Signal(request) => Outgoing::Otlp(request.protocol.signal(), &request.body),
+        }
+    }
+
+    /// The body as bytes. Lines are encoded for `protocol`.
+    pub fn encode(&self, protocol: LineProtocol) -> Bytes {
+        match &self.body {
+            Body::Lines(_) => {
+                let streams = self.streams();
+                match protocol {
+                    LineProtocol::Loki => wire::loki::encode::push_body(&streams).into(),
+                    LineProtocol::Otlp => wire::otlp::gzip(&wire::otlp::encode_logs::logs(&streams)).into(),
+                }
+            }
+            Body::Signal(request) => match request.protocol {
+                // Compressed already.
+                Protocol::RemoteWrite => request.body.clone(),
+                _ => wire::otlp::gzip(&request.body).into(),
+            },
+        }
+    }
+
+    /// Address and content type.
+    pub fn target<'a>(&self, addresses: &'a Addresses) -> (&'a Url, &'static str) {
+        const PROTOBUF: &str = "application/x-protobuf";
+        match &self.body {
+            Body::Lines(_) => (&addresses.lines, PROTOBUF),
+            Body::Signal(request) => match request.protocol {
+                Protocol::RemoteWrite => (&addresses.metrics, PROTOBUF),
+                Protocol::OtlpTraces => (&addresses.traces, PROTOBUF),
+                Protocol::OtlpMetrics => (&addresses.otlp_metrics, PROTOBUF),
+                Protocol::OtlpLogs => (&addresses.otlp_logs, PROTOBUF),
+            },
+        }
+    }
+
+    /// Whether the request is one of OTLP. Lines are encoded for `protocol`.
+    pub fn is_otlp(&self, protocol: LineProtocol) -> bool {
+        match &self.body {
+            Body::Lines(_) => protocol == LineProtocol::Otlp,
+            Body::Signal(request) => request.protocol != Protocol::RemoteWrite,
+        }
+    }
+
+    /// Headers that the protocol needs.
+    pub fn headers(&self, protocol: LineProtocol) -> &'static [(&'static str, &'static str)] {
+        match &self.body {
+            // The push API of Loki has snappy without a header.
+            Body::Lines(_) if protocol == LineProtocol::Loki => &[],
+            Body::Signal(request) if request.protocol == Protocol::RemoteWrite => {
+                &[("content-encoding", "snappy"), ("x-prometheus-remote-write-version", "0.1.0")]
+            }
+            Body::Lines(_) | Body::Signal(_) => &[("content-encoding", "gzip")],
+        }
+    }
+
+    /// Two halves of the request: by streams, or by lines of the only stream.
+    ///
+    /// # Errors
+    /// The request itself if it cannot be split.
+    pub fn split(self) -> Result<(Self, Self), Self> {
+        let Self { tenant, received_ns, is_backfill, body } = self;
+        let part =
+            |streams| Self { tenant: tenant.clone(), received_ns, is_backfill, body: Body::Lines(streams) };
+        match body {
+            Body::Lines(mut streams) if streams.len() > 1 => {
+                let second = streams.split_off(streams.len() / 2);
+                Ok((part(streams), part(second)))
+            }
+            Body::Lines(mut streams) if streams.first().is_some_and(|(_, rows)| rows.len() > 1) => {
+                let mut second = Vec::new();
+                if let Some((labels, rows)) = streams.first_mut() {
+                    second.push((labels.clone(), rows.split_off(rows.len() / 2)));
+                }
+                Ok((part(streams), part(second)))
+            }
+            body => Err(Self { tenant, received_ns, is_backfill, body }),
+        }
+    }
+}
+
+/// Number of refused lines that Loki names in the text of an answer such as `total ignored: 2 out of 10`. It has stored the others.
+pub fn refused_lines(text: &str) -> Option<u64> {
+    let rest = text.split("total ignored: ").nth(1)?;
+    rest.split(' ').next()?.parse().ok()
+}

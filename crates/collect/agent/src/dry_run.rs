@@ -1,0 +1,62 @@
+//! Passes the lines of sources through their stages without sending them, so that users can try a configuration.
+
+use crate::entry::Entry;
+use crate::graph::Graph;
+use crate::source::file::{FileLabels, Targets};
+use crate::stage::{Flush, StageContext};
+use agent_config::{AgentConfig, LogSourceConfig};
+use base::{Clock, Result};
+use logfile::LogText;
+use model::Labels;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+/// Receives each text of a file.
+type TextVisitor<'v> = dyn FnMut(LogText<'_>) -> Result<()> + 'v;
+
+/// Calls `visit` with each line that all files and standard input have now, as it would be sent.
+///
+/// # Errors
+/// Settings that cannot be used, and files that cannot be read.
+pub fn run(config: &AgentConfig, visit: &mut dyn FnMut(Entry)) -> Result<()> {
+    let graph = Graph::new(config, &StageContext::default())?;
+    for job in &config.scrape_configs {
+        run_job(job, &graph, visit)?;
+    }
+    Ok(())
+}
+
+fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -> Result<()> {
+    let mut pipeline = graph.pipeline_of(job, &StageContext::default())?;
+    let mut processed = Vec::new();
+    let encoding = if job.encoding.is_empty() { None } else { Some(job.encoding.parse()?) };
+    let mut read = |labels: &FileLabels, open: &dyn Fn(&mut TextVisitor<'_>) -> Result<()>| -> Result<()> {
+        open(&mut |mut text: LogText<'_>| {
+            while let Some(line) = text.lines.next_line()? {
+                let line = String::from_utf8_lossy(line).into_owned();
+                let Some(labels) = labels.of(&line) else { continue };
+                let entry = Entry::new(Clock::System.now_ns(), line, labels);
+                pipeline.process(entry, &mut processed);
+                processed.drain(..).for_each(&mut *visit);
+            }
+            Ok(())
+        })?;
+        let mut rest = Vec::new();
+        pipeline.flush(Flush::All, &mut rest);
+        rest.into_iter().for_each(&mut *visit);
+        Ok(())
+    };
+    if let Some(labels) = &job.stdin {
+        let open = |visit: &mut TextVisitor<'_>| {
+            logfile::open_stream("stdin", encoding, std::io::stdin().lock(), visit).map(drop)
+        };
+        let mut of_all = FileLabels::default();
+        of_all.add(None, Labels::from_pairs(labels.iter()));
+        read(&of_all, &open)?;
+    }
+    for (path, labels) in Targets::new(job)?.find() {
+        let read_bytes = Arc::new(AtomicU64::new(0));
+        read(&labels, &|visit| logfile::open(&path, encoding, &read_bytes, visit).map(drop))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,691 @@
+//! The graph of pipelines: steps between sources and servers.
+//!
+//! ```text
+//! source ─▶ stages (of lines, one copy for each source) ─▶ steps ─▶ servers
+//! ```
+//!
+//! A [`Route`] says where data go next. Steps run when a source hands over its data, before these are in the outbox. So the outbox has only
+//! what servers may see, and the position of a source moves on with all that was made of its lines.
+//!
+//! Data have three forms: lines, series, and requests of OTLP. A step that needs another form gets it.
+
+mod hosts;
+mod lines;
+mod metrics;
+mod otlp_lines;
+mod pod_labels;
+mod senders;
+mod series;
+mod traces;
+mod way;
+
+pub use series::{SERIES_MAX, SeriesRow, compressed, of_batch as rows_of_batch};
+pub use way::Way;
+
+use crate::entry::Entry;
+use crate::outbox::{Delivery, Protocol, SignalRequest};
+use crate::route::{Route, Servers, server_name};
+use crate::sampling::Sampling;
+use crate::stage::{Flush, Pipeline, StageContext};
+use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, ProcessorConfig, SendTo};
+use base::{Error, Result};
+use model::{PerSignal, Signal, Tenant};
+use parking_lot::Mutex;
+use pod_labels::PodLabels;
+use processor::steps::grouped;
+use processor::steps::hosts::Hosts;
+use processor::steps::pods::{PodNeeds, PodTable};
+use processor::{Processor, Telemetry};
+use scrape::operator::MonitorKind;
+use series::{SeriesOptions, SeriesRules};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+use wire::WireError;
+
+/// Deepest way through steps. A circle would have no end.
+const DEPTH_MAX: usize = 64;
+
+/// Steps between sources and servers.
+#[derive(Debug, Default)]
+pub struct Graph {
+    nodes: Vec<Node>,
+    places: BTreeMap<String, usize>,
+    settings: GraphSettings,
+    pods: PodTable,
+    senders: senders::NewSenders,
+}
+
+/// Everything that a graph is made of. Sources with the same settings go on when this stays the same.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct GraphSettings {
+    processors: Vec<ProcessorConfig>,
+    /// Empty if all data go to all servers: then sources go on whatever clients there are.
+    clients: Vec<Server>,
+    /// Labels of the series that the agent scrapes or measures.
+    external_labels: BTreeMap<String, String>,
+}
+
+/// A server as the graph knows it.
+#[derive(Clone, Debug, PartialEq)]
+struct Server {
+    name: String,
+    /// Whether it gets logs in OTLP, and not as lines.
+    has_otlp_logs: bool,
+    /// Protocols of the requests that it gets.
+    protocols: Vec<Protocol>,
+}
+
+#[derive(Debug)]
+struct Node {
+    name: String,
+    step: Step,
+    next: PerSignal<Route>,
+}
+
+#[derive(Debug)]
+enum Step {
+    /// Stages of lines. Sources of lines have copies of their own.
+    Stages(Mutex<Pipeline>),
+    /// Rules for series.
+    Relabel(SeriesRules),
+    /// Gives series the labels of their pods.
+    PodLabels(PodLabels),
+    /// A processor for OTLP.
+    Processor(Box<dyn Processor>),
+    /// Makes lines of logs, or series of metrics.
+    Lines,
+    Series(SeriesOptions),
+    /// Passes everything on in OTLP.
+    Otlp,
+    Hosts(Mutex<Hosts>),
+    /// Chooses whole traces, whose spans wait for it.
+    Sampling(Box<Sampling>),
+}
+
+/// Data that come out of the graph.
+#[derive(Debug, Default)]
+pub struct Output {
+    /// Lines, each with the servers that get it.
+    pub entries: Vec<Entry>,
+    /// Requests with their servers.
+    pub requests: Vec<(SignalRequest, Servers)>,
+    /// Spans that wait at a step, by its place.
+    undecided: Vec<(usize, SignalRequest)>,
+    /// Reason for which a processor has let nothing through.
+    failure: Option<String>,
+}
+
+impl Graph {
+    /// The graph of a configuration.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] with the name of the step that cannot be used, and for names that stand for nothing.
+    pub fn new(config: &AgentConfig, context: &StageContext) -> Result<Self> {
+        let settings = GraphSettings::new(config);
+        let places = settings.processors.iter().enumerate().map(|(at, config)| (config.name.clone(), at));
+        let mut graph = Self { places: places.collect(), settings, ..Self::default() };
+        let processors = graph.settings.processors.clone();
+        if graph.places.len() < processors.len() || graph.places.contains_key("") {
+            return Err(Error::invalid("each of the processors needs a name of its own"));
+        }
+        for config in &processors {
+            let wrong = |error: String| Error::invalid(format!("processor {:?}: {error}", config.name));
+            let next = match &config.send_to {
+                Some(to) => PerSignal {
+                    logs: graph.route(to, Signal::Line)?,
+                    metrics: graph.route(to, Signal::Sample)?,
+                    traces: graph.route(to, Signal::Span)?,
+                },
+                None => PerSignal::default(),
+            };
+            let step = graph.step(config).map_err(wrong)?;
+            if matches!(step, Step::Relabel(_) | Step::PodLabels(_) | Step::Series(_)) {
+                graph.check_series(&next.metrics).map_err(|error| wrong(error.to_string()))?;
+            }
+            graph.nodes.push(Node { name: config.name.clone(), step, next });
+        }
+        graph.check_circles()?;
+        for (at, config) in processors.iter().enumerate() {
+            if config.r#type == "stages" {
+                let pipeline = graph.pipeline(at, context, 0)?;
+                graph.nodes[at].step = Step::Stages(Mutex::new(pipeline));
+            }
+        }
+        Ok(graph)
+    }
+
+    /// Whether there are no steps.
+    pub fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
+    /// Everything that the graph is made of.
+    pub fn settings(&self) -> &GraphSettings {
+        &self.settings
+    }
+
+    /// The pods that steps know. Somebody has to fill the table if [`Graph::needs_pods`].
+    pub fn pods(&self) -> &PodTable {
+        &self.pods
+    }
+
+    /// Facts about the pods of a cluster that steps ask for; `None` if no step does.
+    pub fn needs_pods(&self) -> Option<PodNeeds> {
+        let has_pods = |config: &&ProcessorConfig| matches!(&*config.r#type, "k8sattributes" | "pod_labels");
+        let own = self.settings.processors.iter().filter(has_pods);
+        own.map(|config| PodNeeds::of(&config.settings)).reduce(PodNeeds::and)
+    }
+
+    /// Waits a moment if steps need the pod at the address `peer`, and it is not known yet.
+    pub async fn wait_for_pod(&self, peer: IpAddr) {
+        if self.settings.processors.iter().any(|config| config.r#type == "k8sattributes") {
+            self.senders.wait_for_pod(&self.pods, peer).await;
+        }
+    }
+
+    fn step(&self, config: &ProcessorConfig) -> std::result::Result<Step, String> {
+        Ok(match config.r#type.as_str() {
+            // They are made when all steps are known.
+            "stages" => Step::Stages(Mutex::default()),
+            "relabel" => Step::Relabel(SeriesRules::new(&config.settings)?),
+            "pod_labels" => Step::PodLabels(PodLabels::new(&config.settings, self.pods.clone())?),
+            "loki" => Step::Lines,
+            "prometheus" => Step::Series(SeriesOptions::new(&config.settings)?),
+            "otlp" => Step::Otlp,
+            "host_info" => Step::Hosts(Mutex::new(hosts::new(&config.settings)?)),
+            "tail_sampling" => {
+                Step::Sampling(Box::new(Sampling::of_processor(&config.name, &config.settings)?))
+            }
+            name => Step::Processor(processor::parse(name, &config.settings, &self.pods)?),
+        })
+    }
+
+    /// The way to the clients and steps that `to` names.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a name that stands for nothing.
+    pub fn route(&self, to: &SendTo, signal: Signal) -> Result<Route> {
+        let names = match signal {
+            Signal::Line => &to.logs,
+            Signal::Sample => &to.metrics,
+            Signal::Span => &to.traces,
+        };
+        let (mut servers, mut nodes) = (Vec::new(), Vec::new());
+        for name in names {
+            if let Some(place) = self.places.get(name) {
+                nodes.push(*place);
+            } else if self.settings.clients.iter().any(|client| client.name == *name) {
+                servers.push(name.clone());
+            } else {
+                let clients = self.settings.clients.iter().map(|client| &client.name);
+                let known = clients.chain(self.places.keys());
+                let known: Vec<&str> = known.map(String::as_str).collect();
+                return Err(Error::invalid(format!(
+                    "send_to: there is no client or processor {name:?}; there are {}",
+                    known.join(", ")
+                )));
+            }
+        }
+        Ok(Route { servers: Some(servers.into()), nodes })
+    }
+
+    /// Checks that the clients in `route` take series, which servers of OTLP alone do not.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] with the name of one that takes none.
+    pub fn check_series(&self, route: &Route) -> Result<()> {
+        let is_named =
+            |client: &&Server| route.servers.as_ref().is_some_and(|servers| servers.contains(&client.name));
+        let mut clients = self.settings.clients.iter().filter(is_named);
+        match clients.find(|client| !client.protocols.contains(&Protocol::RemoteWrite)) {
+            Some(Server { name, .. }) => Err(Error::invalid(format!(
+                "the client {name:?} gets no metrics by remote write; add metrics to its signals and set its metrics_url, or put a \
+                 processor of the type otlp before it"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether a server gets something of requests that go this way.
+    fn is_sent(&self, route: &Route, protocol: Protocol) -> bool {
+        let (mut open, mut seen) = (vec![(route, protocol)], BTreeSet::new());
+        while let Some((route, protocol)) = open.pop() {
+            let gets = |client: &Server| {
+                client.protocols.contains(&protocol)
+                    && route.servers.as_ref().is_none_or(|servers| servers.contains(&client.name))
+            };
+            if self.settings.clients.iter().any(gets) {
+                return true;
+            }
+            for at in route.nodes.iter().filter(|at| seen.insert((**at, protocol as u8))) {
+                let node = &self.nodes[*at];
+                if let Some(protocol) = node.step.protocol_behind(protocol) {
+                    open.push((&node.next[protocol.signal()], protocol));
+                }
+            }
+        }
+        false
+    }
+
+    /// Refuses ways that come back to a step.
+    fn check_circles(&self) -> Result<()> {
+        // A step is finished when all behind it are.
+        let mut is_finished = vec![false; self.nodes.len()];
+        for _ in 0..self.nodes.len() {
+            let ready = (0..self.nodes.len()).filter(|at| !is_finished[*at]).find(|at| {
+                let next = &self.nodes[*at].next;
+                let next =
+                    [&next.logs, &next.metrics, &next.traces].into_iter().flat_map(|route| &route.nodes);
+                next.into_iter().all(|next| is_finished[*next])
+            });
+            match ready {
+                Some(at) => is_finished[at] = true,
+                None => {
+                    let circle = is_finished.iter().position(|is_finished| !is_finished);
+                    let name = circle.map_or("", |at| &self.nodes[at].name);
+                    return Err(Error::invalid(format!(
+                        "send_to leads from the processor {name:?} back to it"
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The way behind the stages of a source of lines: servers and steps, and further stages of its own. `None`: all servers.
+    ///
+    /// # Errors
+    /// The errors of [`Graph::route`] and [`Pipeline::parse`].
+    pub fn lines_to(
+        &self,
+        to: Option<&SendTo>,
+        context: &StageContext,
+    ) -> Result<Option<(Route, Vec<Pipeline>)>> {
+        to.map(|to| self.divide(self.route(to, Signal::Line)?, context, 0)).transpose()
+    }
+
+    /// All stages of a source of lines, and the way behind them.
+    ///
+    /// # Errors
+    /// The errors of [`Pipeline::of_job`] and [`Graph::route`].
+    pub fn pipeline_of(&self, config: &LogSourceConfig, context: &StageContext) -> Result<Pipeline> {
+        let mut pipeline = Pipeline::of_job(config, context)?;
+        pipeline.lead_to(self.lines_to(config.send_to.as_ref(), context)?);
+        Ok(pipeline)
+    }
+
+    /// Makes pipelines of the steps in `route` that are stages.
+    fn divide(
+        &self,
+        mut route: Route,
+        context: &StageContext,
+        depth: usize,
+    ) -> Result<(Route, Vec<Pipeline>)> {
+        let is_stages = |at: &mut usize| matches!(self.nodes[*at].step, Step::Stages(_));
+        let stages: Vec<usize> = route.nodes.extract_if(.., is_stages).collect();
+        let branches = stages.into_iter().map(|at| self.pipeline(at, context, depth + 1));
+        Ok((route, branches.collect::<Result<_>>()?))
+    }
+
+    fn pipeline(&self, at: usize, context: &StageContext, depth: usize) -> Result<Pipeline> {
+        let config = &self.settings.processors[at];
+        if depth > DEPTH_MAX {
+            return Err(Error::invalid(format!("more than {DEPTH_MAX} processors follow each other")));
+        }
+        let wrong = |error: Error| Error::invalid(format!("processor {:?}: {error}", config.name));
+        let stages = config.settings.as_array().cloned().unwrap_or_default();
+        let mut pipeline = Pipeline::parse(&stages, context).map_err(wrong)?;
+        if config.send_to.is_some() {
+            pipeline.lead_to(Some(self.divide(self.nodes[at].next.logs.clone(), context, depth)?));
+        }
+        Ok(pipeline)
+    }
+
+    /// Lets the lines of a delivery pass the steps behind their stages.
+    pub fn pass(&self, delivery: &mut Delivery, now_ns: i64) {
+        let has_steps = |entry: &Entry| entry.route.as_ref().is_some_and(|route| route.has_steps());
+        if !delivery.entries.iter().any(has_steps) {
+            return;
+        }
+        let mut output = Output::default();
+        let mut rest = std::mem::take(&mut delivery.entries).into_iter().peekable();
+        while let Some(first) = rest.next() {
+            let Some(route) = first.route.clone().filter(|route| route.has_steps()) else {
+                output.entries.push(first);
+                continue;
+            };
+            let mut group = vec![first];
+            let is_same =
+                |entry: &Entry| entry.route.as_ref().is_some_and(|other| Arc::ptr_eq(other, &route));
+            while let Some(next) = rest.next_if(is_same) {
+                group.push(next);
+            }
+            self.lines(&route, group, now_ns, &mut output);
+        }
+        delivery.entries = output.entries;
+        delivery.requests.append(&mut output.requests);
+    }
+
+    /// Sends lines on.
+    pub fn lines(&self, route: &Route, entries: Vec<Entry>, now_ns: i64, out: &mut Output) {
+        if entries.is_empty() {
+            return;
+        }
+        for at in &route.nodes {
+            let node = &self.nodes[*at];
+            if let Step::Stages(pipeline) = &node.step {
+                let mut pipeline = pipeline.lock();
+                let mut processed = Vec::new();
+                entries.iter().for_each(|entry| pipeline.process(entry.clone(), &mut processed));
+                drop(pipeline);
+                self.pass_on(processed, now_ns, out);
+            } else {
+                for entries in entries.chunk_by(|one, next| one.tenant == next.tenant) {
+                    let logs = otlp_lines::of_entries(entries, now_ns);
+                    self.enter(node, logs, entries[0].tenant.as_ref(), now_ns, out);
+                }
+            }
+        }
+        if route.servers.as_ref().is_none_or(|servers| !servers.is_empty()) {
+            let of_servers = Arc::new(Route { servers: route.servers.clone(), nodes: Vec::new() });
+            out.entries.extend(entries.into_iter().map(|mut entry| {
+                entry.route = Some(of_servers.clone());
+                entry
+            }));
+        }
+    }
+
+    /// Sends lines on whose stages have chosen their ways.
+    fn pass_on(&self, entries: Vec<Entry>, now_ns: i64, out: &mut Output) {
+        let mut delivery = Delivery { entries, ..Delivery::default() };
+        self.pass(&mut delivery, now_ns);
+        out.entries.append(&mut delivery.entries);
+        out.requests.append(&mut delivery.requests);
+    }
+
+    /// Gives back lines that stages have kept and that are complete now.
+    pub fn flush(&self, which: Flush, now_ns: i64) -> Delivery {
+        let mut output = Output::default();
+        for node in &self.nodes {
+            if let Step::Stages(pipeline) = &node.step {
+                let mut kept = Vec::new();
+                pipeline.lock().flush(which, &mut kept);
+                self.pass_on(kept, now_ns, &mut output);
+            }
+        }
+        output.into()
+    }
+
+    /// Sends a request of OTLP on.
+    ///
+    /// # Errors
+    /// [`WireError`] for a damaged request.
+    pub fn request(
+        &self,
+        route: &Route,
+        request: SignalRequest,
+        peer: Option<IpAddr>,
+        now_ns: i64,
+        out: &mut Output,
+    ) -> std::result::Result<(), WireError> {
+        let signal = request.protocol.signal();
+        if route.is_empty() {
+            return Ok(());
+        }
+        if request.protocol == Protocol::RemoteWrite && route.has_steps() {
+            let rows = series::of_request(&request.body)?;
+            self.series(route, rows, request.tenant.as_ref(), now_ns, out);
+        } else if route.has_steps() || signal == Signal::Line {
+            let data = Telemetry { peer, ..Telemetry::decode(signal, &request.body)? };
+            self.telemetry(route, data, request.tenant.as_ref(), now_ns, out);
+        } else {
+            out.requests.push((request, route.servers.clone()));
+        }
+        Ok(())
+    }
+
+    /// Sends data on in OTLP.
+    fn telemetry(
+        &self,
+        route: &Route,
+        data: Telemetry<'_>,
+        tenant: Option<&Tenant>,
+        now_ns: i64,
+        out: &mut Output,
+    ) {
+        if data.is_empty() {
+            return;
+        }
+        let (last, others) = match (route.nodes.split_last(), &route.servers) {
+            (Some((last, others)), Some(servers)) if servers.is_empty() => (Some(last), others),
+            _ => (None, &route.nodes[..]),
+        };
+        for at in others {
+            self.enter(&self.nodes[*at], data.clone(), tenant, now_ns, out);
+        }
+        match last {
+            Some(at) => self.enter(&self.nodes[*at], data, tenant, now_ns, out),
+            None => self.send(&route.servers, data, tenant, now_ns, out),
+        }
+    }
+
+    /// Sends data to servers. Those of Loki get lines.
+    fn send(
+        &self,
+        servers: &Servers,
+        data: Telemetry<'_>,
+        tenant: Option<&Tenant>,
+        now_ns: i64,
+        out: &mut Output,
+    ) {
+        if servers.as_ref().is_some_and(|servers| servers.is_empty()) {
+            return;
+        }
+        // Lines had resources of their own on their way.
+        let data = if data.signal == Signal::Line { grouped(data) } else { data };
+        let protocol = match data.signal {
+            Signal::Span => Protocol::OtlpTraces,
+            Signal::Sample => Protocol::OtlpMetrics,
+            Signal::Line => {
+                let chosen = |takes_otlp: bool| -> Arc<[String]> {
+                    let is_chosen = |client: &&Server| {
+                        client.has_otlp_logs == takes_otlp
+                            && servers.as_ref().is_none_or(|servers| servers.contains(&client.name))
+                    };
+                    let clients = self.settings.clients.iter().filter(is_chosen);
+                    clients.map(|client| client.name.clone()).collect()
+                };
+                let (of_loki, of_otlp) = (chosen(false), chosen(true));
+                if !of_loki.is_empty() {
+                    let route = Some(Arc::new(Route { servers: Some(of_loki), nodes: Vec::new() }));
+                    let entries = lines::as_loki_stores(&data.encode(), tenant, now_ns).into_iter();
+                    out.entries.extend(entries.map(|entry| Entry { route: route.clone(), ..entry }));
+                }
+                if !of_otlp.is_empty() {
+                    let request = SignalRequest {
+                        protocol: Protocol::OtlpLogs,
+                        tenant: tenant.cloned(),
+                        body: data.encode().into(),
+                    };
+                    out.requests.push((request, Some(of_otlp)));
+                }
+                return;
+            }
+        };
+        let request = SignalRequest { protocol, tenant: tenant.cloned(), body: data.encode().into() };
+        out.requests.push((request, servers.clone()));
+    }
+
+    /// Lets data in OTLP pass a step.
+    fn enter(
+        &self,
+        node: &Node,
+        mut data: Telemetry<'_>,
+        tenant: Option<&Tenant>,
+        now_ns: i64,
+        out: &mut Output,
+    ) {
+        let next = &node.next[data.signal];
+        match &node.step {
+            Step::Processor(processor) => match processor.process(data, now_ns) {
+                Ok(data) => self.telemetry(next, data, tenant, now_ns, out),
+                Err(error) => {
+                    tracing::warn!(processor = %node.name, %error, "a rule has failed; the data go no further");
+                    out.failure = Some(format!("processor {:?}: {error}", node.name));
+                }
+            },
+            Step::Otlp => self.telemetry(next, data, tenant, now_ns, out),
+            Step::Hosts(hosts) => hosts.lock().note(&mut data),
+            Step::Lines if data.signal == Signal::Line => {
+                let entries = lines::as_exporter_writes(data, tenant, now_ns);
+                self.lines(next, entries, now_ns, out);
+            }
+            Step::Stages(_) if data.signal == Signal::Line => {
+                let route = Route { servers: Some(Arc::default()), nodes: vec![self.places[&node.name]] };
+                let entries = lines::as_loki_stores(&data.encode(), tenant, now_ns);
+                self.lines(&route, entries, now_ns, out);
+            }
+            Step::Series(options) if data.signal == Signal::Sample => {
+                let rows = options.rows(&data.encode());
+                self.series(next, rows, tenant, now_ns, out);
+            }
+            Step::Relabel(rules) if data.signal == Signal::Sample => {
+                let rows = SeriesOptions::default().rows(&data.encode());
+                self.series(next, rules.apply(rows), tenant, now_ns, out);
+            }
+            Step::PodLabels(step) if data.signal == Signal::Sample => {
+                let rows = SeriesOptions::default().rows(&data.encode());
+                self.series(next, step.apply(rows), tenant, now_ns, out);
+            }
+            Step::Sampling(_) if data.signal == Signal::Span => {
+                let (protocol, body) = (Protocol::OtlpTraces, data.encode().into());
+                out.undecided.push((
+                    self.places[&node.name],
+                    SignalRequest { protocol, tenant: tenant.cloned(), body },
+                ));
+            }
+            // Nothing of another signal goes through these.
+            Step::Sampling(_)
+            | Step::Lines
+            | Step::Stages(_)
+            | Step::Series(_)
+            | Step::Relabel(_)
+            | Step::PodLabels(_) => {}
+        }
+    }
+
+    /// Sends series on.
+    pub fn series(
+        &self,
+        route: &Route,
+        rows: Vec<SeriesRow>,
+        tenant: Option<&Tenant>,
+        now_ns: i64,
+        out: &mut Output,
+    ) {
+        if rows.is_empty() {
+            return;
+        }
+        for at in &route.nodes {
+            let node = &self.nodes[*at];
+            match &node.step {
+                Step::Relabel(rules) => {
+                    self.series(&node.next.metrics, rules.apply(rows.clone()), tenant, now_ns, out);
+                }
+                Step::PodLabels(step) => {
+                    self.series(&node.next.metrics, step.apply(rows.clone()), tenant, now_ns, out);
+                }
+                Step::Series(_) => self.series(&node.next.metrics, rows.clone(), tenant, now_ns, out),
+                _ => self.enter(node, metrics::of_series(&rows), tenant, now_ns, out),
+            }
+        }
+        if route.servers.as_ref().is_none_or(|servers| !servers.is_empty()) {
+            match series::requests(&rows, tenant) {
+                Ok(requests) => {
+                    out.requests.extend(requests.into_iter().map(|request| (request, route.servers.clone())));
+                }
+                Err(error) => tracing::error!(%error, "samples are lost"),
+            }
+        }
+    }
+
+    /// Metrics that steps have made since the last call.
+    pub fn take_made(&self, now_ns: i64) -> Delivery {
+        let mut out = Output::default();
+        for node in &self.nodes {
+            if let Step::Hosts(hosts) = &node.step
+                && let Some(data) = hosts.lock().take(now_ns)
+            {
+                self.telemetry(&node.next.metrics, data, None, now_ns, &mut out);
+            }
+        }
+        out.into()
+    }
+}
+
+impl From<Output> for Delivery {
+    fn from(output: Output) -> Self {
+        Self {
+            entries: output.entries,
+            requests: output.requests,
+            undecided: output.undecided,
+            ..Self::default()
+        }
+    }
+}
+
+impl Step {
+    /// The protocol of what the step makes of requests; `None` if it takes none of them.
+    fn protocol_behind(&self, protocol: Protocol) -> Option<Protocol> {
+        let signal = protocol.signal();
+        match self {
+            Self::Processor(_) | Self::Otlp => Some(match signal {
+                Signal::Line => Protocol::OtlpLogs,
+                Signal::Sample => Protocol::OtlpMetrics,
+                Signal::Span => Protocol::OtlpTraces,
+            }),
+            Self::Stages(_) | Self::Lines => (signal == Signal::Line).then_some(Protocol::OtlpLogs),
+            Self::Relabel(_) | Self::PodLabels(_) | Self::Series(_) => {
+                (signal == Signal::Sample).then_some(Protocol::RemoteWrite)
+            }
+            Self::Sampling(_) => (signal == Signal::Span).then_some(Protocol::OtlpTraces),
+            Self::Hosts(_) => (signal == Signal::Span).then_some(Protocol::OtlpMetrics),
+        }
+    }
+}
+
+impl GraphSettings {
+    fn new(config: &AgentConfig) -> Self {
+        let server = |config: &ClientConfig| Server {
+            name: server_name(config),
+            has_otlp_logs: config.takes_otlp_logs(),
+            protocols: crate::client::protocols(std::iter::once(config)),
+        };
+        let clients = config.clients.iter().chain(&config.client).filter(|_| has_ways(config));
+        let mut external_labels = config.prometheus.global.external_labels.clone();
+        external_labels.retain(|_, value| !value.is_empty());
+        Self {
+            processors: config.processors.clone(),
+            clients: clients.map(server).collect(),
+            external_labels,
+        }
+    }
+}
+
+/// Whether some data go another way than to all servers.
+fn has_ways(config: &AgentConfig) -> bool {
+    let mut hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
+    let mut receivers = std::iter::once(&config.otlp).chain(&config.receivers);
+    !config.processors.is_empty()
+        || !config.prometheus.send_to.is_empty()
+        || config.scrape_configs.iter().any(|job| job.send_to.is_some())
+        || config.measured_ways().any(|to| to.is_some())
+        || hosts.any(|host| host.send_to.is_some())
+        || receivers.any(|receiver| receiver.send_to.is_some())
+        || config.kubernetes_state.send_to.is_some()
+        || MonitorKind::enabled(&config.prometheus_operator).any(|(_, own)| own.send_to.is_some())
+}
+
+#[cfg(test)]
+mod tests;

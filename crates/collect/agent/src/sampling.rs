@@ -1,0 +1,190 @@
+//! Tail sampling: spans wait on the disk until their traces are complete, and those of the chosen traces go on.
+
+mod budget;
+mod queue;
+mod shares;
+mod waiting;
+
+use crate::outbox::{Outbox, SignalRequest};
+use crate::route::Servers;
+use agent_config::{AgentConfig, TraceSamplingConfig};
+use base::{Error, Result};
+use model::Signal;
+use parking_lot::Mutex;
+use processor::Telemetry;
+use processor::steps::tail::TailSampler;
+use queue::{TraceChoice, TraceQueue};
+use shares::Shares;
+use tokio::sync::{OnceCell, RwLock};
+use waiting::WaitingSpans;
+use wire::WireError;
+
+/// The choice of traces, and their spans until then.
+pub struct Sampling {
+    /// Name of the receiver or processor, from which the log has its own.
+    name: String,
+    queue: Mutex<TraceQueue>,
+    /// Opened at the first use: the disk may be full, and a configuration that is only checked has none.
+    waiting: OnceCell<WaitingSpans>,
+    /// Held for reading while a request is written and queued, so that no other is taken for the oldest one.
+    adding: RwLock<()>,
+}
+
+impl std::fmt::Debug for Sampling {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Sampling of {}", self.name)
+    }
+}
+
+impl Sampling {
+    fn new(name: String, queue: TraceQueue) -> Self {
+        Self { name, queue: Mutex::new(queue), waiting: OnceCell::new(), adding: RwLock::new(()) }
+    }
+
+    /// The sampling of a receiver; `None` if it keeps all traces.
+    pub fn of_receiver(name: &str, config: &TraceSamplingConfig) -> Option<Self> {
+        let choice = Box::new(Shares::new(config)?);
+        Some(Self::new(name.to_owned(), TraceQueue::new(choice, config.decision_wait, config.memory)))
+    }
+
+    /// A processor of the type `tail_sampling`.
+    ///
+    /// # Errors
+    /// Settings that cannot be used.
+    pub fn of_processor(name: &str, settings: &serde_json::Value) -> std::result::Result<Self, String> {
+        let sampler = TailSampler::new(settings)?;
+        let (wait, memory) = (sampler.decision_wait, sampler.memory);
+        Ok(Self::new(log_name(name), TraceQueue::new(Box::new(sampler), wait, memory)))
+    }
+
+    /// Logs an error for spans that a killed process has left at receivers and processors which `config` does not have.
+    pub async fn report_abandoned(outbox: &Outbox, config: &AgentConfig) {
+        let processors = config.processors.iter().filter(|processor| processor.r#type == "tail_sampling");
+        let processors: Vec<String> = processors.map(|processor| log_name(&processor.name)).collect();
+        let receivers =
+            std::iter::once(&config.otlp).chain(&config.receivers).filter(|receiver| receiver.is_enabled());
+        let names = receivers.map(|receiver| &receiver.name).chain(&processors).map(String::as_str);
+        WaitingSpans::report_others(outbox, &names.collect::<Vec<_>>()).await;
+    }
+
+    /// Passes all spans that wait for the receiver `name` to `send`, because it samples no longer.
+    ///
+    /// # Errors
+    /// Errors of the disk.
+    pub async fn release_all<F: Future<Output = bool>>(
+        outbox: &Outbox,
+        name: &str,
+        send: impl FnOnce(Vec<SignalRequest>) -> F,
+    ) -> Result<()> {
+        if !WaitingSpans::exist(outbox, name) {
+            return Ok(());
+        }
+        let (waiting, requests) = WaitingSpans::open(outbox, name).await?;
+        if send(requests.into_iter().map(|(request, _)| request).collect()).await {
+            waiting.remove_before(None).await;
+        }
+        waiting.close().await;
+        Ok(())
+    }
+
+    /// Opens the log now, and not at its first use.
+    ///
+    /// # Errors
+    /// Errors of the disk.
+    pub async fn open(&self, outbox: &Outbox, now_ns: i64) -> Result<()> {
+        self.log(outbox, now_ns).await.map(drop)
+    }
+
+    /// The log, whose spans of an earlier process wait again.
+    async fn log(&self, outbox: &Outbox, now_ns: i64) -> Result<&WaitingSpans> {
+        let open = || async {
+            let (waiting, requests) = WaitingSpans::open(outbox, &self.name).await?;
+            let mut queue = self.queue.lock();
+            requests.into_iter().for_each(|(request, position)| queue.add(request, position, now_ns));
+            Ok(waiting)
+        };
+        self.waiting.get_or_try_init(open).await
+    }
+
+    /// Takes a request that was checked. Returns when it is on the disk.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if it is not taken now.
+    pub async fn add(&self, request: SignalRequest, outbox: &Outbox, now_ns: i64) -> Result<()> {
+        let log = self.log(outbox, now_ns).await?;
+        if self.queue.lock().is_overloaded() {
+            return Err(Error::unavailable(
+                "spans come faster than they can be sent on; send them again later",
+            ));
+        }
+        let _adding = self.adding.read().await;
+        let position = log.append(&request).await;
+        let position =
+            position.ok_or_else(|| Error::unavailable("the agent is ending, or its disk is full"))?;
+        self.queue.lock().add(request, position, now_ns);
+        Ok(())
+    }
+
+    /// Passes the chosen spans of requests that have waited long enough to `send`; with `all`, of all requests. They leave the log when
+    /// it returns `true`. If the agent keeps detail, the other spans go there as `prepare` returns them.
+    pub async fn release<F: Future<Output = bool>>(
+        &self,
+        outbox: &Outbox,
+        now_ns: i64,
+        all: bool,
+        send: impl FnOnce(Vec<SignalRequest>) -> F,
+        prepare: impl FnOnce(Vec<SignalRequest>) -> Vec<(SignalRequest, Servers)>,
+    ) {
+        let log = match self.log(outbox, now_ns).await {
+            Ok(log) => log,
+            Err(error) => {
+                return tracing::warn!(%error, name = %self.name, "spans cannot wait for their sampling");
+            }
+        };
+        let detail = outbox.detail().filter(|detail| detail.keeps_spans());
+        let (requests, unsampled) = {
+            let mut queue = self.queue.lock();
+            if detail.is_some() {
+                queue.collect_unsampled();
+            }
+            (queue.take(now_ns, all), queue.take_unsampled())
+        };
+        if let Some(detail) = detail {
+            detail.keep_spans(prepare(unsampled)).await;
+        }
+        if !requests.is_empty() && !send(requests.clone()).await {
+            return self.queue.lock().keep_unsent(requests);
+        }
+        let _adding = self.adding.write().await;
+        let first = self.queue.lock().first_waiting();
+        log.remove_before(first).await;
+    }
+
+    /// Closes the log, so that it can be opened again.
+    pub async fn close(&self) {
+        if let Some(log) = self.waiting.get() {
+            log.close().await;
+        }
+    }
+}
+
+fn log_name(processor: &str) -> String {
+    format!("processor {processor}")
+}
+
+impl TraceChoice for TailSampler {
+    fn note(&mut self, body: &[u8], now_ns: i64) -> std::result::Result<u64, WireError> {
+        let data = Telemetry::decode(Signal::Span, body)?;
+        let spans = data.len() as u64;
+        self.note(data, now_ns);
+        Ok(spans)
+    }
+
+    fn keeps(&mut self, trace_id: &[u8], now_ns: i64) -> bool {
+        self.keeps(trace_id, now_ns)
+    }
+
+    fn traces(&self) -> usize {
+        self.open_traces()
+    }
+}

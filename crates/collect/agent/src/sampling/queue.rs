@@ -1,0 +1,273 @@
+//! Requests in memory whose traces are not decided on yet.
+
+use crate::outbox::{Protocol, SignalRequest};
+use crate::spans::filter;
+use base::unit::{ByteSize, Period};
+use bytes::Bytes;
+use std::collections::VecDeque;
+use wal::Position;
+use wire::WireError;
+
+/// Traces that are remembered; with more, requests are decided on early.
+const TRACES_MAX: usize = 1_000_000;
+/// Bytes of spans that may arrive between two decisions, besides those that wait. With more, they cannot be sent on in time.
+const ARRIVING_BYTES_MAX: u64 = 128 << 20;
+
+/// Rules by which traces are kept.
+pub trait TraceChoice: Send {
+    /// Looks at the spans of an export request, and returns their number.
+    fn note(&mut self, body: &[u8], now_ns: i64) -> Result<u64, WireError>;
+
+    /// Announces decisions on this many spans.
+    fn begin_round(&mut self, _spans: u64, _now_ns: i64) {}
+
+    /// Whether a span of this trace goes on.
+    fn keeps(&mut self, trace_id: &[u8], now_ns: i64) -> bool;
+
+    /// Says that these decisions are made.
+    fn end_round(&mut self, _now_ns: i64) {}
+
+    /// Number of traces for which memory is held.
+    fn traces(&self) -> usize;
+}
+
+/// Requests whose traces are not decided on yet.
+pub struct TraceQueue {
+    choice: Box<dyn TraceChoice>,
+    wait: Period,
+    memory: ByteSize,
+    waiting: VecDeque<WaitingRequest>,
+    waiting_bytes: u64,
+    /// Chosen spans that nobody has taken.
+    unsent: Vec<SignalRequest>,
+    /// Spans that were not chosen; `None` while nobody wants them.
+    unsampled: Option<Vec<SignalRequest>>,
+}
+
+struct WaitingRequest {
+    request: SignalRequest,
+    spans: u64,
+    received_ns: i64,
+    /// Place on the disk.
+    position: Position,
+}
+
+impl TraceQueue {
+    /// A queue in which requests `wait`, as long as they fit into `memory`.
+    pub fn new(choice: Box<dyn TraceChoice>, wait: Period, memory: ByteSize) -> Self {
+        Self {
+            choice,
+            wait,
+            memory,
+            waiting: VecDeque::new(),
+            waiting_bytes: 0,
+            unsent: Vec::new(),
+            unsampled: None,
+        }
+    }
+
+    /// Whether requests come faster than their spans can be sent on, although traces are decided on early.
+    pub fn is_overloaded(&self) -> bool {
+        self.waiting_bytes > self.memory.0.saturating_add(ARRIVING_BYTES_MAX)
+            || self.choice.traces() > 2 * TRACES_MAX
+    }
+
+    /// Takes an export request, which is at `position` on the disk.
+    pub fn add(&mut self, request: SignalRequest, position: Position, received_ns: i64) {
+        match self.choice.note(&request.body, received_ns) {
+            Ok(spans) => {
+                self.waiting_bytes += request.body.len() as u64;
+                self.waiting.push_back(WaitingRequest { request, spans, received_ns, position });
+            }
+            Err(error) => tracing::warn!(%error, "spans on the disk cannot be read"),
+        }
+    }
+
+    /// The spans that are kept of requests that have waited long enough. With `all`, of all requests.
+    pub fn take(&mut self, now_ns: i64, all: bool) -> Vec<SignalRequest> {
+        if !self.unsent.is_empty() {
+            return std::mem::take(&mut self.unsent);
+        }
+        let due = self.take_due(now_ns, all);
+        self.choice.begin_round(due.iter().map(|waiting| waiting.spans).sum(), now_ns);
+        let mut kept = Vec::new();
+        for WaitingRequest { request, .. } in due {
+            // The spans were readable when they came.
+            let mut choices = Vec::new();
+            let body = filter(&request.body, &mut |span| {
+                let is_chosen = self.choice.keeps(span.trace_id, now_ns);
+                choices.push(is_chosen);
+                is_chosen
+            });
+            if let Some(unsampled) = self.unsampled.as_mut().filter(|_| choices.contains(&false)) {
+                let mut choices = choices.into_iter();
+                let rest = filter(&request.body, &mut |_| choices.next() == Some(false)).unwrap_or_default();
+                unsampled.push(SignalRequest {
+                    protocol: Protocol::OtlpTraces,
+                    body: rest.into(),
+                    ..request.clone()
+                });
+            }
+            let body = Bytes::from(body.unwrap_or_default());
+            if !body.is_empty() {
+                kept.push(SignalRequest { protocol: Protocol::OtlpTraces, body, ..request });
+            }
+        }
+        self.choice.end_round(now_ns);
+        kept
+    }
+
+    /// Lets [`TraceQueue::take`] set aside the spans that it does not choose.
+    pub fn collect_unsampled(&mut self) {
+        self.unsampled.get_or_insert_default();
+    }
+
+    /// The spans that were set aside.
+    pub fn take_unsampled(&mut self) -> Vec<SignalRequest> {
+        self.unsampled.take().unwrap_or_default()
+    }
+
+    /// Gives back what [`TraceQueue::take`] has returned. The next call returns it again.
+    pub fn keep_unsent(&mut self, requests: Vec<SignalRequest>) {
+        self.unsent = requests;
+    }
+
+    /// Place of the oldest request that still waits.
+    pub fn first_waiting(&self) -> Option<Position> {
+        self.waiting.iter().map(|waiting| waiting.position).min()
+    }
+
+    /// Requests that have waited long enough, or for which there is no memory.
+    fn take_due(&mut self, now_ns: i64, all: bool) -> Vec<WaitingRequest> {
+        let wait_ns = self.wait.ns();
+        let mut due = Vec::new();
+        while let Some(first) = self.waiting.front() {
+            let is_full = self.waiting_bytes > self.memory.0 || self.choice.traces() > TRACES_MAX;
+            if !all && !is_full && now_ns.saturating_sub(first.received_ns) < wait_ns {
+                break;
+            }
+            let Some(waiting) = self.waiting.pop_front() else { break };
+            self.waiting_bytes -= waiting.request.body.len() as u64;
+            due.push(waiting);
+        }
+        due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::shares::Shares;
+    use super::*;
+    use agent_config::TraceSamplingConfig;
+    use base::unit::SECOND_NS;
+    use wire::protobuf::{put_bytes, put_varint};
+
+    const AT: Position = Position { segment: 0, sequence: 0 };
+
+    /// A request with one span of each trace: its id, duration and status.
+    fn request(spans: &[(u8, u64, u64)]) -> SignalRequest {
+        let mut scope = Vec::new();
+        put_bytes(&mut scope, 1, b"\x0a\x03lib");
+        for (id, duration_ns, code) in spans {
+            let (mut span, mut status) = (Vec::new(), Vec::new());
+            put_bytes(&mut span, 1, &[*id; 16]);
+            span.push(7 << 3 | 1);
+            span.extend(1000u64.to_le_bytes());
+            span.push(8 << 3 | 1);
+            span.extend((1000 + duration_ns).to_le_bytes());
+            put_varint(&mut status, 3, *code);
+            put_bytes(&mut span, 15, &status);
+            put_bytes(&mut scope, 2, &span);
+        }
+        let (mut resource, mut body) = (Vec::new(), Vec::new());
+        put_bytes(&mut resource, 1, b"\x10\x01");
+        put_bytes(&mut resource, 2, &scope);
+        put_bytes(&mut body, 1, &resource);
+        SignalRequest { protocol: Protocol::OtlpTraces, tenant: None, body: body.into() }
+    }
+
+    fn queue(config: &TraceSamplingConfig) -> TraceQueue {
+        TraceQueue::new(Box::new(Shares::new(config).unwrap()), config.decision_wait, config.memory)
+    }
+
+    fn add(sampler: &mut TraceQueue, request: SignalRequest, received_ns: i64) {
+        sampler.add(request, AT, received_ns);
+    }
+
+    fn ids(requests: &[SignalRequest]) -> Vec<u8> {
+        let mut ids = Vec::new();
+        for request in requests {
+            filter(&request.body, &mut |span| {
+                ids.push(span.trace_id[0]);
+                false
+            })
+            .unwrap();
+        }
+        ids
+    }
+
+    #[test]
+    fn failed_and_slow_traces_are_kept() {
+        let config = TraceSamplingConfig {
+            percent: 0.0,
+            slower_than: Period(500),
+            decision_wait: Period::seconds(10),
+            memory: ByteSize(1 << 20),
+            ..TraceSamplingConfig::default()
+        };
+        let mut sampler = queue(&config);
+        add(&mut sampler, request(&[(1, 10, 0), (2, 600, 0), (3, 10, 0)]), 0);
+        add(&mut sampler, request(&[(3, 10, 2), (4, 10, 1)]), 5 * SECOND_NS);
+        assert!(sampler.take(9 * SECOND_NS, false).is_empty(), "spans may follow");
+        assert_eq!(ids(&sampler.take(10 * SECOND_NS, false)), [2, 3], "an error in a later request counts");
+        assert_eq!(ids(&sampler.take(15 * SECOND_NS, false)), [3]);
+        assert_eq!(request(&[(1, 1, 0)]).body, filter(&request(&[(1, 1, 0)]).body, &mut |_| true).unwrap());
+    }
+
+    #[test]
+    fn a_share_of_the_rest_is_kept() {
+        let config = TraceSamplingConfig { percent: 25.0, ..TraceSamplingConfig::default() };
+        let mut sampler = queue(&config);
+        let spans: Vec<_> = (0..=255).map(|id| (id, 1, 0)).collect();
+        add(&mut sampler, request(&spans), 0);
+        let kept = ids(&sampler.take(0, true)).len();
+        assert!((32..96).contains(&kept), "{kept} of 256");
+        assert!(Shares::new(&TraceSamplingConfig::default()).is_none(), "all are kept by default");
+    }
+
+    #[test]
+    fn a_budget_limits_ordinary_traces_and_keeps_them_whole() {
+        let config = TraceSamplingConfig {
+            spans_per_second: 64,
+            decision_wait: Period::seconds(1),
+            ..TraceSamplingConfig::default()
+        };
+        let mut sampler = queue(&config);
+        let spans: Vec<_> = (0..=255).map(|id| (id, 1, 0)).collect();
+        add(&mut sampler, request(&spans), 0);
+        let first = ids(&sampler.take(SECOND_NS, false));
+        assert!((32..96).contains(&first.len()), "{} of 256 with a budget of 64", first.len());
+        // The load sinks, but the traces are the same.
+        add(&mut sampler, request(&spans[..128]), SECOND_NS);
+        let expected: Vec<u8> = first.into_iter().filter(|id| *id < 128).collect();
+        assert_eq!(ids(&sampler.take(3 * SECOND_NS, false)), expected);
+    }
+
+    #[test]
+    fn more_bytes_than_can_be_sent_on_are_an_overload() {
+        let config =
+            TraceSamplingConfig { percent: 1.0, memory: ByteSize(1), ..TraceSamplingConfig::default() };
+        let mut sampler = queue(&config);
+        let mut half = Vec::new();
+        put_bytes(&mut half, 9, &vec![0; ARRIVING_BYTES_MAX as usize / 2]);
+        let half = Bytes::from(half);
+        for _ in 0..2 {
+            assert!(!sampler.is_overloaded());
+            let request = SignalRequest { body: half.clone(), ..request(&[]) };
+            sampler.add(request, AT, 0);
+        }
+        assert!(sampler.is_overloaded());
+        sampler.take(0, false);
+        assert!(!sampler.is_overloaded(), "the oldest are decided on early");
+    }
+}

@@ -1,0 +1,117 @@
+//! The choice of a receiver: traces with errors and slow ones are kept, and a share of the rest.
+//!
+//! The share depends on the id of the trace, so all agents keep the same ones. Errors and durations are those that this agent has seen;
+//! in a group it sees all spans of its traces. With a budget of spans, the share follows the load.
+
+use super::budget::SpanBudget;
+use super::queue::TraceChoice;
+use crate::spans::spans;
+use agent_config::TraceSamplingConfig;
+use base::unit::SECOND_NS;
+use model::stream::fingerprint;
+use std::collections::HashMap;
+use wire::WireError;
+
+/// Parts into which the rest is divided.
+const SHARES: u64 = 10_000;
+
+/// Facts about recent traces, and the share of the ordinary ones that is kept.
+pub struct Shares {
+    config: TraceSamplingConfig,
+    traces: HashMap<Vec<u8>, Trace>,
+    /// From 0 to 1.
+    share: f64,
+    budget: Option<SpanBudget>,
+    /// Spans of notable traces in this round.
+    notable_spans: u64,
+}
+
+/// Facts about a trace.
+struct Trace {
+    has_error: bool,
+    start_ns: u64,
+    end_ns: u64,
+    seen_ns: i64,
+    /// Whether it is kept as an ordinary trace. Its later spans follow the decision on the first ones.
+    is_chosen: Option<bool>,
+}
+
+impl Shares {
+    /// `None` if all traces are kept.
+    pub fn new(config: &TraceSamplingConfig) -> Option<Self> {
+        let share = (config.percent / 100.0).clamp(0.0, 1.0);
+        let budget = (config.spans_per_second > 0).then(|| SpanBudget::new(config.spans_per_second, share));
+        (share < 1.0 || budget.is_some()).then(|| Self {
+            config: config.clone(),
+            traces: HashMap::new(),
+            share,
+            budget,
+            notable_spans: 0,
+        })
+    }
+
+    /// Whether a trace has an error or is slow.
+    fn is_notable(&self, trace_id: &[u8]) -> bool {
+        self.traces.get(trace_id).is_some_and(|trace| {
+            let slower_ns = u64::try_from(self.config.slower_than.ns()).unwrap_or(0);
+            trace.has_error || (slower_ns > 0 && trace.end_ns.saturating_sub(trace.start_ns) >= slower_ns)
+        })
+    }
+
+    /// Whether an ordinary trace is kept.
+    fn is_chosen(&mut self, trace_id: &[u8]) -> bool {
+        let shares = (self.share * SHARES as f64) as u64;
+        let is_within_share = || fingerprint(trace_id) % SHARES < shares;
+        match self.traces.get_mut(trace_id) {
+            Some(trace) => *trace.is_chosen.get_or_insert_with(is_within_share),
+            None => is_within_share(),
+        }
+    }
+}
+
+impl TraceChoice for Shares {
+    fn note(&mut self, body: &[u8], now_ns: i64) -> Result<u64, WireError> {
+        let mut count = 0;
+        spans(body, &mut |span| {
+            count += 1;
+            if !self.traces.contains_key(span.trace_id) {
+                let new =
+                    Trace { has_error: false, start_ns: u64::MAX, end_ns: 0, seen_ns: 0, is_chosen: None };
+                self.traces.insert(span.trace_id.to_vec(), new);
+            }
+            if let Some(trace) = self.traces.get_mut(span.trace_id) {
+                trace.has_error |= span.has_error;
+                trace.start_ns = trace.start_ns.min(span.start_ns);
+                trace.end_ns = trace.end_ns.max(span.end_ns);
+                trace.seen_ns = now_ns;
+            }
+        })?;
+        Ok(count)
+    }
+
+    fn begin_round(&mut self, spans: u64, now_ns: i64) {
+        self.notable_spans = 0;
+        if let Some(budget) = &mut self.budget {
+            self.share = budget.share(spans, now_ns);
+        }
+    }
+
+    fn keeps(&mut self, trace_id: &[u8], _: i64) -> bool {
+        let is_notable = self.is_notable(trace_id);
+        self.notable_spans += u64::from(is_notable);
+        is_notable || self.is_chosen(trace_id)
+    }
+
+    fn end_round(&mut self, now_ns: i64) {
+        if let Some(budget) = &mut self.budget {
+            budget.note_notable(self.notable_spans, now_ns);
+        }
+        // Late spans follow the decision on their trace for a while.
+        let wait_ns = self.config.decision_wait.ns();
+        self.traces.retain(|_, trace| now_ns.saturating_sub(trace.seen_ns) < 3 * wait_ns.max(SECOND_NS));
+    }
+
+    fn traces(&self) -> usize {
+        self.traces.len()
+    }
+}

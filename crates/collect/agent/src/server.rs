@@ -1,0 +1,65 @@
+//! HTTP server of the agent: its status, its metrics, reloads and probes.
+
+mod probe;
+
+use crate::runtime::Agent;
+use agent_config::AgentServerConfig;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use base::{Error, Result};
+use std::future::Future;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::sync::mpsc;
+
+pub const STATUS_PATH: &str = "/agent/status";
+
+#[derive(Clone)]
+struct ServerState {
+    agent: Arc<Agent>,
+    reload: mpsc::Sender<()>,
+    allows_reload: bool,
+}
+
+/// Opens the port of the agent.
+///
+/// # Errors
+/// [`base::ErrorKind::Unavailable`] when the port is taken.
+pub async fn bind(config: &AgentServerConfig) -> Result<TcpListener> {
+    let host = if config.http_listen_address.is_empty() { "0.0.0.0" } else { &config.http_listen_address };
+    let address = format!("{host}:{}", config.http_listen_port);
+    let listener = TcpListener::bind(&address).await;
+    listener.map_err(|error| Error::unavailable(format!("cannot listen on {address}")).with_source(error))
+}
+
+/// Serves until `stop` ends. A reload is requested through `reload`.
+pub async fn serve(
+    listener: TcpListener,
+    config: &AgentServerConfig,
+    agent: Arc<Agent>,
+    reload: mpsc::Sender<()>,
+    stop: impl Future<Output = ()> + Send + 'static,
+) {
+    let state = ServerState { agent, reload, allows_reload: config.enable_runtime_reload };
+    let router = Router::new()
+        .route("/ready", get(|| async { "Ready" }))
+        .route("/metrics", get(|State(state): State<ServerState>| async move { state.agent.metrics() }))
+        .route(STATUS_PATH, get(|State(state): State<ServerState>| async move { Json(state.agent.status()) }))
+        .route("/probe", get(probe::answer))
+        .route("/reload", post(request_reload))
+        .with_state(state);
+    if let Err(error) = axum::serve(listener, router).with_graceful_shutdown(stop).await {
+        tracing::error!(%error, "the server of the agent has failed");
+    }
+}
+
+async fn request_reload(State(state): State<ServerState>) -> (StatusCode, &'static str) {
+    if !state.allows_reload {
+        return (StatusCode::FORBIDDEN, "set server.enable_runtime_reload, or send SIGHUP");
+    }
+    // A request that waits already stands for this one, too.
+    let _ = state.reload.try_send(());
+    (StatusCode::OK, "reloading")
+}

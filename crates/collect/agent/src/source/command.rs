@@ -1,0 +1,186 @@
+//! Reads the output of a command, and standard input.
+
+use super::job::Job;
+use super::stop::Stop;
+use crate::entry::{Entry, SourceId};
+use crate::outbox::Delivery;
+use crate::stage::Flush;
+use agent_config::{CommandConfig, TextMap};
+use model::{Labels, LabelsBuilder};
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+use tokio::process::Command;
+
+/// Longer lines of programs are split.
+const LINE_BYTES_MAX: usize = 192 << 10;
+const READ_BYTES: usize = 64 << 10;
+/// Time after which lines that stages have kept are looked at.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Splits a stream into lines. Reading can be given up at any time without losing text.
+pub struct Lines<R> {
+    input: R,
+    buffer: Vec<u8>,
+    is_at_end: bool,
+    /// Longer lines are split.
+    bytes_max: usize,
+}
+
+impl<R: AsyncRead + Unpin> Lines<R> {
+    /// Lines of `input`. Those that are longer than `bytes_max` are split.
+    pub fn new(input: R, bytes_max: usize) -> Self {
+        Self { input, buffer: Vec::new(), is_at_end: false, bytes_max }
+    }
+
+    /// Waits for lines and returns all that are there. Empty at the end.
+    ///
+    /// # Errors
+    /// Errors of the input.
+    pub async fn next_lines(&mut self) -> std::io::Result<Vec<String>> {
+        loop {
+            let end = memchr::memrchr(b'\n', &self.buffer).map(|at| at + 1);
+            let end = match end {
+                Some(end) => end,
+                None if self.buffer.len() > self.bytes_max || self.is_at_end => self.buffer.len(),
+                None => 0,
+            };
+            if end > 0 {
+                let text: Vec<u8> = self.buffer.drain(..end).collect();
+                let text = String::from_utf8_lossy(&text);
+                return Ok(text.lines().map(str::to_owned).collect());
+            }
+            if self.is_at_end {
+                return Ok(Vec::new());
+            }
+            self.buffer.reserve(READ_BYTES);
+            self.is_at_end = self.input.read_buf(&mut self.buffer).await? == 0;
+        }
+    }
+
+    /// Takes the start of the next line, as far as it was read.
+    fn take_rest(&mut self) -> Vec<String> {
+        let text = std::mem::take(&mut self.buffer);
+        String::from_utf8_lossy(&text).lines().map(str::to_owned).collect()
+    }
+}
+
+/// Runs the command again and again until `stop` is set.
+pub async fn run(config: CommandConfig, job: Arc<Job>, mut stop: Stop) {
+    let Some((program, arguments)) = config.run.split_first() else { return };
+    job.note_start(program);
+    while !stop.is_set() {
+        let child = Command::new(program)
+            .args(arguments)
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn();
+        match child {
+            Ok(mut child) => {
+                let labels = |stream| labels_of(&config.labels, &[("stream", stream)]);
+                let (output, errors) = (child.stdout.take(), child.stderr.take());
+                tokio::join!(
+                    read_optional(output, 1, program, labels("stdout"), &job, stop.clone()),
+                    read_optional(errors, 2, program, labels("stderr"), &job, stop.clone()),
+                );
+                if stop.is_set() {
+                    return;
+                }
+                match child.wait().await {
+                    Ok(status) if status.success() => {}
+                    Ok(status) => job.note_error(program, &format!("the command has failed: {status}")),
+                    Err(error) => job.note_error(program, &error.to_string()),
+                }
+            }
+            Err(error) => {
+                job.note_error(program, &format!("cannot start: {error}"));
+                tracing::warn!(%program, %error, "cannot start a command whose output is collected");
+            }
+        }
+        stop.sleep(config.interval.duration().max(Duration::from_secs(1))).await;
+    }
+}
+
+/// Reads standard input to its end, or until `stop` is set.
+pub async fn read_stdin(labels: TextMap, job: Arc<Job>, stop: Stop) {
+    read(tokio::io::stdin(), 1, "stdin", labels_of(&labels, &[]), &job, stop).await;
+}
+
+fn labels_of(own: &TextMap, more: &[(&str, &str)]) -> Labels {
+    let mut labels = LabelsBuilder::default();
+    for (name, value) in own.iter().chain(more.iter().copied()) {
+        labels.set(name, value);
+    }
+    labels.build()
+}
+
+async fn read_optional(
+    input: Option<impl AsyncRead + Unpin>,
+    source: SourceId,
+    name: &str,
+    labels: Labels,
+    job: &Job,
+    stop: Stop,
+) {
+    if let Some(input) = input {
+        read(input, source, name, labels, job, stop).await;
+    }
+}
+
+/// Passes all lines of `input` on.
+async fn read(
+    input: impl AsyncRead + Unpin,
+    source: SourceId,
+    name: &str,
+    labels: Labels,
+    job: &Job,
+    mut stop: Stop,
+) {
+    let mut lines = Lines::new(input, LINE_BYTES_MAX);
+    let mut last_ns = 0;
+    loop {
+        let next = tokio::select! {
+            next = tokio::time::timeout(FLUSH_INTERVAL, lines.next_lines()) => next,
+            // Without a rest, this is the end.
+            () = stop.wait() => Ok(Ok(lines.take_rest())),
+        };
+        let texts = match next {
+            Ok(Ok(texts)) if texts.is_empty() => break,
+            Ok(Ok(texts)) => texts,
+            Ok(Err(error)) => {
+                job.note_error(name, &error.to_string());
+                break;
+            }
+            Err(_) => Vec::new(),
+        };
+        let now_ns = job.clock.now_ns();
+        let (count, bytes) = (texts.len() as u64, texts.iter().map(|text| text.len() as u64).sum());
+        let mut entries = Vec::new();
+        let pause = {
+            let mut pipeline = job.pipeline.lock();
+            pipeline.learn(source, &texts.iter().map(String::as_str).collect::<Vec<_>>(), false);
+            for text in texts {
+                last_ns = now_ns.max(last_ns + 1);
+                let mut entry = Entry::new(last_ns, text, &labels);
+                entry.source = source;
+                pipeline.process(entry, &mut entries);
+            }
+            pipeline.flush(Flush::Idle(now_ns), &mut entries);
+            pipeline.take_pause()
+        };
+        if count > 0 {
+            job.note_lines(name, count, bytes, now_ns, None);
+        }
+        if !entries.is_empty() {
+            job.deliver(Delivery { entries, ..Delivery::default() }).await;
+        }
+        tokio::time::sleep(pause).await;
+    }
+    let mut entries = Vec::new();
+    job.pipeline.lock().flush(Flush::Source(source), &mut entries);
+    job.deliver(Delivery { entries, ..Delivery::default() }).await;
+    job.end_source(source);
+}

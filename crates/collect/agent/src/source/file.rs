@@ -1,0 +1,648 @@
+//! Follows files through every kind of rotation: renamed, copied and cut, compressed.
+//!
+//! Files are looked at in turns, which works on every file system. Of a rotated log the old file is read before the new one, so lines
+//! stay in order. Positions are stored together with the lines; after a restart, text that was rotated away meanwhile is found again.
+
+mod containers;
+mod folders;
+mod old;
+mod pods;
+mod position;
+mod reader;
+mod rotation;
+mod targets;
+
+pub use containers::FileLabels;
+pub use old::OldPositions;
+pub use position::FilePosition;
+pub use targets::Targets;
+
+use super::job::Job;
+use super::stop::Stop;
+use crate::entry::{Entry, SourceId};
+use crate::outbox::Delivery;
+use crate::stage::Flush;
+use agent_config::{LogSourceConfig, TargetConfig};
+use base::Result;
+use folders::FolderWatch;
+use logfile::Encoding;
+use logfile::content::{Content, detect};
+use position::FileId;
+use reader::{Chunk, FileReader, ReadBuffer};
+use rotation::LogState;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Separates the number of a file from the path of its log.
+const KEY_SEPARATOR: char = '|';
+/// Shortest time between two searches for new files.
+const SEARCH_PAUSE: Duration = Duration::from_secs(1);
+/// Rotated files are closed when nothing was written to them for this long.
+const ROTATED_WAIT: Duration = Duration::from_secs(10);
+/// Bytes at the start of a file that tell its content.
+const START_BYTES: usize = 512;
+/// Text that is read from a rotated file before others have their turn.
+const TURN_CHUNKS: usize = 16;
+/// Text before the position from which stages learn after a restart.
+const LEARNED_BYTES: u64 = 256 << 10;
+/// Positions of files that are gone are kept for this long.
+const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
+/// Kind of the position that says since when a job looks for its files.
+const SEARCH_KIND: &str = "search";
+/// Logs that were rotated this short a time before the first search count as new. On a busy machine it begins long after the start.
+const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
+
+/// Times between two looks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileTimes {
+    /// At files that grow.
+    pub poll_min: Duration,
+    /// At files that rest.
+    pub poll_max: Duration,
+    /// At all folders, for new files. Folders that have changed are searched earlier.
+    pub search: Duration,
+}
+
+/// Identity of a file with the path of its log. Numbers of removed files are given to files of other logs.
+type FileKey = (FileId, PathBuf);
+
+/// Follows the files of a job.
+pub struct FileFollower {
+    job: Arc<Job>,
+    targets: Targets,
+    folders: FolderWatch,
+    /// Time since which these files are looked for, also by earlier processes, Unix nanoseconds.
+    since_ns: i64,
+    times: FileTimes,
+    encoding: Option<Encoding>,
+    /// Files that were created until then are read from their end if they are there at the first search, Unix nanoseconds.
+    skipped_until_ns: Option<i64>,
+    logs: BTreeMap<PathBuf, Log>,
+    /// Positions of all files that were ever read.
+    known: HashMap<FileKey, FilePosition>,
+    /// Number of the newest of them.
+    last_order: u64,
+    /// Time of the last line, Unix nanoseconds. All lines differ in time, which keeps their order.
+    last_ns: i64,
+    buffer: ReadBuffer,
+    next_source: SourceId,
+}
+
+/// A log: the file at a path, and those that were there before.
+struct Log {
+    labels: FileLabels,
+    /// `None` while there is no file at the path.
+    current: Option<OpenFile>,
+    /// Rotated files that were not read to their end, oldest first.
+    rotated: Vec<OpenFile>,
+    /// Rotated files that could not be read since the last line of the file at the path.
+    damaged: Vec<FileId>,
+    /// Reason why the file at the path cannot be read, which is logged once.
+    failure: String,
+    next_look: Instant,
+    pause: Duration,
+}
+
+impl Log {
+    fn files(&self) -> impl Iterator<Item = &OpenFile> {
+        self.current.iter().chain(&self.rotated)
+    }
+}
+
+/// A file that is read.
+struct OpenFile {
+    path: PathBuf,
+    id: FileId,
+    source: SourceId,
+    reader: FileReader,
+    /// Offset of its position in the outbox.
+    stored_offset: u64,
+    /// Bytes to be read, as the status shows them.
+    lag_bytes: Option<u64>,
+    changed: Instant,
+    /// No line of its present text was taken yet.
+    is_new: bool,
+}
+
+impl FileFollower {
+    /// Prepares to follow the files of `config`, from where an earlier process stopped.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub fn new(config: &LogSourceConfig, times: FileTimes, job: Arc<Job>) -> Result<Self> {
+        let encoding = match config.encoding.as_str() {
+            "" => None,
+            name => Some(name.parse()?),
+        };
+        let known = job.positions("file").into_iter().filter_map(|(key, text)| {
+            let position: FilePosition = serde_json::from_str(&text).ok()?;
+            let id = FileId::parse(key.split(KEY_SEPARATOR).next()?)?;
+            Some(((id, position.path.clone()), position))
+        });
+        let known: HashMap<FileKey, FilePosition> = known.collect();
+        Ok(Self {
+            targets: Targets::new(config)?,
+            folders: FolderWatch::default(),
+            since_ns: job.clock.now_ns(),
+            job,
+            times,
+            encoding,
+            skipped_until_ns: config.start_at_end.then_some(i64::MAX),
+            logs: BTreeMap::new(),
+            last_order: known.values().map(|position| position.order).max().unwrap_or(0),
+            last_ns: 0,
+            known,
+            buffer: ReadBuffer::default(),
+            next_source: 1,
+        })
+    }
+
+    /// Follows files until `stop` is set. Runs on a thread of its own, because reading blocks.
+    pub async fn run(mut self, mut stop: Stop) {
+        self.note_first_search().await;
+        self.forget_old_files().await;
+        self.targets.watch_pods().await;
+        let mut last_search = None;
+        while !stop.is_set() {
+            let age = last_search.as_ref().map_or(Duration::MAX, Instant::elapsed);
+            if age >= self.times.search || (age >= SEARCH_PAUSE && self.folders.has_changed()) {
+                self.search();
+                last_search = Some(Instant::now());
+            }
+            let has_more = self.look_at_all().await;
+            // Files that appear later are new.
+            self.skipped_until_ns = None;
+            self.flush_idle().await;
+            if !has_more {
+                stop.sleep(self.times.poll_min).await;
+            }
+        }
+        self.job.sources.remove_job(&self.job.name);
+    }
+
+    /// Finds out since when the files are looked for. It is stored before the first of them is read: if this process is killed until
+    /// then, the next one knows which rotated files are new.
+    async fn note_first_search(&mut self) {
+        let id = format!("{:016x}", self.targets.fingerprint());
+        let mut known = self.job.positions(SEARCH_KIND);
+        if let Some(since_ns) = known.remove(&id).and_then(|text| text.parse().ok()) {
+            self.since_ns = since_ns;
+            self.skipped_until_ns = None;
+            return;
+        }
+        self.since_ns = self.since_ns.saturating_sub(START_NS_MAX);
+        // With other settings before, files that have appeared meanwhile are new.
+        let searched_ns = known.values().filter_map(|text| text.parse().ok());
+        let last_ns = searched_ns.chain(self.known.values().map(|position| position.read_ns)).max();
+        self.skipped_until_ns = self.skipped_until_ns.map(|until_ns| last_ns.unwrap_or(until_ns));
+        // Positions of other settings have no meaning.
+        let mut positions: Vec<_> =
+            known.into_keys().map(|id| (self.job.key(SEARCH_KIND, &id), String::new())).collect();
+        positions.push((self.job.key(SEARCH_KIND, &id), self.since_ns.to_string()));
+        self.job.store(Delivery { positions, ..Delivery::default() }).await;
+    }
+
+    /// Removes the positions of files that were not read for long.
+    async fn forget_old_files(&mut self) {
+        let oldest_ns = self.forgotten_ns();
+        let old =
+            self.known.extract_if(|_, position| position.read_ns < oldest_ns && !position.path.exists());
+        let positions: Vec<_> =
+            old.map(|((id, path), _)| (position_key(&self.job, id, &path), String::new())).collect();
+        if !positions.is_empty() {
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+    }
+
+    /// Time before which positions are forgotten, Unix nanoseconds.
+    fn forgotten_ns(&self) -> i64 {
+        self.job.clock.now_ns().saturating_sub(POSITION_NS_MAX)
+    }
+
+    /// Opens files that are new, and forgets logs whose files are gone.
+    fn search(&mut self) {
+        self.folders.note_search();
+        let found = self.targets.find();
+        self.folders.watch(self.targets.folders(&found));
+        let now = Instant::now();
+        for (path, labels) in &found {
+            let log = self.logs.entry(path.clone()).or_insert_with(|| Log {
+                labels: labels.clone(),
+                current: None,
+                rotated: Vec::new(),
+                damaged: Vec::new(),
+                failure: String::new(),
+                next_look: now,
+                pause: self.times.poll_min,
+            });
+            log.labels = labels.clone();
+        }
+        let job = &self.job;
+        self.logs.retain(|path, log| {
+            let is_kept = found.contains_key(path) || log.current.is_some() || !log.rotated.is_empty();
+            if !is_kept {
+                job.sources.remove(&job.name, &path.to_string_lossy());
+            }
+            is_kept
+        });
+    }
+
+    /// Reads new lines of all logs whose turn it is. Returns whether there may be more.
+    async fn look_at_all(&mut self) -> bool {
+        let now = Instant::now();
+        let due: Vec<PathBuf> =
+            self.logs.iter().filter(|(_, log)| log.next_look <= now).map(|(path, _)| path.clone()).collect();
+        let mut has_more = false;
+        for path in due {
+            // Taken out, so that its files and the follower can be changed together.
+            let Some(mut log) = self.logs.remove(&path) else { continue };
+            let looked = self.look_at(&path, &mut log).await;
+            if looked.is_ok() && !log.failure.is_empty() {
+                self.job.note_start(&path.to_string_lossy());
+                log.failure.clear();
+            }
+            let (has_read, pause) = match looked {
+                Ok(true) => (true, self.times.poll_min),
+                Ok(false) => (false, (log.pause * 2).min(self.times.poll_max)),
+                Err(error) => {
+                    let failure = error.to_string();
+                    if log.failure != failure {
+                        tracing::warn!(file = %path.display(), %error, "cannot read a log file; it is opened again");
+                    }
+                    self.job.note_error(&path.to_string_lossy(), &failure);
+                    (log.current, log.failure) = (None, failure);
+                    (false, self.times.search)
+                }
+            };
+            has_more |= has_read;
+            log.pause = pause;
+            log.next_look = if has_read { Instant::now() } else { Instant::now() + pause };
+            self.logs.insert(path, log);
+        }
+        has_more
+    }
+
+    /// Reads new lines of one log. Returns whether there were any.
+    async fn look_at(&mut self, path: &Path, log: &mut Log) -> io::Result<bool> {
+        if log.current.is_none() {
+            self.open_log(path, log).await?;
+        }
+        let mut text = Vec::new();
+        if let Some(current) = &mut log.current {
+            text = match current.reader.read(&mut self.buffer)? {
+                Chunk::Text(text) => text,
+                Chunk::Truncated => {
+                    self.restart_file(path, log).await;
+                    return Ok(true);
+                }
+            };
+        }
+        let is_new = |log: &Log| log.current.as_ref().is_some_and(|current| current.is_new);
+        let is_plain = log.current.as_ref().is_some_and(|current| !current.reader.is_compressed());
+        if is_plain && is_new(log) && !is_text(&text) {
+            // It was empty when it was found. The next search leaves it out.
+            log.current = None;
+            return Ok(false);
+        }
+        // The text of the new file was read before, so everything older is in the rotated ones by now.
+        if self.read_rotated(log).await? {
+            return Ok(true);
+        }
+        // The log may have been rotated again between the search for older files and the first look at this one.
+        if is_new(log) && !text.is_empty() && self.open_unread(path, log).await {
+            return Ok(true);
+        }
+        let Some(current) = &mut log.current else { return Ok(false) };
+        if self.process(&log.labels, current, &text, false).await? {
+            log.damaged.clear();
+            return Ok(true);
+        }
+        // The start of a line, or nothing.
+        let lag_bytes = (!current.reader.is_compressed()).then_some(text.len() as u64);
+        if lag_bytes != current.lag_bytes {
+            current.lag_bytes = lag_bytes;
+            let name = path.to_string_lossy();
+            self.job.sources.update(&self.job.name, &name, |status| status.lag_bytes = lag_bytes);
+        }
+        if is_at_path(current.id, path) {
+            return Ok(false);
+        }
+        // The writer may go on until it notices the rotation.
+        log.rotated.extend(log.current.take());
+        self.open_log(path, log).await?;
+        Ok(true)
+    }
+
+    /// Reads the rotated files of a log to their end. Returns whether there is more than fits one turn.
+    async fn read_rotated(&mut self, log: &mut Log) -> io::Result<bool> {
+        let mut chunks = 0;
+        while let Some(file) = log.rotated.first_mut() {
+            if chunks == TURN_CHUNKS {
+                return Ok(true);
+            }
+            chunks += 1;
+            let (text, has_failed) = match file.reader.read(&mut self.buffer) {
+                Ok(Chunk::Text(text)) => (text, false),
+                // Cut after the rotation: there is nothing left to read.
+                Ok(Chunk::Truncated) => (Vec::new(), true),
+                Err(error) => {
+                    tracing::warn!(file = %file.path.display(), %error, "cannot read the rest of a rotated log file");
+                    log.damaged.push(file.id);
+                    (Vec::new(), true)
+                }
+            };
+            if !text.is_empty() && self.process(&log.labels, file, &text, false).await? {
+                continue;
+            }
+            let is_last = log.rotated.len() == 1;
+            let Some(file) = log.rotated.first_mut() else { break };
+            // The writer can still have the newest of them open.
+            let may_grow = is_last
+                && !has_failed
+                && !file.reader.is_compressed()
+                && file.changed.elapsed() < ROTATED_WAIT;
+            if may_grow {
+                return Ok(false);
+            }
+            self.process(&log.labels, file, &text, true).await?;
+            self.finish(file).await;
+            log.rotated.remove(0);
+        }
+        Ok(false)
+    }
+
+    /// Opens the file at `path`, and rotated files that were not read to their end.
+    async fn open_log(&mut self, path: &Path, log: &mut Log) -> io::Result<()> {
+        let file = match File::open(path) {
+            Ok(file) => file,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            Err(error) => return Err(error),
+        };
+        let id = FileId::of(&file.metadata()?);
+        if self.is_open(id) || log.rotated.iter().any(|rotated| rotated.id == id) {
+            // It was renamed, and is read under its old name.
+            return Ok(());
+        }
+        if rotation::is_packed(path) {
+            let offset = self.known_position(id, path).map_or(0, |known| known.offset);
+            let reader = FileReader::compressed(path, file, offset, self.encoding)?;
+            log.current = Some(self.open_file(path, id, reader));
+            return Ok(());
+        }
+        let Some(offset) = self.start_of(path, id, &file) else { return Ok(()) };
+        let reader = FileReader::plain(file, offset, self.encoding)?;
+        let file = self.open_file(path, id, reader);
+        if offset > 0 {
+            let lines = file.reader.lines_before(LEARNED_BYTES);
+            let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
+            self.job.pipeline.lock().learn(file.source, &lines, true);
+        }
+        log.current = Some(file);
+        if offset == 0 {
+            self.open_unread(path, log).await;
+        }
+        if self.skipped_until_ns.is_some()
+            && let Some(file) = &mut log.current
+        {
+            // Otherwise a restart before the first new line would begin at the start.
+            let positions = self.new_position(file).into_iter().collect();
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+        Ok(())
+    }
+
+    /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it is the copy of a log that is about to
+    /// be cut.
+    fn start_of(&self, path: &Path, id: FileId, file: &File) -> Option<u64> {
+        let own = self.known.iter().filter(|((other, _), _)| *other == id).map(|(_, position)| position);
+        let own = own.filter(|position| !position.is_older_than(file) && position.matches(file));
+        if let Some(position) = own.max_by_key(|position| position.offset) {
+            return Some(position.offset);
+        }
+        // A restored file system has other numbers. A new log can begin with the same short text.
+        if let Some((last_id, position)) = self.last_position(path) {
+            let is_restored = position.matches(file)
+                && (position.is_unique() || position::modified_ns(file) == position.read_ns)
+                && !rotation::is_rotated(path, last_id);
+            return Some(if is_restored { position.offset } else { 0 });
+        }
+        // A copy of a log that is about to be cut is no new log.
+        let is_copy = |position: &&FilePosition| {
+            rotation::is_rotated_path(&position.path, path) && position.matches(file)
+        };
+        match self.known.values().find(is_copy) {
+            Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
+            Some(position) => Some(position.offset),
+            None => {
+                let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
+                let end = || file.metadata().map_or(0, |metadata| metadata.len());
+                Some(self.job.imported_offset(path).unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
+            }
+        }
+    }
+
+    /// The newest position in the files of a log.
+    fn last_position(&self, path: &Path) -> Option<(FileId, &FilePosition)> {
+        let of_log = self.known.iter().filter(|((_, log), _)| log == path);
+        let last = of_log.max_by_key(|(_, position)| (position.order, position.read_ns));
+        last.map(|((id, _), position)| (*id, position))
+    }
+
+    /// Opens rotated files of a log with text that was not read. Returns whether there are any.
+    async fn open_unread(&mut self, path: &Path, log: &mut Log) -> bool {
+        let Some(current) = &log.current else { return false };
+        let Some(file) = current.reader.file() else { return false };
+        let others = self.logs.values().flat_map(Log::files).map(|file| (file.id, None));
+        let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
+        let damaged = log.damaged.iter().map(|id| (*id, None));
+        // With a pattern such as `*.log*`, a rotated file can have been read under its own name.
+        let known =
+            self.known.iter().filter(|((_, log), _)| log == path || rotation::is_rotated_path(path, log));
+        let mut known: Vec<_> = known.map(|((id, _), position)| (*id, position)).collect();
+        known.sort_by_key(|(_, position)| (position.order, position.read_ns));
+        // A log is new since its job looks for it, and so are the files into which it was rotated.
+        let since_ns = self.last_position(path).map(|(_, position)| position.read_ns);
+        let state = LogState {
+            path,
+            current: (current.id, file),
+            open: own.chain(others).chain(damaged).collect(),
+            known,
+            since_ns: since_ns.unwrap_or_else(|| self.since_ns.max(self.forgotten_ns())),
+            encoding: self.encoding,
+        };
+        let found = state.rotated_files();
+        let current = current.id;
+        let mut positions = Vec::new();
+        // First, because a new file can have the number of one that is gone.
+        for from in found.moved.iter().map(|moved| moved.from).filter(|from| *from != current) {
+            if self.known.remove(&(from, path.to_owned())).is_some() {
+                positions.push((position_key(&self.job, from, path), String::new()));
+            }
+        }
+        for moved in found.moved {
+            positions.extend(self.note_position(moved.to, path, moved.position));
+        }
+        if !positions.is_empty() {
+            // Stored before the position in the new text of the file at the path takes the place of the former one.
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+        let has_unread = !found.unread.is_empty();
+        for unread in found.unread {
+            tracing::info!(file = %unread.path.display(), offset = unread.reader.offset(), "reading the rest of a rotated log file");
+            // Its position is that of the log, so that a restart goes on from here.
+            log.rotated.push(self.open_file(path, unread.id, unread.reader));
+        }
+        has_unread
+    }
+
+    /// Reads a file from its start again, because it was cut. Text that was not read before is in its copy.
+    async fn restart_file(&mut self, path: &Path, log: &mut Log) {
+        let Some(current) = &mut log.current else { return };
+        tracing::info!(file = %path.display(), "log file was cut; reading it from its start");
+        self.finish(current).await;
+        current.reader.restart();
+        (current.source, current.stored_offset, current.is_new) = (self.next_source, u64::MAX, true);
+        self.next_source += 1;
+        self.open_unread(path, log).await;
+    }
+
+    fn open_file(&mut self, path: &Path, id: FileId, reader: FileReader) -> OpenFile {
+        let source = self.next_source;
+        self.next_source += 1;
+        let stored_offset = self.known_position(id, path).map_or(u64::MAX, |known| known.offset);
+        let lag_bytes = reader.lag_bytes();
+        self.job
+            .sources
+            .update(&self.job.name, &path.to_string_lossy(), |status| status.lag_bytes = lag_bytes);
+        let (path, changed, is_new) = (path.to_owned(), Instant::now(), reader.offset() == 0);
+        OpenFile { path, id, source, reader, stored_offset, lag_bytes, changed, is_new }
+    }
+
+    fn known_position(&self, id: FileId, path: &Path) -> Option<&FilePosition> {
+        self.known.get(&(id, path.to_owned()))
+    }
+
+    fn is_open(&self, id: FileId) -> bool {
+        self.logs.values().flat_map(Log::files).any(|file| file.id == id)
+    }
+
+    /// Passes the complete lines of `text` through the stages and to the outbox. Returns whether there were any.
+    async fn process(
+        &mut self,
+        labels: &FileLabels,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+    ) -> io::Result<bool> {
+        let lines = file.reader.take_lines(text, is_final);
+        if lines.is_empty() {
+            return Ok(false);
+        }
+        let now_ns = self.job.clock.now_ns();
+        let bytes = lines.iter().map(|(_, line)| line.len() as u64).sum();
+        let count = lines.len() as u64;
+        let (entries, pause) = {
+            let mut pipeline = self.job.pipeline.lock();
+            let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
+            pipeline.learn(file.source, &texts, false);
+            let mut entries = Vec::with_capacity(lines.len());
+            for (offset, line) in lines {
+                self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+                let Some(labels) = labels.of(&line) else { continue };
+                let mut entry = Entry::new(self.last_ns, line, labels);
+                (entry.source, entry.offset) = (file.source, offset);
+                pipeline.process(entry, &mut entries);
+            }
+            (entries, pipeline.take_pause())
+        };
+        (file.changed, file.is_new) = (Instant::now(), false);
+        file.lag_bytes = file.reader.lag_bytes();
+        self.job.note_lines(&file.path.to_string_lossy(), count, bytes, now_ns, file.lag_bytes);
+        let positions = self.new_position(file).into_iter().collect();
+        self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
+        tokio::time::sleep(pause).await;
+        Ok(true)
+    }
+
+    /// The position of `file` in the outbox, if it has changed: behind all lines that no stage keeps.
+    fn new_position(&mut self, file: &mut OpenFile) -> Option<(String, String)> {
+        let offset = self.job.pipeline.lock().kept_from(file.source).unwrap_or(file.reader.offset());
+        if offset == file.stored_offset {
+            return None;
+        }
+        file.stored_offset = offset;
+        let mut position = file.reader.position(&file.path, offset, self.job.clock.now_ns());
+        self.last_order += 1;
+        position.order = self.last_order;
+        self.note_position(file.id, &file.path, position)
+    }
+
+    /// Notes the position in the file `id` of the log at `path`, and returns it for the outbox.
+    fn note_position(&mut self, id: FileId, path: &Path, position: FilePosition) -> Option<(String, String)> {
+        let text = serde_json::to_string(&position).ok()?;
+        self.known.insert((id, path.to_owned()), position);
+        Some((position_key(&self.job, id, path), text))
+    }
+
+    /// Delivers the last lines of a file, which stages may have kept.
+    async fn finish(&mut self, file: &mut OpenFile) {
+        let mut entries = Vec::new();
+        self.job.pipeline.lock().flush(Flush::Source(file.source), &mut entries);
+        if file.reader.has_ended() {
+            // It was not known before that nothing comes behind the last line.
+            file.stored_offset = u64::MAX;
+        }
+        let positions: Vec<_> = self.new_position(file).into_iter().collect();
+        if !entries.is_empty() || !positions.is_empty() {
+            self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
+        }
+        self.job.end_source(file.source);
+    }
+
+    /// Delivers lines that stages have kept, with the positions behind them.
+    async fn flush_idle(&mut self) {
+        let mut entries = Vec::new();
+        self.job.pipeline.lock().flush(Flush::Idle(self.job.clock.now_ns()), &mut entries);
+        if entries.is_empty() {
+            return;
+        }
+        let sources: HashSet<SourceId> = entries.iter().map(|entry| entry.source).collect();
+        let mut logs = std::mem::take(&mut self.logs);
+        let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));
+        let changed = files.filter(|file| sources.contains(&file.source));
+        let positions = changed.filter_map(|file| self.new_position(file)).collect();
+        self.logs = logs;
+        self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
+    }
+}
+
+/// Key of a position in the outbox.
+fn position_key(job: &Job, id: FileId, path: &Path) -> String {
+    job.key("file", &format!("{id}{KEY_SEPARATOR}{}", path.display()))
+}
+
+/// Whether a file that begins with `start` has lines.
+fn is_text(start: &[u8]) -> bool {
+    detect(&start[..start.len().min(START_BYTES)]) == Content::Text
+}
+
+/// Whether the file `id` is still at `path`.
+fn is_at_path(id: FileId, path: &Path) -> bool {
+    std::fs::metadata(path).is_ok_and(|metadata| FileId::of(&metadata) == id)
+}
+
+impl FileTimes {
+    /// The times in the settings.
+    pub fn new(watch: &agent_config::FileWatchConfig, targets: &TargetConfig) -> Self {
+        let poll_min = watch.min_poll_frequency.duration().max(Duration::from_millis(1));
+        let poll_max = watch.max_poll_frequency.duration().max(poll_min);
+        Self { poll_min, poll_max, search: targets.sync_period.duration().max(poll_min) }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,235 @@
+//! Docker containers on this machine, found by the folders that the daemon has for them.
+
+use super::folders::NamedFolder;
+use super::targets::PATH;
+use crate::stage::label_name;
+use agent_config::{DockerLogsConfig, TextMap};
+use base::{Error, Result};
+use model::go_regex::GoRegex;
+use model::{Labels, LabelsBuilder};
+use serde::Deserialize;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fs;
+
+/// Labels by which rules recognise containers and their streams.
+const ID: &str = "__meta_docker_container_id";
+const STREAM: &str = "__meta_docker_container_log_stream";
+
+/// Streams of a container.
+const STREAMS: [&str; 2] = ["stdout", "stderr"];
+
+/// Containers whose logs are read.
+pub struct Containers {
+    directory: NamedFolder,
+    filters: Vec<Filter>,
+}
+
+/// Condition on containers, with Docker's meaning.
+enum Filter {
+    /// Labels as `NAME` or `NAME=VALUE`, all of which the container has.
+    Label(Vec<String>),
+    /// Expressions, one of which matches the name.
+    Name(Vec<GoRegex>),
+    /// Expressions, one of which matches the id.
+    Id(Vec<GoRegex>),
+    /// One of these is the state.
+    Status(Vec<String>),
+    /// One of these is the name or id of a network.
+    Network(Vec<String>),
+}
+
+impl Filter {
+    fn parse(name: &str, values: &[String]) -> Result<Self> {
+        let expressions = || values.iter().map(|value| GoRegex::new(value)).collect::<Result<_>>();
+        match name {
+            "label" => Ok(Self::Label(values.to_vec())),
+            "name" => Ok(Self::Name(expressions()?)),
+            "id" => Ok(Self::Id(expressions()?)),
+            "status" => Ok(Self::Status(values.to_vec())),
+            "network" => Ok(Self::Network(values.to_vec())),
+            other => Err(Error::invalid(format!(
+                "docker_sd_configs.filters: there is no filter {other:?}; use label, name, id, status or network, or a rule with \
+                 `action: keep` in relabel_configs"
+            ))),
+        }
+    }
+
+    fn matches(&self, container: &ContainerFile) -> bool {
+        match self {
+            Self::Label(wanted) => {
+                let labels = container.config.labels.as_ref();
+                let value = |name: &str| labels.and_then(|labels| labels.0.get(name));
+                wanted.iter().all(|label| match label.split_once('=') {
+                    Some((name, wanted)) => value(name).is_some_and(|value| value == wanted),
+                    None => value(label).is_some(),
+                })
+            }
+            Self::Name(expressions) => {
+                // Docker itself writes a slash before names.
+                let names = [container.name.as_str(), container.name.trim_start_matches('/')];
+                expressions
+                    .iter()
+                    .any(|expression| names.iter().any(|name| expression.is_match(name.as_bytes())))
+            }
+            Self::Id(expressions) => {
+                expressions.iter().any(|expression| expression.is_match(container.id.as_bytes()))
+            }
+            Self::Status(wanted) => wanted.iter().any(|wanted| wanted == container.state.name()),
+            Self::Network(wanted) => {
+                let networks = container.network_settings.networks.iter().flatten();
+                let mut names = networks.flat_map(|(name, network)| {
+                    [Some(name), network.as_ref().and_then(|network| network.network_id.as_ref())]
+                });
+                names.any(|name| name.is_some_and(|name| wanted.contains(name)))
+            }
+        }
+    }
+}
+
+/// Facts about a container that Docker keeps beside its log.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct ContainerFile {
+    #[serde(rename = "ID")]
+    id: String,
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    log_path: String,
+    #[serde(default)]
+    config: ContainerLabels,
+    #[serde(default)]
+    state: ContainerState,
+    #[serde(default)]
+    network_settings: ContainerNetworks,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct ContainerLabels {
+    #[serde(default)]
+    labels: Option<TextMap>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+struct ContainerState {
+    running: bool,
+    paused: bool,
+    restarting: bool,
+    removal_in_progress: bool,
+    dead: bool,
+    started_at: String,
+}
+
+impl ContainerState {
+    /// Docker's name for the state.
+    fn name(&self) -> &'static str {
+        match self {
+            Self { running: true, paused: true, .. } => "paused",
+            Self { running: true, restarting: true, .. } => "restarting",
+            Self { running: true, .. } => "running",
+            Self { removal_in_progress: true, .. } => "removing",
+            Self { dead: true, .. } => "dead",
+            // Go's zero time.
+            Self { started_at, .. } if started_at.starts_with("0001-01-01") => "created",
+            _ => "exited",
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+struct ContainerNetworks {
+    networks: Option<BTreeMap<String, Option<ContainerNetwork>>>,
+}
+
+#[derive(Deserialize)]
+struct ContainerNetwork {
+    #[serde(rename = "NetworkID")]
+    network_id: Option<String>,
+}
+
+impl Containers {
+    /// The containers that `config` names.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for an unknown filter.
+    pub fn new(config: &DockerLogsConfig) -> Result<Self> {
+        let filters = config.filters.iter().map(|filter| Filter::parse(&filter.name, &filter.values));
+        Ok(Self { directory: NamedFolder::new(&config.directory), filters: filters.collect::<Result<_>>()? })
+    }
+
+    /// Labels of all containers, with the paths of their logs.
+    pub fn find(&self) -> Vec<LabelsBuilder> {
+        self.directory.entries().iter().filter_map(|folder| self.read(folder)).collect()
+    }
+
+    fn read(&self, folder: &fs::DirEntry) -> Option<LabelsBuilder> {
+        let text = fs::read(folder.path().join("config.v2.json")).ok()?;
+        let container: ContainerFile = serde_json::from_slice(&text).ok()?;
+        if !self.filters.iter().all(|filter| filter.matches(&container)) {
+            return None;
+        }
+        let mut labels = LabelsBuilder::default();
+        let file = folder.path().join(format!("{}-json.log", container.id));
+        // The path in the file is that of the daemon, which may be another one in a container.
+        let path = if file.exists() { file.to_string_lossy().into_owned() } else { container.log_path };
+        labels.set(PATH, &path);
+        labels.set(ID, &container.id);
+        labels.set("__meta_docker_container_name", &container.name);
+        for (name, value) in container.config.labels.unwrap_or_default().iter() {
+            labels.set(&format!("__meta_docker_container_label_{}", label_name(name)), value);
+        }
+        Some(labels)
+    }
+}
+
+/// `labels` of a file as rules see them: those of a container once for each stream.
+pub fn streams_of(labels: LabelsBuilder) -> Vec<(Option<&'static str>, LabelsBuilder)> {
+    if labels.get(ID).is_none() {
+        return vec![(None, labels)];
+    }
+    let of_stream = |stream| {
+        let mut labels = labels.clone();
+        labels.set(STREAM, stream);
+        (Some(stream), labels)
+    };
+    STREAMS.map(of_stream).into()
+}
+
+/// Labels of the lines of a file.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct FileLabels(Vec<(Option<&'static str>, Labels)>);
+
+impl FileLabels {
+    /// Adds the labels of lines from `stream`; without one, those of all lines.
+    pub fn add(&mut self, stream: Option<&'static str>, labels: Labels) {
+        if stream.is_none() {
+            self.0.clear();
+        }
+        self.0.push((stream, labels));
+        // Most rules do not look at the stream.
+        if let [(Some(_), first), (Some(_), second)] = self.0.as_slice()
+            && first == second
+        {
+            self.0 = vec![(None, first.clone())];
+        }
+    }
+
+    /// The labels of `line`, which is in Docker's format if they differ. `None` if a rule drops its stream.
+    pub fn of(&self, line: &str) -> Option<&Labels> {
+        #[derive(Deserialize)]
+        struct Line<'a> {
+            #[serde(borrow)]
+            stream: Cow<'a, str>,
+        }
+        if let [(None, labels)] = self.0.as_slice() {
+            return Some(labels);
+        }
+        let stream =
+            serde_json::from_str::<Line<'_>>(line).map_or(Cow::Borrowed(STREAMS[0]), |line| line.stream);
+        self.0.iter().find(|(of, _)| *of == Some(&*stream)).map(|(_, labels)| labels)
+    }
+}

@@ -1,0 +1,228 @@
+//! Pods on this node. Their log files say which there are; the API server knows their labels and annotations.
+
+use super::folders::NamedFolder;
+use super::targets::PATH;
+use crate::machine::machine_name;
+use agent_config::KubernetesLogsConfig;
+use base::Result;
+use config::discovery::{DiscoveryOptions, KubernetesDiscoveryConfig, KubernetesSelectorConfig};
+use config::kubernetes::with_credentials;
+use discovery::Discovery;
+use model::{Labels, LabelsBuilder};
+use std::collections::HashMap;
+use std::fs::{self, DirEntry};
+use std::time::Duration;
+
+/// Time in which the API server must answer at the start. Without it, pods have only the labels in their paths.
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+/// Files of a new pod wait this long for its labels, so that no stream begins without them.
+const LABELS_WAIT: Duration = Duration::from_secs(30);
+/// Prefix of the labels of pods.
+const META: &str = "__meta_kubernetes_";
+
+/// The pods of one section of `kubernetes_sd_configs`.
+pub struct Pods {
+    config: KubernetesLogsConfig,
+    directory: NamedFolder,
+    discovery: Option<Discovery>,
+}
+
+/// Namespace, pod and container.
+type ContainerKey = (String, String, String);
+
+impl Pods {
+    /// The pods of `config`. The API server is not asked yet.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub fn new(config: &KubernetesLogsConfig) -> Result<Self> {
+        if let Some(options) = discovery_options(config) {
+            Discovery::check(&options)?;
+        }
+        let directory = NamedFolder::new(&config.directory);
+        Ok(Self { config: config.clone(), directory, discovery: None })
+    }
+
+    /// Begins to watch the API server, and waits a moment for its first answer.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub async fn watch(&mut self) -> Result<()> {
+        let Some(options) = discovery_options(&self.config) else { return Ok(()) };
+        let mut discovery = Discovery::start(&options)?;
+        if tokio::time::timeout(FIRST_ANSWER_TIMEOUT, discovery.ready()).await.is_err() {
+            tracing::warn!(
+                "the Kubernetes API does not answer; pods have only the labels in their paths so far"
+            );
+        }
+        self.discovery = Some(discovery);
+        Ok(())
+    }
+
+    /// Labels of all containers with log files. Their folders are called `NAMESPACE_POD_UID/CONTAINER`.
+    pub fn containers(&self) -> Vec<LabelsBuilder> {
+        let known = self.known_labels();
+        let namespaces = &self.config.namespaces.names;
+        let is_restricted = self.config.namespaces.own_namespace || !self.config.selectors.is_empty();
+        let mut found = Vec::new();
+        for folder in self.directory.entries() {
+            let name = folder.file_name().to_string_lossy().into_owned();
+            let mut parts = name.splitn(3, '_');
+            let (Some(namespace), Some(pod), Some(uid)) = (parts.next(), parts.next(), parts.next()) else {
+                continue;
+            };
+            if !namespaces.is_empty() && !namespaces.iter().any(|name| name == namespace) && !is_restricted {
+                continue;
+            }
+            for container_folder in entries(folder.path()) {
+                let container = container_folder.file_name().to_string_lossy().into_owned();
+                let labels = known.get(&(namespace.to_owned(), pod.to_owned(), container.clone()));
+                if labels.is_none() && (is_restricted || (!known.is_empty() && is_new(&container_folder))) {
+                    continue;
+                }
+                let path = format!("{}/*.log", container_folder.path().display());
+                found.push(labels_of(&path, [namespace, pod, uid, &container], labels));
+            }
+        }
+        found
+    }
+
+    /// Labels that the API server knows.
+    fn known_labels(&self) -> HashMap<ContainerKey, Labels> {
+        let targets = self.discovery.as_ref().map(Discovery::targets).unwrap_or_default();
+        let key = |labels: &Labels| {
+            let text = |name: &str| Some(labels.get(&format!("{META}{name}"))?.to_owned());
+            Some((text("namespace")?, text("pod_name")?, text("pod_container_name")?))
+        };
+        targets.into_iter().filter_map(|labels| Some((key(&labels)?, labels))).collect()
+    }
+}
+
+/// Labels of a container: those that the API server knows, and those in the path of its log.
+fn labels_of(
+    path: &str,
+    [namespace, pod, uid, container]: [&str; 4],
+    known: Option<&Labels>,
+) -> LabelsBuilder {
+    let mut labels = LabelsBuilder::default();
+    for (name, value) in [
+        ("pod_controller_name", controller_of(pod)),
+        ("pod_node_name", &machine_name()),
+        ("namespace", namespace),
+        ("pod_name", pod),
+        ("pod_uid", uid),
+        ("pod_container_name", container),
+    ] {
+        labels.set(&format!("{META}{name}"), value);
+    }
+    let is_useful = |name: &str| name.starts_with(META) && !name.contains("_container_port_");
+    for (name, value) in known.into_iter().flat_map(Labels::iter).filter(|(name, _)| is_useful(name)) {
+        labels.set(name, value);
+    }
+    labels.set(PATH, path);
+    labels
+}
+
+/// Where the API server is asked; `None` outside of a cluster, unless the settings name a server.
+fn discovery_options(config: &KubernetesLogsConfig) -> Option<DiscoveryOptions> {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let is_named = !config.api_server.is_empty() || !config.kubeconfig_file.is_empty();
+    if !is_named && variable("KUBERNETES_SERVICE_HOST").is_none() {
+        return None;
+    }
+    let mut selectors = config.selectors.clone();
+    if let (true, Some(node)) = (selectors.is_empty(), variable("NODE_NAME")) {
+        let field = format!("spec.nodeName={node}");
+        selectors.push(KubernetesSelectorConfig { role: "pod".to_owned(), field, label: String::new() });
+    }
+    let kubernetes = KubernetesDiscoveryConfig {
+        api_server: config.api_server.clone(),
+        role: "pod".to_owned(),
+        kubeconfig_file: config.kubeconfig_file.clone(),
+        namespaces: config.namespaces.clone(),
+        selectors,
+        ..with_credentials(config.client_options())
+    };
+    Some(DiscoveryOptions { kubernetes_sd_configs: vec![kubernetes], ..DiscoveryOptions::default() })
+}
+
+fn entries(folder: std::path::PathBuf) -> impl Iterator<Item = DirEntry> {
+    fs::read_dir(folder).into_iter().flatten().flatten()
+}
+
+/// Whether a folder was made a moment ago.
+fn is_new(folder: &DirEntry) -> bool {
+    let modified = folder.metadata().and_then(|metadata| metadata.modified()).ok();
+    modified.and_then(|time| time.elapsed().ok()).is_some_and(|age| age < LABELS_WAIT)
+}
+
+/// Name of the object that has made a pod: the name of the pod without its random end.
+fn controller_of(pod: &str) -> &str {
+    // Kubernetes leaves out vowels, so that no words arise.
+    let is_random =
+        |end: &str| end.len() == 5 && end.chars().all(|c| "bcdfghjklmnpqrstvwxz2456789".contains(c));
+    match pod.rsplit_once('-') {
+        Some((name, end)) if is_random(end) || end.bytes().all(|byte| byte.is_ascii_digit()) => name,
+        _ => pod,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use axum::http::Uri;
+    use axum::routing::get;
+    use axum::{Json, Router};
+    use serde_json::{Value, json};
+    use std::path::Path;
+
+    /// An API server with the pod `web-1`.
+    async fn api_server() -> String {
+        let pods = |uri: Uri| async move {
+            if uri.query().is_some_and(|query| query.contains("watch=1")) {
+                std::future::pending::<()>().await;
+            }
+            let metadata = json!({
+                "name": "web-1", "namespace": "shop", "uid": "u1", "labels": {"app": "web"}, "annotations": {"team": "a"},
+            });
+            let container = json!({"name": "nginx", "ports": [{"containerPort": 80}, {"containerPort": 81}]});
+            let pod = json!({"metadata": metadata, "spec": {"containers": [container]}, "status": {"podIP": "10.0.0.1"}});
+            Json::<Value>(json!({"metadata": {"resourceVersion": "1"}, "items": [pod]}))
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(
+            async move { axum::serve(listener, Router::new().route("/api/v1/pods", get(pods))).await },
+        );
+        url
+    }
+
+    fn labels(pods: &Pods) -> Vec<String> {
+        pods.containers().into_iter().map(|mut labels| labels.build().to_string()).collect()
+    }
+
+    #[tokio::test]
+    async fn pods_have_the_labels_that_the_api_server_knows() {
+        let dir = tempfile::tempdir().unwrap();
+        let add = |pod: &str| std::fs::create_dir_all(dir.path().join(pod)).unwrap();
+        add("shop_web-1_u1/nginx");
+        let config = |url: String, directory: &Path| KubernetesLogsConfig {
+            api_server: url,
+            directory: directory.to_string_lossy().into_owned(),
+            ..KubernetesLogsConfig::default()
+        };
+        let mut pods = Pods::new(&config(api_server().await, dir.path())).unwrap();
+        pods.watch().await.unwrap();
+        let found = labels(&pods);
+        assert!(
+            found.len() == 1
+                && found[0].contains(r#"__meta_kubernetes_pod_label_app="web""#)
+                && found[0].contains(r#"__meta_kubernetes_pod_annotation_team="a""#),
+            "{found:?}"
+        );
+        add("shop_web-2_u2/nginx");
+        assert_eq!(labels(&pods).len(), 1, "a new pod waits for its labels");
+        let without_server = Pods::new(&config(String::new(), dir.path())).unwrap();
+        assert_eq!(labels(&without_server).len(), 2, "without a server there is nothing to wait for");
+    }
+}

@@ -1,0 +1,325 @@
+//! Files of a job: those that its settings name, and those of pods and containers on this machine.
+
+use super::containers::{Containers, FileLabels, streams_of};
+use super::folders::folder_of;
+use super::pods::Pods;
+use super::position;
+use super::rotation::is_packed;
+use agent_config::{LogSourceConfig, StaticLogsConfig};
+use base::{Error, Result};
+use config::yaml;
+use discovery::relabel::Relabeling;
+use logfile::content::{Content, detect};
+use model::LabelsBuilder;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Label with the path or pattern of files.
+pub const PATH: &str = "__path__";
+/// Label with a pattern of files that are left out.
+const PATH_EXCLUDE: &str = "__path_exclude__";
+/// Files in deeper folders are not found.
+const DEPTH_MAX: usize = 8;
+/// More files are a mistake, such as a whole disk.
+const FILES_MAX: usize = 20_000;
+/// Files in log folders that are no text logs. They may be empty, so their content does not tell.
+const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"];
+
+/// Finds the files of a job.
+pub struct Targets {
+    config: LogSourceConfig,
+    relabelings: Vec<Relabeling>,
+    pods: Vec<Pods>,
+    containers: Vec<Containers>,
+    listed: Mutex<ListedGroups>,
+}
+
+/// Groups of each file of `file_sd_configs`, as they could be read last, and why they cannot be read now.
+type ListedGroups = BTreeMap<PathBuf, (Vec<StaticLogsConfig>, String)>;
+
+/// Files with their labels.
+pub type FoundFiles = BTreeMap<PathBuf, FileLabels>;
+
+impl Targets {
+    /// Reads the settings of a job.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a wrong rule of relabelling, a wrong pattern or a file without a path.
+    pub fn new(config: &LogSourceConfig) -> Result<Self> {
+        let has_rules = !config.relabel_configs.is_empty();
+        for group in &config.static_configs {
+            if !has_rules && !group.labels.0.contains_key(PATH) {
+                return Err(Error::invalid(
+                    "static_configs: the labels have no __path__, which names the files",
+                ));
+            }
+            let text = |name: &str| group.labels.0.get(name).map(String::as_str).unwrap_or_default();
+            patterns(PATH_EXCLUDE, text(PATH_EXCLUDE))?;
+            // A path may have such characters in its name.
+            if !Path::new(text(PATH)).exists() {
+                patterns(PATH, text(PATH))?;
+            }
+        }
+        for list in config.file_sd_configs.iter().flat_map(|list| &list.files) {
+            patterns("file_sd_configs.files", list)?;
+        }
+        Ok(Self {
+            config: config.clone(),
+            relabelings: Relabeling::parse_all(&config.relabel_configs)?,
+            pods: config.kubernetes_sd_configs.iter().map(Pods::new).collect::<Result<_>>()?,
+            containers: config.docker_sd_configs.iter().map(Containers::new).collect::<Result<_>>()?,
+            listed: Mutex::default(),
+        })
+    }
+
+    /// Begins to ask the API server for the labels of pods, if there is one.
+    pub async fn watch_pods(&mut self) {
+        for pods in &mut self.pods {
+            if let Err(error) = pods.watch().await {
+                tracing::warn!(%error, "cannot ask the Kubernetes API; pods have only the labels in their paths");
+            }
+        }
+    }
+
+    /// Identity of the settings that say which files there are.
+    pub fn fingerprint(&self) -> u64 {
+        let config = &self.config;
+        let directories = config.kubernetes_sd_configs.iter().map(|pods| &pods.directory);
+        let mut directories: Vec<_> =
+            directories.chain(config.docker_sd_configs.iter().map(|docker| &docker.directory)).collect();
+        for filter in config.docker_sd_configs.iter().flat_map(|docker| &docker.filters) {
+            directories.push(&filter.name);
+            directories.extend(&filter.values);
+        }
+        let settings =
+            (&config.static_configs, &config.file_sd_configs, directories, &config.relabel_configs);
+        // Settings that were read from a file can be written, too.
+        position::hash(&serde_json::to_vec(&settings).unwrap_or_default())
+    }
+
+    /// The files that are there now.
+    pub fn find(&self) -> FoundFiles {
+        let mut found = FoundFiles::new();
+        for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
+            if !Relabeling::apply_to(&self.relabelings, &mut labels) {
+                continue;
+            }
+            let Some(pattern) = labels.get(PATH).map(str::to_owned) else { continue };
+            let exclude = match patterns(PATH_EXCLUDE, labels.get(PATH_EXCLUDE).unwrap_or_default()) {
+                Ok(exclude) => exclude,
+                Err(error) => {
+                    tracing::warn!(job = %self.config.job_name, %pattern, %error, "files are left out");
+                    continue;
+                }
+            };
+            labels.retain(|name| !name.starts_with("__"));
+            for path in self.files_of(&pattern) {
+                if found.len() >= FILES_MAX {
+                    tracing::warn!(job = %self.config.job_name, "there are more than {FILES_MAX} files; the others are left out");
+                    return found;
+                }
+                if exclude.iter().any(|pattern| pattern.matches_path(&path)) {
+                    continue;
+                }
+                let mut labels = labels.clone();
+                labels.set("filename", &path.to_string_lossy());
+                found.entry(path).or_default().add(stream, labels.build());
+            }
+        }
+        found
+    }
+
+    /// Folders in which new files are likely: those of `found`, and those that the settings name.
+    pub fn folders(&self, found: &FoundFiles) -> BTreeSet<PathBuf> {
+        let config = &self.config;
+        let patterns = config.static_configs.iter().filter_map(|group| group.labels.0.get(PATH));
+        let mut folders: BTreeSet<PathBuf> = patterns.map(|pattern| folder_of(pattern)).collect();
+        folders.extend(config.kubernetes_sd_configs.iter().map(|pods| PathBuf::from(&pods.directory)));
+        folders
+            .extend(config.docker_sd_configs.iter().map(|containers| PathBuf::from(&containers.directory)));
+        folders.extend(found.keys().filter_map(|path| Some(path.parent()?.to_owned())));
+        folders
+    }
+
+    /// Labels of all targets before relabelling.
+    fn groups(&self) -> Vec<LabelsBuilder> {
+        let groups = self.config.static_configs.iter().cloned().chain(self.listed_groups());
+        let mut groups: Vec<_> = groups.map(labels_of_group).collect();
+        groups.extend(self.pods.iter().flat_map(Pods::containers));
+        groups.extend(self.containers.iter().flat_map(Containers::find));
+        if self.relabelings.is_empty() {
+            groups.iter_mut().for_each(set_usual_labels);
+        }
+        groups
+    }
+
+    /// Groups in the files of `file_sd_configs`. Those of a file that cannot be read stay.
+    fn listed_groups(&self) -> Vec<StaticLogsConfig> {
+        let patterns = self.config.file_sd_configs.iter().flat_map(|list| &list.files);
+        let patterns = patterns.flat_map(|pattern| alternatives(pattern));
+        let paths: BTreeSet<PathBuf> =
+            patterns.flat_map(|pattern| glob::glob(&pattern)).flatten().flatten().collect();
+        let mut listed = self.listed.lock();
+        listed.retain(|path, _| paths.contains(path));
+        for path in paths {
+            let (groups, failure) = listed.entry(path.clone()).or_default();
+            match read_groups(&path) {
+                Ok(read) => (*groups, *failure) = (read, String::new()),
+                Err(error) if *failure != error => {
+                    tracing::warn!(file = %path.display(), %error, "a list of sources cannot be read; those that it had before stay");
+                    *failure = error;
+                }
+                Err(_) => {}
+            }
+        }
+        listed.values().flat_map(|(groups, _)| groups.iter().cloned()).collect()
+    }
+
+    /// Files that `pattern` names: itself, all logs below a folder, or those that match.
+    fn files_of(&self, pattern: &str) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        let path = Path::new(pattern);
+        if path.is_dir() {
+            search(path, 0, &mut files);
+            return files;
+        }
+        for pattern in alternatives(pattern) {
+            let matches = glob::glob(&pattern).into_iter().flatten().flatten();
+            files.extend(matches.filter(|path| path.is_file() && self.has_lines(path)));
+        }
+        files
+    }
+
+    /// Whether a file that a pattern names has lines. Compressed files are read only if the job says so: most are rotated logs that
+    /// were followed before. A file that the agent may not read counts, so that its user is told.
+    fn has_lines(&self, path: &Path) -> bool {
+        let decompression = &self.config.decompression;
+        match content_of(path) {
+            Ok(Content::Text) => !is_new_archive(path),
+            Ok(Content::Binary(_) | Content::Zip | Content::Tar) => false,
+            Ok(_) => decompression.enabled && rests_for(path, decompression.initial_delay.duration()),
+            Err(error) => error.kind() == io::ErrorKind::PermissionDenied,
+        }
+    }
+}
+
+/// Labels of a group, which is one target: all its files are on this machine.
+fn labels_of_group(group: StaticLogsConfig) -> LabelsBuilder {
+    let mut labels = LabelsBuilder::default();
+    for (name, value) in group.labels.iter() {
+        labels.set(name, value);
+    }
+    labels.set(discovery::ADDRESS, group.targets.first().map_or("localhost", String::as_str));
+    labels
+}
+
+/// Sets the labels that people look for, where no rule makes any.
+fn set_usual_labels(labels: &mut LabelsBuilder) {
+    for (name, found) in [
+        ("namespace", "__meta_kubernetes_namespace"),
+        ("pod", "__meta_kubernetes_pod_name"),
+        ("container", "__meta_kubernetes_pod_container_name"),
+        ("container", "__meta_docker_container_name"),
+    ] {
+        if let Some(value) = labels.get(found).map(|value| value.trim_start_matches('/').to_owned()) {
+            labels.set(name, &value);
+        }
+    }
+}
+
+/// The groups in the file at `path`, in YAML or JSON.
+fn read_groups(path: &Path) -> std::result::Result<Vec<StaticLogsConfig>, String> {
+    let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
+    if text.trim().is_empty() {
+        return Ok(Vec::new());
+    }
+    let groups = yaml::parse(&text).map_err(|error| error.to_string())?;
+    let mut groups: Vec<StaticLogsConfig> = yaml::read(groups).map_err(|error| error.to_string())?;
+    for group in &mut groups {
+        group.labels.0.insert("__meta_filepath".to_owned(), path.to_string_lossy().into_owned());
+    }
+    Ok(groups)
+}
+
+/// The patterns in `text`, which is the value of `key`.
+fn patterns(key: &str, text: &str) -> Result<Vec<glob::Pattern>> {
+    let parse = |pattern: &String| {
+        let parsed = glob::Pattern::new(pattern);
+        parsed.map_err(|error| Error::invalid(format!("{key}: {pattern:?} is no pattern: {error}")))
+    };
+    alternatives(text).iter().map(parse).collect()
+}
+
+/// Patterns without braces: `/a/{b,c}/*.log` is `/a/b/*.log` and `/a/c/*.log`.
+fn alternatives(pattern: &str) -> Vec<String> {
+    let parts = pattern.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)));
+    let Some((before, (names, after))) = parts else { return vec![as_glob(pattern)] };
+    names.split(',').flat_map(|name| alternatives(&format!("{before}{name}{after}"))).collect()
+}
+
+/// `pattern` in the form of [`glob`]. In Promtail's, `[^a]` is `[!a]`, and `**` beside other characters is `*`.
+fn as_glob(pattern: &str) -> String {
+    let part = |part: &str| {
+        let mut part = part.replace("[^", "[!");
+        while part.len() > 2 && part.contains("**") {
+            part = part.replace("**", "*");
+        }
+        part
+    };
+    pattern.split('/').map(part).collect::<Vec<_>>().join("/")
+}
+
+/// Adds the text logs in use below a folder. Rotated ones are found when they have text that was not read.
+fn search(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
+    let mut entries: Vec<PathBuf> =
+        fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    entries.sort();
+    for path in entries {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if found.len() >= FILES_MAX || name.starts_with('.') {
+            continue;
+        }
+        if path.is_dir() {
+            if depth < DEPTH_MAX {
+                search(&path, depth + 1, found);
+            }
+        } else if path.is_file()
+            && is_in_use(&name)
+            && content_of(&path).is_ok_and(|content| content == Content::Text)
+            && !is_new_archive(&path)
+        {
+            found.push(path);
+        }
+    }
+}
+
+fn is_in_use(name: &str) -> bool {
+    let extension = name.rsplit('.').next().unwrap_or_default();
+    let is_rotated =
+        extension.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') || extension == "old";
+    !is_rotated && !IGNORED_FILES.contains(&name)
+}
+
+/// Whether a program has just created the archive at `path`, and not written its first bytes. It would pass for an empty log.
+fn is_new_archive(path: &Path) -> bool {
+    is_packed(path) && fs::metadata(path).is_ok_and(|metadata| metadata.len() == 0)
+}
+
+/// Whether the file at `path` has not changed for this long.
+fn rests_for(path: &Path, time: Duration) -> bool {
+    let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
+    time.is_zero() || modified.is_ok_and(|modified| modified.elapsed().is_ok_and(|age| age >= time))
+}
+
+fn content_of(path: &Path) -> io::Result<Content> {
+    let mut start = Vec::new();
+    File::open(path)?.take(512).read_to_end(&mut start)?;
+    Ok(detect(&start))
+}
+
+#[cfg(test)]
+mod tests;

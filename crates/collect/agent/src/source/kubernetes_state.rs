@@ -1,0 +1,262 @@
+//! State of the objects of a cluster, under the names of kube-state-metrics: scraped from it ([`exporter`]), or made from the
+//! objects by tables ([`pods`], [`workloads`], [`cluster`]).
+
+mod cluster;
+mod exporter;
+mod metric;
+mod object;
+mod pods;
+mod quantity;
+mod special;
+mod workloads;
+
+use super::samples;
+use super::stop::Stop;
+use crate::graph::{SERIES_MAX, Way};
+use crate::outbox::Intake;
+use crate::status::SourceRegistry;
+use agent_config::KubernetesStateConfig;
+use base::{Clock, Error, Result};
+use config::discovery::KubernetesDiscoveryConfig;
+use discovery::{Group, KubernetesApi, ObjectQuery, ObjectWatcher};
+use exporter::Exporter;
+use metric::Kind;
+use object::{ALL, ObjectSeries, Round, SeriesMaker};
+use scrape::Scraper;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Name of the source in the status.
+const NAME: &str = "kubernetes_state";
+/// The label `instance` of series that are made here. It is the same on all agents, so that series outlast an election.
+const INSTANCE: &str = "trefoil-agent";
+/// Time between two looks at whether the exporter answers. For so long, both can have series.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// Pause before the credentials are read again.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+static KINDS: [Kind; 17] = [
+    pods::PODS,
+    workloads::DEPLOYMENTS,
+    workloads::REPLICA_SETS,
+    workloads::STATEFUL_SETS,
+    workloads::DAEMON_SETS,
+    workloads::JOBS,
+    workloads::CRON_JOBS,
+    workloads::AUTOSCALERS,
+    workloads::DISRUPTION_BUDGETS,
+    cluster::NODES,
+    cluster::NAMESPACES,
+    cluster::QUOTAS,
+    cluster::VOLUMES,
+    cluster::CLAIMS,
+    cluster::STORAGE_CLASSES,
+    cluster::SERVICES,
+    cluster::INGRESSES,
+];
+
+/// Checks the settings.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for an unknown source or kind, and for an interval below a second.
+pub fn check(config: &KubernetesStateConfig) -> Result<()> {
+    if !matches!(config.source.as_str(), "auto" | "api") {
+        return Err(Error::invalid(format!("{NAME}.source must be auto or api, not {:?}", config.source)));
+    }
+    if config.interval.duration() < LOOK_INTERVAL {
+        return Err(Error::invalid(format!("{NAME}.interval must be at least 1s, not {}", config.interval)));
+    }
+    let listed = config.metric_labels_allowlist.keys().chain(config.metric_annotations_allowlist.keys());
+    let mut names = config.resources.iter().chain(listed.filter(|name| *name != ALL));
+    match names.find(|name| KINDS.iter().all(|kind| kind.plural != *name)) {
+        None => Ok(()),
+        Some(name) => {
+            let known = KINDS.iter().map(|kind| kind.plural).collect::<Vec<_>>().join(", ");
+            Err(Error::invalid(format!("{NAME}: there is no resource {name:?}; there are {known}")))
+        }
+    }
+}
+
+/// Everything whose change starts the source again.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StateSettings {
+    pub config: KubernetesStateConfig,
+    pub cluster: KubernetesDiscoveryConfig,
+    /// The objects of the kind `ServiceMonitor` that the agents follow.
+    pub monitors: Option<ObjectQuery>,
+}
+
+/// The source with the parts of the agent that it uses.
+pub struct StateSource {
+    pub settings: StateSettings,
+    pub group: Group,
+    /// Has no other job.
+    pub scraper: Scraper,
+    pub intake: Intake,
+    pub way: Way,
+    pub sources: SourceRegistry,
+    pub clock: Clock,
+}
+
+/// The objects of a kind, and those whose series were sent last.
+struct KindState {
+    kind: &'static Kind,
+    objects: ObjectWatcher<ObjectSeries>,
+    sent: Vec<Arc<ObjectSeries>>,
+}
+
+impl StateSource {
+    /// Sends the state whenever this agent is the elected one, until `stop` is set.
+    pub async fn run(self, mut stop: Stop) {
+        while !stop.is_set() {
+            tokio::select! {
+                () = self.group.wait_for_election(true) => {}
+                () = stop.wait() => break,
+            }
+            tokio::select! {
+                () = self.work() => {}
+                () = self.group.wait_for_election(false) => {}
+                () = stop.wait() => {}
+            }
+            // No series is marked as ended: the next elected agent continues them.
+            self.scraper.shutdown().await;
+            self.sources.remove_job(NAME);
+        }
+    }
+
+    async fn work(&self) {
+        let StateSettings { config, monitors, .. } = &self.settings;
+        let api = self.connect().await;
+        let mut exporter = match config.source.as_str() {
+            "auto" => Some(Exporter::find(&api, config, monitors.as_ref()).await),
+            _ => None,
+        };
+        let (mut watched, mut shown, mut due) = (Vec::<KindState>::new(), None, Instant::now());
+        loop {
+            let are_made = !watched.is_empty();
+            let way = exporter.as_mut().and_then(|exporter| exporter.follow(&self.scraper, config, are_made));
+            if way != shown {
+                self.sources.remove_job(NAME);
+                way.iter().for_each(|way| self.sources.update(NAME, way, |_| {}));
+                shown = way;
+            }
+            if shown.is_none() && watched.is_empty() {
+                watched = self.watch(&api).await;
+                due = Instant::now();
+            }
+            if shown.is_some() && !watched.is_empty() {
+                self.end(&std::mem::take(&mut watched)).await;
+            }
+            if shown.is_none() && due <= Instant::now() {
+                self.send(&mut watched).await;
+                due = (due + config.interval.duration()).max(Instant::now());
+            }
+            let look = Instant::now() + LOOK_INTERVAL;
+            tokio::time::sleep_until(if shown.is_none() { look.min(due) } else { look }).await;
+        }
+    }
+
+    async fn connect(&self) -> KubernetesApi {
+        loop {
+            match KubernetesApi::new(&self.settings.cluster) {
+                Ok(api) => {
+                    self.sources.remove_job(NAME);
+                    return api;
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "cannot read the state of Kubernetes; trying again");
+                    self.sources.update(NAME, "API server", |source| source.error = Some(error.to_string()));
+                }
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Lists one kind after the other, so that one page of objects is in memory at a time.
+    async fn watch(&self, api: &KubernetesApi) -> Vec<KindState> {
+        let (config, mut watched) = (&self.settings.config, Vec::new());
+        let wants = |kind: &&Kind| {
+            config.resources.is_empty() || config.resources.iter().any(|name| name == kind.plural)
+        };
+        for kind in KINDS.iter().filter(wants) {
+            let namespaces = if kind.has_namespace { config.namespaces.clone() } else { Vec::new() };
+            let query = ObjectQuery { namespaces, ..ObjectQuery::new(kind.api_version, kind.plural) };
+            let maker = SeriesMaker::new(kind, config);
+            let mut objects = ObjectWatcher::start(api, &query, move |object| Some(maker.series(&object)));
+            objects.ready().await;
+            watched.push(KindState { kind, objects, sent: Vec::new() });
+        }
+        watched
+    }
+
+    fn labels(&self) -> Vec<(String, String)> {
+        let defaults = [("job", exporter::NAME), ("instance", INSTANCE)];
+        let labels: BTreeMap<&str, &str> =
+            defaults.into_iter().chain(self.settings.config.labels.iter()).collect();
+        let labels = labels.into_iter().filter(|(_, text)| !text.is_empty());
+        labels.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
+    }
+
+    /// Sends all series, and `up`, which is 0 while a kind cannot be listed.
+    async fn send(&self, watched: &mut [KindState]) {
+        let (labels, now_ns) = (self.labels(), self.clock.now_ns());
+        let round = Round { labels: &labels, ts_ms: now_ns / 1_000_000 };
+        let mut is_up = true;
+        for KindState { kind, objects, sent } in watched {
+            let now = objects.all();
+            let count = self.store(round.changes(sent, &now), round).await;
+            *sent = now;
+            let error = objects.error();
+            is_up &= error.is_none();
+            self.sources.update(NAME, kind.plural, |source| {
+                if error.is_some() && source.error.is_none() {
+                    tracing::warn!(
+                        resource = kind.plural,
+                        error,
+                        "cannot read the state of a kind of objects"
+                    );
+                }
+                source.lines += count;
+                source.last_ns = now_ns;
+                source.error = error;
+            });
+        }
+        self.store(std::iter::once(round.series("up", &[], f64::from(u8::from(is_up)))), round).await;
+    }
+
+    /// Marks all series as ended, because those of the exporter take their place.
+    async fn end(&self, watched: &[KindState]) {
+        let labels = self.labels();
+        let round = Round { labels: &labels, ts_ms: self.clock.now_ns() / 1_000_000 };
+        for KindState { sent, .. } in watched {
+            self.store(round.changes(sent, &[]), round).await;
+        }
+        let stale = f64::from_bits(model::sample::STALE_BITS);
+        self.store(std::iter::once(round.series("up", &[], stale)), round).await;
+    }
+
+    /// Passes series to the outbox, a request at a time. Returns their number.
+    async fn store<'a>(
+        &self,
+        mut series: impl Iterator<Item = wire::series::Series<'a>> + Send,
+        round: Round<'a>,
+    ) -> u64 {
+        let mut count = 0;
+        loop {
+            let part: Vec<_> = series.by_ref().take(SERIES_MAX).collect();
+            if part.is_empty() {
+                return count;
+            }
+            let length = part.len() as u64;
+            match samples::store_series(&self.intake, &self.way, part, round.ts_ms).await {
+                Ok(()) => count += length,
+                Err(error) => tracing::warn!(%error, "samples of the state of Kubernetes are lost"),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

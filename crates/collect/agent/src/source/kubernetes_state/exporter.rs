@@ -1,0 +1,116 @@
+//! Finds kube-state-metrics in the cluster, and scrapes it.
+
+use super::metric::{items, text};
+use agent_config::KubernetesStateConfig;
+use config::discovery::StaticTargetsConfig;
+use config::scrape::{GlobalConfig, ScrapeConfig};
+use discovery::{KubernetesApi, ObjectQuery, ObjectWatcher};
+use scrape::{Health, Scraper};
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// The label that its chart and its manifests give its Service, and the value.
+const NAME_LABEL: &str = "app.kubernetes.io/name";
+pub const NAME: &str = "kube-state-metrics";
+/// Names of its port without TLS. Other ports want a token, which must not go to a pod that anybody can label.
+const PORTS: [&str; 2] = ["http", "http-metrics"];
+
+/// Ready pods behind a Service.
+#[derive(Debug, PartialEq)]
+pub struct Endpoints {
+    /// Pods that can be scraped, as `HOST:PORT`.
+    pub addresses: Vec<String>,
+}
+
+impl Endpoints {
+    /// Reads an `EndpointSlice`; `None` if no pod is ready.
+    pub fn new(slice: &Value) -> Option<Self> {
+        let ready = items(slice, "endpoints").into_iter().filter(|pod| pod["conditions"]["ready"] != false);
+        let hosts: Vec<&str> = ready.filter_map(|pod| pod["addresses"][0].as_str()).collect();
+        let port = items(slice, "ports").into_iter().find(|port| PORTS.contains(&&*text(&port["name"])));
+        let addresses = hosts.iter().filter_map(|host| {
+            let port = port?["port"].as_u64()?;
+            Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+        });
+        (!hosts.is_empty()).then(|| Self { addresses: addresses.collect() })
+    }
+}
+
+/// The exporter in a cluster, if there is one.
+pub struct Exporter {
+    slices: ObjectWatcher<Endpoints>,
+    /// Objects of the kind `ServiceMonitor` that select it, if the agents follow such.
+    monitors: Option<ObjectWatcher<()>>,
+    /// Addresses that are scraped.
+    scraped: Vec<String>,
+}
+
+impl Exporter {
+    /// Looks for the exporter. `monitors` are the objects of the kind `ServiceMonitor` that the agents follow.
+    pub async fn find(
+        api: &KubernetesApi,
+        config: &KubernetesStateConfig,
+        monitors: Option<&ObjectQuery>,
+    ) -> Self {
+        let query = ObjectQuery {
+            namespaces: config.namespaces.clone(),
+            label_selector: format!("{NAME_LABEL}={NAME}"),
+            ..ObjectQuery::new("discovery.k8s.io/v1", "endpointslices")
+        };
+        let mut slices = ObjectWatcher::start(api, &query, |slice| Endpoints::new(&slice));
+        let selects =
+            |monitor: Value| (monitor["spec"]["selector"]["matchLabels"][NAME_LABEL] == NAME).then_some(());
+        let mut monitors = monitors.map(|query| ObjectWatcher::start(api, query, selects));
+        slices.ready().await;
+        if let Some(monitors) = &mut monitors {
+            monitors.ready().await;
+        }
+        Self { slices, monitors, scraped: Vec::new() }
+    }
+
+    /// Scrapes its present pods. Returns by which way its series arrive, or `None` if they do not. Unless the series
+    /// are made already, the first scrape is awaited: those that the last elected agent has scraped are still valid.
+    pub fn follow(
+        &mut self,
+        scraper: &Scraper,
+        config: &KubernetesStateConfig,
+        are_made: bool,
+    ) -> Option<String> {
+        let slices = self.slices.all();
+        let is_monitored =
+            !slices.is_empty() && self.monitors.as_ref().is_some_and(|all| !all.all().is_empty());
+        let mut addresses: BTreeSet<&String> = slices.iter().flat_map(|slice| &slice.addresses).collect();
+        // A Service with both kinds of addresses has each pod twice.
+        let has_ipv4 = addresses.iter().any(|address| !address.starts_with('['));
+        addresses.retain(|address| !is_monitored && address.starts_with('[') != has_ipv4);
+        if !addresses.iter().copied().eq(&self.scraped) {
+            self.scraped = addresses.into_iter().cloned().collect();
+            if let Err(error) = scraper.apply(&GlobalConfig::default(), &[job(config, &self.scraped)]) {
+                tracing::warn!(%error, "cannot scrape {NAME}");
+                self.scraped.clear();
+            }
+        }
+        if is_monitored {
+            return Some(format!("{NAME}, by its ServiceMonitor"));
+        }
+        let targets: Vec<_> = scraper.status().into_iter().flat_map(|job| job.active).collect();
+        let count = |health| targets.iter().filter(|target| target.health == health).count();
+        let is_awaited = !are_made && count(Health::Down) < self.scraped.len();
+        (count(Health::Up) > 0 || is_awaited).then(|| format!("{NAME} at {}", self.scraped.join(", ")))
+    }
+}
+
+/// The job that scrapes the exporter. Its series name the namespace and pod that they are about, so the target names none.
+pub fn job(config: &KubernetesStateConfig, addresses: &[String]) -> ScrapeConfig {
+    ScrapeConfig {
+        job_name: NAME.to_owned(),
+        scrape_interval: Some(config.interval),
+        scrape_timeout: Some(config.interval),
+        honor_labels: true,
+        static_configs: vec![StaticTargetsConfig {
+            targets: addresses.to_vec(),
+            labels: config.labels.0.clone(),
+        }],
+        ..ScrapeConfig::default()
+    }
+}

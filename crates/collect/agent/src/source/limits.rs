@@ -1,0 +1,61 @@
+//! Limits on the lines of all jobs together: `limits_config`.
+
+use crate::entry::Entry;
+use crate::stage::{LineMetrics, Pipeline, StageContext};
+use agent_config::AgentLimitsConfig;
+use base::Result;
+use parking_lot::Mutex;
+use serde_json::json;
+use std::time::Duration;
+
+/// Limits on length and rate.
+#[derive(Debug)]
+pub struct LineLimits {
+    config: AgentLimitsConfig,
+    metrics: LineMetrics,
+    /// The stage `limit`, if the rate is limited.
+    rate: Option<Mutex<Pipeline>>,
+}
+
+impl LineLimits {
+    /// Reads the settings.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a rate that lets nothing pass.
+    pub fn new(config: &AgentLimitsConfig, context: &StageContext) -> Result<Self> {
+        let rate = match config.readline_rate_enabled {
+            true => {
+                let limit = json!({"limit": {
+                    "rate": config.readline_rate,
+                    "burst": config.readline_burst,
+                    "drop": config.readline_rate_drop,
+                }});
+                Some(Mutex::new(Pipeline::parse(&[limit], context)?))
+            }
+            false => None,
+        };
+        Ok(Self { config: config.clone(), metrics: context.metrics.clone(), rate })
+    }
+
+    /// Cuts or drops long lines and those above the rate. Returns the time for which the source must pause.
+    pub fn apply(&self, entries: &mut Vec<Entry>) -> Duration {
+        let bytes_max = usize::try_from(self.config.max_line_size.0).unwrap_or(usize::MAX);
+        if bytes_max > 0 {
+            entries.retain_mut(|entry| {
+                if entry.line.len() <= bytes_max {
+                    return true;
+                }
+                if self.config.max_line_size_truncate {
+                    entry.line.truncate(entry.line.floor_char_boundary(bytes_max));
+                    return true;
+                }
+                self.metrics.count_dropped("line_too_long");
+                false
+            });
+        }
+        let Some(rate) = &self.rate else { return Duration::ZERO };
+        let mut rate = rate.lock();
+        *entries = std::mem::take(entries).into_iter().filter_map(|entry| rate.apply(entry)).collect();
+        rate.take_pause()
+    }
+}

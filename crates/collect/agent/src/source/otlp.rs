@@ -1,0 +1,214 @@
+//! Receives all that a server receives: OTLP, spans of Jaeger's and Zipkin's clients, samples and lines. Logs become lines; metrics and
+//! traces are sent on as they are, the latter always in OTLP.
+
+mod group;
+mod kafka;
+mod packets;
+mod requests;
+
+use super::job::Job;
+use super::push::lines::LineReceiver;
+use super::push::{Push, Receiver, endpoints, serve, unavailable};
+use super::stop::Stop;
+use crate::graph::{Graph, Way};
+use crate::outbox::SignalRequest;
+use crate::sampling::Sampling;
+use crate::stage::{Pipeline, StageContext};
+use ::kafka::Consumer;
+use agent_config::OtlpReceiverConfig;
+use axum::http::StatusCode;
+use base::{Error, Result};
+use group::{AgentGroup, GROUP_HEADER, RESOLVE_INTERVAL};
+use model::Signal;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::port::cors::AllowedOrigins;
+use wire::port::{MessageFormat, PushError, PushOutcome, paths};
+
+/// Reason for which the agent has not taken a request.
+const NOT_STORED: &str =
+    "the agent is ending, its disk is full, or more spans wait for sampling than it can hold";
+
+/// Reason for which the agent refuses a request: taken and dropped, its rows would be missed much later.
+const NOT_SENT: &str =
+    "no server of this agent gets such data; see `signals`, `metrics_url` and `otlp_url` of its clients";
+/// Time between two decisions on traces.
+const SAMPLING_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Everything that requests share.
+struct OtlpReceiver {
+    job: Arc<Job>,
+    lines: LineReceiver,
+    /// Traces that are not decided on yet; `None` if all are sent.
+    sampler: Option<Sampling>,
+    /// Other agents, each of which decides on some of the traces.
+    group: Option<AgentGroup>,
+    /// Way of everything but lines.
+    way: Way,
+}
+
+/// Receives requests until `stop` is set.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for settings that cannot be used, which [`check`] finds; errors of the disk.
+pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Result<()> {
+    let group = group(&config)?;
+    let way = Way::new(job.graph(), config.send_to.as_ref())?;
+    let sampler = Sampling::of_receiver(&job.name, &config.sampling);
+    if let Some(sampling) = &sampler {
+        sampling.open(job.outbox(), job.clock.now_ns()).await?;
+    } else {
+        let send = |requests| job.store(way.accepted(requests, job.clock.now_ns()));
+        Sampling::release_all(job.outbox(), &job.name, send).await?;
+    }
+    let consumer = config.kafka_consumer.as_ref().map(|topics| {
+        Consumer::new(topics, job.outbox().directory().to_owned(), job.registry())
+            .map(|consumer| (consumer, topics.labels.clone()))
+    });
+    let consumer = consumer.transpose()?;
+    let lines = LineReceiver::new(&job.name, job.clone())?;
+    let receiver = Arc::new(OtlpReceiver { lines, sampler, group, way, job: job.clone() });
+    // HTTP/2 and HTTP/1 are told apart, and paths differ, so that every port has all protocols.
+    let router = endpoints(&[paths::HTTP, &[paths::GRPC]].concat()).with_state(receiver.clone());
+    let host = if config.listen_address.is_empty() { "127.0.0.1" } else { &config.listen_address };
+    let mut ports = vec![
+        config.http_port,
+        config.grpc_port,
+        config.zipkin_port,
+        config.jaeger_http_port,
+        config.jaeger_grpc_port,
+    ];
+    ports.retain(|port| *port != 0);
+    ports.sort_unstable();
+    ports.dedup();
+    let allowed = AllowedOrigins(config.allowed_origins.clone().into());
+    let servers = ports.into_iter().map(|port| {
+        let (router, allowed, job, mut stop) = (router.clone(), allowed.clone(), &job, stop.clone());
+        async move { serve(&format!("{host}:{port}"), router, allowed, job, &mut stop).await }
+    });
+    let packets = [config.jaeger_udp_port, config.jaeger_binary_port].into_iter().filter(|port| *port != 0);
+    let packets =
+        packets.map(|port| packets::receive(receiver.clone(), format!("{host}:{port}"), stop.clone()));
+    tokio::join!(
+        kafka::receive(receiver.clone(), consumer, stop.clone()),
+        receiver.find_group(stop.clone()),
+        receiver.send_samples(stop.clone()),
+        futures_util::future::join_all(servers),
+        futures_util::future::join_all(packets),
+    );
+    job.sources.remove_job(&job.name);
+    Ok(())
+}
+
+/// Checks the settings.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+pub fn check(config: &OtlpReceiverConfig) -> Result<()> {
+    let topics = config.kafka_consumer.as_ref().map(Consumer::check).transpose();
+    topics.map_err(|error| Error::invalid(format!("kafka_consumer: {error}")))?;
+    group(config).map(drop)
+}
+
+/// The way of lines that do not come in OTLP.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for names that stand for nothing.
+pub fn pipeline(config: &OtlpReceiverConfig, graph: &Graph, context: &StageContext) -> Result<Pipeline> {
+    let mut pipeline = Pipeline::default();
+    pipeline.lead_to(graph.lines_to(config.send_to.as_ref(), context)?);
+    Ok(pipeline)
+}
+
+fn group(config: &OtlpReceiverConfig) -> Result<Option<AgentGroup>> {
+    let names = &config.sampling.group;
+    if !names.is_empty() && config.http_port == 0 {
+        return Err(Error::invalid(
+            "otlp.sampling.group needs otlp.http_port, by which agents pass on spans",
+        ));
+    }
+    (!names.is_empty()).then(|| AgentGroup::new(names, config.http_port)).transpose()
+}
+
+impl Receiver for OtlpReceiver {
+    async fn receive(&self, push: Push) -> std::result::Result<PushOutcome, PushError> {
+        let signal = push.protocol.signal();
+        // Steps need logs as they came. All others are lines from here on.
+        let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
+        if signal == Signal::Line && !(is_otlp && self.way.has_route()) {
+            return self.lines.receive(push).await;
+        }
+        let (is_from_group, peer) = (push.headers.contains_key(GROUP_HEADER), push.peer);
+        let (request, outcome) = requests::of_push(push)?;
+        if let Some(request) = request {
+            if !self.way.is_sent(request.protocol, self.job.outbox()) {
+                return Err(PushError::new(StatusCode::NOT_FOUND, NOT_SENT));
+            }
+            if let Some(peer) = peer.filter(|_| !is_from_group) {
+                self.job.graph().wait_for_pod(peer).await;
+            }
+            self.store(signal, request, peer, is_from_group).await?;
+        }
+        Ok(outcome)
+    }
+}
+
+impl OtlpReceiver {
+    /// Looks up the agents of the group, until `stop` is set.
+    async fn find_group(&self, mut stop: Stop) {
+        let Some(group) = &self.group else { return };
+        while !stop.is_set() {
+            group.resolve().await;
+            stop.sleep(RESOLVE_INTERVAL).await;
+        }
+    }
+
+    /// Sends the traces that were chosen, until `stop` is set.
+    async fn send_samples(&self, mut stop: Stop) {
+        let Some(sampling) = &self.sampler else { return };
+        while !stop.is_set() {
+            stop.sleep(SAMPLING_INTERVAL).await;
+            let now_ns = self.job.clock.now_ns();
+            let send = |requests| self.job.store(self.way.accepted(requests, now_ns));
+            let prepare = |requests| self.way.unsampled(requests, now_ns);
+            sampling.release(self.job.outbox(), now_ns, stop.is_set(), send, prepare).await;
+        }
+        sampling.close().await;
+    }
+
+    /// Stores a request. Returns when it is on the disk of this agent, or of one of its group.
+    async fn store(
+        &self,
+        signal: Signal,
+        request: SignalRequest,
+        peer: Option<IpAddr>,
+        is_from_group: bool,
+    ) -> std::result::Result<(), PushError> {
+        // Otherwise the steps check it at once.
+        if self.sampler.is_some() || self.group.is_some() {
+            self.way.check(&request)?;
+        }
+        let bytes = request.body.len() as u64;
+        let now_ns = self.job.clock.now_ns();
+        self.job.note_lines(&self.job.name, 1, bytes, now_ns, None);
+        let requests = match &self.group {
+            Some(group) if signal == Signal::Span && !is_from_group => group.distribute(request).await?,
+            _ => vec![request],
+        };
+        match &self.sampler {
+            _ if requests.is_empty() => Ok(()),
+            Some(sampling) if signal == Signal::Span => {
+                for request in requests {
+                    let added = sampling.add(request, self.job.outbox(), now_ns).await;
+                    added.map_err(|error| unavailable(&error.to_string()))?;
+                }
+                Ok(())
+            }
+            _ => match self.job.store(self.way.requests(requests, peer, now_ns)?).await {
+                true => Ok(()),
+                false => Err(unavailable(NOT_STORED)),
+            },
+        }
+    }
+}

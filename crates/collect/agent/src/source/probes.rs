@@ -1,0 +1,128 @@
+//! Probes of the targets in the configuration, at regular times.
+
+use super::series_writer::{Pairs, SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
+use super::stop::Stop;
+use agent_config::{ProbeTargetConfig, ProbesConfig};
+use base::{Error, Result, masked};
+use discovery::relabel::Relabeling;
+use model::LabelsBuilder;
+use model::select::BoxFuture;
+use probe::Prober;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+
+/// Longest time over which the first probes are spread.
+const SPREAD_MAX: Duration = Duration::from_secs(10);
+
+/// Time that is left for the answer, so that a probe that times out is a failed probe and no failed scrape.
+const ANSWER_TIME: Duration = Duration::from_millis(500);
+
+/// The metrics of a probe that a scrape asks for, which ends after `timeout`.
+///
+/// # Errors
+/// The errors of [`Prober::probe_for_client`].
+pub async fn answer(prober: &Prober, module: &str, target: &str, timeout: Duration) -> Result<String> {
+    let module = if module.is_empty() { "http_2xx" } else { module };
+    let timeout = timeout.saturating_sub(ANSWER_TIME).max(timeout / 2);
+    Ok(prober.probe_for_client(module, target, timeout).await?.text())
+}
+
+/// The modules for Probe objects without a prober. Clones share them, so that a reload reaches the running jobs.
+#[derive(Clone, Default)]
+pub struct OwnProber(Arc<parking_lot::Mutex<Option<Arc<Prober>>>>);
+
+impl OwnProber {
+    /// Uses these modules from now on.
+    pub fn set(&self, prober: Option<Prober>) {
+        *self.0.lock() = prober.map(Arc::new);
+    }
+}
+
+impl scrape::OwnProber for OwnProber {
+    fn probe<'a>(
+        &'a self,
+        module: &'a str,
+        target: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<String>> {
+        let prober = self.0.lock().clone();
+        Box::pin(async move {
+            let prober =
+                prober.ok_or_else(|| Error::invalid("prometheus_operator.local_prober is not self"))?;
+            answer(&prober, module, target, timeout).await
+        })
+    }
+}
+
+/// A target with the labels of its series.
+pub struct Target {
+    address: String,
+    module: String,
+    labels: Pairs,
+}
+
+/// The targets that the rules leave.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a wrong rule, and for targets whose series would be the same.
+pub fn targets(config: &ProbesConfig) -> Result<Vec<Target>> {
+    let rules = Relabeling::parse_all(&config.relabel_configs)?;
+    let mut targets: Vec<Target> = Vec::new();
+    for ProbeTargetConfig { name, address, module, labels: own } in &config.targets {
+        let mut labels = LabelsBuilder::default();
+        labels.set("job", "probe").set("instance", &masked::urls(address)).set("name", name);
+        labels.set("__param_target", address).set("__param_module", module);
+        for (name, value) in own.iter() {
+            labels.set(name, value);
+        }
+        let Some(labels) = final_labels(&rules, labels) else { continue };
+        if targets.iter().any(|other| other.labels == labels) {
+            let address = masked::urls(address);
+            return Err(Error::invalid(format!(
+                "probes.targets: {address:?} has the labels of another target; give it a name"
+            )));
+        }
+        targets.push(Target { address: address.clone(), module: module.clone(), labels });
+    }
+    Ok(targets)
+}
+
+/// Probes the targets until `stop` is set.
+pub async fn run(config: ProbesConfig, prober: Arc<Prober>, output: SampleOutput, mut stop: Stop) {
+    let interval = config.interval.duration().max(Duration::from_secs(1));
+    let timeout = config.timeout.duration().min(interval);
+    // The settings were checked.
+    let targets = targets(&config).unwrap_or_default();
+    let (mut tasks, count) = (JoinSet::new(), targets.len() as f64);
+    for (at, target) in targets.into_iter().enumerate() {
+        let (prober, output) = (prober.clone(), output.clone());
+        tasks.spawn(async move {
+            tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
+            let mut writer =
+                SeriesWriter::new(output, &format!("{} {}", target.module, masked::urls(&target.address)));
+            loop {
+                let start = Instant::now();
+                let (samples, failure) = measure(&prober, &target, timeout).await;
+                writer.write(vec![SampleGroup { labels: target.labels.clone(), samples }], failure).await;
+                tokio::time::sleep(interval.saturating_sub(start.elapsed())).await;
+            }
+        });
+    }
+    stop.wait().await;
+    tasks.shutdown().await;
+    output.sources.remove_job(&output.name);
+}
+
+/// The samples of one probe, and why it has failed.
+async fn measure(prober: &Prober, target: &Target, timeout: Duration) -> (Samples, Option<String>) {
+    let mut samples = Samples::default();
+    let report = prober.probe(&target.module, &target.address, timeout).await;
+    samples.add("up", &[], f64::from(report.is_ok()));
+    for measurement in report.iter().flat_map(|report| &report.measurements) {
+        let labels: Vec<_> =
+            measurement.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+        samples.add(measurement.name, &labels, measurement.value);
+    }
+    (samples, report.map_or_else(|error| Some(error.to_string()), |report| report.failure))
+}

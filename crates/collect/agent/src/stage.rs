@@ -1,0 +1,401 @@
+//! Stages that parse, change and drop lines, with the names and meanings of Promtail's `pipeline_stages`.
+//!
+//! A stage gets one line and returns it, or nothing. Some keep lines for a while, to join them. They know from where their lines
+//! can be read again, so that a crash loses none.
+
+mod containers;
+mod drop;
+mod extract;
+mod find;
+mod geoip;
+mod json;
+mod labels;
+mod limit;
+mod luhn;
+mod matching;
+mod metrics;
+mod multiline;
+mod replace;
+mod secrets;
+mod split;
+mod template;
+mod timestamp;
+mod transform;
+mod truncate;
+mod windows;
+
+pub use metrics::{CustomMetrics, LineMetrics};
+pub use windows::label_name;
+
+use crate::entry::{Entry, SourceId};
+use crate::route::Route;
+use agent_config as settings;
+use base::{Clock, Error, Result};
+use config::alerting::RelabelConfig;
+use model::go_regex::GoRegex;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Lines that a stage has kept and must give back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flush {
+    /// Complete lines, because nothing was added for a while. The time is now, Unix nanoseconds.
+    Idle(i64),
+    /// All lines of a source that has ended.
+    Source(SourceId),
+    /// All lines.
+    All,
+}
+
+impl Flush {
+    /// Only the lines that were made by splitting another one. No source has this number.
+    const SPLIT: Self = Self::Source(SourceId::MAX);
+}
+
+/// A step of a pipeline.
+trait Stage: Send {
+    /// Processes a line. `None` if the stage drops or keeps it.
+    fn apply(&mut self, entry: Entry) -> Option<Entry>;
+
+    /// Learns from lines that follow, or with `is_past` from lines that were processed before a restart.
+    fn learn(&mut self, _source: SourceId, _lines: &[&str], _is_past: bool) {}
+
+    /// Whether it can keep lines. Then it has the next two functions, too.
+    fn can_keep(&self) -> bool {
+        false
+    }
+
+    /// Whether it can make several lines of one, which the next flush gives back.
+    fn can_split(&self) -> bool {
+        false
+    }
+
+    /// Gives back lines that it has kept.
+    fn flush(&mut self, _which: Flush, _out: &mut Vec<Entry>) {}
+
+    /// Offset of the oldest line of `source` that it keeps.
+    fn kept_from(&self, _source: SourceId) -> Option<u64> {
+        None
+    }
+
+    /// Time for which the source must pause, since the last call.
+    fn take_pause(&mut self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+/// State that stages share with the rest of the agent.
+#[derive(Clone, Debug, Default)]
+pub struct StageContext {
+    /// Clock for times of reading and for ages.
+    pub clock: Clock,
+    /// Numbers about lines.
+    pub metrics: LineMetrics,
+}
+
+/// Stages in their order, and what comes behind them.
+#[derive(Default)]
+pub struct Pipeline {
+    stages: Vec<Box<dyn Stage>>,
+    end: End,
+}
+
+/// The way behind the last stage.
+#[derive(Default)]
+enum End {
+    /// All servers.
+    #[default]
+    All,
+    /// Some servers and steps.
+    Route(Arc<Route>),
+    /// Further stages, each with a copy of the line.
+    Branches(Vec<Pipeline>),
+}
+
+impl std::fmt::Debug for Pipeline {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Pipeline of {} stages", self.stages.len())
+    }
+}
+
+impl Pipeline {
+    /// Reads the entries of `pipeline_stages`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for an unknown stage or a wrong setting.
+    pub fn parse(stages: &[Value], context: &StageContext) -> Result<Self> {
+        let mut parsed = Vec::new();
+        for stage in stages {
+            let only = stage.as_object().filter(|keys| keys.len() == 1).and_then(|keys| keys.iter().next());
+            let (name, value) = only.ok_or_else(|| {
+                Error::invalid(format!("a stage must be a map with its name as the only key, not {stage}"))
+            })?;
+            let stage = parse_stage(name, value, context);
+            parsed.push(stage.map_err(|error| Error::invalid(format!("stage {name}: {error}")))?);
+        }
+        Ok(Self { stages: parsed, end: End::All })
+    }
+
+    /// All stages of a source: its own, and those that it needs to read the lines.
+    ///
+    /// # Errors
+    /// The errors of [`Pipeline::parse`].
+    pub fn of_job(config: &settings::LogSourceConfig, context: &StageContext) -> Result<Self> {
+        let mut pipeline = Self::parse(&config.pipeline_stages, context)?;
+        if config.find_times {
+            pipeline.find_times(context);
+        }
+        if !config.docker_sd_configs.is_empty() {
+            pipeline.insert_first("docker", context)?;
+        }
+        Ok(pipeline)
+    }
+
+    /// Sends lines on to `next`: some servers and steps, and further stages. Without any, they go to all servers.
+    pub fn lead_to(&mut self, next: Option<(Route, Vec<Self>)>) {
+        self.end = match next {
+            None => End::All,
+            Some((route, branches)) if branches.is_empty() => End::Route(Arc::new(route)),
+            Some((route, mut branches)) => {
+                if !route.is_empty() {
+                    branches.push(Self { end: End::Route(Arc::new(route)), ..Self::default() });
+                }
+                End::Branches(branches)
+            }
+        };
+    }
+
+    fn branches(&self) -> &[Self] {
+        if let End::Branches(branches) = &self.end { branches } else { &[] }
+    }
+
+    fn branches_mut(&mut self) -> &mut [Self] {
+        if let End::Branches(branches) = &mut self.end { branches } else { &mut [] }
+    }
+
+    /// Finds times, and joins stack traces, before all other stages.
+    pub fn find_times(&mut self, context: &StageContext) {
+        self.stages.insert(0, Box::new(find::FindTimes::new(context)));
+    }
+
+    /// Adds a stage without settings before all others.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for an unknown stage.
+    pub fn insert_first(&mut self, name: &str, context: &StageContext) -> Result<()> {
+        self.stages.insert(0, parse_stage(name, &Value::Null, context)?);
+        Ok(())
+    }
+
+    /// Whether a stage can keep lines, to give them back later.
+    pub fn can_keep(&self) -> bool {
+        self.stages.iter().any(|stage| stage.can_keep()) || self.branches().iter().any(Self::can_keep)
+    }
+
+    /// Lets stages learn from lines of `source` before they process them. With `is_past`, the lines were processed before a restart.
+    pub fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
+        self.stages.iter_mut().for_each(|stage| stage.learn(source, lines, is_past));
+        self.branches_mut().iter_mut().for_each(|branch| branch.learn(source, lines, is_past));
+    }
+
+    /// Processes a line. `None` if a stage drops or keeps it.
+    pub fn apply(&mut self, entry: Entry) -> Option<Entry> {
+        apply_all(&mut self.stages, entry)
+    }
+
+    /// Processes a line, and adds it to `out` once for each way behind the stages.
+    pub fn process(&mut self, entry: Entry, out: &mut Vec<Entry>) {
+        if let Some(entry) = self.apply(entry) {
+            self.end.send(entry, out);
+        } else if self.can_split() {
+            self.flush(Flush::SPLIT, out);
+        }
+    }
+
+    fn can_split(&self) -> bool {
+        self.stages.iter().any(|stage| stage.can_split())
+    }
+
+    /// Processes lines that stages have kept.
+    pub fn flush(&mut self, which: Flush, out: &mut Vec<Entry>) {
+        let mut kept = Vec::new();
+        for at in 0..self.stages.len() {
+            self.stages[at].flush(which, &mut kept);
+            for entry in kept.drain(..) {
+                if let Some(entry) = apply_all(&mut self.stages[at + 1..], entry) {
+                    self.end.send(entry, out);
+                }
+            }
+        }
+        self.branches_mut().iter_mut().for_each(|branch| branch.flush(which, out));
+    }
+
+    /// Offset of the oldest line of `source` that a stage keeps. From there the source must be read again after a crash.
+    pub fn kept_from(&self, source: SourceId) -> Option<u64> {
+        let own = self.stages.iter().filter_map(|stage| stage.kept_from(source));
+        own.chain(self.branches().iter().filter_map(|branch| branch.kept_from(source))).min()
+    }
+
+    /// Time for which sources must pause, since the last call.
+    pub fn take_pause(&mut self) -> Duration {
+        let own: Duration = self.stages.iter_mut().map(|stage| stage.take_pause()).sum();
+        own + self.branches_mut().iter_mut().map(Self::take_pause).sum::<Duration>()
+    }
+}
+
+impl End {
+    fn send(&mut self, mut entry: Entry, out: &mut Vec<Entry>) {
+        match self {
+            Self::All => out.push(entry),
+            Self::Route(route) => {
+                entry.route = Some(route.clone());
+                out.push(entry);
+            }
+            Self::Branches(branches) => {
+                let last = branches.len() - 1;
+                branches[..last].iter_mut().for_each(|branch| branch.process(entry.clone(), out));
+                branches[last].process(entry, out);
+            }
+        }
+    }
+}
+
+fn apply_all(stages: &mut [Box<dyn Stage>], entry: Entry) -> Option<Entry> {
+    stages.iter_mut().try_fold(entry, |entry, stage| stage.apply(entry))
+}
+
+pub const STAGE_NAMES: &[&str] = &[
+    "cri",
+    "decolorize",
+    "docker",
+    "drop",
+    "eventlogmessage",
+    "geoip",
+    "json",
+    "labelallow",
+    "labeldrop",
+    "labels",
+    "labels_from_metadata",
+    "limit",
+    "logfmt",
+    "luhn",
+    "match",
+    "metrics",
+    "multiline",
+    "output",
+    "pack",
+    "pattern",
+    "regex",
+    "relabel",
+    "replace",
+    "sampling",
+    "secretfilter",
+    "split_json",
+    "static_labels",
+    "structured_metadata",
+    "structured_metadata_drop",
+    "structured_metadata_regex",
+    "template",
+    "tenant",
+    "timestamp",
+    "transform",
+    "truncate",
+    "windowsevent",
+];
+
+fn parse_stage(name: &str, value: &Value, context: &StageContext) -> Result<Box<dyn Stage>> {
+    check_keys(name, value)?;
+    Ok(match name {
+        "cri" => {
+            let config = keys(name, value)?;
+            Box::new(containers::ContainerLines::new(containers::Format::Cri, &config, context))
+        }
+        "docker" => {
+            let config = settings::CriStageConfig::default();
+            Box::new(containers::ContainerLines::new(containers::Format::Docker, &config, context))
+        }
+        "decolorize" => Box::new(replace::Decolorize::new()?),
+        "drop" => Box::new(drop::Drop::new(&keys(name, value)?, context)?),
+        "eventlogmessage" => Box::new(windows::EventLogMessage::new(keys(name, value)?)),
+        "geoip" => Box::new(geoip::GeoIp::new(&keys(name, value)?)?),
+        "json" => Box::new(json::Json::new(&keys(name, value)?, context)?),
+        "labelallow" => Box::new(labels::LabelFilter::new(plain(value)?, true)),
+        "labeldrop" => Box::new(labels::LabelFilter::new(plain(value)?, false)),
+        "labels" => Box::new(labels::Labels::new(&plain(value)?)),
+        "labels_from_metadata" => Box::new(labels::MetadataLabels::new(&plain(value)?)),
+        "structured_metadata_drop" => Box::new(labels::MetadataFilter(plain(value)?)),
+        "structured_metadata_regex" => {
+            Box::new(labels::MatchingMetadata(GoRegex::new(&plain::<String>(value)?)?))
+        }
+        "pattern" => Box::new(extract::Regex::of_pattern(keys(name, value)?)?),
+        "split_json" => {
+            Box::new(split::SplitJson::new(keys::<settings::SplitStageConfig>(name, value)?.source))
+        }
+        "truncate" => Box::new(truncate::Truncate::new(keys(name, value)?)?),
+        "windowsevent" => Box::new(windows::WindowsEvent(keys(name, value)?)),
+        "relabel" => Box::new(labels::Relabel::new(&plain::<Vec<RelabelConfig>>(value)?)?),
+        "static_labels" => Box::new(labels::StaticLabels(plain(value)?)),
+        "structured_metadata" | "non_indexed_labels" => Box::new(labels::Metadata::new(&plain(value)?)),
+        "limit" => Box::new(limit::Limit::new(keys(name, value)?, context)?),
+        "sampling" => Box::new(limit::Sampling::new(&keys(name, value)?, context)?),
+        "logfmt" => Box::new(extract::Logfmt::new(&keys(name, value)?)?),
+        "luhn" => Box::new(luhn::Luhn::new(keys(name, value)?)?),
+        "regex" => Box::new(extract::Regex::new(&keys(name, value)?)?),
+        "match" => Box::new(matching::Match::new(&keys(name, value)?, context)?),
+        "metrics" => Box::new(metrics::Metrics::new(value, context)?),
+        "multiline" => Box::new(multiline::Multiline::new(&keys(name, value)?, context)?),
+        "output" => Box::new(labels::Output(keys(name, value)?)),
+        "pack" => Box::new(labels::Pack::new(keys(name, value)?, context)),
+        "tenant" => Box::new(labels::Tenant::new(keys(name, value)?)?),
+        "replace" => Box::new(replace::Replace::new(&keys(name, value)?, context)?),
+        "secretfilter" => Box::new(secrets::SecretFilter::new(keys(name, value)?)?),
+        "transform" => Box::new(transform::Transform::new(&keys(name, value)?, context)?),
+        "template" => Box::new(template::Template::new(&keys(name, value)?, context)?),
+        "timestamp" => Box::new(timestamp::Timestamp::new(&keys(name, value)?, context)?),
+        _ => {
+            let known = STAGE_NAMES.join(", ");
+            return Err(Error::invalid(format!("there is no such stage; there are {known}")));
+        }
+    })
+}
+
+/// Stages that choose lines or change them for good. With a misspelt key they would let through what the file keeps back.
+const CHOOSING: &[&str] =
+    &["drop", "limit", "luhn", "match", "replace", "sampling", "secretfilter", "tenant", "transform"];
+
+/// Refuses unknown keys in a stage that chooses lines.
+fn check_keys(name: &str, value: &Value) -> Result<()> {
+    let known = settings::STAGES.iter().find(|(stage, _)| *stage == name && CHOOSING.contains(stage));
+    let Some((_, known)) = known else { return Ok(()) };
+    let mut keys = value.as_object().into_iter().flat_map(serde_json::Map::keys);
+    match keys.find(|key| !known.iter().any(|setting| setting.name == **key)) {
+        Some(key) => Err(Error::invalid(format!(
+            "unknown key {key:?}, without which other lines would be sent than the file says; correct or remove it"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Settings of the stage `name`. Other keys have no effect, as in Promtail, and are logged.
+fn keys<T: DeserializeOwned>(name: &str, value: &Value) -> Result<T> {
+    let known = settings::STAGES.iter().find(|(stage, _)| *stage == name).map_or(&[][..], |(_, known)| known);
+    let mut used = serde_json::Map::new();
+    for (key, value) in value.as_object().into_iter().flatten() {
+        if !known.iter().any(|setting| setting.name == key) {
+            tracing::warn!(%key, "a key of a stage is not known and has no effect");
+        } else if !value.is_null() {
+            used.insert(key.clone(), value.clone());
+        }
+    }
+    plain(&Value::Object(used))
+}
+
+/// Settings of a stage whose keys are names that the user chooses.
+fn plain<T: DeserializeOwned>(value: &Value) -> Result<T> {
+    config::yaml::read(value.clone()).map_err(|error| Error::invalid(error.to_string()))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,135 @@
+//! `json`: extracts fields of a JSON object by JMESPath.
+
+use super::{Stage, StageContext};
+use crate::entry::{Entry, Value};
+use crate::stage::metrics::LineMetrics;
+use agent_config::JsonStageConfig;
+use base::{Error, Result};
+use model::go_regex::GoRegex;
+use std::sync::Arc;
+
+/// Reason for lines that are no JSON object.
+const MALFORMED: &str = "malformed_json";
+
+/// The stage `json`.
+pub struct Json {
+    fields: Vec<(Arc<str>, Expression)>,
+    further: Option<GoRegex>,
+    source: Option<String>,
+    drops_malformed: bool,
+    metrics: LineMetrics,
+}
+
+/// A JMESPath expression.
+enum Expression {
+    /// Names of nested fields, which most expressions are.
+    Path(Vec<String>),
+    Other(jmespath::Expression<'static>),
+}
+
+impl Json {
+    pub fn new(config: &JsonStageConfig, context: &StageContext) -> Result<Self> {
+        if config.expressions.0.is_empty() && config.regex.is_empty() {
+            return Err(Error::invalid("expressions: name at least one field"));
+        }
+        let fields = config.expressions.iter().map(|(name, text)| {
+            let text = if text.is_empty() { name } else { text };
+            Ok((Arc::from(name), Expression::parse(text)?))
+        });
+        Ok(Self {
+            fields: fields.collect::<Result<_>>()?,
+            further: super::extract::optional_regex(&config.regex)?,
+            source: Some(config.source.clone()).filter(|source| !source.is_empty()),
+            drops_malformed: config.drop_malformed,
+            metrics: context.metrics.clone(),
+        })
+    }
+}
+
+impl Stage for Json {
+    fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        let object = match &self.source {
+            None => serde_json::from_str(&entry.line),
+            Some(source) => match entry.extracted.text(source) {
+                Some(text) => serde_json::from_str(&text),
+                None => return Some(entry),
+            },
+        };
+        let Some(object) = object.ok().filter(serde_json::Value::is_object) else {
+            if self.drops_malformed {
+                self.metrics.count_dropped(MALFORMED);
+                return None;
+            }
+            return Some(entry);
+        };
+        if let (Some(regex), Some(fields)) = (&self.further, object.as_object()) {
+            for (name, value) in fields.iter().filter(|(name, _)| regex.is_match(name.as_bytes())) {
+                if let Some(value) = to_value(value.clone()) {
+                    entry.extracted.set(&Arc::from(name.as_str()), value);
+                }
+            }
+        }
+        for (name, expression) in &self.fields {
+            if let Some(value) = expression.find(&object) {
+                entry.extracted.set(name, value);
+            }
+        }
+        Some(entry)
+    }
+}
+
+impl Expression {
+    fn parse(text: &str) -> Result<Self> {
+        if let Some(path) = simple_path(text) {
+            return Ok(Self::Path(path));
+        }
+        let expression = jmespath::compile(text);
+        expression.map(Self::Other).map_err(|error| Error::invalid(format!("expression {text:?}: {error}")))
+    }
+
+    fn find(&self, object: &serde_json::Value) -> Option<Value> {
+        match self {
+            Self::Path(names) => {
+                let found = names.iter().try_fold(object, |value, name| value.get(name.as_str()));
+                found.and_then(|value| to_value(value.clone()))
+            }
+            Self::Other(expression) => {
+                let found = expression.search(object).ok()?;
+                to_value(serde_json::to_value(&*found).ok()?)
+            }
+        }
+    }
+}
+
+/// Objects and lists become JSON again.
+fn to_value(value: serde_json::Value) -> Option<Value> {
+    Some(match value {
+        serde_json::Value::Null => return None,
+        serde_json::Value::Bool(value) => Value::Bool(value),
+        serde_json::Value::Number(number) => Value::Number(number),
+        serde_json::Value::String(text) => Value::Text(text),
+        other => Value::Text(other.to_string()),
+    })
+}
+
+/// The names in an expression such as `a.b."c.d"`; `None` if it is anything else.
+fn simple_path(text: &str) -> Option<Vec<String>> {
+    let mut names = Vec::new();
+    let mut rest = text.trim();
+    loop {
+        let (name, tail) = match rest.strip_prefix('"') {
+            Some(quoted) => quoted.split_once('"').filter(|(name, _)| !name.contains('\\'))?,
+            None => {
+                let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
+                let end = rest.find(|c| !is_name(c)).unwrap_or(rest.len());
+                let is_start = |c: char| c.is_ascii_alphabetic() || c == '_';
+                rest.starts_with(is_start).then(|| rest.split_at(end))?
+            }
+        };
+        names.push(name.to_owned());
+        match tail.strip_prefix('.') {
+            Some(next) => rest = next,
+            None => return tail.is_empty().then_some(names),
+        }
+    }
+}

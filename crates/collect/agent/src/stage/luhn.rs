@@ -1,0 +1,78 @@
+//! `luhn`: replaces numbers with the check digit of credit cards.
+
+use super::Stage;
+use super::extract::{optional_regex, text_of};
+use crate::entry::{Entry, Value};
+use agent_config::LuhnStageConfig;
+use base::Result;
+use model::go_regex::GoRegex;
+use std::sync::Arc;
+
+/// The stage `luhn`.
+pub struct Luhn {
+    config: LuhnStageConfig,
+    skipped: Option<GoRegex>,
+}
+
+impl Luhn {
+    pub fn new(config: LuhnStageConfig) -> Result<Self> {
+        Ok(Self { skipped: optional_regex(&config.skip_regex)?, config })
+    }
+
+    /// `text` without card numbers; `None` if it has none.
+    fn replace(&self, text: &str) -> Option<String> {
+        let LuhnStageConfig { replacement, min_length, delimiters, .. } = &self.config;
+        let (mut out, mut copied) = (String::new(), 0);
+        let skipped = self.skipped.iter().flat_map(|regex| regex.compiled().find_iter(text.as_bytes()));
+        let skipped: Vec<_> = skipped.map(|found| found.range()).collect();
+        let mut start = 0;
+        while let Some(first) = text[start..].find(|c: char| c.is_ascii_digit()) {
+            start += first;
+            if let Some(skipped) = skipped.iter().find(|range| range.contains(&start)) {
+                start = text.ceil_char_boundary(skipped.end);
+                continue;
+            }
+            // Delimiters behind the last digit are no part of the number.
+            let is_part = |c: char| c.is_ascii_digit() || delimiters.contains(c);
+            let end = skipped.iter().map(|range| range.start).find(|end| *end > start);
+            let rest = &text[start..text.floor_char_boundary(end.unwrap_or(text.len()))];
+            let number = rest[..rest.find(|c| !is_part(c)).unwrap_or(rest.len())]
+                .trim_end_matches(|c: char| !c.is_ascii_digit());
+            let digits: Vec<u32> = number.chars().filter_map(|c| c.to_digit(10)).collect();
+            if digits.len() >= *min_length && has_check_digit(&digits) {
+                out.push_str(&text[copied..start]);
+                out.push_str(replacement);
+                copied = start + number.len();
+            }
+            start += number.len();
+        }
+        (copied > 0).then(|| out + &text[copied..])
+    }
+}
+
+/// Whether the last of `digits` is the check digit of the others.
+fn has_check_digit(digits: &[u32]) -> bool {
+    let sum: u32 = digits
+        .iter()
+        .rev()
+        .enumerate()
+        .map(|(at, digit)| match digit * 2 {
+            _ if at % 2 == 0 => *digit,
+            double if double > 9 => double - 9,
+            double => double,
+        })
+        .sum();
+    sum.is_multiple_of(10)
+}
+
+impl Stage for Luhn {
+    fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        let replaced = text_of(&entry, &self.config.source).and_then(|text| self.replace(&text));
+        match (replaced, self.config.source.as_str()) {
+            (None, _) => {}
+            (Some(text), "") => entry.line = text,
+            (Some(text), source) => entry.extracted.set(&Arc::from(source), Value::Text(text)),
+        }
+        Some(entry)
+    }
+}

@@ -1,0 +1,146 @@
+//! `match`: runs stages on lines that a selector in LogQL chooses, or drops these.
+
+use super::{Flush, Pipeline, Stage, StageContext};
+use crate::entry::{Entry, SourceId};
+use crate::stage::metrics::LineMetrics;
+use agent_config::MatchStageConfig;
+use base::{Error, Result};
+use model::{Labels, LabelsRef, Matcher, RowRef};
+use query::logql::parse::ast::Expr;
+use query::logql::run::pipeline::{Pipeline as Filter, PipelineOutput, Scratch, StreamPipeline};
+use std::collections::HashMap;
+use std::time::Duration;
+
+/// Streams for which the result of the selector is remembered.
+const STREAMS_MAX: usize = 10_000;
+
+/// Label that completes a selector for the parser of queries.
+const ANY_LABEL: &str = "__any__";
+
+/// The stage `match`.
+pub struct Match {
+    matchers: Vec<Matcher>,
+    /// Filters behind the selector; `None` if there are none.
+    filter: Option<Filter>,
+    scratch: Scratch,
+    streams: HashMap<Labels, StreamMatch>,
+    /// `None` if the chosen lines are dropped.
+    stages: Option<Pipeline>,
+    drop_reason: String,
+    metrics: LineMetrics,
+}
+
+/// Result of the selector for a stream.
+enum StreamMatch {
+    None,
+    All,
+    Some(Box<StreamPipeline>),
+}
+
+/// Reads a selector. Unlike a query, it may match streams that have none of its labels.
+fn parse(selector: &str) -> Result<Expr> {
+    let parsed = query::logql::parse(selector).map_err(|error| Error::invalid(error.to_string()));
+    let Some(matchers) = selector.trim_start().strip_prefix('{').filter(|_| parsed.is_err()) else {
+        return parsed;
+    };
+    let comma = if matchers.trim_start().starts_with('}') { "" } else { "," };
+    match query::logql::parse(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
+        Ok(Expr::Log(mut selector)) => {
+            selector.matchers.retain(|matcher| matcher.name != ANY_LABEL);
+            Ok(Expr::Log(selector))
+        }
+        _ => parsed,
+    }
+}
+
+impl Match {
+    pub fn new(config: &MatchStageConfig, context: &StageContext) -> Result<Self> {
+        let Expr::Log(selector) = parse(&config.selector)
+            .map_err(|error| Error::invalid(format!("selector {:?}: {error}", config.selector)))?
+        else {
+            return Err(Error::invalid(format!(
+                "selector {:?} must choose lines, not count them",
+                config.selector
+            )));
+        };
+        let filter = match selector.stages.as_slice() {
+            [] => None,
+            stages => Some(Filter::compile(stages, PipelineOutput::Lines)?),
+        };
+        let stages = match config.action.as_str() {
+            "keep" | "" => Some(Pipeline::parse(&config.stages, context)?),
+            "drop" if config.stages.is_empty() => None,
+            "drop" => return Err(Error::invalid("lines that are dropped cannot have stages")),
+            other => return Err(Error::invalid(format!("action must be keep or drop, not {other:?}"))),
+        };
+        Ok(Self {
+            matchers: selector.matchers,
+            filter,
+            scratch: Scratch::default(),
+            streams: HashMap::new(),
+            stages,
+            drop_reason: config.drop_counter_reason.clone(),
+            metrics: context.metrics.clone(),
+        })
+    }
+
+    fn is_chosen(&mut self, entry: &mut Entry) -> bool {
+        let labels = entry.labels.build();
+        if !self.streams.contains_key(&labels) {
+            if self.streams.len() >= STREAMS_MAX {
+                self.streams.clear();
+            }
+            let is_match = self.matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()));
+            let stream = match &self.filter {
+                _ if !is_match => StreamMatch::None,
+                None => StreamMatch::All,
+                Some(filter) => StreamMatch::Some(Box::new(filter.for_stream(&labels))),
+            };
+            self.streams.insert(labels.clone(), stream);
+        }
+        match self.streams.get(&labels) {
+            Some(StreamMatch::All) => true,
+            Some(StreamMatch::Some(filter)) => {
+                let body = entry.line.as_bytes();
+                let row = RowRef { ts_ns: entry.ts_ns, body, metadata: LabelsRef::EMPTY };
+                filter.line(&mut self.scratch, row).is_some()
+            }
+            Some(StreamMatch::None) | None => false,
+        }
+    }
+}
+
+impl Stage for Match {
+    fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        if !self.is_chosen(&mut entry) {
+            return Some(entry);
+        }
+        if let Some(stages) = &mut self.stages {
+            return stages.apply(entry);
+        }
+        self.metrics.count_dropped(&self.drop_reason);
+        None
+    }
+
+    fn can_keep(&self) -> bool {
+        self.stages.as_ref().is_some_and(Pipeline::can_keep)
+    }
+
+    fn can_split(&self) -> bool {
+        self.stages.as_ref().is_some_and(Pipeline::can_split)
+    }
+
+    fn flush(&mut self, which: Flush, out: &mut Vec<Entry>) {
+        if let Some(stages) = &mut self.stages {
+            stages.flush(which, out);
+        }
+    }
+
+    fn kept_from(&self, source: SourceId) -> Option<u64> {
+        self.stages.as_ref().and_then(|stages| stages.kept_from(source))
+    }
+
+    fn take_pause(&mut self) -> Duration {
+        self.stages.as_mut().map_or(Duration::ZERO, Pipeline::take_pause)
+    }
+}

@@ -1,0 +1,96 @@
+//! `multiline`: joins lines until one begins a new entry.
+
+use super::{Flush, Stage, StageContext};
+use crate::entry::{Entry, SourceId};
+use agent_config::MultilineStageConfig;
+use base::{Clock, Error, Result};
+use model::Labels;
+use model::go_regex::GoRegex;
+use std::collections::BTreeMap;
+
+/// Longest joined entry. Servers refuse longer lines.
+const ENTRY_BYTES_MAX: usize = 256 << 10;
+
+/// The stage `multiline`.
+pub struct Multiline {
+    first_line: GoRegex,
+    wait_ns: i64,
+    lines_max: usize,
+    clock: Clock,
+    /// Entries that may go on, by source and stream.
+    open: BTreeMap<(SourceId, Labels), OpenEntry>,
+}
+
+struct OpenEntry {
+    entry: Entry,
+    lines: usize,
+    /// Time of the last line, Unix nanoseconds.
+    changed_ns: i64,
+}
+
+impl OpenEntry {
+    /// The entry without empty lines at its end.
+    fn finish(mut self) -> Entry {
+        let length = self.entry.line.trim_end_matches('\n').len();
+        self.entry.line.truncate(length);
+        self.entry
+    }
+}
+
+impl Multiline {
+    pub fn new(config: &MultilineStageConfig, context: &StageContext) -> Result<Self> {
+        if config.firstline.is_empty() {
+            return Err(Error::invalid(
+                "firstline: name the regular expression for the first line of an entry",
+            ));
+        }
+        Ok(Self {
+            first_line: GoRegex::new(&config.firstline)?,
+            wait_ns: config.max_wait_time.ns(),
+            lines_max: config.max_lines.max(1),
+            clock: context.clock.clone(),
+            open: BTreeMap::new(),
+        })
+    }
+}
+
+impl Stage for Multiline {
+    fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        let changed_ns = self.clock.now_ns();
+        let key = (entry.source, entry.labels.build());
+        let is_first = self.first_line.is_match(entry.line.as_bytes());
+        if let Some(open) = self.open.get_mut(&key) {
+            let has_room =
+                open.lines < self.lines_max && open.entry.line.len() + entry.line.len() < ENTRY_BYTES_MAX;
+            if !is_first && has_room {
+                open.entry.line.push('\n');
+                open.entry.line.push_str(&entry.line);
+                open.lines += 1;
+                open.changed_ns = changed_ns;
+                return None;
+            }
+        }
+        let new = OpenEntry { entry, lines: 1, changed_ns };
+        self.open.insert(key, new).map(OpenEntry::finish)
+    }
+
+    fn can_keep(&self) -> bool {
+        true
+    }
+
+    fn flush(&mut self, which: Flush, out: &mut Vec<Entry>) {
+        let wait_ns = self.wait_ns;
+        let due = self.open.extract_if(.., |(source, _), open| match which {
+            Flush::Idle(now_ns) => now_ns.saturating_sub(open.changed_ns) >= wait_ns,
+            Flush::Source(ended) => *source == ended,
+            Flush::All => true,
+        });
+        out.extend(due.map(|(_, open)| open.finish()));
+    }
+
+    fn kept_from(&self, source: SourceId) -> Option<u64> {
+        let own =
+            self.open.range((source, Labels::default())..).take_while(|((other, _), _)| *other == source);
+        own.map(|(_, open)| open.entry.offset).min()
+    }
+}

@@ -1,0 +1,329 @@
+//! Configuration of the agent. Keys and defaults are those of Promtail, so that its files work as they are; the outbox and some
+//! sources have keys of their own.
+//!
+//! Sections in lists are described by [`ITEMS`], because the macro for settings only knows sections that stand once.
+
+mod kubernetes_state;
+mod machine;
+mod probes;
+mod processors;
+mod reference;
+mod sources;
+mod stages;
+
+pub use config::operator::*;
+pub use config::{SendTo, TextMap};
+pub use kubernetes_state::KubernetesStateConfig;
+pub use machine::*;
+pub use probes::*;
+pub use processors::*;
+pub use reference::reference_page;
+pub use sources::*;
+pub use stages::*;
+
+use base::setting::{Setting, settings};
+use base::unit::{ByteSize, MINUTE_NS, Period};
+use config::alerting::RelabelConfig;
+use config::client::{BasicAuthConfig, OAuth2Config, TlsClientConfig, client_settings};
+use config::cloud::{
+    AmazonIdentityConfig, AzureApplicationConfig, AzureEnvironmentConfig, AzureMachineConfig,
+    AzureTokenConfig, AzureWorkloadConfig, GoogleTokenConfig,
+};
+use config::kafka::{KafkaConsumerConfig, KafkaLinesConfig, KafkaProducerConfig};
+use config::kubernetes::KubernetesGroupConfig;
+use config::scrape::{GlobalConfig, ScrapeConfig};
+use std::collections::BTreeMap;
+
+settings! {
+    /// The configuration file of the agent.
+    pub struct AgentConfig {
+        /// HTTP server of the agent for `trefoil agent status`, metrics and reloads.
+        server: AgentServerConfig,
+        /// Servers that get all lines, each at its own pace.
+        clients: Vec<ClientConfig> = Vec::new(),
+        /// Older form of `clients` for a single server.
+        client: Option<ClientConfig> = None,
+        /// Positions file of Promtail.
+        positions: PositionsConfig,
+        /// Lines on the disk that wait for a server.
+        outbox: OutboxConfig,
+        /// Debug lines and unsampled spans, which stay on this machine until a server asks for them.
+        detail: DetailConfig,
+        /// Sources of lines.
+        scrape_configs: Vec<LogSourceConfig> = Vec::new(),
+        /// Metrics of this machine, under the names of node exporter.
+        host_metrics: HostMetricsConfig,
+        /// Further metrics of this machine, with the keys of `host_metrics`.
+        host_metrics_jobs: Vec<HostMetricsConfig> = Vec::new(),
+        /// Metrics of the containers on this machine, under the names of cAdvisor.
+        container_metrics: ContainerMetricsConfig,
+        /// Further metrics of containers, with the keys of `container_metrics`.
+        container_metrics_jobs: Vec<ContainerMetricsConfig> = Vec::new(),
+        /// Probes of other servers, under the names of blackbox exporter.
+        probes: ProbesConfig,
+        /// Further probes, with the keys of `probes`.
+        probes_jobs: Vec<ProbesConfig> = Vec::new(),
+        /// Programs whose metrics are scraped, with the keys of Prometheus.
+        prometheus: MetricSourcesConfig,
+        /// Objects of the Prometheus operator that say what is scraped.
+        prometheus_operator: PrometheusOperatorConfig,
+        /// Receivers for OTLP.
+        otlp: OtlpReceiverConfig,
+        /// Further receivers with ports of their own, and with the keys of `otlp`.
+        receivers: Vec<OtlpReceiverConfig> = Vec::new(),
+        /// Steps between sources and servers, for pipelines of their own.
+        processors: Vec<ProcessorConfig> = Vec::new(),
+        /// Agents in a cluster of Kubernetes that elect one of them and divide targets.
+        kubernetes_group: KubernetesGroupConfig,
+        /// State of the objects of a Kubernetes cluster, under the names of kube-state-metrics.
+        kubernetes_state: KubernetesStateConfig,
+        /// Limits on all sources together.
+        limits_config: AgentLimitsConfig,
+        /// Search for files.
+        target_config: TargetConfig,
+        /// Settings of all sources.
+        global: AgentGlobalConfig,
+    }
+}
+
+settings! {
+    /// HTTP server of the agent.
+    pub struct AgentServerConfig {
+        /// Do without the server.
+        disable: bool = false,
+        /// Address to listen on. Empty: all addresses.
+        http_listen_address: String = String::new(),
+        /// Port; 0 chooses a free one.
+        http_listen_port: u16 = 9080,
+        /// Lowest level of the agent's own log: `debug`, `info`, `warn` or `error`.
+        log_level: String = "info".to_owned(),
+        /// Allow reloads by `POST /reload`. SIGHUP always reloads.
+        enable_runtime_reload: bool = false,
+    }
+}
+
+client_settings! {
+    /// A server that gets lines.
+    pub struct ClientConfig {
+        /// Name in metrics and in the status. Empty: the host of the URL.
+        name: String = String::new(),
+        /// URL of the push API, such as `http://loki:3100/loki/api/v1/push`. Without a path, `/loki/api/v1/push` is meant.
+        url: String = String::new(),
+        /// Additional headers of each request.
+        #[serde(serialize_with = "config::headers::serialize")]
+        headers: TextMap = TextMap::default(),
+        /// Tenant of lines for which no stage chooses one, sent as `X-Scope-OrgID`.
+        tenant_id: String = String::new(),
+        /// Lines wait at most this long for others that are sent with them.
+        batchwait: Period = Period::seconds(1),
+        /// Size of a request, in bytes of text.
+        batchsize: ByteSize = ByteSize(1 << 20),
+        /// Pauses between two attempts. Attempts never end: lines wait in the outbox.
+        backoff_config: BackoffConfig = BackoffConfig::default(),
+        /// Drop lines that the server refuses with 429, instead of sending them again.
+        drop_rate_limited_batches: bool = false,
+        /// Labels that all streams get unless they have them.
+        external_labels: TextMap = TextMap::default(),
+        /// Time for a request.
+        timeout: Period = Period::seconds(10),
+        /// Kinds of data that the server gets: `logs`, `metrics` and `traces`. Empty: all.
+        signals: Vec<String> = Vec::new(),
+        /// URL for metrics in remote write. Empty: `/api/v1/write` of the same server.
+        metrics_url: String = String::new(),
+        /// URL for traces in OTLP. Empty: `/v1/traces` of the same server.
+        traces_url: String = String::new(),
+        /// URL of any other OTLP server, such as `http://collector:4318`, instead of `url`. Lines, traces and metrics in OTLP go to
+        /// `/v1/logs`, `/v1/traces` and `/v1/metrics` below it. Metrics that the agent scrapes need `metrics_url`, or the processor
+        /// `otlp` before this client.
+        otlp_url: String = String::new(),
+        /// Topics of Kafka that get the data, instead of `url`. `tenant_id` and `headers` become headers of the records.
+        kafka_producer: Option<KafkaProducerConfig> = None,
+        /// Time between two reports about this agent, from which a server of Trefoil lists its agents. 0: no reports.
+        report_interval: Period = Period::seconds(30),
+        /// Signature for Amazon Managed Service for Prometheus. `{}` takes the credentials of the environment or this machine.
+        sigv4: Option<AmazonIdentityConfig> = None,
+        /// Tokens for Azure Monitor.
+        azuread: Option<AzureTokenConfig> = None,
+        /// Tokens for Google Cloud Monitoring. `{}` takes the credentials of the environment or this machine.
+        google_iam: Option<GoogleTokenConfig> = None,
+    }
+}
+
+impl ClientConfig {
+    /// URL by which the server is known.
+    pub fn server_url(&self) -> &str {
+        match &self.kafka_producer {
+            Some(kafka) => kafka.brokers.first().map_or("", String::as_str),
+            None if self.otlp_url.is_empty() => &self.url,
+            None => &self.otlp_url,
+        }
+    }
+
+    /// Whether the server takes logs in OTLP, and not as lines.
+    pub fn takes_otlp_logs(&self) -> bool {
+        self.kafka_producer
+            .as_ref()
+            .map_or(!self.otlp_url.is_empty(), |kafka| kafka.logs.encoding.starts_with("otlp"))
+    }
+
+    /// Whether the server takes remote write.
+    pub fn takes_remote_write(&self) -> bool {
+        match &self.kafka_producer {
+            Some(kafka) => kafka.metrics.encoding.is_empty(),
+            None => self.otlp_url.is_empty() || !self.metrics_url.is_empty(),
+        }
+    }
+}
+
+settings! {
+    /// Pauses between attempts.
+    pub struct BackoffConfig {
+        /// First pause. Each further one is twice as long.
+        min_period: Period = Period(500_000_000),
+        /// Longest pause.
+        max_period: Period = Period(5 * MINUTE_NS),
+    }
+}
+
+settings! {
+    /// Positions file of Promtail. The agent keeps its own positions in the outbox; it takes over this file at its first start,
+    /// and keeps it up to date.
+    pub struct PositionsConfig {
+        /// Path of the file. Empty: none.
+        filename: String = String::new(),
+        /// Time between two updates.
+        sync_period: Period = Period::seconds(10),
+        /// Places with positions of other agents, which are taken over at the first start: files of Promtail, and the folders of
+        /// Alloy (`--storage.path`) and of the Collector's extension `file_storage`.
+        take_over: Vec<String> = Vec::new(),
+    }
+}
+
+settings! {
+    /// Lines on the disk that wait for a server.
+    pub struct OutboxConfig {
+        /// Directory. Empty: `trefoil-agent` beside the positions file, or `data/agent`.
+        directory: String = String::new(),
+        /// Maximum size on the disk. Beyond it, `when_full` says what happens.
+        max_size: ByteSize = ByteSize(2 << 30),
+        /// `drop`: remove the oldest lines of the least important sources and levels, and count them. `wait`: stop reading, which
+        /// loses nothing as long as the files stay.
+        when_full: String = "drop".to_owned(),
+    }
+}
+
+settings! {
+    /// Debug lines and unsampled spans, which stay on this machine until a server asks for them. Changes need a restart.
+    pub struct DetailConfig {
+        /// Keep detail in `detail` in the directory of the outbox.
+        enabled: bool = false,
+        /// Keep lines of the levels debug and trace here instead of sending them.
+        debug_lines: bool = true,
+        /// Keep spans that tail sampling does not choose here instead of dropping them.
+        unsampled_spans: bool = true,
+        /// Maximum size on the disk, compressed. Beyond it, the oldest detail is removed.
+        max_size: ByteSize = ByteSize(1 << 30),
+        /// Time after which detail is removed.
+        retention: Period = Period::seconds(24 * 3600),
+    }
+}
+
+settings! {
+    /// Limits on all sources together.
+    pub struct AgentLimitsConfig {
+        /// Limit the number of lines in a second.
+        readline_rate_enabled: bool = false,
+        /// Lines in a second.
+        readline_rate: f64 = 10_000.0,
+        /// Lines at once.
+        readline_burst: f64 = 10_000.0,
+        /// Drop further lines. Otherwise they are read later.
+        readline_rate_drop: bool = true,
+        /// Longest line; 0 means 256 KB, beyond which lines are split.
+        max_line_size: ByteSize = ByteSize(0),
+        /// Cut lines that are longer than `max_line_size`. Otherwise they are dropped.
+        max_line_size_truncate: bool = false,
+    }
+}
+
+settings! {
+    /// Search for files.
+    pub struct TargetConfig {
+        /// Time between two searches for new files.
+        sync_period: Period = Period::seconds(10),
+    }
+}
+
+settings! {
+    /// Settings of all sources.
+    pub struct AgentGlobalConfig {
+        /// Time between two looks at a file.
+        file_watch_config: FileWatchConfig,
+    }
+}
+
+settings! {
+    /// Time between two looks at a file.
+    pub struct FileWatchConfig {
+        /// Shortest time, for files that grow.
+        min_poll_frequency: Period = Period(250_000_000),
+        /// Longest time, for files that rest.
+        max_poll_frequency: Period = Period::seconds(1),
+    }
+}
+
+settings! {
+    /// Programs whose metrics are scraped.
+    pub struct MetricSourcesConfig {
+        /// Defaults of `scrape_configs`, as in Prometheus. All series that the agent scrapes or measures get those `external_labels`
+        /// that they do not have; series that programs send get none.
+        global: GlobalConfig = GlobalConfig::default(),
+        /// Jobs, as in Prometheus.
+        scrape_configs: Vec<ScrapeConfig> = Vec::new(),
+        /// Names of the clients and processors that get the samples of a job, by its `job_name`. Those of other jobs go to all clients.
+        send_to: BTreeMap<String, SendTo> = BTreeMap::new(),
+        /// Names of the jobs whose targets are divided among the members of `kubernetes_group`, which must all have these jobs.
+        divided_jobs: Vec<String> = Vec::new(),
+    }
+}
+
+/// Sections in lists, by the key of the list.
+pub const ITEMS: &[(&str, &[Setting])] = &[
+    ("clients", ClientConfig::SETTINGS),
+    ("client", ClientConfig::SETTINGS),
+    ("backoff_config", BackoffConfig::SETTINGS),
+    ("basic_auth", BasicAuthConfig::SETTINGS),
+    ("oauth2", OAuth2Config::SETTINGS),
+    ("tls_config", TlsClientConfig::SETTINGS),
+    ("sigv4", AmazonIdentityConfig::SETTINGS),
+    ("azuread", AzureTokenConfig::SETTINGS),
+    ("managed_identity", AzureMachineConfig::SETTINGS),
+    ("workload_identity", AzureWorkloadConfig::SETTINGS),
+    ("oauth", AzureApplicationConfig::SETTINGS),
+    ("sdk", AzureEnvironmentConfig::SETTINGS),
+    ("google_iam", GoogleTokenConfig::SETTINGS),
+    ("scrape_configs", LogSourceConfig::SETTINGS),
+    ("static_configs", StaticLogsConfig::SETTINGS),
+    ("relabel_configs", RelabelConfig::SETTINGS),
+    ("file_sd_configs", TargetFilesConfig::SETTINGS),
+    ("journal", JournalConfig::SETTINGS),
+    ("syslog", SyslogConfig::SETTINGS),
+    ("loki_push_api", LokiPushConfig::SETTINGS),
+    ("kubernetes_events", KubernetesEventsConfig::SETTINGS),
+    ("kubernetes_logs", PodLogsConfig::SETTINGS),
+    ("kafka", KafkaLinesConfig::SETTINGS),
+    ("kafka_consumer", KafkaConsumerConfig::SETTINGS),
+    ("kafka_producer", KafkaProducerConfig::SETTINGS),
+    ("command", CommandConfig::SETTINGS),
+    ("kubernetes_sd_configs", KubernetesLogsConfig::SETTINGS),
+    ("docker_sd_configs", DockerLogsConfig::SETTINGS),
+    ("host_metrics_jobs", HostMetricsConfig::SETTINGS),
+    ("container_metrics_jobs", ContainerMetricsConfig::SETTINGS),
+    ("probes_jobs", ProbesConfig::SETTINGS),
+    ("probes.targets", ProbeTargetConfig::SETTINGS),
+    ("probes.modules", ProbeModuleConfig::SETTINGS),
+    ("probes.modules.http.fail_if_header_matches", HeaderMatchConfig::SETTINGS),
+    ("probes.modules.tcp.query_response", QueryResponseConfig::SETTINGS),
+    ("receivers", OtlpReceiverConfig::SETTINGS),
+    ("processors", ProcessorConfig::SETTINGS),
+];

@@ -1,0 +1,304 @@
+//! Sources of lines: the entries of `scrape_configs`.
+
+use crate::{SendTo, TextMap};
+use base::setting::settings;
+use base::unit::{ByteSize, HOUR_NS, Period};
+use config::alerting::RelabelConfig;
+use config::client::client_settings;
+use config::discovery::{FilterConfig, KubernetesNamespacesConfig, KubernetesSelectorConfig};
+use config::tls::TlsConfig;
+
+settings! {
+    /// A source of lines. One of `static_configs`, `file_sd_configs`, `kubernetes_sd_configs`, `docker_sd_configs`, `journal`,
+    /// `syslog`, `loki_push_api`, `kafka`, `kubernetes_logs`, `kubernetes_events`, `command` and `stdin` says where they come from.
+    pub struct LogSourceConfig {
+        /// Name in metrics and in the status. Positions belong to this name.
+        job_name: String = String::new(),
+        /// Stages that parse and change lines, in this order.
+        pipeline_stages: Vec<serde_json::Value> = Vec::new(),
+        /// Changes of labels before the stages, which can also drop a source.
+        relabel_configs: Vec<RelabelConfig> = Vec::new(),
+        /// Files on this machine.
+        static_configs: Vec<StaticLogsConfig> = Vec::new(),
+        /// Files that list sources, in YAML or JSON.
+        file_sd_configs: Vec<TargetFilesConfig> = Vec::new(),
+        /// Pods of this node, found by their log files, with the labels that the API server knows.
+        kubernetes_sd_configs: Vec<KubernetesLogsConfig> = Vec::new(),
+        /// Docker containers of this machine, found by their log files.
+        docker_sd_configs: Vec<DockerLogsConfig> = Vec::new(),
+        /// The journal of systemd.
+        journal: Option<JournalConfig> = None,
+        /// Messages in syslog's formats.
+        syslog: Option<SyslogConfig> = None,
+        /// Pushes of other agents.
+        loki_push_api: Option<LokiPushConfig> = None,
+        /// Records of Kafka, each a line.
+        kafka: Option<config::kafka::KafkaLinesConfig> = None,
+        /// Events of a Kubernetes cluster.
+        kubernetes_events: Option<KubernetesEventsConfig> = None,
+        /// Logs of pods, read through the API server instead of their files.
+        kubernetes_logs: Option<PodLogsConfig> = None,
+        /// Output of a command.
+        command: Option<CommandConfig> = None,
+        /// Labels of lines from standard input.
+        stdin: Option<TextMap> = None,
+        /// Compressed files.
+        decompression: DecompressionConfig,
+        /// Encoding of files, such as `windows-1252`. Empty: found out.
+        encoding: String = String::new(),
+        /// Use the time that is written in a line, wherever it stands and however it is spelled, and join stack traces. Otherwise
+        /// lines have the time of reading them, unless a stage sets it.
+        find_times: bool = false,
+        /// Leave out the lines that files already have when the agent looks for them for the first time.
+        start_at_end: bool = false,
+        /// Importance when the outbox is full: `low`, `normal` or `high`. Lines of less important sources are dropped first.
+        importance: String = "normal".to_owned(),
+        /// Names of the clients and processors that get the lines. By default all clients do.
+        send_to: Option<SendTo> = None,
+    }
+}
+
+settings! {
+    /// Files with common labels.
+    pub struct StaticLogsConfig {
+        /// Not needed; files are always those of this machine.
+        targets: Vec<String> = Vec::new(),
+        /// Labels of all lines. `__path__` is a file, a folder or a pattern, `__path_exclude__` a pattern of files to leave out.
+        labels: TextMap = TextMap::default(),
+    }
+}
+
+settings! {
+    /// Files that list sources.
+    pub struct TargetFilesConfig {
+        /// Paths and patterns.
+        files: Vec<String> = Vec::new(),
+        /// Time between two looks at the files.
+        refresh_interval: Period = Period::seconds(300),
+    }
+}
+
+client_settings! {
+    /// Pods of this node. Names of namespaces, pods and containers are read from the paths of their log files. Labels and annotations
+    /// of pods come from the API server, if there is one.
+    pub struct KubernetesLogsConfig {
+        /// Only `pod` is useful for logs.
+        role: String = "pod".to_owned(),
+        /// Folder with the log files of pods.
+        directory: String = "/var/log/pods".to_owned(),
+        /// URL of the API server, which knows the labels and annotations of pods. Empty: that of the cluster in which the agent runs.
+        api_server: String = String::new(),
+        /// File with the address and credentials of the API server.
+        kubeconfig_file: String = String::new(),
+        /// Namespaces whose pods are read.
+        namespaces: KubernetesNamespacesConfig = KubernetesNamespacesConfig::default(),
+        /// Restrictions on the pods whose labels are asked for. Without any, these are the pods of this node.
+        selectors: Vec<KubernetesSelectorConfig> = Vec::new(),
+    }
+}
+
+client_settings! {
+    /// Events of a Kubernetes cluster, one line each. With `kubernetes_group`, only the elected agent reads them.
+    pub struct KubernetesEventsConfig {
+        /// `logfmt` or `json`.
+        format: String = "logfmt".to_owned(),
+        /// Namespaces whose events are read. Empty: all.
+        namespaces: Vec<String> = Vec::new(),
+        /// Labels of all lines. `namespace` is that of the event.
+        labels: TextMap = TextMap::default(),
+        /// URL of the API server. Empty: that of the cluster in which the agent runs.
+        api_server: String = String::new(),
+        /// File with the address and credentials of the API server.
+        kubeconfig_file: String = String::new(),
+    }
+}
+
+client_settings! {
+    /// Logs of pods, read through the API server: those of the node in the variable `NODE_NAME`, or of the whole cluster without it.
+    /// The agent needs the verbs `list` and `watch` for `pods`, and `get` for `pods/log`.
+    pub struct PodLogsConfig {
+        /// Namespaces whose pods are read. Empty: all.
+        namespaces: Vec<String> = Vec::new(),
+        /// Labels that the pods must have, such as `app=shop,tier!=test`.
+        label_selector: String = String::new(),
+        /// Labels of all lines. Without `relabel_configs`, they also have `namespace`, `pod` and `container`.
+        labels: TextMap = TextMap::default(),
+        /// URL of the API server. Empty: that of the cluster in which the agent runs.
+        api_server: String = String::new(),
+        /// File with the address and credentials of the API server.
+        kubeconfig_file: String = String::new(),
+    }
+}
+
+settings! {
+    /// Docker containers of this machine, whose logging driver is `json-file`.
+    pub struct DockerLogsConfig {
+        /// Not needed; containers are always those of this machine.
+        host: String = String::new(),
+        /// Folder with the files of containers.
+        directory: String = "/var/lib/docker/containers".to_owned(),
+        /// Conditions on containers, as in `docker ps --filter`: `label`, `name`, `id`, `status` and `network`. All must hold.
+        filters: Vec<FilterConfig> = Vec::new(),
+        /// Time between two searches for containers.
+        refresh_interval: Period = Period::seconds(60),
+    }
+}
+
+settings! {
+    /// Compressed files.
+    pub struct DecompressionConfig {
+        /// Read compressed files that the patterns name.
+        enabled: bool = false,
+        /// Wait this long after the last change of a compressed file.
+        initial_delay: Period = Period(0),
+        /// Not needed; the format is found out.
+        format: String = String::new(),
+    }
+}
+
+settings! {
+    /// The journal of systemd, read by `journalctl`. All fields of an entry are labels such as `__journal__systemd_unit` during
+    /// relabelling.
+    pub struct JournalConfig {
+        /// Send all fields of an entry as JSON instead of its text.
+        json: bool = false,
+        /// Age of the oldest entries at the first start.
+        max_age: Period = Period(7 * HOUR_NS),
+        /// Labels of all lines.
+        labels: TextMap = TextMap::default(),
+        /// Folder of the journal. Empty: that of this machine.
+        path: String = String::new(),
+        /// Filters such as `_TRANSPORT=kernel`, separated by spaces.
+        matches: String = String::new(),
+    }
+}
+
+settings! {
+    /// Messages in syslog's formats.
+    pub struct SyslogConfig {
+        /// Address and port to listen on.
+        listen_address: String = String::new(),
+        /// `tcp` or `udp`.
+        listen_protocol: String = "tcp".to_owned(),
+        /// TLS of TCP connections.
+        tls_config: TlsConfig,
+        /// Connections are closed when they are silent for this long.
+        idle_timeout: Period = Period::seconds(120),
+        /// Make structured data labels such as `__syslog_message_sd_example_99999_test`.
+        label_structured_data: bool = false,
+        /// Labels of all lines.
+        labels: TextMap = TextMap::default(),
+        /// Use the time in the message.
+        use_incoming_timestamp: bool = false,
+        /// Send the whole message instead of its text.
+        use_rfc5424_message: bool = false,
+        /// Longest message in bytes.
+        max_message_length: ByteSize = ByteSize(8192),
+        /// `rfc5424` or `rfc3164`. Both formats are recognised whatever this says.
+        syslog_format: String = "rfc5424".to_owned(),
+    }
+}
+
+settings! {
+    /// Pushes of other agents, on a port of their own.
+    pub struct LokiPushConfig {
+        /// Address and port.
+        server: PushServerConfig,
+        /// Labels of all lines.
+        labels: TextMap = TextMap::default(),
+        /// Keep the times of lines.
+        use_incoming_timestamp: bool = false,
+    }
+}
+
+settings! {
+    /// Address and port for pushes.
+    pub struct PushServerConfig {
+        /// Address to listen on. Empty: all addresses.
+        http_listen_address: String = String::new(),
+        /// Port.
+        http_listen_port: u16 = 3500,
+    }
+}
+
+settings! {
+    /// Output of a command.
+    pub struct CommandConfig {
+        /// Program with its arguments. It runs without a shell.
+        run: Vec<String> = Vec::new(),
+        /// Labels of all lines; `stream` is added.
+        labels: TextMap = TextMap::default(),
+        /// Time between the end of the command and its next start.
+        interval: Period = Period::seconds(60),
+    }
+}
+
+settings! {
+    /// Receivers for OTLP, and for spans of Jaeger's and Zipkin's clients. Logs pass through the outbox as lines; metrics and traces
+    /// are sent on as they are.
+    pub struct OtlpReceiverConfig {
+        /// Name in the status. Each of several receivers needs one.
+        name: String = "otlp".to_owned(),
+        /// Names of the clients and processors that get the data. By default all clients do.
+        send_to: Option<SendTo> = None,
+        /// Address to listen on. Empty: this machine only.
+        listen_address: String = String::new(),
+        /// Port for HTTP, usually 4318; 0 turns it off.
+        http_port: u16 = 0,
+        /// Port for gRPC, usually 4317; 0 turns it off.
+        grpc_port: u16 = 0,
+        /// Port for clients of Zipkin, usually 9411; 0 turns it off. Each of the ports for HTTP and gRPC takes all protocols.
+        zipkin_port: u16 = 0,
+        /// Port for Jaeger's Thrift over HTTP, usually 14268; 0 turns it off.
+        jaeger_http_port: u16 = 0,
+        /// Port for Jaeger's gRPC, usually 14250; 0 turns it off.
+        jaeger_grpc_port: u16 = 0,
+        /// UDP port for packets of Jaeger's older clients, usually 6831; 0 turns it off.
+        jaeger_udp_port: u16 = 0,
+        /// UDP port for packets in Thrift's binary encoding, usually 6832, which Jaeger's client for Node.js sends; 0 turns it off. Both
+        /// UDP ports take both encodings.
+        jaeger_binary_port: u16 = 0,
+        /// Sites whose pages may send data from browsers (CORS), such as `https://shop.example`; `*` stands for any text.
+        allowed_origins: Vec<String> = Vec::new(),
+        /// Topics of Kafka that are read.
+        kafka_consumer: Option<config::kafka::KafkaConsumerConfig> = None,
+        /// Choice of traces. By default all are sent.
+        sampling: TraceSamplingConfig,
+    }
+}
+
+settings! {
+    /// Choice of traces by all their spans. Those with errors are always sent.
+    pub struct TraceSamplingConfig {
+        /// Share of the other traces, in percent.
+        percent: f64 = 100.0,
+        /// Spans in a second that this agent sends: the share of the other traces sinks below `percent` as far as needed, and rises
+        /// again. 0: no budget.
+        spans_per_second: u64 = 0,
+        /// Traces that take at least this long are always sent; 0 turns this off.
+        slower_than: Period = Period(0),
+        /// Addresses of all agents of a group, such as `agents.monitoring:4318`, with their `http_port`. Each decides on some of the traces
+        /// and gets all their spans, to whichever agent programs send them. A name can stand for several agents.
+        group: Vec<String> = Vec::new(),
+        /// Time in which the spans of a trace must arrive.
+        decision_wait: Period = Period::seconds(10),
+        /// Maximum size of the spans that wait. Older ones are decided on earlier.
+        memory: ByteSize = ByteSize(64 << 20),
+    }
+}
+
+impl OtlpReceiverConfig {
+    /// Whether any port is open.
+    pub fn is_enabled(&self) -> bool {
+        let ports = [
+            self.http_port,
+            self.grpc_port,
+            self.zipkin_port,
+            self.jaeger_http_port,
+            self.jaeger_grpc_port,
+            self.jaeger_udp_port,
+            self.jaeger_binary_port,
+        ];
+        ports.iter().any(|port| *port != 0) || self.kafka_consumer.is_some()
+    }
+}

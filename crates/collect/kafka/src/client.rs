@@ -1,0 +1,178 @@
+//! Requests to the brokers of a cluster, over connections that are kept.
+
+use crate::connection::Connection;
+use crate::protocol::Request;
+use crate::protocol::log::{Layout, Metadata};
+use crate::sasl::Sasl;
+use base::{Error, Result};
+use config::client::TlsClientConfig;
+use config::kafka::{KafkaAuthenticationConfig, KafkaSaslConfig};
+use parking_lot::Mutex;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Time for opening a connection, and for an answer beyond the time for which the request lets the broker wait.
+const TIMEOUT: Duration = Duration::from_secs(15);
+/// Connections that are kept while no request uses them.
+const IDLE_MAX: usize = 128;
+
+/// A client of one cluster.
+pub struct Client {
+    seeds: Vec<String>,
+    id: String,
+    tls: Option<TlsClientConfig>,
+    sasl: Option<Sasl>,
+    /// Brokers that are asked about the cluster, the one that answered last first.
+    known: Mutex<Vec<String>>,
+    idle: Mutex<Vec<(String, Connection)>>,
+}
+
+/// Milliseconds as requests have them.
+pub fn ms(duration: Duration) -> i32 {
+    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
+}
+
+impl Client {
+    /// Checks the settings. Opens no connection.
+    pub fn new(brokers: &[String], id: &str, authentication: &KafkaAuthenticationConfig) -> Result<Self> {
+        let seeds = brokers.iter().flat_map(|list| list.split(',')).map(seed).collect::<Result<Vec<_>>>()?;
+        if seeds.is_empty() {
+            return Err(Error::invalid("brokers: name at least one, such as kafka:9092"));
+        }
+        let (tls, sasl) = security(authentication)?;
+        tls.as_ref().map(connect::client_config).transpose()?;
+        Ok(Self {
+            known: Mutex::new(seeds.clone()),
+            seeds,
+            id: id.to_owned(),
+            tls,
+            sasl,
+            idle: Mutex::default(),
+        })
+    }
+
+    /// Sends `request` to the broker at `address`.
+    pub async fn call<R: Request>(&self, address: &str, request: &R) -> Result<R::Answer> {
+        self.call_waiting(address, request, Duration::ZERO).await
+    }
+
+    /// Sends a request whose answer the broker may hold back for `wait`.
+    pub async fn call_waiting<R: Request>(
+        &self,
+        address: &str,
+        request: &R,
+        wait: Duration,
+    ) -> Result<R::Answer> {
+        let failed = |error: Error| Error::unavailable(format!("broker {address}: {error}"));
+        let silent = |_| failed(Error::unavailable(format!("no answer to {} in time", R::NAME)));
+        let mut kept = self.take_idle(address);
+        loop {
+            let is_new = kept.is_none();
+            let mut connection = match kept.take() {
+                Some(connection) => connection,
+                None => {
+                    timeout(TIMEOUT, Box::pin(self.open(address))).await.map_err(silent)?.map_err(failed)?
+                }
+            };
+            match timeout(TIMEOUT + wait, connection.call(request)).await.map_err(silent)? {
+                Ok(answer) => {
+                    self.keep(address, connection);
+                    return Ok(answer);
+                }
+                Err(error) if is_new => return Err(failed(error)),
+                // Brokers close connections that are idle, or whose token has expired.
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Sends `request` to one broker after the other, until one answers.
+    pub async fn call_any<R: Request>(&self, request: &R) -> Result<R::Answer> {
+        let (known, mut first_error) = (self.known.lock().clone(), None);
+        for address in known {
+            match self.call(&address, request).await {
+                Ok(answer) => {
+                    self.known.lock().sort_by_key(|other| *other != address);
+                    return Ok(answer);
+                }
+                Err(error) => _ = first_error.get_or_insert(error),
+            }
+        }
+        Err(first_error.unwrap_or_else(|| Error::bug("no broker is known")))
+    }
+
+    /// Partitions and leaders of `topics`, or of all.
+    pub async fn layout(&self, topics: Option<&[String]>, creates_topics: bool) -> Result<Layout> {
+        let layout = self.call_any(&Metadata { topics, creates_topics }).await?;
+        let mut known = self.known.lock();
+        known.retain(|address| self.seeds.contains(address) || layout.brokers.contains(address));
+        for address in &layout.brokers {
+            if !known.contains(address) {
+                known.push(address.clone());
+            }
+        }
+        Ok(layout)
+    }
+
+    async fn open(&self, address: &str) -> Result<Connection> {
+        let mut connection = Connection::open(address, self.tls.as_ref(), &self.id).await?;
+        if let Some(sasl) = &self.sasl {
+            sasl.authenticate(&mut connection).await?;
+        }
+        Ok(connection)
+    }
+
+    fn take_idle(&self, address: &str) -> Option<Connection> {
+        let mut idle = self.idle.lock();
+        let at = idle.iter().rposition(|(other, _)| other == address)?;
+        Some(idle.remove(at).1)
+    }
+
+    fn keep(&self, address: &str, connection: Connection) {
+        let mut idle = self.idle.lock();
+        if idle.len() >= IDLE_MAX {
+            idle.remove(0);
+        }
+        idle.push((address.to_owned(), connection));
+    }
+}
+
+/// The address of a broker in the configuration, with Kafka's port if it has none.
+fn seed(text: &str) -> Result<String> {
+    let text = text.trim();
+    match text.rsplit_once(':') {
+        None if !text.is_empty() => Ok(format!("{text}:9092")),
+        Some((host, port))
+            if !host.is_empty() && !host.contains(['/', '@']) && port.parse::<u16>().is_ok() =>
+        {
+            Ok(text.to_owned())
+        }
+        _ => Err(Error::invalid(format!(
+            "brokers: {:?} is not host:port, such as kafka:9092",
+            base::masked::url(text)
+        ))),
+    }
+}
+
+/// Encryption and credentials that `config` asks for.
+fn security(config: &KafkaAuthenticationConfig) -> Result<(Option<TlsClientConfig>, Option<Sasl>)> {
+    let (sasl, mut tls) = (&config.sasl_config, config.tls_config.clone());
+    let inline = [
+        (&mut tls.ca_file, &sasl.ca_file),
+        (&mut tls.cert_file, &sasl.cert_file),
+        (&mut tls.key_file, &sasl.key_file),
+        (&mut tls.server_name, &sasl.server_name),
+    ];
+    inline.into_iter().filter(|(_, text)| !text.is_empty()).for_each(|(key, text)| key.clone_from(text));
+    tls.insecure_skip_verify |= sasl.insecure_skip_verify;
+    let (has_tls, has_sasl) = match config.r#type.as_str() {
+        "" => (sasl.use_tls || tls != TlsClientConfig::default(), *sasl != KafkaSaslConfig::default()),
+        "none" => (false, false),
+        "ssl" => (true, false),
+        "sasl" => (sasl.use_tls || config.tls_config != TlsClientConfig::default(), true),
+        other => {
+            return Err(Error::invalid(format!("authentication.type is none, ssl or sasl, not {other:?}")));
+        }
+    };
+    Ok((has_tls.then_some(tls), has_sasl.then(|| Sasl::new(sasl)).transpose()?))
+}

@@ -1,0 +1,232 @@
+//! A member of a consumer group: joins it, reads its share of the partitions until the group changes, and joins again.
+
+mod assign;
+mod broken;
+mod delivery;
+mod metrics;
+mod partition;
+mod session;
+mod topics;
+
+pub use delivery::Delivery;
+
+use crate::client::{Client, ms};
+use crate::connection::ANSWER_BYTES_MAX;
+use crate::protocol::group::{Assignment, FindCoordinator, JoinGroup, LeaveGroup, Member, SyncGroup};
+use crate::protocol::log::End;
+use crate::protocol::{Code, PartitionId};
+use base::metrics::Registry;
+use base::{Backoff, Error, Result};
+use broken::BrokenRecords;
+use config::kafka::KafkaConsumerConfig;
+use metrics::{Failure, Metrics};
+use model::Tenant;
+use session::Session;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::pin::{Pin, pin};
+use std::time::Duration;
+use topics::Topics;
+use wire::port::{PushError, PushOutcome};
+
+/// Time that members have to finish their work and join again.
+const REBALANCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time for saying goodbye to the coordinator.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Stores what a consumer reads.
+#[async_trait::async_trait]
+pub trait Handler: Send + Sync {
+    /// Returns when the rows of `delivery` will survive a crash.
+    ///
+    /// # Errors
+    /// Nothing was stored. After 400, 413 and 422 the records are tried in smaller parts, and those that fail alone are kept aside.
+    /// After any other status they are given again.
+    async fn store(&self, delivery: &Delivery<'_>) -> std::result::Result<PushOutcome, PushError>;
+
+    /// Whether samples of several records may be stored as one request. A request is taken to come from one replica of a Prometheus.
+    fn merges_samples(&self, _tenant: Option<&Tenant>) -> bool {
+        false
+    }
+
+    /// The last [`Delivery::position`] of a partition, if the handler stores it together with the rows.
+    fn position(&self, _topic: &str, _partition: i32) -> Option<String> {
+        None
+    }
+
+    /// Tells of a failure that keeps records from being read.
+    fn note_error(&self, _error: &str) {}
+}
+
+/// A consumer with checked settings.
+pub struct Consumer {
+    config: KafkaConsumerConfig,
+    client: Client,
+    topics: Topics,
+    initial_offset: End,
+    assignors: Vec<&'static str>,
+    tenant: Option<Tenant>,
+    broken: BrokenRecords,
+    metrics: Metrics,
+}
+
+/// State that a member keeps from one generation of the group to the next.
+#[derive(Default)]
+struct Membership {
+    member: Member,
+    coordinator: String,
+    /// How far each partition was stored, as a [`Delivery::position`]. The last commit may have failed.
+    positions: BTreeMap<PartitionId, String>,
+}
+
+/// Pauses between attempts.
+fn backoff() -> Backoff {
+    Backoff::new(Duration::from_millis(100), Duration::from_secs(3))
+}
+
+impl Consumer {
+    /// A consumer that keeps broken records below `directory`. Opens no connection.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub fn new(config: &KafkaConsumerConfig, directory: PathBuf, registry: &Registry) -> Result<Self> {
+        let initial_offset = match config.initial_offset.as_str() {
+            "earliest" => End::Earliest,
+            "latest" => End::Latest,
+            other => {
+                return Err(Error::invalid(format!("initial_offset is earliest or latest, not {other:?}")));
+            }
+        };
+        if config.group_id.is_empty() {
+            return Err(Error::invalid("group_id must not be empty"));
+        }
+        let (beat, session) = (config.heartbeat_interval, config.session_timeout);
+        if beat.ns() <= 0 || beat.ns() >= session.ns() {
+            return Err(Error::invalid(format!(
+                "heartbeat_interval of {beat} must be above 0 and below session_timeout of {session}"
+            )));
+        }
+        let (bytes, bytes_max) = (config.max_fetch_size.0, ANSWER_BYTES_MAX as u64 / 2);
+        if !(1..=bytes_max).contains(&bytes) || config.max_fetch_wait.ns() < base::unit::MS_NS {
+            return Err(Error::invalid(format!(
+                "max_fetch_size of {bytes} bytes must be from 1 to {bytes_max}, and max_fetch_wait of {} at least 1ms",
+                config.max_fetch_wait
+            )));
+        }
+        let tenant = Some(config.tenant_id.as_str()).filter(|name| !name.is_empty());
+        Ok(Self {
+            client: Client::new(&config.brokers, &config.client_id, &config.authentication)?,
+            topics: Topics::new(config)?,
+            initial_offset,
+            assignors: assign::offered(&config.assignor)?,
+            tenant: tenant.map(Tenant::new).transpose()?,
+            broken: BrokenRecords::new(directory, &config.group_id),
+            metrics: Metrics::new(registry, &config.group_id),
+            config: config.clone(),
+        })
+    }
+
+    /// Checks the settings of a consumer.
+    ///
+    /// # Errors
+    /// The errors of [`Consumer::new`].
+    pub fn check(config: &KafkaConsumerConfig) -> Result<()> {
+        Self::new(config, PathBuf::new(), &Registry::default()).map(drop)
+    }
+
+    /// Gives records to `handler` until `stop` returns. Then commits what is stored, and leaves the group.
+    pub async fn run(&self, handler: &dyn Handler, stop: impl Future<Output = ()> + Send) {
+        self.run_until(handler, pin!(stop)).await;
+    }
+
+    async fn run_until(&self, handler: &dyn Handler, mut stop: Pin<&mut (dyn Future<Output = ()> + Send)>) {
+        let mut membership = Membership::default();
+        membership.member.group.clone_from(&self.config.group_id);
+        let mut pauses = backoff();
+        loop {
+            let session = tokio::select! {
+                session = Session::begin(self, handler, &mut membership) => session,
+                () = &mut stop => break,
+            };
+            let result = match session {
+                Ok(Some(session)) => {
+                    pauses.reset();
+                    let result = session.run(stop.as_mut()).await;
+                    membership.positions = session.end();
+                    result
+                }
+                Ok(None) => Ok(true),
+                Err(error) => Err(error),
+            };
+            match result {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(error) => self.note(handler, Failure::Broker, &error),
+            }
+            if tokio::time::timeout(pauses.pause(), &mut stop).await.is_ok() {
+                break;
+            }
+        }
+        if !membership.member.id.is_empty() {
+            // Without it the others wait for the session to time out.
+            let leave = LeaveGroup(&membership.member);
+            _ = tokio::time::timeout(LEAVE_TIMEOUT, self.client.call(&membership.coordinator, &leave)).await;
+        }
+    }
+
+    /// Joins the next generation of the group. Returns the partitions of this member, and as the leader of the group also the sizes of
+    /// the topics that it has shared out; `None` if it must join again.
+    async fn join(
+        &self,
+        membership: &mut Membership,
+        topics: &[String],
+    ) -> Result<Option<(Assignment, assign::Sizes)>> {
+        let Membership { member, coordinator, .. } = membership;
+        *coordinator = self.client.call_any(&FindCoordinator(&member.group)).await?;
+        let request = JoinGroup {
+            member,
+            session_timeout_ms: ms(self.config.session_timeout.duration()),
+            rebalance_timeout_ms: ms(REBALANCE_TIMEOUT),
+            assignors: &self.assignors,
+            topics,
+        };
+        // Members of other programs may ask for more time than this one.
+        let joined = self.client.call_waiting(coordinator, &request, 2 * REBALANCE_TIMEOUT).await?;
+        if matches!(joined.code, Code::NONE | Code::MEMBER_ID_REQUIRED | Code::UNKNOWN_MEMBER) {
+            member.id = if joined.code == Code::UNKNOWN_MEMBER { String::new() } else { joined.member_id };
+        }
+        if !self.is_member(joined.code)? {
+            return Ok(None);
+        }
+        member.generation = joined.generation;
+        let mut sizes = assign::Sizes::new();
+        if !joined.members.is_empty() {
+            sizes
+                .extend(joined.members.iter().flat_map(|(_, topics)| topics).map(|topic| (topic.clone(), 0)));
+            let names: Vec<String> = sizes.keys().cloned().collect();
+            let layout = self.client.layout(Some(&names), false).await?;
+            sizes.extend(layout.topics.into_iter().map(|(name, topic)| (name, topic.leaders.len())));
+        }
+        let assignments = assign::assign(&joined.assignor, joined.members, &sizes);
+        let request = SyncGroup { member, assignments: &assignments };
+        let (code, assignment) = self.client.call_waiting(coordinator, &request, REBALANCE_TIMEOUT).await?;
+        Ok(self.is_member(code)?.then_some((assignment, sizes)))
+    }
+
+    /// Whether an answer of the coordinator with `code` lets the member go on. Otherwise it must join again.
+    fn is_member(&self, code: Code) -> Result<bool> {
+        match code {
+            Code::REBALANCE_IN_PROGRESS
+            | Code::ILLEGAL_GENERATION
+            | Code::UNKNOWN_MEMBER
+            | Code::MEMBER_ID_REQUIRED => Ok(false),
+            code => code.check(format_args!("group {}", self.config.group_id)).map(|()| true),
+        }
+    }
+
+    fn note(&self, handler: &dyn Handler, failure: Failure, error: &dyn std::fmt::Display) {
+        let error = error.to_string();
+        handler.note_error(&error);
+        self.metrics.note(failure, &error);
+    }
+}

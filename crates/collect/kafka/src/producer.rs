@@ -1,0 +1,259 @@
+//! Writes data to the partitions of topics.
+//!
+//! A batch whose answer is lost is written again, and so are the data of an agent that was killed. The copies become equal rows, which
+//! the stores count once, so the producer needs no sequence numbers.
+
+mod divide;
+mod records;
+
+use crate::batch::{self, Compression, HEADER_BYTES, Record};
+use crate::client::{Client, ms};
+use crate::encoding::{Encoding, check_topic, default_topic, section};
+use crate::protocol::log::{Layout, Produce};
+use crate::protocol::{Code, PartitionId};
+use base::{Backoff, Error, Result};
+use config::kafka::KafkaProducerConfig;
+use futures_util::future::join_all;
+use model::{LabelsRef, PerSignal, RowRef, Signal};
+use parking_lot::Mutex;
+use records::Records;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Time in which the replicas of a partition must have a batch.
+const REPLICAS_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time after which new partitions are used.
+const LAYOUT_AGE_MAX: Duration = Duration::from_secs(60);
+/// Bounds of `max_message_bytes`.
+const MESSAGE_BYTES: std::ops::RangeInclusive<u64> = 1024..=32 << 20;
+/// Bytes of batches in one request, unless a single one is larger.
+const REQUEST_BYTES: usize = 16 << 20;
+
+/// Data that are written.
+#[derive(Clone, Copy)]
+pub enum Outgoing<'a> {
+    /// Streams of lines.
+    Lines(&'a [(LabelsRef<'a>, Vec<RowRef<'a>>)]),
+    /// A request of remote write 1.0, in snappy.
+    RemoteWrite(&'a [u8]),
+    /// An export request of OTLP as protobuf.
+    Otlp(Signal, &'a [u8]),
+}
+
+/// Result of a write.
+#[derive(Debug, Default)]
+pub struct WriteOutcome {
+    /// Bytes of the batches that brokers have taken.
+    pub bytes: u64,
+    /// Rows that are larger than the topic allows, and were left out.
+    pub too_large: u64,
+}
+
+/// A producer with checked settings.
+pub struct Producer {
+    client: Client,
+    /// Topic of each signal, and its encoding unless the data keep theirs.
+    topics: PerSignal<(String, Option<Encoding>)>,
+    compression: Compression,
+    batch_bytes_max: usize,
+    creates_topics: bool,
+    layouts: Mutex<BTreeMap<String, (Instant, Arc<Layout>)>>,
+}
+
+/// Records that wait for their partitions.
+struct Pending<'a> {
+    topic: &'a str,
+    records: Records<'a>,
+    queues: BTreeMap<usize, VecDeque<Record>>,
+    /// Size of a batch. It sinks when the topic allows less than the settings say.
+    bytes_max: usize,
+    written: WriteOutcome,
+}
+
+impl Outgoing<'_> {
+    fn signal(self) -> Signal {
+        match self {
+            Self::Lines(_) => Signal::Line,
+            Self::RemoteWrite(_) => Signal::Sample,
+            Self::Otlp(signal, _) => signal,
+        }
+    }
+}
+
+impl Producer {
+    /// Checks the settings. Opens no connection.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
+    pub fn new(config: &KafkaProducerConfig) -> Result<Self> {
+        let topic = |signal, config: &config::kafka::KafkaTopicConfig| {
+            let name = if config.topic.is_empty() { default_topic(signal) } else { &config.topic };
+            check_topic(name)?;
+            let encoding = Some(config.encoding.as_str()).filter(|name| !name.is_empty());
+            let encoding = encoding.map(|name| Encoding::parse(name, signal)).transpose()?;
+            if signal != Signal::Line
+                && !matches!(encoding, None | Some(Encoding::OtlpProto | Encoding::OtlpJson))
+            {
+                let (section, name) = (section(signal), &config.encoding);
+                return Err(Error::invalid(format!(
+                    "{section}.encoding of a producer is empty, otlp_proto or otlp_json, not {name:?}"
+                )));
+            }
+            Ok((name.to_owned(), encoding))
+        };
+        let bytes = config.max_message_bytes.0;
+        if !MESSAGE_BYTES.contains(&bytes) {
+            let (min, max) = MESSAGE_BYTES.into_inner();
+            return Err(Error::invalid(format!("max_message_bytes of {bytes} must be from {min} to {max}")));
+        }
+        Ok(Self {
+            client: Client::new(&config.brokers, &config.client_id, &config.authentication)?,
+            topics: PerSignal {
+                logs: topic(Signal::Line, &config.logs)?,
+                metrics: topic(Signal::Sample, &config.metrics)?,
+                traces: topic(Signal::Span, &config.traces)?,
+            },
+            compression: Compression::parse(&config.compression)?,
+            batch_bytes_max: bytes as usize,
+            creates_topics: config.allow_auto_topic_creation,
+            layouts: Mutex::default(),
+        })
+    }
+
+    /// Returns when all replicas that are in sync have `data` in records with `headers`. After a failure, of which `note` is told, what
+    /// is left is tried again, without an end.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for damaged data. Nothing was written then.
+    pub async fn write(
+        &self,
+        data: Outgoing<'_>,
+        headers: &[(&str, &str)],
+        mut pauses: Backoff,
+        note: &(dyn Fn(&Error) + Sync),
+    ) -> Result<WriteOutcome> {
+        let (topic, encoding) = &self.topics[data.signal()];
+        let mut fail = |error: Error| {
+            note(&error);
+            self.layouts.lock().remove(topic);
+            tokio::time::sleep(pauses.pause())
+        };
+        let partitions = loop {
+            match self.layout(topic).await {
+                Ok((_, partitions)) => break partitions,
+                Err(error) => fail(error).await,
+            }
+        };
+        let records = Records::new(data, *encoding, headers);
+        let mut queues: BTreeMap<usize, VecDeque<Record>> = BTreeMap::new();
+        for (partition, record) in records.of(data, partitions, self.batch_bytes_max)? {
+            queues.entry(partition).or_default().push_back(record);
+        }
+        let mut pending = Pending {
+            topic,
+            records,
+            queues,
+            bytes_max: self.batch_bytes_max,
+            written: WriteOutcome::default(),
+        };
+        while !pending.queues.is_empty() {
+            if let Err(error) = self.write_batches(&mut pending).await {
+                fail(error).await;
+            }
+        }
+        Ok(pending.written)
+    }
+
+    /// The leaders of `topic`, and the number of its partitions.
+    async fn layout(&self, topic: &str) -> Result<(Arc<Layout>, usize)> {
+        let known = self.layouts.lock().get(topic).filter(|(at, _)| at.elapsed() < LAYOUT_AGE_MAX).cloned();
+        let (at, layout) = match known {
+            Some(known) => known,
+            None => (
+                Instant::now(),
+                Arc::new(self.client.layout(Some(&[topic.to_owned()]), self.creates_topics).await?),
+            ),
+        };
+        let (code, partitions) =
+            layout.topics.get(topic).map_or((Code::NONE, 0), |found| (found.code, found.leaders.len()));
+        code.check(format_args!("topic {topic}"))?;
+        if partitions == 0 {
+            return Err(Error::unavailable(format!("topic {topic} has no partitions")));
+        }
+        self.layouts.lock().insert(topic.to_owned(), (at, layout.clone()));
+        Ok((layout, partitions))
+    }
+
+    /// Writes the next batch of each partition. A partition without a leader waits, because its streams would be torn apart elsewhere.
+    async fn write_batches(&self, pending: &mut Pending<'_>) -> Result<()> {
+        let (layout, partitions) = self.layout(pending.topic).await?;
+        // The topic was made anew, with fewer partitions.
+        for (partition, queue) in pending.queues.split_off(&partitions) {
+            pending.queues.entry(partition % partitions).or_default().extend(queue);
+        }
+        let (mut requests, mut sizes, mut result) =
+            (BTreeMap::<&str, Vec<_>>::new(), BTreeMap::new(), Ok(()));
+        for (partition, queue) in &mut pending.queues {
+            let id = PartitionId { topic: pending.topic.to_owned(), index: *partition as i32 };
+            let Some(leader) = layout.leader(&id) else {
+                result = Err(Error::unavailable(format!("{id} has no leader")));
+                continue;
+            };
+            let batches: &mut Vec<(PartitionId, Vec<u8>)> = requests.entry(leader).or_default();
+            if batches.iter().map(|(_, batch)| batch.len()).sum::<usize>() < REQUEST_BYTES {
+                let count = fitting(queue, pending.bytes_max);
+                let batch = batch::encode(&queue.make_contiguous()[..count], self.compression)?;
+                sizes.insert(id.clone(), (count, batch.len()));
+                batches.push((id, batch));
+            }
+        }
+        let mut calls = Vec::new();
+        for (leader, batches) in &requests {
+            let request = Produce { batches, timeout_ms: ms(REPLICAS_TIMEOUT) };
+            calls.push(async move { self.client.call_waiting(leader, &request, REPLICAS_TIMEOUT).await });
+        }
+        for answer in join_all(calls).await {
+            for (id, code) in answer.map_err(|error| result = Err(error)).unwrap_or_default() {
+                let Some((count, bytes)) = sizes.remove(&id) else { continue };
+                result = result.and(pending.settle(&id, code, count, bytes));
+            }
+        }
+        pending.queues.retain(|_, queue| !queue.is_empty());
+        result?;
+        sizes
+            .keys()
+            .next()
+            .map_or(Ok(()), |id| Err(Error::unavailable(format!("the broker's answer leaves out {id}"))))
+    }
+}
+
+/// Number of the first records of `queue` that fit into a batch; at least one.
+fn fitting(queue: &VecDeque<Record>, bytes_max: usize) -> usize {
+    let sums = queue.iter().scan(HEADER_BYTES, |bytes, record| {
+        *bytes += record.bytes();
+        Some(*bytes)
+    });
+    sums.take_while(|bytes| *bytes <= bytes_max).count().max(1)
+}
+
+impl Pending<'_> {
+    /// Acts on the answer to a batch of `bytes` with the first `count` records of a partition.
+    fn settle(&mut self, id: &PartitionId, code: Code, count: usize, bytes: usize) -> Result<()> {
+        let Some(queue) = self.queues.get_mut(&(id.index as usize)) else { return Ok(()) };
+        if !matches!(code, Code::MESSAGE_TOO_LARGE | Code::BATCH_TOO_LARGE) {
+            code.check(id)?;
+            queue.drain(..count);
+            self.written.bytes += bytes as u64;
+        } else if count > 1 {
+            self.bytes_max =
+                self.bytes_max.min(queue.iter().take(count).map(Record::bytes).sum::<usize>() / 2);
+        } else if let Some(record) = queue.pop_front() {
+            match self.records.halves(&record) {
+                Some(halves) => halves.into_iter().rev().for_each(|half| queue.push_front(half)),
+                None => self.written.too_large += 1,
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,265 @@
+use super::*;
+use axum::Router;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Redirect;
+use axum::routing::{any, get, post};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
+
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+fn file(name: &str) -> String {
+    format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn prober(settings: &str) -> Result<Prober> {
+    Prober::new(&config::yaml::read(config::yaml::parse(settings).unwrap()).unwrap())
+}
+
+async fn probe(module: &str, target: impl ToString) -> Report {
+    let prober = prober(&format!("modules: {{m: {module}}}")).unwrap();
+    prober.probe("m", &target.to_string(), TIMEOUT).await.unwrap()
+}
+
+fn value(report: &Report, name: &str) -> f64 {
+    report.measurements.iter().find(|measurement| measurement.name == name).expect(name).value
+}
+
+async fn listener() -> (TcpListener, SocketAddr) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    (listener, address)
+}
+
+async fn web_server() -> SocketAddr {
+    let (listener, address) = listener().await;
+    let echo = |headers: HeaderMap, body: String| async move { format!("{headers:?} {body}") };
+    let elsewhere = format!("http://localhost:{}/echo", address.port());
+    let health = || async { ([("grpc-status", "0")], vec![0, 0, 0, 0, 2, 8, 1]) };
+    let router = Router::new()
+        .route("/", get(|| async { ([("x-mood", "fine")], "hello") }))
+        .route("/echo", any(echo))
+        .route("/broken", get(|| async { StatusCode::BAD_GATEWAY }))
+        .route("/login", get(|| async { ([("set-cookie", "id=7; Path=/")], Redirect::to("/echo")) }))
+        .route("/elsewhere", get(|| async move { Redirect::to(&elsewhere) }))
+        .route("/circle", get(|| async { Redirect::to("/circle") }))
+        .route("/silent", get(std::future::pending::<()>))
+        .route("/grpc.health.v1.Health/Check", post(health));
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    address
+}
+
+/// Takes TLS off connections, and passes them on to `behind`.
+async fn with_tls(behind: SocketAddr) -> SocketAddr {
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let chain =
+        ["server.pem", "authority.pem"].map(|name| CertificateDer::from_pem_file(file(name)).unwrap());
+    let config =
+        rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let key = PrivateKeyDer::from_pem_file(file("server.key")).unwrap();
+    let mut config = config.with_no_client_auth().with_single_cert(chain.to_vec(), key).unwrap();
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    let (acceptor, (listener, address)) =
+        (tokio_rustls::TlsAcceptor::from(Arc::new(config)), listener().await);
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let Ok(mut stream) = acceptor.accept(stream).await else { continue };
+            let mut behind = TcpStream::connect(behind).await.unwrap();
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut stream, &mut behind).await });
+        }
+    });
+    address
+}
+
+#[tokio::test]
+async fn answers_of_http_are_judged() {
+    let server = web_server().await;
+    for (settings, path, failure) in [
+        ("", "/", None),
+        ("", "/broken", Some("the status is 502")),
+        ("valid_status_codes: [502]", "/broken", None),
+        ("valid_status_codes: [502]", "/", Some("the status is 200")),
+        ("valid_http_versions: [HTTP/2.0]", "/", Some("HTTP/1.1 is not among")),
+        ("fail_if_not_ssl: true", "/", Some("without TLS")),
+        ("fail_if_body_matches_regexp: [^hel]", "/", Some("the body matches")),
+        ("fail_if_body_not_matches_regexp: [hel, bye]", "/", Some("does not match \"bye\"")),
+        ("fail_if_header_matches: [{header: X-Mood, regexp: fi}]", "/", Some("X-Mood matches")),
+        ("fail_if_header_not_matches: [{header: X-Other, regexp: a}]", "/", Some("is missing")),
+        ("fail_if_header_not_matches: [{header: X-Other, regexp: a, allow_missing: true}]", "/", None),
+        ("body_size_limit: 4B", "/", Some("longer than 4 bytes")),
+        ("compression: gzip", "/", Some("cannot decompress")),
+        (
+            "method: PUT, body: data, headers: {Host: shop}, fail_if_body_not_matches_regexp: ['\"shop\".* data$']",
+            "/echo",
+            None,
+        ),
+        ("bearer_token: key, fail_if_body_not_matches_regexp: [id=7, Bearer key]", "/login", None),
+        (
+            "bearer_token: key, headers: {Cookie: a=key}, fail_if_body_matches_regexp: [key]",
+            "/elsewhere",
+            None,
+        ),
+        ("follow_redirects: false", "/login", Some("the status is 303")),
+        ("", "/circle", Some("more than 10 redirections")),
+    ] {
+        let module = format!("{{prober: http, http: {{preferred_ip_protocol: ip4, {settings}}}}}");
+        let report = probe(&module, format!("{server}{path}")).await;
+        assert_eq!(value(&report, "probe_success"), f64::from(failure.is_none()), "{settings}: {report:?}");
+        assert!(report.failure.unwrap_or_default().contains(failure.unwrap_or_default()), "{settings}");
+    }
+    let report = probe("{prober: http, timeout: 50ms}", format!("{server}/silent")).await;
+    assert_eq!((value(&report, "probe_success"), value(&report, "probe_http_status_code")), (0.0, 0.0));
+    assert!(report.text().starts_with("# Failed: no answer within 50ms\n"));
+}
+
+#[tokio::test]
+async fn certificates_are_verified_and_shown() {
+    let server = with_tls(web_server().await).await;
+    let trusting = format!("tls_config: {{ca_file: {}}}", file("authority.pem"));
+    let report = probe(&format!("{{prober: http, http: {{{trusting}}}}}"), format!("https://{server}")).await;
+    assert_eq!((&report.failure, value(&report, "probe_http_version")), (&None, 2.0));
+    // The values are those of `openssl x509`.
+    let expiry: jiff::Timestamp = "2126-11-26T07:34:06Z".parse().unwrap();
+    assert_eq!(value(&report, "probe_ssl_earliest_cert_expiry"), expiry.as_second() as f64);
+    let facts = r#"issuer="CN=Tests of Trefoil",serialnumber="2c52738b456ed721e544d1baeaf837c4491f8c04",subject="CN=server""#;
+    assert!(report.text().contains(facts) && report.text().contains("1b945323621dab1b"), "{}", report.text());
+    for prober in ["tcp", "grpc"] {
+        let report =
+            probe(&format!("{{prober: {prober}, {prober}: {{tls: true, {trusting}}}}}"), server).await;
+        assert_eq!((&report.failure, value(&report, "probe_tls_version_info")), (&None, 1.0));
+    }
+    let other_name = trusting.replace('{', "{server_name: other.example, ");
+    for settings in ["", &other_name] {
+        let report =
+            probe(&format!("{{prober: http, http: {{{settings}}}}}"), format!("https://{server}")).await;
+        assert!(report.failure.unwrap().starts_with("TLS: "));
+    }
+}
+
+#[test]
+fn damaged_certificates_are_refused() {
+    let bytes = CertificateDer::from_pem_file(file("self-signed.pem")).unwrap().to_vec();
+    assert_eq!(certificate::Certificate::parse(&bytes).unwrap().host_names, ["shop.example"]);
+    for at in 0..bytes.len() {
+        assert_eq!(certificate::Certificate::parse(&bytes[..at]), None);
+        let mut changed = bytes.clone();
+        changed[at] ^= 0x83;
+        certificate::Certificate::parse(&changed);
+    }
+}
+
+#[tokio::test]
+async fn dialogues_follow_their_steps() {
+    let (listener, server) = listener().await;
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let (mut stream, mut line) = (BufReader::new(stream), String::new());
+            stream.write_all(b"welcome\r\nPING :42\r\n").await.unwrap();
+            stream.read_line(&mut line).await.unwrap();
+            stream.write_all(if line == "PONG 42\n" { b"+OK\n" } else { b"-NO\n" }).await.unwrap();
+        }
+    });
+    let module = |answer: &str| {
+        let first =
+            format!("{{expect: 'PING :(.+)$', send: 'PONG {answer}', labels: [{{name: token, value: $1}}]}}");
+        format!("{{prober: tcp, tcp: {{query_response: [{first}, {{expect: ^.OK}}]}}}}")
+    };
+    let report = probe(&module("${1}"), server).await;
+    assert!(
+        report.failure.is_none() && report.text().contains("probe_expect_info{token=\"42\"} 1"),
+        "{report:?}"
+    );
+    let report = probe(&module("1"), server).await;
+    assert_eq!((value(&report, "probe_success"), value(&report, "probe_failed_due_to_regex")), (0.0, 1.0));
+}
+
+#[tokio::test]
+async fn records_of_dns_are_judged() {
+    let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    let server = socket.local_addr().unwrap();
+    tokio::spawn(async move {
+        let mut buffer = [0; 512];
+        while let Ok((length, client)) = socket.recv_from(&mut buffer).await {
+            let mut answer = buffer[..length].to_vec();
+            answer[2] |= 0x80;
+            if answer[12..].starts_with(b"\x04shop\x07example\0") {
+                answer[7] = 2;
+                (1..=2).for_each(|last| {
+                    answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, 0, last])
+                });
+            } else {
+                answer[3] = 3;
+            }
+            socket.send_to(&answer, client).await.unwrap();
+        }
+    });
+    for (settings, succeeds) in [
+        ("shop.example", true),
+        ("other.example", false),
+        ("other.example, valid_rcodes: [NXDOMAIN]", true),
+        (
+            r"shop.example, validate_answer_rrs: {fail_if_not_matches_regexp: ['^shop.example.\t60\tIN\tA\t10.0.0.\d$']}",
+            true,
+        ),
+        ("shop.example, validate_answer_rrs: {fail_if_not_matches_regexp: [0.0.1$]}", false),
+        ("shop.example, validate_answer_rrs: {fail_if_none_matches_regexp: [0.0.1$]}", true),
+        ("shop.example, validate_answer_rrs: {fail_if_all_match_regexp: [0.0.1$]}", true),
+        ("shop.example, validate_answer_rrs: {fail_if_all_match_regexp: [shop]}", false),
+        ("shop.example, validate_answer_rrs: {fail_if_matches_regexp: [0.0.1$]}", false),
+        ("shop.example, validate_authority_rrs: {fail_if_none_matches_regexp: [shop]}", false),
+    ] {
+        let report =
+            probe(&format!("{{prober: dns, dns: {{query_type: A, query_name: {settings}}}}}"), server).await;
+        assert_eq!(
+            (report.failure.is_none(), value(&report, "probe_dns_query_succeeded")),
+            (succeeds, 1.0),
+            "{settings}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn this_machine_answers_an_echo() {
+    match probe("{prober: icmp, icmp: {payload_size: 33}}", "127.0.0.1").await.failure {
+        Some(reason) if reason.starts_with("no socket") => println!("skipped: {reason}"),
+        failure => assert_eq!(failure, None),
+    }
+}
+
+#[tokio::test]
+async fn clients_reach_only_allowed_targets() {
+    let server = web_server().await;
+    let prober =
+        prober(&format!("{{modules: {{m: {{prober: http}}}}, allowed_targets: ['http://{server}/.*']}}"))
+            .unwrap();
+    let ask = async |target: String| prober.probe_for_client("m", &target, TIMEOUT).await;
+    assert_eq!(ask(format!("http://{server}/login")).await.unwrap().failure, None);
+    let refused = ask(format!("http://localhost:{}/?http://{server}/", server.port())).await.unwrap_err();
+    assert!(refused.to_string().contains("allowed_targets"));
+    assert!(
+        ask(format!("http://{server}/elsewhere")).await.unwrap().failure.unwrap().contains("allowed_targets")
+    );
+}
+
+#[test]
+fn wrong_settings_are_named() {
+    for (settings, text) in [
+        ("modules: {m: {prober: smtp}}", "module \"m\": prober is \"smtp\""),
+        (
+            "modules: {m: {prober: http, http: {fail_if_body_matches_regexp: ['(']}}}",
+            "the regular expression \"(\"",
+        ),
+        ("modules: {m: {prober: dns, dns: {query_name: a, query_type: AA}}}", "query_type is \"AA\""),
+        ("modules: {m: {prober: dns}}", "query_name is \"\""),
+        ("modules: {m: {prober: tcp, tcp: {tls_config: {ca_file: /missing.pem}}}}", "/missing.pem"),
+        ("targets: [{address: a}]", "there is no module \"http_2xx\""),
+        ("config_file: /missing.yml", "probes.config_file /missing.yml"),
+    ] {
+        let error = prober(settings).err().unwrap().to_string();
+        assert!(error.contains(text), "{error}");
+    }
+}

@@ -1,0 +1,32 @@
+//! Building blocks that know nothing of logs, metrics or traces: errors, a clock that tests can set, byte
+//! budgets, limits that many share, memory and disks of the machine, a pool of compute threads, units and bytes with
+//! their text forms, growing pauses, files that are replaced or read again as a whole, and the metrics that the
+//! process reports about itself.
+
+#![deny(missing_docs)]
+
+pub mod backoff;
+pub mod budget;
+pub mod clock;
+pub mod disk;
+pub mod error;
+pub mod file;
+pub mod hex;
+pub mod masked;
+pub mod memory;
+pub mod metrics;
+pub mod pool;
+pub mod reload;
+pub mod setting;
+pub mod shares;
+pub mod tokens;
+pub mod unit;
+
+pub use backoff::Backoff;
+pub use budget::{ByteBudget, Lease};
+pub use clock::Clock;
+pub use error::{Error, ErrorKind, Result};
+pub use file::replace_file;
+pub use pool::Pool;
+pub use reload::Reload;
+pub use tokens::TokenBucket;

@@ -1,0 +1,177 @@
+//! Options of requests to other servers, with the keys of Prometheus: credentials, TLS and proxies.
+
+use crate::storage::Secret;
+use base::setting::settings;
+use std::collections::BTreeMap;
+
+settings! {
+    /// User name and password.
+    pub struct BasicAuthConfig {
+        /// User name.
+        username: String = String::new(),
+        /// File with the user name, which is read for every request.
+        username_file: String = String::new(),
+        /// Password.
+        password: Secret = Secret::default(),
+        /// File with the password, which is read for every request.
+        password_file: String = String::new(),
+    }
+}
+
+settings! {
+    /// Content of the header `Authorization`.
+    pub struct AuthorizationConfig {
+        /// Kind of the credentials.
+        r#type: String = "Bearer".to_owned(),
+        /// Credentials.
+        credentials: Secret = Secret::default(),
+        /// File with the credentials, which is read for every request.
+        credentials_file: String = String::new(),
+    }
+}
+
+settings! {
+    /// TLS of connections to another server.
+    pub struct TlsClientConfig {
+        /// Authorities to trust in addition to those of the system, as PEM.
+        ca: String = String::new(),
+        /// Certificate of this client, as PEM.
+        cert: String = String::new(),
+        /// Private key of the certificate, as PEM.
+        key: Secret = Secret::default(),
+        /// PEM file with authorities to trust in addition to those of the system.
+        ca_file: String = String::new(),
+        /// PEM file with the certificate of this client.
+        cert_file: String = String::new(),
+        /// PEM file with the private key of the certificate.
+        key_file: String = String::new(),
+        /// Name that the certificate of the server must have. Empty: the host in the address.
+        server_name: String = String::new(),
+        /// Accept any certificate of the server. Unsafe outside of tests.
+        insecure_skip_verify: bool = false,
+        /// Lowest version: `TLS12` or `TLS13`.
+        min_version: String = String::new(),
+        /// Highest version: `TLS12` or `TLS13`.
+        max_version: String = String::new(),
+    }
+}
+
+settings! {
+    /// Tokens of OAuth 2.0 by client credentials.
+    pub struct OAuth2Config {
+        /// Id of this client.
+        client_id: String = String::new(),
+        /// Secret of this client.
+        client_secret: Secret = Secret::default(),
+        /// File with the secret.
+        client_secret_file: String = String::new(),
+        /// Requested scopes.
+        scopes: Vec<String> = Vec::new(),
+        /// URL that gives tokens.
+        token_url: String = String::new(),
+        /// Further parameters of requests for tokens.
+        #[serde(serialize_with = "crate::headers::serialize")]
+        endpoint_params: BTreeMap<String, String> = BTreeMap::new(),
+        /// TLS of connections to `token_url`.
+        tls_config: TlsClientConfig = TlsClientConfig::default(),
+        /// Proxy for requests for tokens.
+        proxy_url: String = String::new(),
+        /// Hosts that are reached without the proxy.
+        no_proxy: String = String::new(),
+        /// Take the proxy from the environment.
+        proxy_from_environment: bool = false,
+        /// Headers for the proxy when it opens an encrypted connection.
+        proxy_connect_header: ProxyHeaders = ProxyHeaders::new(),
+    }
+}
+
+settings! {
+    /// Values of a header in requests.
+    pub struct HeaderConfig {
+        /// Values.
+        values: Vec<String> = Vec::new(),
+        /// Values that are secret.
+        secrets: Vec<Secret> = Vec::new(),
+        /// Files with one value each.
+        files: Vec<String> = Vec::new(),
+    }
+}
+
+/// Declares a section that has the options of requests beside its own keys.
+#[macro_export]
+macro_rules! client_settings {
+    ($(#[$meta:meta])* pub struct $name:ident { $($fields:tt)* }) => {
+        base::setting::settings! {
+            $(#[$meta])*
+            pub struct $name {
+                $($fields)*
+                /// User name and password.
+                #[serde(deserialize_with = "base::setting::null_as_default")]
+                basic_auth: $crate::client::BasicAuthConfig = $crate::client::BasicAuthConfig::default(),
+                /// Content of the header `Authorization`, instead of `basic_auth`.
+                #[serde(deserialize_with = "base::setting::null_as_default")]
+                authorization: $crate::client::AuthorizationConfig = $crate::client::AuthorizationConfig::default(),
+                /// Tokens of OAuth 2.0, instead of `basic_auth`.
+                oauth2: Option<$crate::client::OAuth2Config> = None,
+                /// Older form of `authorization.credentials`.
+                bearer_token: $crate::storage::Secret = $crate::storage::Secret::default(),
+                /// Older form of `authorization.credentials_file`.
+                bearer_token_file: String = String::new(),
+                /// TLS of connections.
+                tls_config: $crate::client::TlsClientConfig = $crate::client::TlsClientConfig::default(),
+                /// Proxy for requests.
+                proxy_url: String = String::new(),
+                /// Hosts that are reached without the proxy, separated by commas.
+                no_proxy: String = String::new(),
+                /// Take the proxy from the environment.
+                proxy_from_environment: bool = false,
+                /// Headers for the proxy when it opens an encrypted connection.
+                proxy_connect_header: $crate::client::ProxyHeaders = $crate::client::ProxyHeaders::new(),
+                /// Follow redirections.
+                follow_redirects: bool = true,
+                /// Use HTTP/2 where the server offers it.
+                enable_http2: bool = true,
+                /// Further headers of requests.
+                http_headers: std::collections::BTreeMap<String, $crate::client::HeaderConfig> = std::collections::BTreeMap::new(),
+            }
+        }
+
+        impl $name {
+            /// Options of requests, with the newer form of older keys.
+            pub fn client_options(&self) -> $crate::client::ClientOptions {
+                let mut authorization = self.authorization.clone();
+                if !self.bearer_token.reveal().is_empty() {
+                    authorization.credentials = self.bearer_token.clone();
+                }
+                if !self.bearer_token_file.is_empty() {
+                    authorization.credentials_file.clone_from(&self.bearer_token_file);
+                }
+                $crate::client::ClientOptions {
+                    basic_auth: self.basic_auth.clone(),
+                    authorization,
+                    oauth2: self.oauth2.clone(),
+                    bearer_token: $crate::storage::Secret::default(),
+                    bearer_token_file: String::new(),
+                    tls_config: self.tls_config.clone(),
+                    proxy_url: self.proxy_url.clone(),
+                    no_proxy: self.no_proxy.clone(),
+                    proxy_from_environment: self.proxy_from_environment,
+                    proxy_connect_header: self.proxy_connect_header.clone(),
+                    follow_redirects: self.follow_redirects,
+                    enable_http2: self.enable_http2,
+                    http_headers: self.http_headers.clone(),
+                }
+            }
+        }
+    };
+}
+
+pub use crate::client_settings;
+
+/// Values of headers by their names.
+pub type ProxyHeaders = BTreeMap<String, Vec<Secret>>;
+
+client_settings! {
+    /// Options of requests.
+    pub struct ClientOptions {}
+}

@@ -1,0 +1,90 @@
+//! Identities for requests to Amazon, Azure and Google, with the keys of Prometheus.
+
+use crate::storage::Secret;
+use base::setting::settings;
+
+settings! {
+    /// Signature of requests to Amazon's services.
+    pub struct AmazonIdentityConfig {
+        /// Region. Empty: that of the environment, the profile or this machine.
+        region: String = String::new(),
+        /// Access key. Empty: credentials of the profile, the environment or this machine.
+        access_key: String = String::new(),
+        /// Secret key.
+        secret_key: Secret = Secret::default(),
+        /// Profile in the files of Amazon's command line.
+        profile: String = String::new(),
+        /// Role to assume.
+        role_arn: String = String::new(),
+        /// Id that the role asks for.
+        external_id: String = String::new(),
+        /// Ask Amazon's FIPS endpoint for the credentials of the role.
+        use_fips_sts_endpoint: bool = false,
+    }
+}
+
+settings! {
+    /// Tokens of Microsoft Entra ID. Exactly one kind of credentials must be set.
+    pub struct AzureTokenConfig {
+        /// `AzurePublic`, `AzureGovernment` or `AzureChina`.
+        cloud: String = "AzurePublic".to_owned(),
+        /// Scope of the tokens. Empty: that of Azure Monitor.
+        scope: String = String::new(),
+        /// Identity of this machine.
+        managed_identity: Option<AzureMachineConfig> = None,
+        /// Token of a Kubernetes service account.
+        workload_identity: Option<AzureWorkloadConfig> = None,
+        /// Secret of a registered application.
+        oauth: Option<AzureApplicationConfig> = None,
+        /// Credentials of the environment, otherwise of this machine.
+        sdk: Option<AzureEnvironmentConfig> = None,
+    }
+}
+
+settings! {
+    /// Identity of a machine of Azure.
+    pub struct AzureMachineConfig {
+        /// Id of one of several identities.
+        client_id: String = String::new(),
+    }
+}
+
+settings! {
+    /// Token of a Kubernetes service account.
+    pub struct AzureWorkloadConfig {
+        /// Id of the application.
+        client_id: String = String::new(),
+        /// Id of its tenant.
+        tenant_id: String = String::new(),
+        /// File with the token. Empty: the one that Azure's webhook names.
+        token_file_path: String = String::new(),
+    }
+}
+
+settings! {
+    /// Secret of a registered application.
+    pub struct AzureApplicationConfig {
+        /// Id of the application.
+        client_id: String = String::new(),
+        /// Secret of the application.
+        client_secret: Secret = Secret::default(),
+        /// Id of its tenant.
+        tenant_id: String = String::new(),
+    }
+}
+
+settings! {
+    /// Credentials of the environment.
+    pub struct AzureEnvironmentConfig {
+        /// Id of the tenant. Empty: that of the environment.
+        tenant_id: String = String::new(),
+    }
+}
+
+settings! {
+    /// Tokens of Google.
+    pub struct GoogleTokenConfig {
+        /// File with credentials. Empty: those of the environment or this machine.
+        credentials_file: String = String::new(),
+    }
+}

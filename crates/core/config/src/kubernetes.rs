@@ -1,0 +1,138 @@
+//! Objects of Kubernetes that configure an agent or a server, and the group of the agents in a cluster.
+
+use crate::client::{ClientOptions, client_settings};
+use crate::discovery::KubernetesDiscoveryConfig;
+use base::setting::settings;
+use base::unit::Period;
+
+/// A cluster whose API server is asked with these credentials.
+pub fn with_credentials(options: ClientOptions) -> KubernetesDiscoveryConfig {
+    KubernetesDiscoveryConfig {
+        basic_auth: options.basic_auth,
+        authorization: options.authorization,
+        oauth2: options.oauth2,
+        tls_config: options.tls_config,
+        proxy_url: options.proxy_url,
+        no_proxy: options.no_proxy,
+        proxy_from_environment: options.proxy_from_environment,
+        proxy_connect_header: options.proxy_connect_header,
+        follow_redirects: options.follow_redirects,
+        enable_http2: options.enable_http2,
+        http_headers: options.http_headers,
+        ..KubernetesDiscoveryConfig::default()
+    }
+}
+
+/// Declares a section that has the address and the credentials of an API server beside its own keys.
+macro_rules! cluster_settings {
+    ($(#[$meta:meta])* pub struct $name:ident { $($fields:tt)* }) => {
+        client_settings! {
+            $(#[$meta])*
+            pub struct $name {
+                $($fields)*
+                /// URL of the API server. Empty: that of the cluster in which this process runs.
+                api_server: String = String::new(),
+                /// File with the address and credentials of the API server.
+                kubeconfig_file: String = String::new(),
+            }
+        }
+
+        impl $name {
+            /// Address and credentials of the API server.
+            pub fn cluster(&self) -> KubernetesDiscoveryConfig {
+                KubernetesDiscoveryConfig {
+                    api_server: self.api_server.clone(),
+                    kubeconfig_file: self.kubeconfig_file.clone(),
+                    ..$crate::kubernetes::with_credentials(self.client_options())
+                }
+            }
+        }
+    };
+}
+
+cluster_settings! {
+    /// Agents in a cluster of Kubernetes that elect one of them and divide targets, by objects of the kind Lease.
+    pub struct KubernetesGroupConfig {
+        /// Be a member. Otherwise this agent does all the work in its configuration.
+        enabled: bool = false,
+        /// Name of the group, and of the Lease of its elected member.
+        name: String = "trefoil-agent".to_owned(),
+        /// Namespace of the Leases. Empty: that of this pod.
+        namespace: String = String::new(),
+        /// Name of this member, which no other may have. Targets on the node of this name are its own. Empty: the variable
+        /// `NODE_NAME`, or the name of this machine.
+        member: String = String::new(),
+        /// Time after which the others take over the work of a member that is silent; at least 1s.
+        lease_duration: Period = Period::seconds(30),
+        /// Do all the work alone outside of a cluster, and as long as Leases are forbidden. Otherwise the agent refuses to start outside
+        /// of a cluster, and does none of the group's work without the permission.
+        optional: bool = false,
+    }
+}
+
+/// Choice of objects.
+#[derive(Clone, Copy, Debug)]
+pub struct ObjectSelection<'a> {
+    /// Namespaces that are looked into; empty for all.
+    pub namespaces: &'a [String],
+    /// Selector for the labels of objects.
+    pub selector: &'a str,
+    /// Selector for the labels of their namespaces.
+    pub namespace_selector: &'a str,
+}
+
+/// Declares a section that chooses objects, with the default of its selector.
+macro_rules! selection_settings {
+    ($(#[$meta:meta])* pub struct $name:ident($selector:literal) { $($fields:tt)* }) => {
+        settings! {
+            $(#[$meta])*
+            pub struct $name {
+                $($fields)*
+                /// Namespaces that are looked into, which needs permissions only there. Empty: all.
+                namespaces: Vec<String> = Vec::new(),
+                /// Selector for the labels of the objects, as `kubectl -l` takes it. Empty: all.
+                selector: String = $selector.to_owned(),
+                /// Selector for the labels of their namespaces. Empty: all.
+                namespace_selector: String = String::new(),
+            }
+        }
+
+        impl $name {
+            /// The objects that count.
+            pub fn selection(&self) -> ObjectSelection<'_> {
+                let Self { namespaces, selector, namespace_selector, .. } = self;
+                ObjectSelection { namespaces, selector, namespace_selector }
+            }
+        }
+    };
+}
+
+pub(crate) use {cluster_settings, selection_settings};
+
+cluster_settings! {
+    /// Rules and boards from objects of Kubernetes.
+    pub struct KubernetesObjectsConfig {
+        /// Tenant that owns them. Empty: that of a server without tenants.
+        tenant: String = String::new(),
+        /// Objects of the kind PrometheusRule.
+        rules: RuleObjectsConfig,
+        /// ConfigMaps with dashboards of Grafana.
+        dashboards: DashboardObjectsConfig,
+    }
+}
+
+selection_settings! {
+    /// Objects of the kind PrometheusRule.
+    pub struct RuleObjectsConfig("") {
+        /// Evaluate their rules.
+        enabled: bool = false,
+    }
+}
+
+selection_settings! {
+    /// ConfigMaps with dashboards of Grafana.
+    pub struct DashboardObjectsConfig("grafana_dashboard") {
+        /// Show each of their entries that ends with `.json` as a board.
+        enabled: bool = false,
+    }
+}

@@ -1,0 +1,66 @@
+//! Every setting of Trefoil, declared once: key, meaning, type and its only default.
+//!
+//! To add a setting, declare a field in the struct of its section and read `config.section.key` where it takes
+//! effect. The configuration file, flags, `trefoil check`, `trefoil config` and
+//! `docs/reference/configuration.md` know it then.
+//!
+//! | file | holds |
+//! |---|---|
+//! | `sections.rs` | the whole configuration and its sections |
+//! | `cluster.rs` | how nodes find each other, and the roles of a process |
+//! | `storage.rs` | sections that say where blocks are stored |
+//! | `ruler.rs` | sections about recording and alerting rules |
+//! | `alerting.rs` | receivers of alerts outside of this server |
+//! | `reports.rs` | boards that are sent by mail |
+//! | `kafka.rs` | consumers and producers of Kafka |
+//! | `operator.rs` | scrape jobs from the objects of the Prometheus operator |
+//! | `scrape.rs` | scraping of targets, and servers that get all samples |
+//! | `discovery.rs` | how addresses of targets are found |
+//! | `kubernetes.rs` | objects of Kubernetes that configure a process, and the group of agents |
+//! | `client.rs` | options of requests to other servers |
+//! | `cloud.rs` | identities for requests to Amazon, Azure and Google |
+//! | `tls.rs` | encryption of ports |
+//! | `receivers.rs` | ports for clients of Jaeger and Zipkin |
+//! | `overrides.rs` | limits that differ for one tenant; the crate `limits` declares `limits_config` |
+//! | `memory.rs` | sizes that follow the memory of the container |
+//! | `yaml.rs` | YAML whose scalars get the type that is declared for them |
+//! | `tuning.rs` | values without a key, which only tests change |
+//!
+//! Keys have Loki's names (Mimir's for metrics, Tempo's for traces) where the meaning is the same, so that an
+//! existing file works. Names and meanings of keys are a promise to operators: add keys, never rename them.
+
+pub mod alerting;
+pub mod client;
+pub mod cloud;
+pub mod cluster;
+pub mod discovery;
+pub mod headers;
+pub mod kafka;
+pub mod kubernetes;
+mod memory;
+pub mod operator;
+mod overrides;
+pub mod receivers;
+mod reference;
+pub mod reports;
+pub mod ruler;
+pub mod scrape;
+pub mod sections;
+mod send_to;
+pub mod storage;
+mod testing;
+mod text_map;
+pub mod tls;
+mod tuning;
+pub mod yaml;
+
+pub use cluster::Role;
+pub use limits::Limits;
+pub use memory::MemoryPlan;
+pub use overrides::with_overrides;
+pub use reference::reference_page;
+pub use sections::Config;
+pub use send_to::SendTo;
+pub use storage::Secret;
+pub use text_map::TextMap;
+pub use tuning::Tuning;

@@ -1,0 +1,39 @@
+//! Boards that are sent by mail.
+
+use crate::storage::Secret;
+use base::setting::settings;
+
+settings! {
+    /// Boards that are sent by mail, as a picture and as PDF.
+    pub struct ReportsConfig {
+        /// Path of Chromium or Chrome, which draws the boards. Without it no board is sent.
+        chromium: String = String::new(),
+        /// Token with which Chromium reads the boards and their data, where `trefoil.require_token` is set.
+        token: Secret = Secret::default(),
+        /// File with this token.
+        token_file: String = String::new(),
+        /// Boards with their receivers and times. Each has the keys `board`, `receiver` and `at`, and may have `weekdays`,
+        /// `location`, `parameters` and `tenant`.
+        boards: Vec<ReportConfig> = Vec::new(),
+    }
+}
+
+settings! {
+    /// A board that is sent at certain times.
+    pub struct ReportConfig {
+        /// Name of the board, as in the address of its page.
+        board: String = String::new(),
+        /// Receiver of the Alertmanager with `email_configs`.
+        receiver: String = String::new(),
+        /// Time of the day, such as `08:00`.
+        at: String = String::new(),
+        /// Days such as `monday` or `monday:friday`. Empty: each day.
+        weekdays: Vec<String> = Vec::new(),
+        /// Time zone of `at` and of the times on the board, such as `Europe/Berlin`. Empty: UTC.
+        location: String = String::new(),
+        /// More of the address of the page, such as `from=now-7d&var-job=shop`. Without a range the board has its own.
+        parameters: String = String::new(),
+        /// Owner of the board and of the receiver.
+        tenant: String = "fake".to_owned(),
+    }
+}

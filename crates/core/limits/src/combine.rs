@@ -1,0 +1,118 @@
+//! Rules by which limits are combined for several tenants, and divided among nodes.
+
+use crate::Limits;
+use base::unit::ByteSize;
+
+/// Declares [`Limits`] like [`settings`](base::setting::settings). `=>` follows the default of each limit, and then a word
+/// that says which value holds for a query of several tenants:
+///
+/// | word | value |
+/// |---|---|
+/// | `smallest` | the smallest; 0 means no limit |
+/// | `longest` | the longest; 0 means never |
+/// | `largest` | the largest |
+/// | `every` | `true` if all tenants have it |
+/// | `joined` | the entries of all tenants |
+/// | `first` | that of the first tenant, for limits that no query of several tenants uses |
+///
+/// Another word may follow, for a limit that the distributors of a cluster keep together. Each gets an equal part:
+///
+/// | word | when |
+/// |---|---|
+/// | `shared` | always |
+/// | `shared_rate` | if `ingestion_rate_strategy` is `global` |
+macro_rules! limits {
+    (
+        $(#[$meta:meta])*
+        pub struct Limits {
+            $(
+                $(#[doc = $doc:literal])+
+                $field:ident : $type:ty $(= $default:expr)? => $combined:ident $($shared:ident)?
+            ),* $(,)?
+        }
+    ) => {
+        base::setting::settings! {
+            $(#[$meta])*
+            pub struct Limits {
+                $( $(#[doc = $doc])+ $field: $type $(= $default)?, )*
+            }
+        }
+
+        impl Limits {
+            /// Limits of a query that reads the rows of a tenant with these limits and of one with those of `other`.
+            #[must_use]
+            pub fn combined(&self, other: &Self) -> Self {
+                Self { $( $field: combine::$combined(&self.$field, &other.$field), )* }
+            }
+
+            /// The part that one of `count` distributors keeps. Bursts stay whole, because a single push must fit into
+            /// them.
+            #[must_use]
+            pub fn part(&self, count: usize) -> Self {
+                let mut part = self.clone();
+                $( $( part.$field = combine::$shared(self, &self.$field, count); )? )*
+                part
+            }
+        }
+    };
+}
+
+pub(super) use limits;
+
+pub fn smallest<T: Ord + Default + Copy>(a: &T, b: &T) -> T {
+    let none = T::default();
+    if *a == none || (*b != none && b < a) { *b } else { *a }
+}
+
+pub fn longest<T: Ord + Default + Copy>(a: &T, b: &T) -> T {
+    let never = T::default();
+    if *a == never || *b == never { never } else { *a.max(b) }
+}
+
+pub fn largest<T: Ord + Copy>(a: &T, b: &T) -> T {
+    *a.max(b)
+}
+
+pub fn every(a: &bool, b: &bool) -> bool {
+    *a && *b
+}
+
+pub fn joined<T: Clone>(a: &[T], b: &[T]) -> Vec<T> {
+    [a, b].concat()
+}
+
+pub fn first<T: Clone>(first: &T, _: &T) -> T {
+    first.clone()
+}
+
+pub fn shared<T: Divide>(_: &Limits, whole: &T, count: usize) -> T {
+    whole.divide(count)
+}
+
+pub fn shared_rate<T: Divide + Copy>(limits: &Limits, whole: &T, count: usize) -> T {
+    if limits.ingestion_rate_strategy == "global" { whole.divide(count) } else { *whole }
+}
+
+/// A limit that can be divided. A part is never 0, which would mean no limit.
+pub trait Divide {
+    /// One of `count` equal parts.
+    fn divide(&self, count: usize) -> Self;
+}
+
+impl Divide for f64 {
+    fn divide(&self, count: usize) -> Self {
+        self / count as Self
+    }
+}
+
+impl Divide for usize {
+    fn divide(&self, count: usize) -> Self {
+        self.div_ceil(count)
+    }
+}
+
+impl Divide for ByteSize {
+    fn divide(&self, count: usize) -> Self {
+        Self(self.0.div_ceil(count as u64))
+    }
+}

@@ -1,0 +1,344 @@
+//! Limits of a tenant. Names, units and defaults are those of Loki's `limits_config`; limits of metrics have
+//! Mimir's names, limits of traces Tempo's.
+
+mod combine;
+
+use base::setting::settings;
+use base::unit::{ByteSize, DAY_NS, HOUR_NS, MINUTE_NS, Period};
+use combine::limits;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+fn strings(items: &[&str]) -> Vec<String> {
+    items.iter().map(|item| (*item).to_owned()).collect()
+}
+
+limits! {
+    /// Limits of one tenant.
+    pub struct Limits {
+        /// `global`: the distributors of a cluster keep the rate limits together, each an equal part. `local`: each distributor
+        /// allows the whole rate.
+        ingestion_rate_strategy: String = "global".to_owned() => first,
+        /// Maximum log data that a tenant can push in a second, in MB. Beyond it pushes are rejected with
+        /// status 429.
+        ingestion_rate_mb: f64 = 4.0 => first shared_rate,
+        /// Maximum log data that a tenant can push in a burst, in MB.
+        ingestion_burst_size_mb: f64 = 6.0 => first,
+        /// Maximum data that one log stream can receive in a second.
+        per_stream_rate_limit: ByteSize = ByteSize(3 << 20) => first,
+        /// Maximum data that one log stream can receive in a burst.
+        per_stream_rate_limit_burst: ByteSize = ByteSize(15 << 20) => first,
+        /// Maximum number of active log streams of a tenant; 0 disables the limit. Beyond it there is a reserve of a fifth for those
+        /// who have few.
+        max_global_streams_per_user: u64 = 5000 => first,
+        /// Maximum number of active log streams of a tenant on one server; 0 disables the limit. The smaller of
+        /// the two limits applies.
+        max_streams_per_user: u64 = 0 => first,
+        /// Maximum number of active metric series of a tenant; 0 disables the limit. Beyond it there is a reserve of a fifth for
+        /// metrics that have few.
+        max_global_series_per_user: u64 = 150_000 => first,
+        /// Maximum number of active series with the same metric name; 0 disables the limit.
+        max_global_series_per_metric: u64 = 0 => first,
+        /// Maximum number of samples, native histograms and exemplars that a tenant can push in a second; 0 disables the limit.
+        /// Beyond it remote write gets status 503 and OTLP 429; senders repeat both.
+        ingestion_rate: f64 = 0.0 => first shared_rate,
+        /// Maximum number of samples, native histograms and exemplars that a tenant can push in a burst.
+        ingestion_burst_size: u64 = 200_000 => first,
+        /// Store the samples of only one of the Prometheus servers that scrape the same targets, without its replica label. Another
+        /// one takes over when it sends nothing for 30 seconds.
+        accept_ha_samples: bool = false => first,
+        /// Label that names the group of Prometheus servers with the same targets, for `accept_ha_samples`.
+        ha_cluster_label: String = "cluster".to_owned() => first,
+        /// Label that names the server in its group, for `accept_ha_samples`.
+        ha_replica_label: String = "__replica__".to_owned() => first,
+        /// Maximum number of groups of Prometheus servers with the same targets, for `accept_ha_samples`; 0 disables the limit.
+        ha_max_clusters: usize = 0 => first,
+        /// Maximum number of labels of a metric series. (Mimir calls it `max_label_names_per_series`, which is the limit for log
+        /// streams here.)
+        max_label_names_per_metric_series: usize = 30 => first,
+        /// Maximum number of labels of a series whose metric name ends with `_info`.
+        max_label_names_per_info_series: usize = 80 => first,
+        /// Maximum length in bytes of a metric's help text and unit; longer ones are cut. Metadata of metrics
+        /// with a longer name is dropped.
+        max_metadata_length: usize = 1024 => first,
+        /// Maximum age of a sample; 0 accepts any age.
+        past_grace_period: Period = Period(0) => first,
+        /// Accept native histograms.
+        native_histograms_ingestion_enabled: bool = true => first,
+        /// Maximum number of buckets of a native histogram; 0 disables the limit.
+        max_native_histogram_buckets: usize = 0 => first,
+        /// Reduce the resolution of native histograms with too many buckets instead of rejecting them.
+        reduce_native_histogram_over_max_buckets: bool = true => first,
+        /// Append unit and type to names of OTLP metrics, as in `requests_seconds_total`.
+        otel_metric_suffixes_enabled: bool = true => first,
+        /// OTLP resource attributes that become labels of every series, separated by commas.
+        promote_otel_resource_attributes: String = String::new() => first,
+        /// Keep the attributes that `job` and `instance` are made of as labels of `target_info`, too.
+        otel_keep_identifying_resource_attributes: bool = false => first,
+        /// Add name, version and attributes of the OTLP scope to the labels of every series.
+        otel_promote_scope_metadata: bool = false => first,
+        /// Maximum size of a log line; 0 disables the limit.
+        max_line_size: ByteSize = ByteSize(256 << 10) => first,
+        /// Truncate log lines that are too long instead of rejecting them.
+        max_line_size_truncate: bool = false => first,
+        /// Text at the end of truncated lines.
+        max_line_size_truncate_identifier: String = String::new() => first,
+        /// Maximum number of labels of a log stream.
+        max_label_names_per_series: usize = 15 => first,
+        /// Maximum length of a label name in bytes.
+        max_label_name_length: usize = 1024 => first,
+        /// Maximum length of a label value in bytes.
+        max_label_value_length: usize = 2048 => first,
+        /// Reject log lines older than `reject_old_samples_max_age`.
+        reject_old_samples: bool = true => first,
+        /// Maximum age of a log line. Lines can arrive in any order.
+        reject_old_samples_max_age: Period = Period(7 * DAY_NS) => first,
+        /// Accept pushes with the header `X-Trefoil-Backfill: true` at any age and rate, as `trefoil load` and `trefoil import`
+        /// send them: `always`, `never`, or `single-tenant`, only while `auth_enabled` is `false`. They are limited by memory alone.
+        backfill: String = "single-tenant".to_owned() => first,
+        /// Maximum time that a log line or sample can be in the future.
+        creation_grace_period: Period = Period(10 * MINUTE_NS) => first,
+        /// If a log line has the same timestamp as the line before it in a push, add one nanosecond.
+        increment_duplicate_timestamp: bool = false => first,
+        /// Accept structured metadata.
+        allow_structured_metadata: bool = true => first,
+        /// Maximum size of the structured metadata of a log line.
+        max_structured_metadata_size: ByteSize = ByteSize(64 << 10) => first,
+        /// Maximum number of structured metadata entries of a log line.
+        max_structured_metadata_entries_count: usize = 128 => first,
+        /// Labels from which `service_name` is copied; the first one present wins. An empty list disables it.
+        discover_service_name: Vec<String> = strings(&[
+            "service", "app", "application", "app_name", "name", "app_kubernetes_io_name", "container",
+            "container_name", "k8s_container_name", "component", "workload", "job", "k8s_job_name",
+        ]) => first,
+        /// Detect the level of each log line and store it as `detected_level` in structured metadata.
+        discover_log_levels: bool = true => first,
+        /// Names of labels, structured metadata and fields of a line that can hold its level.
+        log_level_fields: Vec<String> = strings(&[
+            "level", "LEVEL", "Level", "log.level", "severity", "SEVERITY", "Severity", "SeverityText", "lvl",
+            "LVL", "Lvl", "severity_text", "Severity_Text", "SEVERITY_TEXT",
+        ]) => first,
+        /// Maximum depth in JSON lines at which a level is searched.
+        log_level_from_json_max_depth: usize = 2 => first,
+        /// Labels that every log stream must have.
+        enforced_labels: Vec<String> = Vec::new() => first,
+        /// Reject all log pushes until this time (RFC 3339). Empty: accept them.
+        block_ingestion_until: String = String::new() => first,
+        /// HTTP status for pushes rejected by `block_ingestion_until`.
+        block_ingestion_status_code: u16 = 260 => first,
+        /// Maximum span data that a tenant can push in a second; 0 disables the limit.
+        ingestion_rate_limit_bytes: ByteSize = ByteSize(30_000_000) => first shared_rate,
+        /// Maximum span data that a tenant can push in a burst.
+        ingestion_burst_size_bytes: ByteSize = ByteSize(30_000_000) => first,
+        /// Maximum length of names and values of span attributes; longer ones are truncated. 0 disables the
+        /// limit.
+        ingestion_max_attribute_bytes: ByteSize = ByteSize(2048) => first,
+        /// Maximum size of a trace; further spans are rejected. 0 disables the limit.
+        max_bytes_per_trace: ByteSize = ByteSize(5_000_000) => first,
+        /// Time for which all traces are stored, at least an hour. Afterwards those with errors, the slowest ones, those of rare
+        /// operations, and `trace_sampling_share` of the others stay. 0 keeps all.
+        trace_sampling_after: Period = Period(0) => first,
+        /// Share of the ordinary traces that stay, from 0 to 1.
+        trace_sampling_share: f64 = 0.1 => first,
+        /// Metrics that are made of spans: `span-metrics` (or only `span-metrics-count`, `span-metrics-latency`,
+        /// `span-metrics-size`) and `service-graphs`. An empty list makes none.
+        metrics_generator_processors: Vec<String> = strings(&["service-graphs", "span-metrics"]) => first,
+        /// Time between two samples of these metrics.
+        metrics_generator_collection_interval: Period = Period::seconds(15) => first,
+        /// Maximum number of series that are made of spans. The nodes of a cluster share it. What exceeds it is counted in
+        /// series with `metric_overflow="true"`.
+        metrics_generator_max_active_series: usize = 30_000 => first shared,
+        /// Label of exemplars with the id of the trace.
+        metrics_generator_trace_id_label_name: String = "traceID".to_owned() => first,
+        /// Labels of span metrics that are on or off: `service`, `span_name`, `span_kind`, `status_code` (on) and
+        /// `status_message` (off).
+        metrics_generator_processor_span_metrics_intrinsic_dimensions: BTreeMap<String, bool> = BTreeMap::new() => first,
+        /// Attributes of resources and spans that become labels of span metrics.
+        metrics_generator_processor_span_metrics_dimensions: Vec<String> = Vec::new() => first,
+        /// Upper bounds in seconds of the buckets of `traces_spanmetrics_latency`. Empty: 14 bounds from 0.002 to 16.384.
+        metrics_generator_processor_span_metrics_histogram_buckets: Vec<f64> = Vec::new() => first,
+        /// Add the labels `job` and `instance` to span metrics, and make `traces_target_info` with the other attributes of
+        /// resources.
+        metrics_generator_processor_span_metrics_enable_target_info: bool = false => first,
+        /// Attributes of resources and spans that become labels of the service graph.
+        metrics_generator_processor_service_graphs_dimensions: Vec<String> = Vec::new() => first,
+        /// Begin the names of these labels with `client_` and `server_`.
+        metrics_generator_processor_service_graphs_enable_client_server_prefix: bool = false => first,
+        /// Upper bounds in seconds of the buckets of the service graph. Empty: 8 bounds from 0.1 to 12.8.
+        metrics_generator_processor_service_graphs_histogram_buckets: Vec<f64> = Vec::new() => first,
+        /// Attributes that name a service which sends no spans. The first one present counts.
+        metrics_generator_processor_service_graphs_peer_attributes: Vec<String> = strings(&[
+            "peer.service", "db.name", "db.system", "db.system.name",
+        ]) => first,
+        /// Time for which a span waits for the other side of its request.
+        metrics_generator_processor_service_graphs_wait: Period = Period::seconds(10) => first,
+        /// Maximum number of spans that wait, on one server. Further ones are not counted in the service graph.
+        metrics_generator_processor_service_graphs_max_items: usize = 50_000 => first,
+        /// Maximum size of a response with the values of a tag; 0 disables the limit.
+        max_bytes_per_tag_values_query: ByteSize = ByteSize(1_000_000) => smallest,
+        /// Maximum time range of a trace search; 0 disables the limit.
+        max_search_duration: Period = Period(7 * DAY_NS) => smallest,
+        /// Maximum time range of a TraceQL metrics query; 0 disables the limit.
+        max_metrics_duration: Period = Period(DAY_NS) => smallest,
+        /// Mapping of OTLP log attributes to labels and structured metadata.
+        otlp_config: OtlpConfig => first,
+        /// Maximum number of lines that a log query can request; 0 disables the limit.
+        max_entries_limit_per_query: usize = 5000 => smallest,
+        /// Maximum number of series in the result of a metric query.
+        max_query_series: usize = 500 => smallest,
+        /// Maximum time range of a query; 0 disables the limit.
+        max_query_length: Period = Period(30 * DAY_NS + HOUR_NS) => smallest,
+        /// Maximum `[range]` in a metric query; 0 disables the limit.
+        max_query_range: Period = Period(0) => smallest,
+        /// Maximum age of data that queries can read; 0 disables the limit.
+        max_query_lookback: Period = Period(0) => smallest,
+        /// Maximum duration of a query.
+        query_timeout: Period = Period(MINUTE_NS) => smallest,
+        /// Maximum number of matchers in a stream selector.
+        max_streams_matchers_per_query: usize = 1000 => smallest,
+        /// Maximum number of live tails that a tenant can have open.
+        max_concurrent_tail_requests: usize = 10 => smallest,
+        /// Maximum number of streams or series that a query can read; 0 disables the limit. The default allows to count all series
+        /// that a tenant may have.
+        cardinality_limit: usize = 150_000 => smallest,
+        /// Maximum size of data that a query can read, as estimated before it starts; 0 disables the limit.
+        max_query_bytes_read: ByteSize = ByteSize(0) => smallest,
+        /// Maximum size of data that a query can read, as counted while it runs; 0 disables the limit.
+        max_querier_bytes_read: ByteSize = ByteSize(150 << 30) => smallest,
+        /// Maximum memory for a query.
+        max_query_memory: ByteSize = ByteSize(1 << 30) => smallest,
+        /// Range queries are executed in intervals of this length.
+        split_queries_by_interval: Period = Period(HOUR_NS) => longest,
+        /// Enable `/loki/api/v1/index/volume`.
+        volume_enabled: bool = true => every,
+        /// Maximum number of series in a response of `/loki/api/v1/index/volume`.
+        volume_max_series: usize = 1000 => smallest,
+        /// Accepted for compatibility and without effect: all aggregations are exact, `approx_topk` included.
+        shard_aggregations: Vec<String> = Vec::new() => first,
+        /// Queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
+        /// `regex: true`), a `hash` (FNV-1 of the query) and `types` (`metric`, `filter`, `limited`).
+        blocked_queries: Vec<BlockedQuery> = Vec::new() => joined,
+        /// Labels that every stream selector must contain.
+        required_labels: Vec<String> = Vec::new() => joined,
+        /// Minimum number of matchers in a stream selector.
+        minimum_labels_number: usize = 0 => largest,
+        /// Maximum number of rules in a group that is sent to the API; 0 disables the limit.
+        ruler_max_rules_per_rule_group: usize = 0 => first,
+        /// Maximum number of rule groups that a tenant can have in the API; 0 disables the limit.
+        ruler_max_rule_groups_per_tenant: usize = 0 => first,
+        /// Age of the data that rules read and write, because newer data may still be missing. `query_offset` of a group wins.
+        ruler_evaluation_delay_duration: Period = Period(0) => first,
+        /// Evaluate the tenant's recording rules. Without it, their series end.
+        ruler_recording_rules_evaluation_enabled: bool = true => first,
+        /// Evaluate the tenant's alerting rules. Without it, their alerts are resolved.
+        ruler_alerting_rules_evaluation_enabled: bool = true => first,
+        /// Handling of delete requests: `disabled`, `filter-only` or `filter-and-delete`.
+        deletion_mode: String = "filter-and-delete".to_owned() => first,
+        /// Retention period of logs; 0 keeps them forever. Requires `compactor.retention_enabled`.
+        retention_period: Period = Period(0) => first,
+        /// Retention periods of single log streams, in place of `retention_period`. Each rule has a `selector`, a `period` of at
+        /// least 24 hours, and a `priority`. Of the rules that match a stream, the one with the highest priority applies; among
+        /// equal priorities, the one with the shortest period. A condition on structured metadata behind the selector, such as
+        /// `{app="shop"} | detected_level="debug"`, makes a rule for single lines.
+        retention_stream: Vec<StreamRetention> = Vec::new() => first,
+        /// Retention period of metrics; 0 keeps them forever. Requires `compactor.retention_enabled`.
+        compactor_blocks_retention_period: Period = Period(0) => first,
+        /// Rules that thin out old metrics. Each rule has an age `after`, an `interval` of which few samples remain, and a
+        /// `selector`; without one it applies to all series. Of the rules that match a series, the one with the longest interval
+        /// applies.
+        downsampling: Vec<DownsamplingRule> = Vec::new() => first,
+        /// Retention period of traces; 0 keeps them forever. Requires `compactor.retention_enabled`.
+        block_retention: Period = Period(0) => first,
+    }
+}
+
+settings! {
+    /// Mapping of OTLP log attributes to labels and structured metadata. Each rule has an `action`
+    /// (`index_label`, `structured_metadata` or `drop`) and applies to the names in `attributes` or to those
+    /// that match `regex`.
+    pub struct OtlpConfig {
+        /// Rules for resource attributes.
+        resource_attributes: OtlpResourceConfig,
+        /// Rules for scope attributes.
+        scope_attributes: Vec<OtlpAttributeRule> = Vec::new(),
+        /// Rules for attributes of log records.
+        log_attributes: Vec<OtlpAttributeRule> = Vec::new(),
+        /// Store `severity_text` as a label.
+        severity_text_as_label: bool = false,
+    }
+}
+
+settings! {
+    /// Rules for resource attributes.
+    pub struct OtlpResourceConfig {
+        /// Do not store the default set of resource attributes as labels.
+        ignore_defaults: bool = false,
+        /// Additional rules.
+        attributes_config: Vec<OtlpAttributeRule> = Vec::new(),
+    }
+}
+
+settings! {
+    /// Rule for some OTLP attributes.
+    pub struct OtlpAttributeRule {
+        /// `index_label`, `structured_metadata` or `drop`.
+        action: String = "structured_metadata".to_owned(),
+        /// Names of attributes.
+        attributes: Vec<String> = Vec::new(),
+        /// Regular expression for names of attributes.
+        regex: String = String::new(),
+    }
+}
+
+settings! {
+    /// Rule that rejects queries.
+    pub struct BlockedQuery {
+        /// Text of the query, or a regular expression if `regex` is set. Empty: every query.
+        pattern: String = String::new(),
+        /// Treat `pattern` as a regular expression.
+        regex: bool = false,
+        /// FNV-1 hash of the query text; 0: compare `pattern`.
+        hash: u32 = 0,
+        /// Types of queries that the rule applies to: `metric`, `filter`, `limited`. Empty: all.
+        types: Vec<String> = Vec::new(),
+    }
+}
+
+settings! {
+    /// Retention period of some log streams.
+    pub struct StreamRetention {
+        /// Selector of the streams, such as `{app="shop"}`.
+        selector: String = String::new(),
+        /// Precedence over other rules that match a stream. The highest one applies.
+        priority: i64 = 0,
+        /// Time for which rows of the streams are kept.
+        period: Period = Period(0),
+    }
+}
+
+settings! {
+    /// Rule that thins out old samples of metrics.
+    pub struct DownsamplingRule {
+        /// Selector of the series, such as `{job="node"}`; empty for all.
+        selector: String = String::new(),
+        /// Age from which on samples are thinned out.
+        after: Period = Period(0),
+        /// Length of the intervals of which few samples remain.
+        interval: Period = Period(0),
+    }
+}
+
+/// Current limits of each tenant.
+pub type LimitsByTenant<Tenant> = Arc<dyn Fn(&Tenant) -> Arc<Limits> + Send + Sync>;
+
+impl Limits {
+    /// Limits that are equal for every tenant, as `model::TenantLimits`. The type of tenants is not known in
+    /// this crate.
+    pub fn fixed<Tenant: 'static>(self) -> LimitsByTenant<Tenant> {
+        let limits = Arc::new(self);
+        Arc::new(move |_| limits.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests;

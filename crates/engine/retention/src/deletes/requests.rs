@@ -1,0 +1,523 @@
+//! Requests to delete rows, kept in the bucket.
+
+use crate::deletes::condition::RowDeletion;
+use base::unit::{DAY_NS, MINUTE_NS};
+use base::{Clock, Error, ErrorKind, Result};
+use bucket::{Bucket, Document, Documents};
+use model::{Deletion, Operate, PerSignal, Signal, Tenant, TimeRange};
+use parking_lot::{Mutex, RwLock};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Parts of a bucket with documents of each tenant: its requests, and the times until which the rows of restored ones were received, by
+/// their identities. Programs of earlier releases refuse requests with keys that they do not know.
+pub const PARTS: [&str; 2] = ["deletes", "deletes-received"];
+
+/// Attempts to change the requests of a tenant while others change them, too.
+const CHANGE_ATTEMPTS: usize = 10;
+
+/// Most requests of a tenant that are not finished: each query applies all of them.
+const PENDING_MAX: usize = 1000;
+
+/// Time that a new request waits until its rows are stored apart from later ones.
+const SEPARATION_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Time for which finished requests are listed.
+const RETENTION_NS: i64 = 30 * DAY_NS;
+
+/// Time for which rows stay hidden after they were removed from the blocks. Other nodes may still read the old blocks.
+const HIDDEN_AFTER_NS: i64 = 5 * MINUTE_NS;
+
+/// Request to delete rows of one signal. Requests that were made together have the same identity. Times are Unix nanoseconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteRequest {
+    /// Identity: 8 hexadecimal digits.
+    pub id: String,
+    /// Signal; logs if it is missing.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub signal: Signal,
+    /// Condition in the query language of the signal.
+    pub query: String,
+    /// First time of the rows.
+    pub start_ns: i64,
+    /// First time after the rows.
+    pub end_ns: i64,
+    /// Arrival of the request.
+    pub created_ns: i64,
+    /// Time until which the rows were received if a backup may have brought them back; otherwise that is the arrival. Later ones were
+    /// loaded again. It is stored apart.
+    #[serde(default, skip_serializing)]
+    pub received_until_ns: Option<i64>,
+    /// Time at which the rows were removed from all blocks.
+    pub finished_ns: Option<i64>,
+    /// Number of rows that were removed.
+    pub deleted_rows: u64,
+}
+
+impl DeleteRequest {
+    /// Time until which the rows were received.
+    pub fn received_until_ns(&self) -> i64 {
+        self.received_until_ns.unwrap_or(self.created_ns)
+    }
+
+    /// Whether `other` is the same request, perhaps in another state.
+    fn is_same(&self, other: &Self) -> bool {
+        (&self.id, self.signal, &self.query) == (&other.id, other.signal, &other.query)
+    }
+
+    /// State in answers of the API: `received` or `processed`.
+    pub fn status(&self) -> &'static str {
+        if self.finished_ns.is_some() { "processed" } else { "received" }
+    }
+}
+
+fn is_default(signal: &Signal) -> bool {
+    *signal == Signal::default()
+}
+
+/// A request with its parsed query.
+#[derive(Clone)]
+struct ParsedRequest {
+    request: DeleteRequest,
+    deletion: Arc<dyn Deletion>,
+}
+
+/// Requests of one tenant with the version of their document.
+#[derive(Clone, Default)]
+struct TenantRequests {
+    version: u64,
+    requests: Vec<ParsedRequest>,
+}
+
+/// Requests of all tenants.
+pub struct DeleteRequests {
+    documents: Documents,
+    /// See [`PARTS`].
+    received: Documents,
+    clock: Clock,
+    /// `None` until they were read.
+    loaded: RwLock<Option<BTreeMap<Tenant, TenantRequests>>>,
+    /// Stores with the rows. `None` if only the requests are read or changed.
+    stores: Option<PerSignal<Arc<dyn Operate>>>,
+    /// Times until which rows are not stored apart from later ones yet. They are not kept over a restart: the rows that the store
+    /// has then may be later ones.
+    waiting: Mutex<BTreeSet<(Tenant, Signal, i64)>>,
+    /// Requests by tenant and identity whose streams this node does not count as active any more.
+    ended: Mutex<BTreeSet<(Tenant, String)>>,
+}
+
+impl DeleteRequests {
+    /// Keeps requests in `bucket`.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::with_prefix`].
+    pub fn new(bucket: &Bucket, clock: Clock) -> Result<Self> {
+        let [documents, received] = PARTS.map(|part| bucket.with_prefix(part).map(Documents::new));
+        let (documents, received) = (documents?, received?);
+        let (waiting, ended) = Default::default();
+        Ok(Self { documents, received, clock, loaded: RwLock::new(None), stores: None, waiting, ended })
+    }
+
+    /// Separates the rows to delete from later ones in `stores`.
+    #[must_use]
+    pub fn with_stores(self, stores: PerSignal<Arc<dyn Operate>>) -> Self {
+        Self { stores: Some(stores), ..self }
+    }
+
+    /// Has the rows of new requests stored apart from those that are loaded later, which the requests do not concern.
+    ///
+    /// # Errors
+    /// Errors of the store. Until this succeeds, later rows may be hidden, too.
+    pub async fn separate(&self) -> Result<()> {
+        let Some(stores) = &self.stores else { return Ok(()) };
+        let waiting = self.waiting.lock().clone();
+        for key in waiting {
+            let (tenant, signal, until_ns) = &key;
+            stores[*signal].separate(tenant, *until_ns).await?;
+            self.waiting.lock().remove(&key);
+        }
+        Ok(())
+    }
+
+    /// Lets the streams of new requests leave room for others on this node, also if another one has taken the request.
+    ///
+    /// # Errors
+    /// Errors of the store. The next call tries again.
+    pub async fn end_streams(&self) -> Result<()> {
+        let Some(stores) = &self.stores else { return Ok(()) };
+        let pending = self.due(0);
+        let key = |(tenant, request, _): &(Tenant, DeleteRequest, _)| (tenant.clone(), request.id.clone());
+        let known = {
+            let mut ended = self.ended.lock();
+            let keys: BTreeSet<_> = pending.iter().map(key).collect();
+            ended.retain(|key| keys.contains(key));
+            ended.clone()
+        };
+        let mut new = Vec::new();
+        for pending in pending.into_iter().filter(|pending| !known.contains(&key(pending))) {
+            new.push(key(&pending));
+            let (_, request, deletion) = pending;
+            stores[request.signal].end_streams(deletion).await?;
+        }
+        self.ended.lock().extend(new);
+        Ok(())
+    }
+
+    fn separate_later(&self, tenant: &Tenant, requests: &[ParsedRequest]) {
+        let key = |parsed: &ParsedRequest| {
+            (tenant.clone(), parsed.request.signal, parsed.request.received_until_ns())
+        };
+        self.waiting.lock().extend(requests.iter().map(key));
+    }
+
+    /// Reads what other servers have changed. Queries fail before this has succeeded once.
+    ///
+    /// # Errors
+    /// Errors of the bucket, and [`ErrorKind::Corrupt`]: rows that should be hidden would become visible otherwise.
+    pub async fn refresh(&self) -> Result<()> {
+        let versions = self.documents.watched_versions("").await?;
+        let mut changed = Vec::new();
+        for (name, version) in versions {
+            let tenant = Tenant::new(&name)?;
+            let known = self.loaded.read().as_ref().and_then(|loaded| Some(loaded.get(&tenant)?.version));
+            if known.is_none_or(|known| known < version) {
+                changed.push((tenant.clone(), self.read(&tenant).await?));
+            }
+        }
+        let mut loaded = self.loaded.write();
+        let loaded = loaded.get_or_insert_default();
+        for (tenant, requests) in changed {
+            apply(loaded, tenant, requests);
+        }
+        Ok(())
+    }
+
+    /// Tenants with requests that were read.
+    pub fn tenants(&self) -> Vec<Tenant> {
+        self.loaded.read().iter().flatten().map(|(tenant, _)| tenant.clone()).collect()
+    }
+
+    /// Requests of `tenant`, oldest first.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before they were read.
+    pub fn all(&self, tenant: &Tenant) -> Result<Vec<DeleteRequest>> {
+        Ok(self.of_tenant(tenant)?.requests.into_iter().map(|parsed| parsed.request).collect())
+    }
+
+    /// Adds requests for the rows of all `queries` in `range`, and returns their common identity. Rows that are loaded from then on
+    /// are not concerned.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Invalid`] for an invalid query, [`ErrorKind::Limit`] with too many requests, and errors of the bucket.
+    pub async fn add(&self, tenant: &Tenant, queries: &[(Signal, &str)], range: TimeRange) -> Result<String> {
+        let (id, created_ns) = (format!("{:08x}", rand::random::<u32>()), self.clock.now_ns());
+        let parsed = queries.iter().map(|(signal, query)| {
+            let request = DeleteRequest {
+                id: id.clone(),
+                signal: *signal,
+                query: (*query).to_owned(),
+                start_ns: range.start_ns,
+                end_ns: range.end_ns,
+                created_ns,
+                received_until_ns: None,
+                finished_ns: None,
+                deleted_rows: 0,
+            };
+            parse(tenant, request)
+        });
+        let parsed = parsed.collect::<Result<Vec<_>>>()?;
+        self.change(tenant, |requests| {
+            let pending = requests.iter().filter(|parsed| parsed.request.finished_ns.is_none()).count();
+            if pending + parsed.len() > PENDING_MAX {
+                return Err(Error::limit(format!("{pending} requests to delete rows are waiting already")));
+            }
+            requests.extend(parsed.iter().cloned());
+            Ok(())
+        })
+        .await?;
+        self.separate_later(tenant, &parsed);
+        let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
+        if let Err(error) = separated.unwrap_or_else(|_| Err(Error::unavailable("it takes too long"))) {
+            tracing::warn!(%tenant, request = id, %error, "new rows may be hidden until those to delete are stored apart; will try again");
+        }
+        if let Err(error) = self.end_streams().await {
+            tracing::warn!(%tenant, request = id, %error, "deleted streams count as active for now; will try again");
+        }
+        Ok(id)
+    }
+
+    /// Cancels the requests with an identity as far as they are not finished. Their rows become visible again, without those
+    /// that are gone already.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Missing`] for an unknown identity; [`ErrorKind::Invalid`] for finished requests, and for those that were
+    /// created more than `period_ns` ago.
+    pub async fn cancel(&self, tenant: &Tenant, id: &str, period_ns: i64) -> Result<()> {
+        let now_ns = self.clock.now_ns();
+        self.change(tenant, |requests| {
+            if !requests.iter().any(|parsed| parsed.request.id == id) {
+                return Err(missing());
+            }
+            let before = requests.len();
+            requests.retain(|ParsedRequest { request, .. }| {
+                let is_late = now_ns.saturating_sub(request.created_ns) > period_ns;
+                request.id != id || request.finished_ns.is_some() || is_late
+            });
+            if requests.len() == before {
+                return Err(Error::invalid(
+                    "deletion of request past the deadline of its cancel period is not allowed",
+                ));
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Notes that the rows of `finished` were removed from all blocks.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Missing`] if it was cancelled meanwhile, and errors of the bucket.
+    pub async fn finish(&self, tenant: &Tenant, finished: &DeleteRequest, deleted_rows: u64) -> Result<()> {
+        let now_ns = self.clock.now_ns();
+        self.change(tenant, |requests| {
+            let found = requests.iter_mut().find(|parsed| parsed.request == *finished);
+            let request = &mut found.ok_or_else(missing)?.request;
+            (request.finished_ns, request.deleted_rows) = (Some(now_ns), deleted_rows);
+            Ok(())
+        })
+        .await
+    }
+
+    /// Adds the requests of a backup, and applies all requests of the tenant again, finished ones included: blocks of the
+    /// backup may have their rows. The cancel period of added requests begins again, because they may have been cancelled since the
+    /// backup was made.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub async fn restore(&self, tenant: &Tenant, backup: Vec<DeleteRequest>) -> Result<()> {
+        let backup = backup.into_iter().map(|request| parse(tenant, request)).collect::<Result<Vec<_>>>()?;
+        let now_ns = self.clock.now_ns();
+        self.change(tenant, |requests| {
+            for parsed in &backup {
+                if !requests.iter().any(|known| known.request.is_same(&parsed.request)) {
+                    let received_until_ns = Some(parsed.request.received_until_ns());
+                    let (finished_ns, request) = (None, parsed.request.clone());
+                    let added =
+                        DeleteRequest { received_until_ns, created_ns: now_ns, finished_ns, ..request };
+                    requests.push(parse(tenant, added)?);
+                }
+            }
+            for parsed in requests.iter_mut().filter(|parsed| parsed.request.finished_ns.is_some()) {
+                let received_until_ns = Some(parsed.request.received_until_ns());
+                let request = parsed.request.clone();
+                *parsed = parse(tenant, DeleteRequest { received_until_ns, finished_ns: None, ..request })?;
+            }
+            Ok(())
+        })
+        .await?;
+        self.separate_later(tenant, &backup);
+        Ok(())
+    }
+
+    /// Deletions whose rows queries for `signal` must not see.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before the requests were read.
+    pub fn hidden(
+        &self,
+        signal: Signal,
+        tenant: &Tenant,
+        range: TimeRange,
+    ) -> Result<Vec<Arc<dyn Deletion>>> {
+        let deletion = |parsed: &ParsedRequest| {
+            let DeleteRequest { start_ns, end_ns, .. } = parsed.request;
+            range.overlaps(start_ns, end_ns - 1).then(|| parsed.deletion.clone())
+        };
+        self.hiding(signal, tenant, deletion)
+    }
+
+    /// Times until which rows of `tenant` must stay apart from later ones, ascending.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before the requests were read.
+    pub fn separation_times(&self, signal: Signal, tenant: &Tenant) -> Result<Vec<i64>> {
+        let mut times = self.hiding(signal, tenant, |parsed| Some(parsed.request.received_until_ns()))?;
+        times.sort_unstable();
+        times.dedup();
+        Ok(times)
+    }
+
+    /// Results of `map` for the requests for `signal` whose rows queries must not see.
+    fn hiding<T>(
+        &self,
+        signal: Signal,
+        tenant: &Tenant,
+        map: impl Fn(&ParsedRequest) -> Option<T>,
+    ) -> Result<Vec<T>> {
+        let now_ns = self.clock.now_ns();
+        let loaded = self.loaded.read();
+        let Some(known) = loaded.as_ref().ok_or_else(not_ready)?.get(tenant) else { return Ok(Vec::new()) };
+        let hides = |parsed: &&ParsedRequest| {
+            let finished_ns = parsed.request.finished_ns;
+            parsed.request.signal == signal
+                && finished_ns.is_none_or(|finished_ns| now_ns < finished_ns.saturating_add(HIDDEN_AFTER_NS))
+        };
+        Ok(known.requests.iter().filter(hides).filter_map(map).collect())
+    }
+
+    /// Requests that are not finished and were created at least `period_ns` ago, with their deletions.
+    pub fn due(&self, period_ns: i64) -> Vec<(Tenant, DeleteRequest, Arc<dyn Deletion>)> {
+        let latest_ns = self.clock.now_ns().saturating_sub(period_ns);
+        let loaded = self.loaded.read();
+        let all = loaded
+            .iter()
+            .flatten()
+            .flat_map(|(tenant, known)| known.requests.iter().map(move |parsed| (tenant, parsed)));
+        let due = all.filter(|(_, ParsedRequest { request, .. })| {
+            request.finished_ns.is_none() && request.created_ns <= latest_ns
+        });
+        due.map(|(tenant, parsed)| (tenant.clone(), parsed.request.clone(), parsed.deletion.clone()))
+            .collect()
+    }
+
+    fn of_tenant(&self, tenant: &Tenant) -> Result<TenantRequests> {
+        let loaded = self.loaded.read();
+        Ok(loaded.as_ref().ok_or_else(not_ready)?.get(tenant).cloned().unwrap_or_default())
+    }
+
+    /// Changes the requests of a tenant. If another server changes them first, `edit` is applied to its version.
+    async fn change(
+        &self,
+        tenant: &Tenant,
+        edit: impl Fn(&mut Vec<ParsedRequest>) -> Result<()>,
+    ) -> Result<()> {
+        let TenantRequests { mut version, mut requests } = self.of_tenant(tenant)?;
+        for _ in 0..CHANGE_ATTEMPTS {
+            edit(&mut requests)?;
+            let oldest_ns = self.clock.now_ns().saturating_sub(RETENTION_NS);
+            requests.retain(|parsed| {
+                parsed.request.finished_ns.is_none_or(|finished_ns| finished_ns > oldest_ns)
+            });
+            let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
+            // First, because without it a request would hide rows that were loaded again.
+            self.write_received(tenant, &content).await?;
+            let content = encode(&content)?;
+            if self.documents.replace(tenant.as_str(), version, &content).await? {
+                let changed = TenantRequests { version: version + 1, requests };
+                apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
+                return Ok(());
+            }
+            TenantRequests { version, requests } = self.read(tenant).await?;
+        }
+        Err(busy())
+    }
+
+    async fn read(&self, tenant: &Tenant) -> Result<TenantRequests> {
+        let Some(document) = self.documents.read(tenant.as_str()).await? else {
+            return Ok(TenantRequests::default());
+        };
+        let mut requests: Vec<DeleteRequest> = decode(tenant, &document)?;
+        let received = self.read_received(tenant).await?.1;
+        for request in &mut requests {
+            request.received_until_ns = request.received_until_ns.or(received.get(&request.id).copied());
+        }
+        let requests = requests.into_iter().map(|request| parse(tenant, request)).collect::<Result<_>>()?;
+        Ok(TenantRequests { version: document.version, requests })
+    }
+}
+
+/// Times until which the rows of requests were received, by the identities of these.
+type ReceivedTimes = BTreeMap<String, i64>;
+
+impl DeleteRequests {
+    /// The times of `tenant`, with the version of their document.
+    async fn read_received(&self, tenant: &Tenant) -> Result<(u64, ReceivedTimes)> {
+        let Some(document) = self.received.read(tenant.as_str()).await? else {
+            return Ok(Default::default());
+        };
+        Ok((document.version, decode(tenant, &document)?))
+    }
+
+    /// Adds the times of `requests`. Those of others stay: somebody may be about to restore them.
+    async fn write_received(&self, tenant: &Tenant, requests: &[&DeleteRequest]) -> Result<()> {
+        let time = |request: &&DeleteRequest| Some((request.id.clone(), request.received_until_ns?));
+        let own: ReceivedTimes = requests.iter().filter_map(time).collect();
+        if own.is_empty() {
+            return Ok(());
+        }
+        for _ in 0..CHANGE_ATTEMPTS {
+            let (version, mut times) = self.read_received(tenant).await?;
+            let known = times.clone();
+            times.extend(own.clone());
+            if times == known || self.received.replace(tenant.as_str(), version, &encode(&times)?).await? {
+                return Ok(());
+            }
+        }
+        Err(busy())
+    }
+}
+
+/// The requests of `newer`, a document of a storage, with the finished ones that it has forgotten since `earlier` was copied to a backup.
+/// Blocks of the backup may have their rows.
+///
+/// # Errors
+/// [`ErrorKind::Corrupt`] for a damaged document.
+pub fn with_forgotten(earlier: &[u8], newer: &[u8]) -> Result<Vec<u8>> {
+    let read = |content: &[u8]| {
+        serde_json::from_slice::<Vec<DeleteRequest>>(content)
+            .map_err(|error| Error::corrupt("requests to delete rows cannot be read").with_source(error))
+    };
+    let (mut requests, newer) = (read(earlier)?, read(newer)?);
+    requests.retain(|earlier| {
+        earlier.finished_ns.is_some() && !newer.iter().any(|request| request.is_same(earlier))
+    });
+    requests.extend(newer);
+    encode(&requests)
+}
+
+fn encode(content: &impl Serialize) -> Result<Vec<u8>> {
+    serde_json::to_vec(content).map_err(|error| Error::bug("delete requests have no JSON").with_source(error))
+}
+
+fn decode<T: DeserializeOwned>(tenant: &Tenant, document: &Document) -> Result<T> {
+    serde_json::from_slice(&document.content).map_err(|error| {
+        Error::corrupt(format!("the delete requests of {tenant} cannot be read")).with_source(error)
+    })
+}
+
+fn busy() -> Error {
+    Error::new(ErrorKind::Conflict, "the delete requests are changed by others all the time; try again")
+}
+
+/// Replaces the requests of a tenant, unless newer ones are known already.
+fn apply(loaded: &mut BTreeMap<Tenant, TenantRequests>, tenant: Tenant, requests: TenantRequests) {
+    let known = loaded.entry(tenant).or_default();
+    if requests.version > known.version {
+        *known = requests;
+    }
+}
+
+fn parse(tenant: &Tenant, request: DeleteRequest) -> Result<ParsedRequest> {
+    let range = TimeRange::new(request.start_ns, request.end_ns);
+    let deletion = RowDeletion::new(request.signal, tenant, &request.query, range)?;
+    let deletion = deletion.received_until(request.received_until_ns());
+    let is_restored = request.received_until_ns.is_some();
+    let deletion = Arc::new(if is_restored { deletion.in_backup() } else { deletion });
+    Ok(ParsedRequest { request, deletion })
+}
+
+fn missing() -> Error {
+    Error::new(ErrorKind::Missing, "could not find delete request with given id")
+}
+
+fn not_ready() -> Error {
+    Error::unavailable("the requests to delete rows are not read yet")
+}
+
+#[cfg(test)]
+mod tests;

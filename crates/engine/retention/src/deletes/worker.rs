@@ -1,0 +1,59 @@
+//! Removes the rows of requests from storage.
+
+use crate::deletes::requests::DeleteRequests;
+use base::ErrorKind;
+use model::{Operate, PerSignal, Signal, Tenant};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two searches for new requests of other servers, and for those that are due.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// Settings of the worker.
+pub struct WorkerConfig {
+    /// Time for which a request can be cancelled, in nanoseconds. Storage does not change before.
+    pub cancel_period_ns: i64,
+    /// Whether this process changes the blocks of a signal. Of several processes over one bucket, one should.
+    pub is_active: Arc<dyn Fn(Signal) -> bool + Send + Sync>,
+    /// Whether the rows of a tenant are deleted, and not only hidden.
+    pub deletes: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
+}
+
+/// Removes the rows of due requests from `stores`. Never returns.
+pub async fn run(requests: Arc<DeleteRequests>, stores: PerSignal<Arc<dyn Operate>>, config: WorkerConfig) {
+    loop {
+        if let Err(error) = requests.refresh().await {
+            tracing::warn!(%error, "cannot read the requests to delete rows; will try again");
+        } else {
+            if let Err(error) = requests.separate().await {
+                tracing::debug!(%error, "rows to delete are not stored apart from later ones yet");
+            }
+            if let Err(error) = requests.end_streams().await {
+                tracing::debug!(%error, "deleted streams count as active for now");
+            }
+            delete_due(&requests, &stores, &config).await;
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
+    for (tenant, request, deletion) in requests.due(config.cancel_period_ns) {
+        if !(config.is_active)(request.signal) || !(config.deletes)(&tenant) {
+            continue;
+        }
+        let (id, signal) = (&request.id, request.signal.name());
+        let finished = async {
+            let rows = stores[request.signal].delete(deletion).await?;
+            requests.finish(&tenant, &request, rows).await?;
+            Ok::<_, base::Error>(rows)
+        };
+        match finished.await {
+            Ok(rows) => tracing::info!(%tenant, request = id, signal, rows, "deleted rows"),
+            Err(error) if error.kind() == ErrorKind::Missing => {}
+            Err(error) => {
+                tracing::error!(%tenant, request = id, signal, %error, "cannot delete rows yet; they stay hidden");
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The HTTP service over the in-memory store, for conformance tests and for trying clients:
+//!
+//! ```text
+//! cargo run -p api --example memory_server -- 127.0.0.1:3100 [overrides.yaml]
+//! ```
+//!
+//! `X-Scope-OrgID` is required. Limits are those of the Loki whose responses were recorded; the second argument is a file
+//! with limits per tenant: `overrides: {tenant: {limit: value}}`.
+
+use api::context::Context;
+use api::server::Server;
+use base::unit::{ByteSize, Period};
+use base::{Error, Pool, Result};
+use config::Config;
+use model::memory_store::MemoryStore;
+use model::{Limits, Tenant, TenantLimits};
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let mut arguments = std::env::args().skip(1);
+    let address = arguments.next().unwrap_or_else(|| "127.0.0.1:3100".to_owned());
+    let (host, port) = address.rsplit_once(':').ok_or_else(|| Error::invalid("address without a port"))?;
+    let port = port.parse().map_err(|_| Error::invalid(format!("no port: {port:?}")))?;
+    let overrides = arguments.next();
+    let mut context = context(overrides.as_deref().map(Path::new))?;
+    let config = Arc::make_mut(&mut context.config);
+    config.server.http_listen_address = host.to_owned();
+    config.server.http_listen_port = port;
+    let server = Server::bind(context).await?;
+    eprintln!("{:?}", server.addresses());
+    server.run(async { tokio::signal::ctrl_c().await.unwrap_or_default() }).await;
+    Ok(())
+}
+
+/// An empty store with the settings of the recorded Loki and the limits per tenant in the file `overrides`.
+pub fn context(overrides: Option<&Path>) -> Result<Context> {
+    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?).with_pattern_miners();
+    context.limits = limits(overrides)?;
+    let mut config = Config::for_tests();
+    config.auth_enabled = true;
+    config.querier.multi_tenant_queries_enabled = true;
+    context.config = Arc::new(config);
+    Ok(context)
+}
+
+fn limits(path: Option<&Path>) -> Result<TenantLimits> {
+    let reference = Limits {
+        reject_old_samples: false,
+        ingestion_rate_mb: 200.0,
+        ingestion_burst_size_mb: 400.0,
+        per_stream_rate_limit: ByteSize(200 << 20),
+        per_stream_rate_limit_burst: ByteSize(400 << 20),
+        query_timeout: Period::seconds(120),
+        shard_aggregations: vec!["approx_topk".to_owned()],
+        ..Limits::default()
+    };
+    let mut tenants = HashMap::new();
+    if let Some(path) = path {
+        let unreadable =
+            |e: &dyn std::fmt::Display| Error::invalid(format!("cannot read {}: {e}", path.display()));
+        let text = std::fs::read_to_string(path).map_err(|e| unreadable(&e))?;
+        let yaml: serde_json::Value = serde_saphyr::from_str(&text).map_err(|e| unreadable(&e))?;
+        for (tenant, overrides) in yaml["overrides"].as_object().into_iter().flatten() {
+            let overrides = overrides.as_object().cloned().unwrap_or_default();
+            tenants.insert(Tenant::new(tenant)?, Arc::new(config::with_overrides(&reference, overrides)?));
+        }
+    }
+    let reference = Arc::new(reference);
+    Ok(Arc::new(move |tenant| tenants.get(tenant).unwrap_or(&reference).clone()))
+}

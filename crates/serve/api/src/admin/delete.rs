@@ -1,0 +1,179 @@
+//! Loki's API to delete log lines.
+
+use crate::audit::Change;
+use crate::context::Context;
+use crate::error::{HttpError, HttpResult};
+use crate::params::{Params, timestamp};
+use crate::tenant::Tenants;
+use axum::Extension;
+use axum::extract::{RawQuery, State};
+use axum::response::{IntoResponse as _, Response};
+use base::unit::{DAY_NS, SECOND_NS, go_duration_text};
+use http::{HeaderName, StatusCode, header};
+use model::{Signal, TimeRange};
+use query::logql::parse::ast::{Expr, Stage};
+use retention::deletes::DeleteRequests;
+use retention::deletes::requests::DeleteRequest;
+use serde_json::{Value, json};
+
+/// Largest value of `max_interval`, in nanoseconds.
+const INTERVAL_MAX_NS: i64 = DAY_NS;
+
+/// Header with the identity of a new request.
+pub const REQUEST_ID: HeaderName = HeaderName::from_static("x-delete-request-id");
+
+/// `GET /loki/api/v1/delete`
+pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResult {
+    check_tenant(&context, &tenants)?;
+    let requests = match &context.deletes {
+        Some(requests) => requests.all(tenants.single()?)?,
+        None => Vec::new(),
+    };
+    let body: Value =
+        requests.iter().filter(|request| request.signal == Signal::Line).map(request_json).collect();
+    Ok(([(header::CONTENT_TYPE, "application/json")], body.to_string()).into_response())
+}
+
+/// `POST` and `PUT /loki/api/v1/delete`. Parameters are read only from the URL, as by Loki.
+pub async fn add(
+    State(context): State<Context>,
+    tenants: Tenants,
+    RawQuery(query): RawQuery,
+) -> HttpResult<Response> {
+    check_tenant(&context, &tenants)?;
+    let params = Params::parse(&query.unwrap_or_default())?;
+    let range = check(&params, context.clock.now_ns())?;
+    let queries = [(Signal::Line, params.get("query"))];
+    let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
+    let change = Change::deletion(&id, &queries, range);
+    Ok((StatusCode::NO_CONTENT, [(REQUEST_ID, id)], Extension(change)).into_response())
+}
+
+/// `DELETE /loki/api/v1/delete`
+pub async fn cancel(
+    State(context): State<Context>,
+    tenants: Tenants,
+    RawQuery(query): RawQuery,
+) -> HttpResult<Response> {
+    cancel_request(&context, &tenants, &Params::parse(&query.unwrap_or_default())?).await
+}
+
+/// Cancels the request that the parameter `request_id` names, with `force=true` also after its cancel period.
+///
+/// # Errors
+/// Errors of [`DeleteRequests::cancel`].
+pub async fn cancel_request(context: &Context, tenants: &Tenants, params: &Params) -> HttpResult<Response> {
+    check_tenant(context, tenants)?;
+    if params.get("request_id").is_empty() {
+        return Err(HttpError::bad_request("request_id not set"));
+    }
+    let period_ns = match params.get("force") {
+        "true" => i64::MAX,
+        _ => context.config.compactor.delete_request_cancel_period.ns(),
+    };
+    let id = params.get("request_id");
+    requests(context)?.cancel(tenants.single()?, id, period_ns).await?;
+    Ok((StatusCode::NO_CONTENT, Extension(Change(format!("cancelled the request {id}")))).into_response())
+}
+
+/// The requests to delete rows.
+///
+/// # Errors
+/// 400 with the text of a Loki that deletes nothing.
+pub fn requests(context: &Context) -> HttpResult<&DeleteRequests> {
+    context.deletes.as_deref().ok_or_else(|| HttpError::bad_request("Retention is not enabled"))
+}
+
+/// A request as in Loki's answer, with the number of deleted lines.
+fn request_json(request: &DeleteRequest) -> Value {
+    let seconds = |ns: i64| (ns / 1_000_000) as f64 / 1000.0;
+    json!({
+        "request_id": request.id,
+        "start_time": seconds(request.start_ns),
+        "end_time": seconds(request.end_ns),
+        "query": request.query,
+        "status": request.status(),
+        "created_at": seconds(request.created_ns),
+        "user_id": "",
+        "deleted_lines": request.deleted_rows,
+    })
+}
+
+/// Checks that the tenant may delete.
+///
+/// # Errors
+/// 403 when its `deletion_mode` is `disabled`, or when the server lets nobody delete.
+pub fn check_tenant(context: &Context, tenants: &Tenants) -> HttpResult<()> {
+    if !context.config.trefoil.enable_admin_api {
+        let text = "admin APIs disabled; allow them with --web.enable-admin-api, or trefoil.enable_admin_api";
+        return Err(HttpError::new(StatusCode::FORBIDDEN, text));
+    }
+    if (context.limits)(tenants.single()?).deletion_mode == "disabled" {
+        return Err(HttpError::new(StatusCode::FORBIDDEN, "deletion is not available for this tenant"));
+    }
+    Ok(())
+}
+
+/// Checks a request in the order of Loki, so that the first error is the same. Returns its time range.
+fn check(params: &Params, now_ns: i64) -> HttpResult<TimeRange> {
+    let invalid = |text: &str| Err(HttpError::bad_request(text));
+    if params.get("query").is_empty() {
+        return invalid("query not set");
+    }
+    let Ok(Expr::Log(log)) = query::logql::parse(params.get("query")) else {
+        return invalid("invalid query expression");
+    };
+    if params.get("start").is_empty() {
+        return invalid("start time not set");
+    }
+    let start_ns = time(params, "start", now_ns)?;
+    let end_ns = time(params, "end", now_ns)?;
+    if end_ns > now_ns {
+        return invalid("deletes in the future are not allowed");
+    }
+    if start_ns >= end_ns {
+        return invalid("start time can't be greater than or equal to end time");
+    }
+    let has_filter = log.stages.iter().any(|stage| matches!(stage, Stage::LineFilter(_)));
+    if has_filter {
+        check_interval(params.get("max_interval"), start_ns, end_ns)?;
+    }
+    // The end is part of the range, which is how Loki reads it.
+    Ok(TimeRange::new(start_ns, end_ns.saturating_add(1)))
+}
+
+/// Parses a time in RFC 3339, or in seconds with exactly ten digits.
+fn time(params: &Params, name: &str, default_ns: i64) -> HttpResult<i64> {
+    let text = params.get(name);
+    let is_seconds = text.len() == 10 && text.bytes().all(|byte| byte.is_ascii_digit());
+    let time_ns = match text {
+        "" => Some(default_ns),
+        text if is_seconds => timestamp(text, default_ns).ok(),
+        text => model::time::parse_rfc3339(text).ok(),
+    };
+    let error = || format!("invalid {name} time: require unix seconds or RFC3339 format");
+    time_ns.ok_or_else(|| HttpError::bad_request(error()))
+}
+
+fn check_interval(text: &str, start_ns: i64, end_ns: i64) -> HttpResult<()> {
+    if text.is_empty() {
+        return Ok(());
+    }
+    let invalid = |text: String| Err(HttpError::bad_request(text));
+    let Ok(interval_ns) = query::shared::go::parse_duration(text) else {
+        return invalid("invalid max_interval: valid time units are 's', 'm', 'h'".to_owned());
+    };
+    if interval_ns < SECOND_NS {
+        return invalid("invalid max_interval: value must be greater than 1s".to_owned());
+    }
+    if interval_ns > INTERVAL_MAX_NS {
+        return invalid(format!("max_interval can't be greater than {}", go_duration_text(INTERVAL_MAX_NS)));
+    }
+    if interval_ns > end_ns.saturating_sub(start_ns) {
+        return invalid("max_interval can't be greater than the interval to be deleted".to_owned());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,73 @@
+//! Records from topics of Kafka. They go the way of a push, with the limits of their tenant.
+
+use crate::context::Context;
+use crate::push::{BodyFormat, PushError, backfill, body, store};
+use config::TextMap;
+use http::StatusCode;
+use kafka::{Delivery, Handler};
+use model::{Signal, Tenant};
+use wire::port::PushOutcome;
+
+/// Stores what a consumer reads.
+pub struct KafkaReceiver {
+    /// Stores and settings of the server.
+    pub context: Context,
+    /// Labels of raw lines.
+    pub labels: TextMap,
+}
+
+impl KafkaReceiver {
+    fn tenant(&self, named: Option<&Tenant>) -> Result<Tenant, PushError> {
+        if !self.context.config.auth_enabled {
+            return Ok(Tenant::single());
+        }
+        named.cloned().ok_or_else(|| {
+            PushError::bad_request("the record has no header X-Scope-OrgID, and the consumer no tenant_id")
+        })
+    }
+
+    /// Leaves 429, after which records are tried again, only where waiting helps. Streams beyond the limit on their number are dropped,
+    /// or one sender would stop a partition for all others.
+    fn settle(&self, mut outcome: PushOutcome, tenant: &Tenant) -> Result<PushOutcome, PushError> {
+        let (bytes, burst_bytes) =
+            (outcome.rate_limited_bytes, (self.context.limits)(tenant).per_stream_rate_limit_burst.0);
+        if bytes > burst_bytes {
+            let text = format!(
+                "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"
+            );
+            return Err(PushError::new(StatusCode::PAYLOAD_TOO_LARGE, text));
+        }
+        if let Some(error) = &mut outcome.error {
+            error.status = if bytes > 0 { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::BAD_REQUEST };
+        }
+        Ok(outcome)
+    }
+}
+
+#[async_trait::async_trait]
+impl Handler for KafkaReceiver {
+    async fn store(&self, delivery: &Delivery<'_>) -> Result<PushOutcome, PushError> {
+        let (context, tenant) = (&self.context, self.tenant(delivery.tenant)?);
+        let (message, bytes) = delivery.message(&self.labels)?;
+        let mut is_backfill = false;
+        loop {
+            let format = BodyFormat { compression: None, message: message.clone() };
+            let body = body::complete(context, bytes.clone())?;
+            let outcome = store::store(context, delivery.signal, &tenant, format, body, is_backfill).await?;
+            // An agent sends old lines again as a backfill, but no refusal reaches it through Kafka.
+            let is_old = |error: &PushError| error.message().contains("has timestamp too old");
+            let has_old_lines = delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
+            if is_backfill
+                || !has_old_lines
+                || !backfill::allows_backfill(&(context.limits)(&tenant), context.config.auth_enabled)
+            {
+                return self.settle(outcome, &tenant);
+            }
+            is_backfill = true;
+        }
+    }
+
+    fn merges_samples(&self, tenant: Option<&Tenant>) -> bool {
+        self.tenant(tenant).is_ok_and(|tenant| !(self.context.limits)(&tenant).accept_ha_samples)
+    }
+}

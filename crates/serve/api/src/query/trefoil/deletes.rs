@@ -1,0 +1,77 @@
+//! Deletion of rows of all signals with one request.
+
+use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, requests};
+use crate::audit::Change;
+use crate::context::Context;
+use crate::error::{HttpError, HttpResult};
+use crate::params::{Params, timestamp};
+use crate::query::json_response;
+use crate::tenant::Tenants;
+use axum::Extension;
+use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
+use http::StatusCode;
+use model::time::rfc3339;
+use model::{Signal, TimeRange};
+use retention::deletes::requests::DeleteRequest;
+use serde_json::{Value, json};
+
+/// `POST /trefoil/api/v1/deletes`. The parameters `logs`, `metrics` and `traces` choose rows in the language of each signal.
+pub async fn add(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult<Response> {
+    check_tenant(&context, &tenants)?;
+    let of_signal = |signal: Signal| params.all(signal.name()).map(move |query| (signal, query));
+    let queries: Vec<_> =
+        Signal::ALL.into_iter().flat_map(of_signal).filter(|(_, query)| !query.is_empty()).collect();
+    if queries.is_empty() {
+        return Err(HttpError::bad_request(
+            "set logs, metrics or traces to a query for the rows, such as logs={app=\"shop\"} |= \"user=7\"",
+        ));
+    }
+    let now_ns = context.clock.now_ns();
+    let time = |name: &str, default_ns: i64| {
+        timestamp(params.get(name), default_ns)
+            .map_err(|error| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}")))
+    };
+    // Rows that arrive later stay.
+    let (start_ns, end_ns) = (time("start", i64::MIN)?, time("end", now_ns)?.min(now_ns));
+    if end_ns < start_ns {
+        return Err(HttpError::bad_request("the end is before the start"));
+    }
+    let range = TimeRange::new(start_ns, end_ns.saturating_add(1));
+    let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
+    let mut response = json_response(json!({ "request_id": id }).to_string().into_bytes());
+    *response.status_mut() = StatusCode::ACCEPTED;
+    let change = Change::deletion(&id, &queries, range);
+    Ok(([(REQUEST_ID, id)], Extension(change), response).into_response())
+}
+
+/// `GET /trefoil/api/v1/deletes`: all requests, or the parts of one.
+pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
+    let all = requests(&context)?.all(tenants.single()?)?;
+    let id = params.get("request_id");
+    let wanted = all.iter().filter(|request| id.is_empty() || request.id == id);
+    Ok(json_response(wanted.map(request_json).collect::<Value>().to_string().into_bytes()))
+}
+
+/// `DELETE /trefoil/api/v1/deletes`
+pub async fn cancel(
+    State(context): State<Context>,
+    tenants: Tenants,
+    params: Params,
+) -> HttpResult<Response> {
+    cancel_request(&context, &tenants, &params).await
+}
+
+fn request_json(request: &DeleteRequest) -> Value {
+    json!({
+        "request_id": request.id,
+        "signal": request.signal.name(),
+        "query": request.query,
+        "start": rfc3339(request.start_ns),
+        "end": rfc3339(request.end_ns),
+        "created_at": rfc3339(request.created_ns),
+        "status": request.status(),
+        "finished_at": request.finished_ns.map(rfc3339),
+        "deleted_rows": request.deleted_rows,
+    })
+}
