@@ -1,5 +1,5 @@
-//! Passes the git revision, its branch and the compiler version to the program. Reads git's files directly, so
-//! that a build does not need git.
+//! Passes the git revision, its branch, the compiler version and the names of the project's crates to the program. Reads git's
+//! files directly, so that a build does not need git.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,15 @@ fn main() {
     println!("cargo::rustc-env=TREFOIL_REVISION={revision}");
     println!("cargo::rustc-env=TREFOIL_BRANCH={branch}");
     println!("cargo::rustc-env=TREFOIL_COMPILER={}", compiler_version().unwrap_or_default());
+    println!("cargo::rustc-env=TREFOIL_CRATES={}", own_crates().join(","));
+}
+
+/// The crates whose log level the operator sets. They come from the manifest of the workspace, so that a new one cannot be forgotten.
+fn own_crates() -> Vec<String> {
+    let manifest = read_watched(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.toml"));
+    let manifest = manifest.expect("the manifest of the workspace");
+    let names = manifest.lines().filter_map(|line| Some(line.split_once(" = { path = \"crates/")?.0));
+    names.chain(["trefoil"]).map(str::to_owned).collect()
 }
 
 /// The checked-out revision and its branch. The branch is empty when HEAD is detached.

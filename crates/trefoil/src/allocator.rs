@@ -1,7 +1,7 @@
 //! The allocator of the program: when it returns memory to the system, and its setting for agents.
 
+use libmimalloc_sys::{mi_collect, mi_option_set, mi_option_t};
 use std::cell::Cell;
-use std::ffi::{c_int, c_long};
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -9,13 +9,8 @@ use std::time::{Duration, Instant};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-#[expect(unsafe_code, reason = "the crate of the allocator does not offer these functions")]
-unsafe extern "C" {
-    /// Returns the free memory of this thread, and of threads that have ended, to the system. It can be called at any time.
-    safe fn mi_collect(force: bool);
-    /// Changes a setting. Threads that read it at the same time get the old or the new value.
-    safe fn mi_option_set(option: c_int, value: c_long);
-}
+/// `mi_option_purge_delay`, in milliseconds. The bindings have no constant for it, so a test checks the number.
+const PURGE_DELAY: mi_option_t = 15;
 
 /// Time between two returns of free memory by a thread.
 const RETURN_INTERVAL: Duration = Duration::from_secs(5);
@@ -29,7 +24,10 @@ pub fn return_free_memory() {
         static RETURNED: Cell<Instant> = Cell::new(Instant::now());
     }
     if RETURNED.get().elapsed() >= RETURN_INTERVAL {
-        mi_collect(true);
+        #[expect(unsafe_code, reason = "the function takes no pointer and can be called at any time")]
+        unsafe {
+            mi_collect(true)
+        };
         RETURNED.set(Instant::now());
     }
 }
@@ -40,7 +38,7 @@ pub async fn wake_threads() {
         tokio::time::sleep(RETURN_INTERVAL).await;
         for _ in 0..tokio::runtime::Handle::current().metrics().num_workers() {
             // A task that takes a moment leaves the next one to another thread.
-            tokio::spawn(async { std::thread::sleep(Duration::from_micros(200)) });
+            task::spawn_job("wake_thread", async { std::thread::sleep(Duration::from_micros(200)) });
         }
     }
 }
@@ -77,9 +75,33 @@ pub fn restart_with_less_memory() {
 /// Lets an agent keep freed memory for a tenth of a second. Processors free and take the same amount for each request, and a third of
 /// their time would go to getting it from the system again.
 pub fn keep_freed_memory_briefly() {
-    /// `mi_option_purge_delay`, in milliseconds.
-    const PURGE_DELAY: c_int = 15;
     if std::env::var_os(SMALL[0].0).is_some_and(|delay| delay == SMALL[0].1) {
-        mi_option_set(PURGE_DELAY, 100);
+        #[expect(
+            unsafe_code,
+            reason = "threads that read the setting at the same time get the old or the new value"
+        )]
+        unsafe {
+            mi_option_set(PURGE_DELAY, 100)
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs itself again with the variable, which the allocator reads by the name of the setting.
+    #[test]
+    fn the_number_of_the_purge_delay_is_that_of_the_allocator() {
+        const DELAY: &str = "4711";
+        if std::env::var(SMALL[0].0).is_ok_and(|delay| delay == DELAY) {
+            #[expect(unsafe_code, reason = "the function takes no pointer")]
+            let delay = unsafe { libmimalloc_sys::mi_option_get(PURGE_DELAY) };
+            return assert_eq!(delay.to_string(), DELAY);
+        }
+        let mut again = Command::new(std::env::current_exe().unwrap());
+        let output = again.arg("the_number_of_the_purge_delay").env(SMALL[0].0, DELAY).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains("1 passed"), "{text}");
     }
 }

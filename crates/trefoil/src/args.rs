@@ -150,6 +150,24 @@ pub struct RunOptions {
     pub loki_flags: Vec<String>,
 }
 
+impl RunOptions {
+    /// The configuration that these options name.
+    pub fn source(&self) -> server::ConfigSource {
+        let Self {
+            config_file,
+            expand_env,
+            port,
+            data,
+            target,
+            set,
+            loki_flags,
+            verify_config: _,
+            print_config: _,
+        } = self.clone();
+        server::ConfigSource { config_file, expand_env, port, data, target, set, loki_flags }
+    }
+}
+
 /// `trefoil agent`
 #[derive(Clone, Debug, ClapArgs)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -212,6 +230,39 @@ pub struct AgentRunOptions {
     /// Set a configuration key, such as `server.http_listen_port=9081`; can be repeated
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+}
+
+impl AgentRunOptions {
+    /// The configuration that these options name.
+    pub fn source(&self) -> agent_loader::ConfigSource {
+        let Self {
+            paths,
+            server,
+            config_file,
+            expand_env,
+            label,
+            org_id,
+            token,
+            data,
+            stdin,
+            set,
+            verify_config: _,
+            print_config: _,
+            dry_run: _,
+        } = self.clone();
+        agent_loader::ConfigSource {
+            paths,
+            server,
+            config_file,
+            expand_env,
+            label,
+            org_id,
+            token,
+            data,
+            stdin,
+            set,
+        }
+    }
 }
 
 /// `trefoil agent status`

@@ -1,26 +1,26 @@
-//! The program `trefoil`: server and command line. This crate loads the configuration and connects the other
-//! crates.
+//! The program `trefoil`: the command line. The crate `server` has the wiring of a server.
 
 #[macro_use]
 mod output;
 
-mod agent_file;
 mod allocator;
 mod args;
 mod commands;
-mod config_file;
-mod document_copies;
-mod error_text;
+mod greeting;
 mod incident_text;
 mod kubernetes;
-mod roles;
 mod server_log;
 mod terminal;
 
 use anyhow::Result;
 use args::{AgentArgs, AgentCommand, Args, Command};
 use clap::Parser;
+use server::error_text;
 use std::process::ExitCode;
+use std::time::Duration;
+
+/// Time for an orderly shutdown after the panic of a needed task. The shutdown may wait for the task that is gone.
+const SHUTDOWN_AFTER_PANIC: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {
     raise_open_files_limit();
@@ -42,12 +42,14 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    match runtime.block_on(run(args)) {
+    match runtime.block_on(run_until_panic(args)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let text = error_text::with_causes(&error);
             // The text can be that of a server.
             eprintln!("{} {}", terminal::Colors::stderr().error("trefoil:"), output::visible(&text));
+            // Dropping the runtime would wait for blocked threads, such as one that reads standard input.
+            runtime.shutdown_background();
             ExitCode::FAILURE
         }
     }
@@ -63,10 +65,24 @@ fn raise_open_files_limit() {
     let _ = setrlimit(Resource::Nofile, limit);
 }
 
+/// Runs the command, which fails if a task that the process needs has panicked.
+async fn run_until_panic(args: Args) -> Result<()> {
+    let give_up = async {
+        task::failed().await;
+        tokio::time::sleep(SHUTDOWN_AFTER_PANIC).await;
+    };
+    let result = tokio::select! {
+        result = Box::pin(run(args)) => result,
+        () = give_up => Ok(()),
+    };
+    task::check()?;
+    result
+}
+
 async fn run(args: Args) -> Result<()> {
     match args.command.unwrap_or(Command::Run(args.run)) {
-        Command::Run(options) => roles::run(options, false).await,
-        Command::Demo(options) => roles::run(options, true).await,
+        Command::Run(options) => commands::run::run(options, false).await,
+        Command::Demo(options) => commands::run::run(options, true).await,
         Command::Agent(agent) => run_agent(*agent).await,
         Command::Query(options) => commands::query::query(options).await,
         Command::Trace(options) => commands::trace::run(options).await,
@@ -79,7 +95,7 @@ async fn run(args: Args) -> Result<()> {
         Command::Backup(options) => commands::backup::backup(options).await,
         Command::Restore(options) => commands::backup::restore(options).await,
         Command::Incident(options) => commands::incident::run(options).await,
-        Command::Open(options) => roles::open::run(options).await,
+        Command::Open(options) => commands::open::run(options).await,
         Command::Mcp(options) => commands::mcp::run(options).await,
         Command::Labels(options) => commands::streams::labels(options).await,
         Command::Series(options) => commands::streams::series(options).await,
@@ -104,7 +120,7 @@ async fn run(args: Args) -> Result<()> {
 
 async fn run_agent(agent: AgentArgs) -> Result<()> {
     match agent.command {
-        None => roles::agent::run(agent.run).await,
+        None => commands::agent::run(agent.run).await,
         Some(AgentCommand::Status(options)) => commands::agent::status(options).await,
         Some(AgentCommand::Reference) => {
             commands::agent::reference();

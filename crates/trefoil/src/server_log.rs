@@ -1,6 +1,9 @@
 //! The server's own log: logfmt on standard error, with a level that can be changed while the server runs.
 
 use crate::terminal::CLEAR_LINE;
+use api::context::LogLevel;
+use base::Error;
+use demo::LogCopy;
 use std::fmt::Write as _;
 use std::io::IsTerminal as _;
 use std::sync::Arc;
@@ -17,56 +20,31 @@ pub struct LogLevelHandle {
     level: Arc<parking_lot::Mutex<String>>,
 }
 
-/// Copy of the log: timestamp (Unix nanoseconds) and text of each line.
-pub type LogCopy = mpsc::Receiver<(i64, Vec<u8>)>;
-
 /// Lines that can wait for the reader of the copy. Further lines are missing in the copy.
 const COPY_LINES_MAX: usize = 1024;
 const LEVELS: &[&str] = &["debug", "info", "warn", "error"];
-/// The crates of this project. Other libraries only log warnings and errors.
-const CRATES: &[&str] = &[
-    "trefoil",
-    "api",
-    "scrape",
-    "discovery",
-    "cluster",
-    "store",
-    "wal",
-    "bucket",
-    "query",
-    "agent",
-    "base",
-    "model",
-    "wire",
-    "page",
-    "index",
-    "spanmetrics",
-    "sampling",
-    "kafka",
-];
+/// The crates of this project, separated by commas. Other libraries only log warnings and errors.
+const CRATES: &str = env!("TREFOIL_CRATES");
 
-impl LogLevelHandle {
-    /// The current level.
-    pub fn get(&self) -> String {
+impl LogLevel for LogLevelHandle {
+    fn get(&self) -> String {
         self.level.lock().clone()
     }
 
-    /// Changes the level.
-    ///
-    /// # Errors
-    /// A message for clients when there is no such level.
-    pub fn set(&self, level: &str) -> Result<(), String> {
+    fn set(&self, level: &str) -> base::Result<()> {
         if !LEVELS.contains(&level) {
-            return Err(format!("unrecognized log level \"{level}\""));
+            return Err(Error::invalid(format!("unrecognized log level \"{level}\"")));
         }
-        self.filter.reload(filter_for(level)).map_err(|e| e.to_string())?;
+        self.filter
+            .reload(filter_for(level))
+            .map_err(|error| Error::bug("cannot change the log level").with_source(error))?;
         level.clone_into(&mut self.level.lock());
         Ok(())
     }
 }
 
 fn filter_for(level: &str) -> EnvFilter {
-    let directives: Vec<String> = CRATES.iter().map(|name| format!("{name}={level}")).collect();
+    let directives: Vec<String> = CRATES.split(',').map(|name| format!("{name}={level}")).collect();
     EnvFilter::new(format!("warn,{}", directives.join(",")))
 }
 

@@ -5,9 +5,9 @@
 //! cargo run --release -p api --example push_rate
 //! ```
 
-use api::admission::lines::StreamCache;
-use api::push::lines::{LinePush, decode};
 use api::push::{BodyFormat, MessageFormat};
+use ingest::lines::StreamCache;
+use ingest::lines::{LinePush, decode};
 use model::{Labels, LabelsRef, Limits, RowRef, Tenant};
 use std::sync::Arc;
 use std::time::Instant;

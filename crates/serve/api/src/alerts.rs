@@ -51,9 +51,9 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
     let work = tenants.ok().and_then(|tenants| tenants.single().ok().map(work_name));
     // The handler refuses a request without a single tenant.
     let Some(work) = work else { return next.run(request).await };
-    match cluster::is_answered_here(&*context.cluster, Role::Ruler, &work, &request) {
+    match cluster::is_answered_here(&**context.cluster(), Role::Ruler, &work, &request) {
         true => next.run(request).await,
-        false => cluster::ask_owner(&*context.cluster, Role::Ruler, work, request).await,
+        false => cluster::ask_owner(&**context.cluster(), Role::Ruler, work, request).await,
     }
 }
 
@@ -63,7 +63,7 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
 /// 404 if this process has none.
 pub(crate) async fn alertmanager(context: &Context, tenants: &Tenants) -> HttpResult<Arc<Alertmanager>> {
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this process has no Alertmanager");
-    let service = context.alertmanager.as_ref().ok_or_else(missing)?;
+    let service = context.services().alertmanager.as_ref().ok_or_else(missing)?;
     let alertmanager = service.for_tenant(tenants.single()?);
     alertmanager.ready().await;
     Ok(alertmanager)

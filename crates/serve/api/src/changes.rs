@@ -1,13 +1,15 @@
 //! Endpoints that change something: the permission that they need, and their entries in the audit log.
 
-use crate::audit::{AuditEntry, Change};
 use crate::client_address::client_of;
 use crate::context::Context;
 use crate::tenant::{Needs, Tenants};
-use crate::token::{Permission, Token};
+use auth::audit::{AuditEntry, Change};
+use auth::token::{Permission, Token};
+use axum::Extension;
 use axum::extract::{OriginalUri, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
+use dashboards::Author;
 use http::Method;
 use http::request::Parts;
 use std::sync::Arc;
@@ -18,7 +20,8 @@ pub async fn record(State(permission): State<Permission>, mut request: Request, 
     request.extensions_mut().insert(Needs(permission));
     let changes = !matches!(*request.method(), Method::GET | Method::HEAD);
     let context = request.extensions().get::<Context>().filter(|_| changes).cloned();
-    let Some((context, audit)) = context.and_then(|context| Some((context.clone(), context.audit.clone()?)))
+    let Some((context, audit)) =
+        context.and_then(|context| Some((context.clone(), context.access().audit.clone()?)))
     else {
         return next.run(request).await;
     };
@@ -49,4 +52,10 @@ fn entry(request: &Parts, context: &Context, permission: Permission) -> AuditEnt
         request: format!("{} {}", request.method, uri.path()),
         ..AuditEntry::default()
     }
+}
+
+/// The holder of `token`, as the author of a version of a dashboard.
+pub fn author_of(token: Option<Extension<Arc<Token>>>, message: &str) -> Author {
+    let by = token.map(|token| token.0.name.clone()).unwrap_or_default();
+    Author { by, message: message.to_owned() }
 }

@@ -28,7 +28,7 @@ pub trait Cluster: Send + Sync {
     ///
     /// # Errors
     /// The reason.
-    fn ready(&self) -> Result<(), String>;
+    fn ready(&self) -> base::Result<()>;
 
     /// Whether this process has `role`.
     fn has_role(&self, role: Role) -> bool;
@@ -126,7 +126,7 @@ pub struct JoinAddressInfo {
 pub struct SingleProcess;
 
 impl Cluster for SingleProcess {
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> base::Result<()> {
         Ok(())
     }
 

@@ -5,6 +5,7 @@ pub mod json;
 
 use axum::response::{IntoResponse, Response};
 use base::{Error, ErrorKind};
+use dashboards::WriteError;
 use http::{HeaderValue, StatusCode, header};
 
 /// Error response: a status and a text.
@@ -64,6 +65,15 @@ pub fn status_of(kind: ErrorKind) -> StatusCode {
 impl From<Error> for HttpError {
     fn from(error: Error) -> Self {
         Self::new(status_of(error.kind()), error.to_string())
+    }
+}
+
+impl From<WriteError> for HttpError {
+    fn from(error: WriteError) -> Self {
+        match error {
+            WriteError::Outdated(error) => Self::new(StatusCode::PRECONDITION_FAILED, error.to_string()),
+            WriteError::Other(error) => error.into(),
+        }
     }
 }
 

@@ -62,7 +62,7 @@ impl Params {
     /// # Errors
     /// 400 for an invalid time or duration.
     pub fn range(&self, now_ns: i64) -> HttpResult<TimeRange> {
-        let invalid = |name: &str, error: String| {
+        let invalid = |name: &str, error: base::Error| {
             HttpError::bad_request(format!("could not parse '{name}' parameter: {error}"))
         };
         let since_ns = match self.get("since") {
@@ -93,7 +93,7 @@ impl Params {
     /// # Errors
     /// 400 for an invalid time.
     pub fn time(&self, now_ns: i64) -> HttpResult<i64> {
-        timestamp(self.get("time"), now_ns).map_err(HttpError::bad_request)
+        Ok(timestamp(self.get("time"), now_ns)?)
     }
 
     /// The parameter `name`, a positive whole number; `default` without one.
@@ -105,7 +105,7 @@ impl Params {
         if text.is_empty() {
             return Ok(default);
         }
-        let count = integer("Atoi", text).map_err(HttpError::bad_request)?;
+        let count = integer("Atoi", text)?;
         match usize::try_from(count) {
             Ok(count) if count > 0 => Ok(count),
             _ => Err(HttpError::bad_request("limit must be a positive value")),
@@ -139,7 +139,7 @@ impl Params {
     pub fn step(&self, range: TimeRange) -> HttpResult<i64> {
         let step_ns = match self.get("step") {
             "" => (range.length_ns() / SECOND_NS / STEPS_DEFAULT).max(1) * SECOND_NS,
-            text => float_or_duration(text).map_err(HttpError::bad_request)?,
+            text => float_or_duration(text)?,
         };
         if step_ns <= 0 {
             let text =
@@ -156,7 +156,7 @@ impl Params {
     pub fn interval(&self) -> HttpResult<i64> {
         let interval_ns = match self.get("interval") {
             "" => 0,
-            text => float_or_duration(text).map_err(HttpError::bad_request)?,
+            text => float_or_duration(text)?,
         };
         if interval_ns < 0 {
             return Err(HttpError::bad_request("interval must be >= 0"));

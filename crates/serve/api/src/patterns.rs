@@ -30,7 +30,10 @@ impl PatternMiners {
     pub fn start(pool: Pool, clock: Clock) -> Self {
         let (queue, batches) = mpsc::channel(QUEUE_BATCHES);
         let miners = MinersByTenant::default();
-        tokio::spawn(run(miners.clone(), batches, pool, clock));
+        let (mined, batches) = (miners.clone(), Arc::new(tokio::sync::Mutex::new(batches)));
+        task::spawn_restarting("log_patterns", move || {
+            run(mined.clone(), batches.clone(), pool.clone(), clock.clone())
+        });
         Self { miners, queue }
     }
 
@@ -53,7 +56,13 @@ impl PatternMiners {
 }
 
 /// Mines `batches` until all their senders are dropped.
-async fn run(miners: MinersByTenant, mut batches: mpsc::Receiver<Batch>, pool: Pool, clock: Clock) {
+async fn run(
+    miners: MinersByTenant,
+    batches: Arc<tokio::sync::Mutex<mpsc::Receiver<Batch>>>,
+    pool: Pool,
+    clock: Clock,
+) {
+    let mut batches = batches.lock().await;
     let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
     loop {
         let miners = miners.clone();

@@ -22,7 +22,7 @@ use crate::context::Context;
 use crate::error::HttpError;
 use crate::error::json::ErrorText;
 use crate::tenant::{Needs, Tenants};
-use crate::token::Permission;
+use auth::token::Permission;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;

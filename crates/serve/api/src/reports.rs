@@ -1,7 +1,5 @@
 //! Reports: boards that Chromium draws at certain times, and that are sent by mail.
 
-mod chromium;
-
 use crate::alerts::{json_response, work_name};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
@@ -10,13 +8,14 @@ use alertmanager::silence::repetition::{Repetition, RepetitionConfig};
 use alertmanager::tenant::{Attachment, Letter};
 use axum::extract::{Path, State};
 use base::{Backoff, Error, Result};
-use chromium::PageRequest;
 use config::reports::ReportConfig;
 use config::{Config, Role};
+use dashboards::chromium::PageRequest;
 use http::StatusCode;
 use model::Tenant;
 use outbox::{Attempt, retry};
 use serde_json::json;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Time between two looks at the clock.
@@ -73,23 +72,24 @@ fn parse(config: &Config) -> Result<Vec<Report>> {
 /// # Errors
 /// Errors of [`check`].
 pub fn start(context: &Context, url: &str) -> Result<()> {
-    let prefix = context.config.server.http_path_prefix.trim_end_matches('/');
-    context.reports.url.get_or_init(|| format!("{url}{prefix}"));
-    for report in parse(&context.config)? {
-        tokio::spawn(send_on_time(context.clone(), report));
+    let prefix = context.config().server.http_path_prefix.trim_end_matches('/');
+    context.reports().url.get_or_init(|| format!("{url}{prefix}"));
+    for report in parse(context.config())? {
+        let (context, report) = (context.clone(), Arc::new(report));
+        task::spawn_restarting("report", move || send_on_time(context.clone(), report.clone()));
     }
     Ok(())
 }
 
-async fn send_on_time(context: Context, report: Report) {
-    let mut looked_ns = context.clock.now_ns();
+async fn send_on_time(context: Context, report: Arc<Report>) {
+    let mut looked_ns = context.clock().now_ns();
     loop {
         tokio::time::sleep(TICK).await;
-        let now_ns = context.clock.now_ns();
+        let now_ns = context.clock().now_ns();
         let is_due =
             report.times.next(now_ns).is_some_and(|(start_ns, _)| looked_ns < start_ns && start_ns <= now_ns);
         looked_ns = looked_ns.max(now_ns);
-        let cluster = &context.cluster;
+        let cluster = context.cluster();
         if !is_due || !(cluster.is_alone() || cluster.owns(Role::Ruler, &work_name(&report.tenant))) {
             continue;
         }
@@ -105,12 +105,16 @@ async fn send_on_time(context: Context, report: Report) {
 
 /// Draws and sends a report. Returns the answer of the mail server.
 async fn send(context: &Context, report: &Report) -> Result<String> {
-    let (config, own) = (&context.config, &report.config);
-    let service =
-        context.alertmanager.as_ref().ok_or_else(|| Error::invalid("this process has no Alertmanager"))?;
+    let (config, own) = (context.config(), &report.config);
+    let service = context
+        .services()
+        .alertmanager
+        .as_ref()
+        .ok_or_else(|| Error::invalid("this process has no Alertmanager"))?;
     let alertmanager = service.for_tenant(&report.tenant);
     alertmanager.ready().await;
-    let url = context.reports.url.get().ok_or_else(|| Error::unavailable("the server is still starting"))?;
+    let url =
+        context.reports().url.get().ok_or_else(|| Error::unavailable("the server is still starting"))?;
     let tenant = if config.auth_enabled { format!("&tenant={}", report.tenant) } else { String::new() };
     let request = PageRequest {
         program: config.reports.chromium.clone().into(),
@@ -119,8 +123,8 @@ async fn send(context: &Context, report: &Report) -> Result<String> {
         token: connect::secret(config.reports.token.reveal(), &config.reports.token_file)?,
         zone: if own.location.is_empty() { "UTC".to_owned() } else { own.location.clone() },
     };
-    let drawing = context.reports.drawing.lock().await;
-    let page = tokio::task::spawn_blocking(move || chromium::draw(&request)).await;
+    let drawing = context.reports().drawing.lock().await;
+    let page = tokio::task::spawn_blocking(move || dashboards::chromium::draw(&request)).await;
     drop(drawing);
     let page = page.map_err(|error| Error::bug("drawing a board panicked").with_source(error))??;
     let file = |end: &str, media_type, content| Attachment {
@@ -143,7 +147,7 @@ pub(crate) async fn send_now(
     Path(board): Path<String>,
 ) -> HttpResult {
     let tenant = tenants.single()?;
-    let mut reports = parse(&context.config)?;
+    let mut reports = parse(context.config())?;
     reports.retain(|report| report.tenant == *tenant && report.config.board == board);
     if reports.is_empty() {
         return Err(HttpError::new(
@@ -152,7 +156,7 @@ pub(crate) async fn send_now(
         ));
     }
     // A client that goes away must not release the lock while Chromium still runs.
-    let sending = tokio::spawn(async move {
+    let sending = task::spawn_job("report_now", async move {
         let mut answers = Vec::new();
         for report in &reports {
             answers

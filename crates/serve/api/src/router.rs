@@ -11,7 +11,8 @@ use crate::changes;
 use crate::cluster::on_role;
 use crate::context::Context;
 use crate::error::HttpError;
-use crate::machines;
+use crate::incident_export;
+use crate::mcp;
 use crate::push;
 use crate::query::prometheus::delete_series;
 use crate::query::queue::{self, QueryQueue};
@@ -21,8 +22,8 @@ use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
 use crate::rules::{manage, noise, status};
 use crate::tenant::Needs;
-use crate::token::Permission;
 use crate::web;
+use auth::token::Permission;
 use axum::handler::Handler;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::Response;
@@ -153,7 +154,7 @@ fn on_call_endpoints() -> Router<Context> {
     changing(Permission::Silences, changes).route("/trefoil/api/v1/on-call", get(on_call::list))
 }
 
-/// How often rules ring. Both read much, so they wait in the query queue.
+/// How often rules fire. Both read much, so they wait in the query queue.
 fn noise_queries() -> Router<Context> {
     Router::new()
         .route("/trefoil/api/v1/noise", get(noise::list))
@@ -427,7 +428,7 @@ pub fn http(context: &Context, prefix: &str) -> Router {
     let tempo = queued(tempo_queries()).merge(tempo_endpoints());
     let jaeger = |queries| queued(queries).route_layer(from_fn(jaeger::error_envelope));
     let queries = queued(loki_queries())
-        .merge(loki_endpoints().layer(Extension(loki::tail::TailLimiter::new(&context.registry))))
+        .merge(loki_endpoints().layer(Extension(loki::tail::TailLimiter::new(context.registry()))))
         .nest("/prometheus/api/v1", prometheus.clone())
         .nest("/api/v1", prometheus)
         .nest("/tempo", tempo.clone().merge(queued(tempo_search())))
@@ -462,22 +463,23 @@ pub fn http(context: &Context, prefix: &str) -> Router {
         .merge(agent_endpoints())
         .route_layer(from_fn_with_state(context.clone(), on_owner))
         .merge(linked_pages());
-    let endpoints = on_role(&context.cluster, Role::Distributor, push_endpoints())
-        .merge(on_role(&context.cluster, Role::Querier, queries))
-        .merge(on_role(&context.cluster, Role::Ruler, rules.merge(alerts)))
+    let endpoints = on_role(context.cluster(), Role::Distributor, push_endpoints())
+        .merge(on_role(context.cluster(), Role::Querier, queries))
+        .merge(on_role(context.cluster(), Role::Ruler, rules.merge(alerts)))
         .merge(web_endpoints().merge(grafana_endpoints()))
         .merge(changing(Permission::Admin, ring_endpoints().merge(admin_endpoints())))
         .route("/flush/tenant", post(storage::flush_tenant));
-    let incidents = queued(Router::new().route("/trefoil/api/v1/incident", get_or_post(machines::export)));
-    with_callers(context, prefix, endpoints, on_role(&context.cluster, Role::Querier, incidents))
+    let incidents =
+        queued(Router::new().route("/trefoil/api/v1/incident", get_or_post(incident_export::export)));
+    with_callers(context, prefix, endpoints, on_role(context.cluster(), Role::Querier, incidents))
 }
 
 /// Tools for models and programs. The queries that they are made of wait in the query queue.
 fn tool_endpoints() -> Router<Context> {
     Router::new()
-        .route("/mcp", post(machines::mcp))
-        .route("/trefoil/api/v1/tools/{name}", post(machines::tool))
-        .route("/trefoil/api/v1/openapi.json", get(machines::openapi))
+        .route("/mcp", post(mcp::message))
+        .route("/trefoil/api/v1/tools/{name}", post(mcp::tool))
+        .route("/trefoil/api/v1/openapi.json", get(mcp::openapi))
         .layer(needs(Permission::Read))
 }
 
@@ -511,14 +513,14 @@ fn with_callers(
 
 /// Service of the port for Jaeger's clients over HTTP.
 pub fn jaeger_http(context: &Context) -> Router {
-    on_role(&context.cluster, Role::Distributor, push::endpoints(paths::JAEGER_HTTP))
+    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::JAEGER_HTTP))
         .fallback(not_found)
         .with_state(context.clone())
 }
 
 /// Service of the port for Zipkin's clients.
 pub fn zipkin(context: &Context) -> Router {
-    on_role(&context.cluster, Role::Distributor, push::endpoints(paths::ZIPKIN))
+    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::ZIPKIN))
         .fallback(not_found)
         .with_state(context.clone())
 }
@@ -530,7 +532,7 @@ pub fn otlp_grpc(context: &Context) -> Router {
 
 /// Service of the port of OTLP over HTTP.
 pub fn otlp_http(context: &Context) -> Router {
-    on_role(&context.cluster, Role::Distributor, push::endpoints(paths::OTLP_HTTP))
+    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::OTLP_HTTP))
         .fallback(not_found)
         .with_state(context.clone())
 }

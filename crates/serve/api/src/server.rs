@@ -19,7 +19,7 @@ use crate::query::tempo::streaming;
 use crate::query::zipkin;
 use crate::router;
 use crate::shutdown::{ShutdownSender, ShutdownSignal};
-use crate::token::TokenRegistry;
+use auth::token::TokenRegistry;
 use axum::Router;
 use axum::middleware::{from_fn_with_state, map_request, map_response};
 use base::{Error, Result};
@@ -72,6 +72,7 @@ pub struct Server {
     config: Arc<Config>,
     tokens: Arc<TokenRegistry>,
     shutdown: ShutdownSender,
+    local_url: String,
 }
 
 impl Server {
@@ -80,16 +81,17 @@ impl Server {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when an address cannot be bound; [`base::ErrorKind::Invalid`] for unusable TLS
     /// settings or tokens.
-    pub async fn bind(mut context: Context) -> Result<Self> {
-        let shared_tokens = context.shared_tokens.clone();
-        let tokens = TokenRegistry::open(&context.config, shared_tokens, context.clock.clone())?;
-        let tokens = Arc::new(tokens.with_audit(context.audit.clone()));
+    pub fn bind(context: Context) -> BoxFuture<'static, Result<Self>> {
+        Box::pin(Self::bind_all(context))
+    }
+
+    async fn bind_all(context: Context) -> Result<Self> {
+        let tokens = context.access().tokens.clone();
         tokens.start().await;
-        context.tokens = tokens.clone();
         request_metrics::register(&context);
-        response_headers::parse(&context.config.trefoil.response_headers)?;
+        response_headers::parse(&context.config().trefoil.response_headers)?;
         let (shutdown, signal) = ShutdownSender::new();
-        let config = &context.config.server;
+        let config = &context.config().server;
         let host = match config.http_listen_address.as_str() {
             "" => "0.0.0.0",
             host => host,
@@ -102,9 +104,11 @@ impl Server {
             open_tls("server.grpc_tls_config", &config.grpc_tls_config)?.or_else(|| http_tls.clone());
         let http_router = http_service(&context, &signal);
         let socket = listen(&http).await?;
+        let address = socket.local_addr().map_err(|error| cannot_listen(&http, error))?;
+        let local_url = local_url(address, http_tls.is_some());
         let mut listeners =
             vec![Listener { name: "http", socket, router: http_router.clone(), tls: http_tls.clone() }];
-        let receivers = &context.config.distributor.receivers;
+        let receivers = &context.config().distributor.receivers;
         let jaeger = &receivers.jaeger.protocols;
         let at_endpoint = |receiver: &ReceiverConfig| {
             let endpoint = receiver.endpoint.as_str();
@@ -140,7 +144,7 @@ impl Server {
         }
         listeners.extend(loki_grpc(&context, host, grpc_tls, &signal).await);
         let packets = packet_receivers(&context, host).await?;
-        Ok(Self { listeners, packets, config: context.config.clone(), tokens, shutdown })
+        Ok(Self { listeners, packets, config: context.config().clone(), tokens, shutdown, local_url })
     }
 
     /// Bound addresses by the name of their service: `http`, `otlp-grpc`, `otlp-http`, `jaeger-grpc`, `jaeger-http`, `zipkin`,
@@ -158,9 +162,9 @@ impl Server {
         self.listeners.first().map(|listener| listener.router.clone()).unwrap_or_default()
     }
 
-    /// Whether the main port speaks TLS.
-    pub fn has_tls(&self) -> bool {
-        self.listeners.iter().any(|listener| listener.name == "http" && listener.tls.is_some())
+    /// URL of the main port for clients on this host, without a slash at the end.
+    pub fn local_url(&self) -> &str {
+        &self.local_url
     }
 
     /// Token by which this process may push to its own server; `None` where no token is required.
@@ -179,7 +183,15 @@ impl Server {
     }
 
     /// Serves until `shutdown` returns, then waits for running requests up to `graceful_shutdown_timeout`.
-    pub async fn run(self, shutdown: impl Future<Output = ()>) {
+    pub fn run<'a>(self, shutdown: impl Future<Output = ()> + Send + 'a) -> BoxFuture<'a, ()> {
+        self.run_until(Box::pin(shutdown))
+    }
+
+    fn run_until(self, shutdown: BoxFuture<'_, ()>) -> BoxFuture<'_, ()> {
+        Box::pin(self.serve(shutdown))
+    }
+
+    async fn serve(self, shutdown: BoxFuture<'_, ()>) {
         let graceful = GracefulShutdown::new();
         let connections = Arc::new(Semaphore::new(self.config.server.http_listen_conn_limit.max(1)));
         let timeouts = Timeouts::new(&self.config.server);
@@ -200,6 +212,15 @@ impl Server {
         if tokio::time::timeout(timeout, graceful.shutdown()).await.is_err() {
             tracing::warn!(?timeout, "requests were cut off: they ran longer than graceful_shutdown_timeout");
         }
+    }
+}
+
+fn local_url(address: SocketAddr, has_tls: bool) -> String {
+    let scheme = if has_tls { "https" } else { "http" };
+    if address.ip().is_unspecified() {
+        format!("{scheme}://127.0.0.1:{}", address.port())
+    } else {
+        format!("{scheme}://{address}")
     }
 }
 
@@ -238,8 +259,8 @@ async fn loki_grpc(
     tls: Option<PortTls>,
     signal: &ShutdownSignal,
 ) -> Option<Listener> {
-    let config = &context.config.server;
-    if config.grpc_listen_port == 0 || !context.cluster.is_alone() {
+    let config = &context.config().server;
+    if config.grpc_listen_port == 0 || !context.cluster().is_alone() {
         return None;
     }
     let host = if config.grpc_listen_address.is_empty() { host } else { &config.grpc_listen_address };
@@ -254,7 +275,7 @@ async fn loki_grpc(
 
 /// Binds the sockets for Jaeger's packets over UDP.
 async fn packet_receivers(context: &Context, host: &str) -> Result<Vec<PacketReceiver>> {
-    let protocols = &context.config.distributor.receivers.jaeger.protocols;
+    let protocols = &context.config().distributor.receivers.jaeger.protocols;
     let mut receivers = Vec::new();
     for (name, receiver) in
         [("jaeger-compact", &protocols.thrift_compact), ("jaeger-binary", &protocols.thrift_binary)]
@@ -263,7 +284,7 @@ async fn packet_receivers(context: &Context, host: &str) -> Result<Vec<PacketRec
             continue;
         }
         let endpoint = with_host(&receiver.endpoint, host);
-        if context.config.auth_enabled || context.config.trefoil.require_token {
+        if context.config().auth_enabled || context.config().trefoil.require_token {
             tracing::warn!(%endpoint, "the port for packets of Jaeger stays closed: they name no tenant");
             continue;
         }
@@ -275,22 +296,22 @@ async fn packet_receivers(context: &Context, host: &str) -> Result<Vec<PacketRec
 
 /// The service of the main port without a socket, for [`Server`] and for tests.
 pub fn http_service(context: &Context, shutdown: &ShutdownSignal) -> Router {
-    with_middleware(router::http(context, &context.config.server.http_path_prefix), context, shutdown)
+    with_middleware(router::http(context, &context.config().server.http_path_prefix), context, shutdown)
 }
 
 /// Adds the middleware of all endpoints. A request passes the last layer first.
 fn with_middleware(router: Router, context: &Context, shutdown: &ShutdownSignal) -> Router {
-    let read_timeout = context.config.server.http_server_read_timeout.duration();
+    let read_timeout = context.config().server.http_server_read_timeout.duration();
     // Wrong ones are an error before this.
-    let headers = response_headers::parse(&context.config.trefoil.response_headers).unwrap_or_default();
-    let allowed = BrowserRules::new(&context.config);
+    let headers = response_headers::parse(&context.config().trefoil.response_headers).unwrap_or_default();
+    let allowed = BrowserRules::new(context.config());
     // The audit log names the token, so this comes after the guard.
     let router = router.layer(axum::Extension(context.clone()));
-    let router = match context.config.trefoil.require_token {
-        true => router.layer(from_fn_with_state(context.tokens.clone(), token_guard::require_token)),
+    let router = match context.config().trefoil.require_token {
+        true => router.layer(from_fn_with_state(context.access().tokens.clone(), token_guard::require_token)),
         false => router,
     };
-    with_uris(&*context.cluster, router)
+    with_uris(&**context.cluster(), router)
         .layer(from_fn_with_state(allowed, browser_guard::refuse_other_sites))
         .layer(map_response(move |response| response_headers::add(&headers, response)))
         .layer(from_fn_with_state(context.clone(), compress::compress))
@@ -316,18 +337,8 @@ impl Timeouts {
     }
 }
 
-/// Accepts connections while fewer than `http_listen_conn_limit` are open. Never returns. Boxed, so that the code of connections
-/// is compiled in this crate and with its optimisation.
-fn accept<'a>(
-    listener: &'a Listener,
-    connections: Arc<Semaphore>,
-    timeouts: Timeouts,
-    graceful: &'a GracefulShutdown,
-) -> BoxFuture<'a, ()> {
-    Box::pin(accept_all(listener, connections, timeouts, graceful))
-}
-
-async fn accept_all(
+/// Accepts connections while fewer than `http_listen_conn_limit` are open. Never returns.
+async fn accept(
     listener: &Listener,
     connections: Arc<Semaphore>,
     timeouts: Timeouts,
@@ -339,16 +350,17 @@ async fn accept_all(
             Ok((stream, client)) => {
                 let (tls, router) = (listener.tls.clone(), listener.router.clone());
                 let watcher = graceful.watcher();
-                tokio::spawn(async move {
+                task::spawn_job("connection", async move {
                     // Otherwise small responses wait for the client's delayed acknowledgement.
                     let _ = stream.set_nodelay(true);
-                    match tls {
-                        None => serve_connection(stream, client, router, timeouts, watcher).await,
+                    let stream: Box<dyn Connection> = match tls {
+                        None => Box::new(stream),
                         Some(tls) => match tls.accept(stream).await {
-                            Ok(stream) => serve_connection(stream, client, router, timeouts, watcher).await,
-                            Err(error) => tracing::debug!(%client, %error, "TLS handshake failed"),
+                            Ok(stream) => Box::new(stream),
+                            Err(error) => return tracing::debug!(%client, %error, "TLS handshake failed"),
                         },
-                    }
+                    };
+                    serve_connection(stream, client, router, timeouts, watcher).await;
                     drop(permit);
                 });
             }
@@ -360,8 +372,13 @@ async fn accept_all(
     }
 }
 
+/// A plain or encrypted connection. As one type, it lets the servers for HTTP/1 and HTTP/2 be compiled once.
+trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
+
 async fn serve_connection(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    stream: Box<dyn Connection>,
     client: SocketAddr,
     router: Router,
     timeouts: Timeouts,

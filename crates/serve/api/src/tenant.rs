@@ -4,7 +4,7 @@
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::form;
-use crate::token::{Permission, Token, credentials, tenants_text};
+use auth::token::{Permission, Token, credentials, tenants_text};
 use axum::extract::FromRequestParts;
 use http::request::Parts;
 use http::{HeaderValue, Method, StatusCode, header};
@@ -37,10 +37,10 @@ pub struct TokenHolder;
 /// 401 without a tenant; 400 for an invalid id, or for several ids where queries may not name several. Where tokens are
 /// required, those of [`tenants_of_token`], and 403 when the token does not permit the request.
 fn resolve(request: &Parts, context: &Context) -> HttpResult<Tenants> {
-    if context.config.trefoil.require_token {
+    if context.config().trefoil.require_token {
         check_permission(request)?;
     }
-    if context.incidents.opened.is_some() && needed_permission(request) != Permission::Read {
+    if context.services().incidents.opened.is_some() && needed_permission(request) != Permission::Read {
         return Err(HttpError::new(
             StatusCode::FORBIDDEN,
             "this is the file of an incident, which cannot be changed",
@@ -137,7 +137,7 @@ impl FromRequestParts<Context> for Administrator {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> Result<Self, HttpError> {
-        if !context.config.trefoil.require_token {
+        if !context.config().trefoil.require_token {
             return Ok(Self);
         }
         let token = token(request)?;
@@ -153,7 +153,7 @@ impl FromRequestParts<Context> for TokenHolder {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> Result<Self, HttpError> {
-        if context.config.trefoil.require_token {
+        if context.config().trefoil.require_token {
             token(request)?;
         }
         Ok(Self)
@@ -174,7 +174,7 @@ impl Tenants {
     /// # Errors
     /// 401 without a tenant; 400 for an invalid id; 403 for a tenant that is not the token's.
     pub fn named_by(request: &Parts, context: &Context) -> HttpResult<Self> {
-        let (config, ids) = (&context.config, &*named_ids(request)?);
+        let (config, ids) = (context.config(), &*named_ids(request)?);
         let multi_tenant = config.querier.multi_tenant_queries_enabled;
         if config.trefoil.require_token {
             return tenants_of_token(request, ids, multi_tenant);

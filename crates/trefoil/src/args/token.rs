@@ -1,7 +1,7 @@
 //! Options of `trefoil token`.
 
 use super::{ConnectionOptions, RunOptions};
-use api::token::{Permission, Permissions};
+use auth::token::{Permission, Permissions};
 use clap::{ArgGroup, Args as ClapArgs, Subcommand};
 
 /// `trefoil token`

@@ -1,5 +1,9 @@
 //! `trefoil agent status` and `trefoil agent reference`.
 
+mod run;
+
+pub use run::run;
+
 use crate::args::AgentStatusOptions;
 use crate::terminal::{Colors, bytes_text, print_table};
 use agent::AgentStatus;

@@ -1,9 +1,6 @@
 //! `trefoil backup` and `trefoil restore`: copy blocks and documents between the configured storage and a folder.
 
 use crate::args::BackupOptions;
-use crate::config_file;
-use crate::document_copies::{self as documents, DocumentStats};
-use crate::roles::older_blocks;
 use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
 use base::Clock;
@@ -11,11 +8,13 @@ use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use model::{Signal, Tenant};
+use server::document_copies::{self as documents, DocumentStats};
+use server::older_blocks;
 use store::CopyStats;
 
 /// Copies blocks and documents from the configured storage to a folder.
 pub async fn backup(options: BackupOptions) -> Result<()> {
-    let storage = Bucket::open(&config_file::load(&options.run)?.config, &Registry::default())?;
+    let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     let blocks = copy(&storage, &folder, tenant.as_ref()).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
@@ -38,7 +37,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     if !options.folder.join("catalogue").is_dir() {
         bail!("{} is no backup: it has no catalogue. `trefoil backup` makes one", options.folder.display());
     }
-    let storage = Bucket::open(&config_file::load(&options.run)?.config, &Registry::default())?;
+    let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.

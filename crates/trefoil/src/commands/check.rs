@@ -2,9 +2,8 @@
 
 mod pipelines;
 
-use crate::args::{AgentRunOptions, CheckOptions, RunOptions};
+use crate::args::{CheckOptions, RunOptions};
 use crate::terminal::Colors;
-use crate::{agent_file, config_file, error_text};
 use alertmanager::tenant::ConfigFiles;
 use anyhow::{Context as _, Result, bail};
 use config::Limits;
@@ -13,6 +12,7 @@ use migrate::chart::{self, Chart};
 use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, Product, RefusedKey, product};
 use serde_json::Value;
+use server::error_text;
 
 /// Width of the first column, with the effect of a key.
 const EFFECT_WIDTH: usize = 10;
@@ -59,22 +59,22 @@ fn check_runtime_file(options: &CheckOptions) -> Result<()> {
 async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()> {
     // For the copies of modules.
     let data = tempfile::tempdir().context("cannot make a temporary folder")?;
-    let run = AgentRunOptions {
+    let run = agent_loader::ConfigSource {
         config_file: Some(options.file.clone()),
         expand_env: options.expand_env,
         data: data.path().to_owned(),
-        ..AgentRunOptions::default()
+        ..Default::default()
     };
-    if let Err(error) = agent_config::modules::refresh(&run).await {
+    if let Err(error) = agent_loader::modules::refresh(&run).await {
         eprintln!("{}\n", error_text::with_causes(&error));
     }
-    let translated = agent_config::translate(&run)?;
+    let translated = agent_loader::translate(&run)?;
     if options.translate {
         print!("{}", migrate::to_yaml(&translated.settings)?);
         return Ok(());
     }
     println!("This is a configuration of {collector}.\n");
-    let loaded = agent_file::load(&run);
+    let loaded = agent_loader::load(&run);
     let mut effects = match &loaded {
         Ok(file) => file.effects.clone(),
         Err(_) if !translated.components.is_empty() => translated.components,
@@ -167,7 +167,7 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         ..RunOptions::default()
     };
     let mut effects = product::translate(product, file).effects;
-    let loaded = config_file::load(&run);
+    let loaded = run.source().load();
     if let Some(refused) = loaded.as_ref().err().and_then(|error| error.downcast_ref::<RefusedKey>()) {
         mark_refused(&mut effects, refused);
     }

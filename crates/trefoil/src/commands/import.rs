@@ -64,11 +64,11 @@ pub async fn run(options: ImportOptions) -> Result<()> {
     let (result_sender, result) = oneshot::channel();
     let (started, read_sources) = (Instant::now(), sources.clone());
     // The end of the program does not wait for this thread.
-    std::thread::spawn(move || {
+    task::spawn_thread("reader", move || {
         let read_options = ReadOptions { labels, from_ms, to_ms };
         // Fails only if the command has ended.
         let _ = result_sender.send(read_all(&read_sources, &starts, &read_options, &sender));
-    });
+    })?;
     let sent = send_all(&client, batches, &sources, &mut positions, options.quiet).await;
     positions.save();
     let (sent, read) = (sent?, result.await?);

@@ -48,7 +48,8 @@ impl StoppableInput {
     pub fn new(mut input: impl Read + Send + 'static, stop: StopFlag) -> Self {
         let (sender, parts) = sync_channel(PARTS_MAX);
         // Waits for input when the command ends, which does not wait for it.
-        thread::spawn(move || {
+        let failure = sender.clone();
+        let started = task::spawn_thread("stdin", move || {
             loop {
                 let mut part = vec![0; PART_BYTES];
                 let read = input.read(&mut part).map(|length| {
@@ -64,6 +65,9 @@ impl StoppableInput {
                 }
             }
         });
+        if let Err(error) = started {
+            let _ = failure.send(Err(error));
+        }
         Self { parts, part: io::Cursor::default(), stop, deadline: None }
     }
 

@@ -4,7 +4,6 @@ mod json;
 mod report;
 
 use crate::args::InspectOptions;
-use crate::config_file;
 use anyhow::{Context as _, Result, bail};
 use base::metrics::Registry;
 use bucket::Bucket;
@@ -67,7 +66,7 @@ impl BlockSource {
             let size_bytes = file.metadata().with_context(message)?.len();
             return Ok(Self { name, size_bytes, location: Location::File(file) });
         }
-        let bucket = Bucket::open(&config_file::load(&options.run)?.config, &Registry::default())?;
+        let bucket = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
         let size = bucket.size(&name).await;
         let size_bytes = size.with_context(|| {
             format!("{name} is neither a local file nor an object in {}", bucket.address())

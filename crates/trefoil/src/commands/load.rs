@@ -44,10 +44,10 @@ pub async fn run(options: LoadOptions) -> Result<()> {
     let (result_sender, result) = oneshot::channel();
     let started = Instant::now();
     // The end of the program does not wait for this thread, which may wait for a pipe.
-    std::thread::spawn(move || {
+    task::spawn_thread("reader", move || {
         // Fails only if the command has ended.
         let _ = result_sender.send(source.read_all(&files));
-    });
+    })?;
     let upload_options = UploadOptions { push_bytes: PUSH_BYTES, is_backfill: true };
     let stopped = async {
         stop_signal().await;

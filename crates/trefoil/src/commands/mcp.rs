@@ -23,7 +23,7 @@ const RUNNING_MAX: usize = 32;
 pub async fn run(options: McpOptions) -> Result<()> {
     let server = Server(Client::new(&options.connection)?);
     let (sender, mut messages) = mpsc::channel(1);
-    std::thread::spawn(move || read_lines(&sender));
+    task::spawn_thread("stdin", move || read_lines(&sender))?;
     let (mut running, mut handles) = (FuturesUnordered::new(), HashMap::<String, AbortHandle>::new());
     loop {
         tokio::select! {

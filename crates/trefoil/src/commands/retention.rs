@@ -1,21 +1,20 @@
 //! `trefoil retention --dry-run`: shows what retention would delete.
 
 use crate::args::RetentionOptions;
-use crate::config_file;
-use crate::roles::RuntimeLimits;
 use crate::terminal::{bytes_text, grouped, print_table, time_text};
 use anyhow::{Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use model::Signal;
+use server::RuntimeLimits;
 
 /// Runs `trefoil retention`.
 pub async fn run(options: RetentionOptions) -> Result<()> {
     if !options.dry_run {
         bail!("the server deletes old rows by itself; --dry-run shows which ones");
     }
-    let config = config_file::load(&options.run)?.config;
+    let config = options.run.source().load()?.config;
     let bucket = Bucket::open(&config, &Registry::default())?;
     let limits = RuntimeLimits::open(config.limits_config.clone(), &config.runtime_config.file)?.by_tenant();
     let (parse_selector, now_ns) = (query::logql::parse_row_selector, Clock::System.now_ns());

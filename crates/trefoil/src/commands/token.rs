@@ -4,10 +4,9 @@
 use crate::args::{CreateTokenOptions, RunOptions, TokenCommand, TokenPlaceOptions};
 use crate::commands::client::{Client, refusal};
 use crate::commands::time::parse_duration;
-use crate::config_file;
 use crate::terminal::{Colors, print_table};
 use anyhow::{Context as _, Result, bail};
-use api::token::{Permission, Token, TokenFile, TokenRequest};
+use auth::token::{Permission, Token, TokenFile, TokenRequest};
 use base::Clock;
 use config::Config;
 use model::Tenant;
@@ -43,7 +42,7 @@ impl Place {
             return Ok(Self::Server(Box::new(Client::new(&options.connection)?)));
         }
         let run = with_service_config(options.run.clone(), Path::new(SERVICE_CONFIG));
-        let config = config_file::load(&run)?.config;
+        let config = run.source().load()?.config;
         let file = TokenFile::new(config.token_file());
         Ok(Self::File(file, Box::new(config)))
     }

@@ -10,7 +10,6 @@ use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// Chunks that wait to be sent. When the queue is full, reading waits as well.
@@ -143,7 +142,7 @@ pub async fn upload(
     stop: impl Future<Output = ()>,
     mut report: impl FnMut(&UploadSummary),
 ) -> Result<UploadSummary> {
-    let (mut summary, mut pushes) = (UploadSummary::default(), JoinSet::new());
+    let (mut summary, mut pushes) = (UploadSummary::default(), task::Group::new());
     let (mut waiting, mut waiting_bytes): (Vec<Chunk>, usize) = (Vec::new(), 0);
     let (mut is_open, mut has_answered, mut due) = (true, false, Instant::now());
     let mut end = None;
@@ -160,7 +159,7 @@ pub async fn upload(
         if is_due && may_push {
             let batch = std::mem::take(&mut waiting);
             waiting_bytes = 0;
-            pushes.spawn(push(client.clone(), batch, options.is_backfill, has_answered));
+            pushes.spawn_job("push", push(client.clone(), batch, options.is_backfill, has_answered));
             continue;
         }
         if !is_open && waiting.is_empty() && pushes.is_empty() {

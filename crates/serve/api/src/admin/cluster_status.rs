@@ -46,9 +46,9 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
     };
     let started = Instant::now();
     loop {
-        let health = context.cluster.health().await;
+        let health = context.cluster().health().await;
         if health.problems.is_empty() || started.elapsed() >= wait {
-            let mut members = context.cluster.members();
+            let mut members = context.cluster().members();
             members.retain(|member| member.roles.contains(&config::Role::Ingester));
             let ingester = |member: crate::cluster::MemberInfo| Ingester {
                 name: member.name,
@@ -78,7 +78,7 @@ pub async fn confirm_loss(_: Administrator, State(context): State<Context>, para
         }
         (node, _) => Some(node.to_owned()),
     };
-    match context.cluster.confirm_loss(node.clone()).await? {
+    match context.cluster().confirm_loss(node.clone()).await? {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
         false if node.is_none() => Err(HttpError::bad_request("no rows are lost")),
         // A status of 404 would mean that the server has no such call.

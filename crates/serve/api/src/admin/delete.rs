@@ -1,10 +1,10 @@
 //! Loki's API to delete log lines.
 
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::{Params, timestamp};
 use crate::tenant::Tenants;
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse as _, Response};
@@ -25,7 +25,7 @@ pub const REQUEST_ID: HeaderName = HeaderName::from_static("x-delete-request-id"
 /// `GET /loki/api/v1/delete`
 pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResult {
     check_tenant(&context, &tenants)?;
-    let requests = match &context.deletes {
+    let requests = match &context.services().deletes {
         Some(requests) => requests.all(tenants.single()?)?,
         None => Vec::new(),
     };
@@ -42,7 +42,7 @@ pub async fn add(
 ) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
     let params = Params::parse(&query.unwrap_or_default())?;
-    let range = check(&params, context.clock.now_ns())?;
+    let range = check(&params, context.clock().now_ns())?;
     let queries = [(Signal::Line, params.get("query"))];
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let change = Change::deletion(&id, &queries, range);
@@ -69,7 +69,7 @@ pub async fn cancel_request(context: &Context, tenants: &Tenants, params: &Param
     }
     let period_ns = match params.get("force") {
         "true" => i64::MAX,
-        _ => context.config.compactor.delete_request_cancel_period.ns(),
+        _ => context.config().compactor.delete_request_cancel_period.ns(),
     };
     let id = params.get("request_id");
     requests(context)?.cancel(tenants.single()?, id, period_ns).await?;
@@ -81,7 +81,7 @@ pub async fn cancel_request(context: &Context, tenants: &Tenants, params: &Param
 /// # Errors
 /// 400 with the text of a Loki that deletes nothing.
 pub fn requests(context: &Context) -> HttpResult<&DeleteRequests> {
-    context.deletes.as_deref().ok_or_else(|| HttpError::bad_request("Retention is not enabled"))
+    context.services().deletes.as_deref().ok_or_else(|| HttpError::bad_request("Retention is not enabled"))
 }
 
 /// A request as in Loki's answer, with the number of deleted lines.
@@ -104,11 +104,11 @@ fn request_json(request: &DeleteRequest) -> Value {
 /// # Errors
 /// 403 when its `deletion_mode` is `disabled`, or when the server lets nobody delete.
 pub fn check_tenant(context: &Context, tenants: &Tenants) -> HttpResult<()> {
-    if !context.config.trefoil.enable_admin_api {
+    if !context.config().trefoil.enable_admin_api {
         let text = "admin APIs disabled; allow them with --web.enable-admin-api, or trefoil.enable_admin_api";
         return Err(HttpError::new(StatusCode::FORBIDDEN, text));
     }
-    if (context.limits)(tenants.single()?).deletion_mode == "disabled" {
+    if context.limits()(tenants.single()?).deletion_mode == "disabled" {
         return Err(HttpError::new(StatusCode::FORBIDDEN, "deletion is not available for this tenant"));
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 
 /// `GET /distributor/ha_tracker`
 pub async fn elections(_: Administrator, State(context): State<Context>) -> Response {
-    let elections = context.admission.ha_tracker.elections();
+    let elections = context.admission().ha_tracker.elections();
     let mut content = String::new();
     if elections.is_empty() {
         content.push_str(

@@ -10,7 +10,7 @@ use http::StatusCode;
 /// `POST /-/reload`: reads the configuration again.
 pub async fn reload(_: Administrator, State(context): State<Context>) -> HttpResult {
     check_enabled(&context)?;
-    let Some(lifecycle) = &context.lifecycle else { return Err(disabled()) };
+    let Some(lifecycle) = &context.services().lifecycle else { return Err(disabled()) };
     match lifecycle.reload().await {
         Ok(()) => Ok(StatusCode::OK.into_response()),
         Err(error) => {
@@ -23,13 +23,13 @@ pub async fn reload(_: Administrator, State(context): State<Context>) -> HttpRes
 /// `POST /-/quit`: ends the process as `SIGTERM` does.
 pub async fn quit(_: Administrator, State(context): State<Context>) -> HttpResult {
     check_enabled(&context)?;
-    let Some(lifecycle) = &context.lifecycle else { return Err(disabled()) };
+    let Some(lifecycle) = &context.services().lifecycle else { return Err(disabled()) };
     lifecycle.quit();
     Ok("Requesting termination... Goodbye!".into_response())
 }
 
 fn check_enabled(context: &Context) -> HttpResult<()> {
-    if context.config.trefoil.enable_lifecycle { Ok(()) } else { Err(disabled()) }
+    if context.config().trefoil.enable_lifecycle { Ok(()) } else { Err(disabled()) }
 }
 
 fn disabled() -> HttpError {

@@ -41,10 +41,10 @@ const METRICS_CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Sets the metric of the build, under the names that dashboards for Loki, Mimir and Tempo ask for.
 pub fn register_build_info(context: &Context) {
-    let build = &context.process.build;
+    let build = &context.process().build;
     let labels = [build.version.as_str(), &build.revision, &build.branch, &build.compiler];
     for metric in [&BUILD, &MIMIR_BUILD, &TEMPO_BUILD] {
-        context.registry.gauge(metric, &labels).set(1.0);
+        context.registry().gauge(metric, &labels).set(1.0);
     }
 }
 
@@ -56,22 +56,25 @@ pub async fn ready(
     // Probes ask all the time while a process starts or ends. That is no error for the log.
     let unavailable =
         |state: &str| (StatusCode::SERVICE_UNAVAILABLE, text(format!("{state}\n"))).into_response();
+    if let Err(error) = task::check() {
+        return unavailable(error.message());
+    }
     if shutdown.is_announced() {
         return unavailable("Application is stopping");
     }
     let pending = Signal::ALL.iter().filter_map(|signal| {
-        let state = context.stores[*signal].operate.ready().err()?;
+        let state = context.stores()[*signal].operate.ready().err()?;
         Some(format!("{}: {state}", signal.name()))
     });
-    let cluster = context.cluster.ready().err().map(|state| format!("cluster: {state}"));
+    let cluster = context.cluster().ready().err().map(|state| format!("cluster: {state}"));
     let pending: Vec<String> = pending.chain(cluster).collect();
     if pending.is_empty() { text("ready\n") } else { unavailable(&pending.join("\n")) }
 }
 
 /// `GET /metrics`
 pub async fn metrics(_: Administrator, State(context): State<Context>) -> Response {
-    usage::update(&context.registry);
-    let metrics = context.registry.render() + &context.registry.render_twins(TWINS);
+    usage::update(context.registry());
+    let metrics = context.registry().render() + &context.registry().render_twins(TWINS);
     ([(header::CONTENT_TYPE, METRICS_CONTENT_TYPE)], metrics).into_response()
 }
 
@@ -83,12 +86,12 @@ pub async fn config(_: Administrator, State(context): State<Context>, params: Pa
         "defaults" => ConfigMode::Defaults,
         other => return Err(HttpError::bad_request(format!("unknown mode {other:?}"))),
     };
-    Ok(text((context.process.config_text)(mode)))
+    Ok(text((context.process().config_text)(mode)))
 }
 
 /// `GET /config/tenant/v1/limits`
 pub async fn tenant_limits(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let limits = (context.limits)(tenants.single()?);
+    let limits = context.limits()(tenants.single()?);
     let yaml =
         serde_saphyr::to_string(&*limits).map_err(|e| Error::bug("cannot write limits").with_source(e))?;
     Ok(text(yaml))
@@ -96,20 +99,21 @@ pub async fn tenant_limits(State(context): State<Context>, tenants: Tenants) -> 
 
 /// `GET /services`
 pub async fn services(_: Administrator, State(context): State<Context>) -> Response {
-    let lines = (context.process.services)().into_iter().map(|(name, state)| format!("{name} => {state}\n"));
+    let lines =
+        (context.process().services)().into_iter().map(|(name, state)| format!("{name} => {state}\n"));
     text(lines.collect::<String>())
 }
 
 /// `GET /log_level`
 pub async fn log_level(_: Administrator, State(context): State<Context>) -> Response {
-    let message = format!("Current log level is {}", context.process.log_level.get());
+    let message = format!("Current log level is {}", context.process().log_level.get());
     json(StatusCode::OK, &[("message", &message)])
 }
 
 /// `POST /log_level`
 pub async fn set_log_level(_: Administrator, State(context): State<Context>, params: Params) -> Response {
     let level = params.get("log_level");
-    match context.process.log_level.set(level) {
+    match context.process().log_level.set(level) {
         Ok(()) => {
             let message = format!("Log level set to {level}");
             json(StatusCode::OK, &[("message", &message), ("status", "success")])
@@ -120,7 +124,7 @@ pub async fn set_log_level(_: Administrator, State(context): State<Context>, par
 
 /// `GET /loki/api/v1/status/buildinfo`
 pub async fn build_info(State(context): State<Context>) -> Response {
-    build_as(&context.process.build.version, &context)
+    build_as(&context.process().build.version, &context)
 }
 
 /// `GET /api/status/buildinfo`
@@ -129,7 +133,7 @@ pub async fn tempo_build_info(State(context): State<Context>) -> Response {
 }
 
 fn build_as(version: &str, context: &Context) -> Response {
-    let build = &context.process.build;
+    let build = &context.process().build;
     let fields = [
         ("version", version),
         ("revision", &build.revision),

@@ -39,9 +39,9 @@ pub async fn ingesters(_: Administrator, state: State<Context>, headers: HeaderM
     if is_json_wanted(&headers) {
         return ring(&state, &headers, Role::Ingester);
     }
-    let mut members = state.cluster.members();
+    let mut members = state.cluster().members();
     members.retain(|member| member.roles.contains(&Role::Ingester));
-    let health = health_text(&state.cluster.health().await);
+    let health = health_text(&state.cluster().health().await);
     page(&format!("Ring of role {}", Role::Ingester.name()), &(health + &member_table(&members)))
 }
 
@@ -62,7 +62,7 @@ pub async fn rulers(_: Administrator, state: State<Context>, headers: HeaderMap)
 
 /// `GET /memberlist`
 pub async fn members(_: Administrator, State(context): State<Context>) -> Response {
-    let (members, addresses) = (context.cluster.members(), context.cluster.join_addresses());
+    let (members, addresses) = (context.cluster().members(), context.cluster().join_addresses());
     page("Members", &(member_table(&members) + &address_table(&addresses)))
 }
 
@@ -71,20 +71,20 @@ pub async fn forget(_: Administrator, State(context): State<Context>, params: Pa
     match params.get("forget") {
         "" => HttpError::bad_request("the parameter forget is missing").into_response(),
         name => {
-            context.cluster.forget(name);
+            context.cluster().forget(name);
             (StatusCode::FOUND, [(header::LOCATION, "#")]).into_response()
         }
     }
 }
 
 fn ring(context: &Context, headers: &HeaderMap, role: Role) -> Response {
-    let mut members = context.cluster.members();
+    let mut members = context.cluster().members();
     members.retain(|member| member.roles.contains(&role));
     if !is_json_wanted(headers) {
         return page(&format!("Ring of role {}", role.name()), &member_table(&members));
     }
     let shards = members.iter().map(|member| shard(member, role)).collect();
-    let ring = RingJson { shards, now: rfc3339(context.clock.now_ns()) };
+    let ring = RingJson { shards, now: rfc3339(context.clock().now_ns()) };
     match serde_json::to_string(&ring) {
         Ok(json) => ([(header::CONTENT_TYPE, "application/json")], json).into_response(),
         Err(error) => HttpError::from(Error::bug("cannot write the ring").with_source(error)).into_response(),

@@ -19,7 +19,7 @@ pub async fn flush_tenant(State(context): State<Context>, tenants: Tenants) -> H
 }
 
 async fn flush_stores(context: &Context, tenant: Option<&Tenant>) -> HttpResult {
-    let flushes = Signal::ALL.map(|signal| context.stores[signal].operate.flush(tenant.cloned()));
+    let flushes = Signal::ALL.map(|signal| context.stores()[signal].operate.flush(tenant.cloned()));
     // An error in one store does not end the flush of the others.
     let results = futures_util::future::join_all(flushes).await;
     results.into_iter().collect::<base::Result<()>>()?;
@@ -29,7 +29,7 @@ async fn flush_stores(context: &Context, tenant: Option<&Tenant>) -> HttpResult 
 /// `POST /compact`: merges small blocks until none are left.
 pub async fn compact(_: Administrator, State(context): State<Context>) -> HttpResult {
     for signal in Signal::ALL {
-        context.stores[signal].operate.compact().await?;
+        context.stores()[signal].operate.compact().await?;
     }
     Ok(no_content())
 }

@@ -16,7 +16,7 @@ const COLORS: [(Health, &str); 3] =
 
 /// `GET /targets`
 pub async fn targets(_: Administrator, State(context): State<Context>) -> Response {
-    let jobs = context.scraper.as_ref().map(|scraper| scraper.status()).unwrap_or_default();
+    let jobs = context.services().scraper.as_ref().map(|scraper| scraper.status()).unwrap_or_default();
     let mut content = String::new();
     if jobs.is_empty() {
         content.push_str(
@@ -24,7 +24,7 @@ pub async fn targets(_: Administrator, State(context): State<Context>) -> Respon
         );
     }
     for job in &jobs {
-        add_job(&mut content, job, context.clock.now_ns());
+        add_job(&mut content, job, context.clock().now_ns());
     }
     page("Targets", &content)
 }

@@ -1,10 +1,10 @@
 //! `/trefoil/api/v1/tokens`: creates, lists and revokes the tokens of all nodes.
 
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Administrator;
-use crate::token::{ListedToken, Permission, TokenRequest, tenants_text};
+use auth::audit::Change;
+use auth::token::{ListedToken, Permission, TokenRequest, tenants_text};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
@@ -28,7 +28,7 @@ struct CreateRequest {
 
 /// `GET /trefoil/api/v1/tokens`: all tokens without their secrets.
 pub async fn list(_: Administrator, State(context): State<Context>) -> HttpResult {
-    let tokens: Value = context.tokens.list().iter().map(token_json).collect();
+    let tokens: Value = context.access().tokens.list().iter().map(token_json).collect();
     Ok(Json(json!({ "tokens": tokens })).into_response())
 }
 
@@ -43,7 +43,7 @@ pub async fn create(_: Administrator, State(context): State<Context>, body: Byte
         permissions: request.permissions.into_iter().collect(),
         expires_ns,
     };
-    let (secret, token) = context.tokens.create(request).await?;
+    let (secret, token) = context.access().tokens.create(request).await?;
     let mut response = Json(json!({ "name": token.name, "token": secret })).into_response();
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     let tenants =
@@ -60,7 +60,7 @@ pub async fn revoke(
     State(context): State<Context>,
     Path(name): Path<String>,
 ) -> HttpResult {
-    match context.tokens.revoke(&name).await? {
+    match context.access().tokens.revoke(&name).await? {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
         false => Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no token {name:?}"))),
     }

@@ -1,10 +1,10 @@
 //! `/trefoil/api/v1/acknowledgements`: somebody takes care of alerts.
 
 use super::alertmanager;
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse as _, Redirect};

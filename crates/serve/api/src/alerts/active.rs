@@ -110,8 +110,8 @@ pub async fn test_receiver(
 /// `GET /api/v2/status`
 pub async fn status(State(context): State<Context>, tenants: Tenants) -> HttpResult {
     let setup = alertmanager(&context, &tenants).await?.setup();
-    let build = &context.process.build;
-    let started_ns = context.alertmanager.as_ref().map_or(0, |service| service.started_ns);
+    let build = &context.process().build;
+    let started_ns = context.services().alertmanager.as_ref().map_or(0, |service| service.started_ns);
     Ok(json_response(&json!({
         "cluster": {"status": "disabled", "peers": []},
         "config": {"original": setup.config.masked_text},

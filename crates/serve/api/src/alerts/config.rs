@@ -63,7 +63,7 @@ pub async fn delete(State(context): State<Context>, tenants: Tenants) -> HttpRes
 /// # Errors
 /// 403 if they may not.
 pub fn check_enabled(context: &Context) -> HttpResult<()> {
-    match context.config.alertmanager.enable_api {
+    match context.config().alertmanager.enable_api {
         true => Ok(()),
         false => Err(HttpError::new(
             StatusCode::FORBIDDEN,

@@ -26,7 +26,7 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
     }
     let until_ns = match params.get("end") {
         "" => None,
-        text => Some(timestamp(text, 0).map_err(HttpError::bad_request)?),
+        text => Some(timestamp(text, 0)?),
     };
     let filter = HistoryFilter {
         receiver: params.get("receiver").to_owned(),

@@ -36,7 +36,7 @@ struct CoverBody {
 
 /// `GET /trefoil/api/v1/on-call`: all schedules with their shifts in the next four weeks, or in another range.
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let (start_ns, end_ns) = match (params.get("start"), params.get("end")) {
         ("", "") => (now_ns, now_ns + LIST_NS),
         _ => {
@@ -92,7 +92,7 @@ pub async fn calendar(
     Path(schedule): Path<String>,
     params: Params,
 ) -> HttpResult {
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let alertmanager = alertmanager(&context, &tenants).await?;
     let schedules = alertmanager.on_call(now_ns - CALENDAR_BEFORE_NS, now_ns + CALENDAR_AFTER_NS)?;
     let found = schedules.iter().find(|found| found.name == schedule);

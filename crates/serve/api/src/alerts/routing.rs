@@ -57,9 +57,9 @@ pub async fn get(State(context): State<Context>, tenants: Tenants) -> HttpResult
         "templates": config.files.template_files,
         "version": config.version,
         "isOwn": config.is_own,
-        "canChange": context.config.alertmanager.enable_api,
-        "file": context.config.alertmanager.fallback_config_file,
-        "routing": routing_json(&config.setup, None, context.clock.now_ns()),
+        "canChange": context.config().alertmanager.enable_api,
+        "file": context.config().alertmanager.fallback_config_file,
+        "routing": routing_json(&config.setup, None, context.clock().now_ns()),
     })))
 }
 
@@ -77,7 +77,7 @@ pub async fn preview(State(context): State<Context>, tenants: Tenants, body: Byt
     let alertmanager = alertmanager(&context, &tenants).await?;
     let labels = labels
         .map(|labels| Labels::from_pairs(labels.iter().map(|(name, value)| (name.as_str(), value.as_str()))));
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let routing = match config.map(EditedConfig::files) {
         Some((files, version)) => {
             routing_json(&alertmanager.check_config(files, version)?, labels.as_ref(), now_ns)

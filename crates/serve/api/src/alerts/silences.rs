@@ -2,12 +2,12 @@
 
 use super::active::matchers;
 use super::{alertmanager, json_response};
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::tenant::Tenants;
 use ::alertmanager::silence::{Silence, SilenceState};
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 /// `GET /api/v2/silences`: active ones first, the next to end at the top.
 pub async fn all(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
-    let (now_ns, matchers) = (context.clock.now_ns(), matchers(&params)?);
+    let (now_ns, matchers) = (context.clock().now_ns(), matchers(&params)?);
     let mut silences = alertmanager(&context, &tenants).await?.silences()?;
     silences.retain(|silence| {
         let pairs = silence.matchers.iter().map(|matcher| (matcher.name.as_str(), matcher.value.as_str()));
@@ -49,7 +49,7 @@ pub async fn get(State(context): State<Context>, tenants: Tenants, Path(id): Pat
     let silence = silences.iter().find(|silence| silence.id == id);
     let silence =
         silence.ok_or_else(|| HttpError::new(StatusCode::NOT_FOUND, format!("silence {id} not found")))?;
-    Ok(json_response(&silence_json(silence, context.clock.now_ns())))
+    Ok(json_response(&silence_json(silence, context.clock().now_ns())))
 }
 
 /// `DELETE /api/v2/silence/{id}`: ends a silence.

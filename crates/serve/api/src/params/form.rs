@@ -22,27 +22,16 @@ pub fn decode(text: &[u8], pairs: &mut Vec<(String, String)>) -> HttpResult<()> 
 }
 
 fn unescape(text: &[u8]) -> HttpResult<String> {
-    let mut out = Vec::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((byte, tail)) = rest.split_first() {
-        rest = tail;
-        match byte {
-            b'+' => out.push(b' '),
-            b'%' => {
-                let (high, low) = (digit(tail.first()), digit(tail.get(1)));
-                let (Some(high), Some(low)) = (high, low) else {
-                    let shown = String::from_utf8_lossy(&tail[..tail.len().min(2)]);
-                    return Err(HttpError::bad_request(format!("invalid URL escape \"%{shown}\"")));
-                };
-                out.push(high << 4 | low);
-                rest = &tail[2..];
-            }
-            other => out.push(*other),
-        }
+    if let Some(digits) = invalid_escape(text) {
+        let shown = String::from_utf8_lossy(digits);
+        return Err(HttpError::bad_request(format!("invalid URL escape \"%{shown}\"")));
     }
-    Ok(String::from_utf8(out).unwrap_or_else(|wrong| String::from_utf8_lossy(wrong.as_bytes()).into_owned()))
+    let spaced: Vec<u8> = text.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect();
+    Ok(percent_encoding::percent_decode(&spaced).decode_utf8_lossy().into_owned())
 }
 
-fn digit(byte: Option<&u8>) -> Option<u8> {
-    char::from(*byte?).to_digit(16).and_then(|digit| u8::try_from(digit).ok())
+/// The bytes after the first `%` that is not followed by two hexadecimal digits. Go rejects such a text, and `percent_encoding` would keep it.
+pub fn invalid_escape(text: &[u8]) -> Option<&[u8]> {
+    let mut escapes = memchr::memchr_iter(b'%', text).map(|at| &text[at + 1..text.len().min(at + 3)]);
+    escapes.find(|digits| digits.len() < 2 || !digits.iter().all(u8::is_ascii_hexdigit))
 }

@@ -40,16 +40,16 @@ fn times_have_four_forms() {
         ("2025-03-10T21:00:00.000000001+02:00", 1_741_633_200 * SECOND_NS + 1),
         ("9999999999", i64::MAX),
     ] {
-        assert_eq!(timestamp(text, 7), Ok(ns), "{text}");
+        assert_eq!(timestamp(text, 7).map_err(|error| error.to_string()), Ok(ns), "{text}");
     }
     for text in
         ["abc", "2025-13-01T00:00:00Z", "2025-03-10 21:00:00", "2025-03-10", "1e18", "1.5.5", "+", "１"]
     {
         let expected = format!("strconv.ParseInt: parsing {text:?}: invalid syntax");
-        assert_eq!(timestamp(text, 7), Err(expected), "{text}");
+        assert_eq!(timestamp(text, 7).map_err(|error| error.to_string()), Err(expected), "{text}");
     }
     assert_eq!(
-        timestamp("99999999999999999999", 7),
+        timestamp("99999999999999999999", 7).map_err(|error| error.to_string()),
         Err("strconv.ParseInt: parsing \"99999999999999999999\": value out of range".to_owned())
     );
 }
@@ -112,10 +112,25 @@ fn steps_have_two_forms() {
 
 #[test]
 fn invalid_durations_have_prometheus_texts() {
-    assert_eq!(duration(""), Err("empty duration string".to_owned()));
-    assert_eq!(duration("1m1h"), Err("not a valid duration string: \"1m1h\"".to_owned()));
-    assert_eq!(duration("1.5h"), Err("unknown unit \".\" in duration \"1.5h\"".to_owned()));
-    assert_eq!(duration("1x"), Err("unknown unit \"x\" in duration \"1x\"".to_owned()));
-    assert_eq!(duration("999999999999y"), Err("duration out of range".to_owned()));
-    assert_eq!(duration("1y2w3d4h5m6s7ms"), Ok(382 * DAY_NS + 14_706_007_000_000));
+    assert_eq!(duration("").map_err(|error| error.to_string()), Err("empty duration string".to_owned()));
+    assert_eq!(
+        duration("1m1h").map_err(|error| error.to_string()),
+        Err("not a valid duration string: \"1m1h\"".to_owned())
+    );
+    assert_eq!(
+        duration("1.5h").map_err(|error| error.to_string()),
+        Err("unknown unit \".\" in duration \"1.5h\"".to_owned())
+    );
+    assert_eq!(
+        duration("1x").map_err(|error| error.to_string()),
+        Err("unknown unit \"x\" in duration \"1x\"".to_owned())
+    );
+    assert_eq!(
+        duration("999999999999y").map_err(|error| error.to_string()),
+        Err("duration out of range".to_owned())
+    );
+    assert_eq!(
+        duration("1y2w3d4h5m6s7ms").map_err(|error| error.to_string()),
+        Ok(382 * DAY_NS + 14_706_007_000_000)
+    );
 }

@@ -1,6 +1,7 @@
 //! Times and durations in the forms that clients of Loki and Prometheus send. Error texts are those of Loki and
 //! Prometheus.
 
+use base::Error;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS};
 
 /// Most digits of a time in seconds; longer numbers are nanoseconds.
@@ -22,7 +23,7 @@ const UNITS: [(&str, i64); 7] = [
 ///
 /// # Errors
 /// The text of Go's `strconv.ParseInt` for any other text.
-pub fn timestamp(text: &str, default_ns: i64) -> Result<i64, String> {
+pub fn timestamp(text: &str, default_ns: i64) -> base::Result<i64> {
     if text.is_empty() {
         return Ok(default_ns);
     }
@@ -41,24 +42,24 @@ pub fn timestamp(text: &str, default_ns: i64) -> Result<i64, String> {
 }
 
 /// Parses a whole number. Error texts are those of `function` in Go's `strconv`.
-pub fn integer(function: &str, text: &str) -> Result<i64, String> {
+pub fn integer(function: &str, text: &str) -> base::Result<i64> {
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     let error = if is_number { "value out of range" } else { "invalid syntax" };
     text.parse()
         .ok()
         .filter(|_| is_number)
-        .ok_or_else(|| format!("strconv.{function}: parsing {text:?}: {error}"))
+        .ok_or_else(|| Error::invalid(format!("strconv.{function}: parsing {text:?}: {error}")))
 }
 
 /// Parses a Prometheus duration, such as `1h30m`, into nanoseconds.
 ///
 /// # Errors
 /// The text of Prometheus' parser.
-pub fn duration(text: &str) -> Result<i64, String> {
-    let invalid = || format!("not a valid duration string: {text:?}");
+pub fn duration(text: &str) -> base::Result<i64> {
+    let invalid = || Error::invalid(format!("not a valid duration string: {text:?}"));
     match text {
-        "" => return Err("empty duration string".to_owned()),
+        "" => return Err(Error::invalid("empty duration string")),
         "0" => return Ok(0),
         _ => {}
     }
@@ -75,11 +76,11 @@ pub fn duration(text: &str) -> Result<i64, String> {
             return Err(if is_unit {
                 invalid()
             } else {
-                format!("unknown unit {unit:?} in duration {text:?}")
+                Error::invalid(format!("unknown unit {unit:?} in duration {text:?}"))
             });
         };
         let sum = number.checked_mul(units[at].1).and_then(|ns| total_ns.checked_add(ns));
-        total_ns = sum.ok_or("duration out of range")?;
+        total_ns = sum.ok_or_else(|| Error::invalid("duration out of range"))?;
         units = &units[at + 1..];
     }
     Ok(total_ns)
@@ -89,13 +90,15 @@ pub fn duration(text: &str) -> Result<i64, String> {
 ///
 /// # Errors
 /// The text of Prometheus' HTTP API.
-pub fn float_or_duration(text: &str) -> Result<i64, String> {
+pub fn float_or_duration(text: &str) -> base::Result<i64> {
     if let Ok(seconds) = text.parse::<f64>() {
         let ns = seconds * SECOND_NS as f64;
         if ns > i64::MAX as f64 || ns < i64::MIN as f64 {
-            return Err(format!("cannot parse {text:?} to a valid duration. It overflows int64"));
+            return Err(Error::invalid(format!(
+                "cannot parse {text:?} to a valid duration. It overflows int64"
+            )));
         }
         return Ok(ns as i64);
     }
-    duration(text).map_err(|_| format!("cannot parse {text:?} to a valid duration"))
+    duration(text).map_err(|_| Error::invalid(format!("cannot parse {text:?} to a valid duration")))
 }

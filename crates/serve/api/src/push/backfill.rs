@@ -10,7 +10,7 @@ const HEADER: &str = "x-trefoil-backfill";
 /// Whether a push with `headers` may have data of any age and rate.
 pub(super) fn is_backfill(context: &Context, tenant: &Tenant, headers: &HeaderMap) -> bool {
     headers.get(HEADER).is_some_and(|value| value.as_bytes() == b"true")
-        && allows_backfill(&(context.limits)(tenant), context.config.auth_enabled)
+        && allows_backfill(&context.limits()(tenant), context.config().auth_enabled)
 }
 
 /// Whether a tenant may load old data without limits on age and rate. Where several tenants share a server, one could take the

@@ -40,8 +40,7 @@ pub struct BodyLease {
 impl BodyLease {
     /// Makes an empty lease.
     fn new(context: &Context) -> Result<Self, PushError> {
-        let new_budget = || ByteBudget::new("push", context.config.memory_plan().push_bytes);
-        let budget = context.admission.body_budget.get_or_init(new_budget).clone();
+        let budget = context.push_memory().clone();
         let lease = budget.lease(0).map_err(|_| busy())?;
         Ok(Self { lease, budget })
     }
@@ -148,7 +147,7 @@ pub fn complete(context: &Context, bytes: Bytes) -> Result<PushBody, PushError> 
 /// 413 for a body larger than `max_recv_msg_size`, 503 when the budget is used up or the body arrives too slowly, 400 when it
 /// is malformed.
 pub async fn read(context: &Context, mut body: Body) -> Result<PushBody, PushError> {
-    let bytes_max = context.config.distributor.max_recv_msg_size.0;
+    let bytes_max = context.config().distributor.max_recv_msg_size.0;
     let content_length = body.size_hint().exact().unwrap_or(0);
     if content_length > bytes_max {
         return Err(too_large(content_length, bytes_max));

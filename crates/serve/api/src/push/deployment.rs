@@ -37,7 +37,7 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
             "service and version must not be empty, as in {example}"
         )));
     }
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let time_ns = report.time_ms.map_or(now_ns, |ms| ms.saturating_mul(MS_NS));
     let text = if report.text.is_empty() { format!("version {}", report.version) } else { report.text };
     let labels = serde_json::json!({

@@ -49,7 +49,7 @@ async fn store_packet(context: Context, packet: Bytes) {
     };
     let error = outcome.await.map_or_else(Some, |outcome| outcome.error.filter(|_| outcome.stored == 0));
     let name = if error.is_none() { "stored" } else { "refused" };
-    context.registry.counter(&PACKETS, &[name]).add(1.0);
+    context.registry().counter(&PACKETS, &[name]).add(1.0);
     if let Some(error) = error {
         tracing::debug!(error = error.message(), "refused a packet of Jaeger");
     }

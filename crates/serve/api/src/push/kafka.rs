@@ -18,7 +18,7 @@ pub struct KafkaReceiver {
 
 impl KafkaReceiver {
     fn tenant(&self, named: Option<&Tenant>) -> Result<Tenant, PushError> {
-        if !self.context.config.auth_enabled {
+        if !self.context.config().auth_enabled {
             return Ok(Tenant::single());
         }
         named.cloned().ok_or_else(|| {
@@ -30,7 +30,7 @@ impl KafkaReceiver {
     /// or one sender would stop a partition for all others.
     fn settle(&self, mut outcome: PushOutcome, tenant: &Tenant) -> Result<PushOutcome, PushError> {
         let (bytes, burst_bytes) =
-            (outcome.rate_limited_bytes, (self.context.limits)(tenant).per_stream_rate_limit_burst.0);
+            (outcome.rate_limited_bytes, self.context.limits()(tenant).per_stream_rate_limit_burst.0);
         if bytes > burst_bytes {
             let text = format!(
                 "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"
@@ -59,7 +59,7 @@ impl Handler for KafkaReceiver {
             let has_old_lines = delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
             if is_backfill
                 || !has_old_lines
-                || !backfill::allows_backfill(&(context.limits)(&tenant), context.config.auth_enabled)
+                || !backfill::allows_backfill(&context.limits()(&tenant), context.config().auth_enabled)
             {
                 return self.settle(outcome, &tenant);
             }
@@ -68,6 +68,6 @@ impl Handler for KafkaReceiver {
     }
 
     fn merges_samples(&self, tenant: Option<&Tenant>) -> bool {
-        self.tenant(tenant).is_ok_and(|tenant| !(self.context.limits)(&tenant).accept_ha_samples)
+        self.tenant(tenant).is_ok_and(|tenant| !self.context.limits()(&tenant).accept_ha_samples)
     }
 }

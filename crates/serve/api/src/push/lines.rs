@@ -1,32 +1,32 @@
 //! Pushes of log lines.
 
-mod decode;
 mod metrics;
 
-pub use decode::{LinePush, decode};
+use ingest::lines::{LinePush, decode};
 
-use crate::admission::RateLimit;
-use crate::admission::lines::{
-    AdmittedLines, LineRejectReason, LineTotals, NO_STREAM_TEXT, count_discarded, rate_limit,
-    rate_limit_error, store_error,
-};
 use crate::context::Context;
+use crate::error::HttpError;
 use crate::push::PushError;
 use crate::push::body::BodyLease;
 use crate::push::store::{AdmittedRows, Push};
 use http::StatusCode;
+use ingest::RateLimit;
+use ingest::lines::{
+    AdmittedLines, LineRejectReason, LineTotals, NO_STREAM_TEXT, count_discarded, rate_limit,
+    rate_limit_error, store_error,
+};
 use model::{Ack, Batch, Limits, RejectReason};
 use wire::port::PushOutcome;
 
 impl AdmittedRows for AdmittedLines {
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
-        let bytes_max = context.config.distributor.max_decompressed_size.0;
+        let bytes_max = context.config().distributor.max_decompressed_size.0;
         decode(&LinePush {
             format: push.format.clone(),
             body: push.body.clone(),
             tenant: push.tenant.clone(),
             limits: push.limits.clone(),
-            streams: context.admission.streams.clone(),
+            streams: context.admission().streams.clone(),
             received_ns: push.received_ns,
             is_backfill: push.is_backfill,
             decompressed_bytes_max: bytes_max.min(lease.decompressed_bytes_max()),
@@ -42,7 +42,7 @@ impl AdmittedRows for AdmittedLines {
     }
 
     fn count(&self, context: &Context, push: &Push) {
-        metrics::count(&context.registry, &push.tenant, self);
+        metrics::count(context.registry(), &push.tenant, self);
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
@@ -51,8 +51,8 @@ impl AdmittedRows for AdmittedLines {
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {
         let rejected = LineTotals { lines: self.batch.row_count(), bytes: self.bytes };
-        count_discarded(&context.registry, &push.tenant, LineRejectReason::RateLimited, rejected);
-        rate_limit_error(&push.tenant, &push.limits, self).into()
+        count_discarded(context.registry(), &push.tenant, LineRejectReason::RateLimited, rejected);
+        HttpError::from(rate_limit_error(&push.tenant, &push.limits, self)).into()
     }
 
     async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
@@ -68,14 +68,15 @@ impl AdmittedRows for AdmittedLines {
                 }
             };
             let totals = LineTotals { lines: stream.row_count, bytes: stream.row_bytes() };
-            count_discarded(&context.registry, &push.tenant, reason, totals);
+            count_discarded(context.registry(), &push.tenant, reason, totals);
             stored -= stream.row_count;
         }
         let of_admission = || match self.received.streams {
             0 => Some(PushError::new(StatusCode::UNPROCESSABLE_ENTITY, NO_STREAM_TEXT)),
             _ => self.rejections.response().map(|(status, text)| PushError::new(status, text)),
         };
-        let error = store_error(&self.batch, ack).map(PushError::from).or_else(of_admission);
+        let error =
+            store_error(&self.batch, ack).map(|error| HttpError::from(error).into()).or_else(of_admission);
         Ok(PushOutcome {
             stored,
             rejected: self.received.lines - stored,

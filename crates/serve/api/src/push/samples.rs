@@ -4,16 +4,14 @@ mod decode;
 
 pub use decode::DecodedSamples;
 
-use crate::admission::samples::{
-    AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
-};
-use crate::admission::{AdmissionState, RateLimit};
 use crate::context::Context;
 use crate::push::body::BodyLease;
 use crate::push::store::{self, AdmittedRows, Push, append};
 use crate::push::{PushError, body};
 use base::metrics::Metric;
 use http::StatusCode;
+use ingest::samples::{AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded};
+use ingest::{AdmissionState, RateLimit};
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits};
 use std::sync::Arc;
@@ -51,7 +49,7 @@ impl AdmittedRows for DecodedSamples {
     }
 
     fn count(&self, context: &Context, push: &Push) {
-        let (registry, tenant, admitted) = (&context.registry, &push.tenant, &self.admitted);
+        let (registry, tenant, admitted) = (context.registry(), &push.tenant, &self.admitted);
         let (received, labels) = (admitted.received, [tenant.as_str()]);
         registry.counter(&SAMPLES_RECEIVED, &labels).add((received.samples + received.histograms) as f64);
         if received.exemplars > 0 {
@@ -65,7 +63,7 @@ impl AdmittedRows for DecodedSamples {
         }
         let untranslatable = SampleRejectReason::Untranslatable;
         count_discarded(registry, tenant, untranslatable, self.untranslatable.count);
-        context.admission.sample_usage.add(tenant, received.total(), push.received_ns);
+        context.admission().sample_usage.add(tenant, received.total(), push.received_ns);
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
@@ -76,7 +74,7 @@ impl AdmittedRows for DecodedSamples {
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {
         let (samples, reason) = (self.admitted.admitted.total(), SampleRejectReason::RateLimited);
-        count_discarded(&context.registry, &push.tenant, reason, samples);
+        count_discarded(context.registry(), &push.tenant, reason, samples);
         let text = format!(
             "a request with {samples} samples exceeds the rate limit of tenant {} (ingestion_rate: {} per second, \
              ingestion_burst_size: {}); send fewer samples or raise the limits (err-mimir-{})",
@@ -91,11 +89,11 @@ impl AdmittedRows for DecodedSamples {
     async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let Self { admitted, untranslatable } = self;
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
-        context.admission.metric_metadata.put(&push.tenant, metadata);
+        context.admission().metric_metadata.put(&push.tenant, metadata);
         let rejected = rejected_samples(&batch, ack);
         if let Some(why) = ack.series_text(&batch) {
             let (reason, series) = (SampleRejectReason::MaxSeries, ack.rejected.len());
-            count_discarded(&context.registry, &push.tenant, reason, rejected.total());
+            count_discarded(context.registry(), &push.tenant, reason, rejected.total());
             rejections.add(reason, rejected.total(), || {
                 format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
             });
@@ -103,7 +101,7 @@ impl AdmittedRows for DecodedSamples {
         match replica {
             Some(replica) if replica.is_accepted => fill_gap(context, push, &replica).await,
             Some(replica) => {
-                context.admission.standby.hold(&push.tenant, &replica, push.received_ns, push.body.clone());
+                context.admission().standby.hold(&push.tenant, &replica, push.received_ns, push.body.clone());
             }
             None => {}
         }
@@ -134,7 +132,7 @@ fn fill_gap<'a>(context: &'a Context, push: &'a Push, replica: &'a RequestReplic
     };
     // Boxed, because storing a request may fill a gap.
     Box::pin(async move {
-        let AdmissionState { ha_tracker, standby, .. } = &*context.admission;
+        let AdmissionState { ha_tracker, standby, .. } = &**context.admission();
         let silent_since_ns = ha_tracker.predecessor_ns(&push.tenant, &replica.cluster);
         for body in standby.take(&push.tenant, replica, silent_since_ns) {
             if let Err(error) = store(body).await {

@@ -1,8 +1,5 @@
 //! Pushes of spans: OTLP, Jaeger and Zipkin.
 
-use crate::admission::RateLimit;
-use crate::admission::samples::{CachedMetadata, MetadataByMetric};
-use crate::admission::spans::{AdmittedSpans, admit};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::PushError;
@@ -10,6 +7,9 @@ use crate::push::body::BodyLease;
 use crate::push::store::{AdmittedRows, INLINE_BYTES_MAX, Push};
 use base::metrics::{Metric, Registry};
 use http::StatusCode;
+use ingest::RateLimit;
+use ingest::samples::{CachedMetadata, MetadataByMetric};
+use ingest::spans::{AdmittedSpans, admit};
 use model::{Ack, Batch, Limits, RejectReason, Tenant};
 use wire::port::{self, PushOutcome};
 use wire::series::MetricType;
@@ -34,10 +34,10 @@ static ATTRIBUTES_TRUNCATED: Metric = Metric::counter(
 
 impl AdmittedRows for AdmittedSpans {
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
-        let bytes_max = context.config.distributor.max_decompressed_size.0;
+        let bytes_max = context.config().distributor.max_decompressed_size.0;
         let message = lease.unpack(&push.format, &push.body, bytes_max, true)?;
         let spans = port::spans(&push.format.message, &message)?;
-        let sizes = &context.admission.trace_sizes;
+        let sizes = &context.admission().trace_sizes;
         Ok(admit(spans, &push.tenant, &push.limits, sizes, push.received_ns))
     }
 
@@ -46,7 +46,7 @@ impl AdmittedRows for AdmittedSpans {
     }
 
     fn count(&self, context: &Context, push: &Push) {
-        let (registry, labels) = (&context.registry, [push.tenant.as_str()]);
+        let (registry, labels) = (context.registry(), [push.tenant.as_str()]);
         registry.counter(&SPANS_RECEIVED, &labels).add(self.received as f64);
         registry.counter(&BYTES_RECEIVED, &labels).add(self.bytes as f64);
         if self.truncated > 0 {
@@ -64,7 +64,7 @@ impl AdmittedRows for AdmittedSpans {
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {
         let (spans, limits) = (self.batch.row_count(), &push.limits);
-        count_discarded(&context.registry, &push.tenant, "rate_limited", spans);
+        count_discarded(context.registry(), &push.tenant, "rate_limited", spans);
         let text = format!(
             "RATE_LIMITED: ingestion rate limit (ingestion_rate_limit_bytes: {} bytes per second, \
              ingestion_burst_size_bytes: {} bytes) exceeded by {spans} spans of {} bytes of tenant {}; \
@@ -87,7 +87,7 @@ impl AdmittedRows for AdmittedSpans {
                     ("rate_limited", format!("{limit_bytes} bytes per second"))
                 }
             };
-            count_discarded(&context.registry, &push.tenant, reason, stream.row_count);
+            count_discarded(context.registry(), &push.tenant, reason, stream.row_count);
             stored -= stream.row_count;
             (0..stream.row_count).for_each(|_| {
                 let labels = stream.labels;
@@ -101,17 +101,17 @@ impl AdmittedRows for AdmittedSpans {
 
 /// Counts the stored spans of `batch` in the metrics that are made of spans.
 async fn count_in_metrics(context: &Context, batch: &Batch, ack: &Ack) -> Result<(), PushError> {
-    let Some(span_metrics) = context.span_metrics.clone().filter(|_| !batch.is_empty()) else {
+    let Some(span_metrics) = context.services().span_metrics.clone().filter(|_| !batch.is_empty()) else {
         return Ok(());
     };
     let rejected: Vec<_> = ack.rejected.iter().map(|rejected| rejected.stream).collect();
     let stored = if rejected.is_empty() { batch.clone() } else { batch.without_streams(&rejected) };
     let is_new_tenant = match stored.bytes().len() <= INLINE_BYTES_MAX {
         true => span_metrics.observe(&stored),
-        false => context.pool.run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?,
+        false => context.pool().run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?,
     };
     if is_new_tenant {
-        context.admission.metric_metadata.put(batch.tenant(), metric_metadata());
+        context.admission().metric_metadata.put(batch.tenant(), metric_metadata());
     }
     Ok(())
 }

@@ -2,15 +2,15 @@
 
 use super::body::{BodyLease, PushBody};
 use super::{BodyFormat, PushError};
-use crate::admission::RateLimit;
-use crate::admission::lines::AdmittedLines;
-use crate::admission::spans::AdmittedSpans;
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::samples::DecodedSamples;
 use axum::body::Bytes;
 use base::metrics::Metric;
 use base::unit::Period;
+use ingest::RateLimit;
+use ingest::lines::AdmittedLines;
+use ingest::spans::AdmittedSpans;
 use model::{Ack, Batch, Limits, Signal, Tenant};
 use std::sync::Arc;
 use wire::port::PushOutcome;
@@ -91,8 +91,8 @@ pub async fn store(
         format,
         body: body.bytes,
         tenant: tenant.clone(),
-        limits: context.admission.sender_clock.correct((context.limits)(tenant)),
-        received_ns: context.clock.now_ns(),
+        limits: context.admission().sender_clock.correct(context.limits()(tenant)),
+        received_ns: context.clock().now_ns(),
         is_backfill,
     });
     match signal {
@@ -109,7 +109,7 @@ async fn store_rows<R: AdmittedRows>(
 ) -> Result<PushOutcome, PushError> {
     let (mut rows, mut lease) = decode::<R>(context, &push, lease).await?;
     if !push.is_backfill && observe_clock(context, &push, &rows) && rows.future_ns().is_some() {
-        let limits = context.admission.sender_clock.correct((context.limits)(&push.tenant));
+        let limits = context.admission().sender_clock.correct(context.limits()(&push.tenant));
         (rows, lease) = decode::<R>(context, &Arc::new(Push { limits, ..(*push).clone() }), lease).await?;
     }
     lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
@@ -121,11 +121,11 @@ async fn store_rows<R: AdmittedRows>(
 fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> bool {
     let first_ns = || Some(rows.batch().streams().next()?.rows().next()?.ts_ns);
     let Some(row_ns) = rows.future_ns().or_else(first_ns) else { return false };
-    let Some(behind_ns) = context.admission.sender_clock.observe(row_ns, push.received_ns) else {
+    let Some(behind_ns) = context.admission().sender_clock.observe(row_ns, push.received_ns) else {
         return false;
     };
     let behind = Period(behind_ns);
-    context.registry.gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
+    context.registry().gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
     match behind.is_zero() {
         true => tracing::info!("the clock of this server agrees with those of the senders again"),
         false => tracing::error!(
@@ -147,7 +147,7 @@ pub async fn decode<R: AdmittedRows>(
     }
     let (context_of_task, push) = (context.clone(), push.clone());
     let decode = move || Ok((R::decode(&context_of_task, &push, &mut lease)?, lease));
-    context.pool.run(decode).await.map_err(HttpError::from)?
+    context.pool().run(decode).await.map_err(HttpError::from)?
 }
 
 /// Appends admitted rows to the store, within the tenant's rate limit.
@@ -167,20 +167,20 @@ pub async fn append<R: AdmittedRows>(
     if !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)
     {
-        let (now_ns, tokens) = (context.clock.now_ns(), limit.tokens_of(size));
-        if !context.admission.rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
-            let refused = context.admission.rate_reserve[signal].refuse(&batch, limit, now_ns);
+        let (now_ns, tokens) = (context.clock().now_ns(), limit.tokens_of(size));
+        if !context.admission().rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
+            let refused = context.admission().rate_reserve[signal].refuse(&batch, limit, now_ns);
             if !refused.is_empty() {
                 // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
                 let others = batch.without_streams(&refused);
                 if !others.is_empty() {
-                    context.stores[signal].append.append(others).await.map_err(HttpError::from)?;
+                    context.stores()[signal].append.append(others).await.map_err(HttpError::from)?;
                 }
                 return Err(rows.above_rate(context, push));
             }
         }
     }
     let batch = if push.is_backfill { batch.into_backfill() } else { batch };
-    let ack = context.stores[signal].append.append(batch).await.map_err(HttpError::from)?;
+    let ack = context.stores()[signal].append.append(batch).await.map_err(HttpError::from)?;
     rows.finish(context, push, &ack).await
 }

@@ -49,7 +49,7 @@ struct GrpcResponse {
 
 async fn call(store: &MemoryStore, path: &str, encoding: Option<&str>, body: Vec<u8>) -> GrpcResponse {
     let mut context = Context::with_store(Arc::new(store.clone()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     let mut request = Request::post(path).header("content-type", "application/grpc");
     if let Some(encoding) = encoding {
         request = request.header("grpc-encoding", encoding);

@@ -62,7 +62,7 @@ pub async fn instant_values(
         text,
         steps: Steps::instant(time_ns),
         instant: true,
-        lookback_ns: request.context.config.querier.lookback_delta.ns(),
+        lookback_ns: request.context.config().querier.lookback_delta.ns(),
         samples_max: SAMPLES_MAX,
     };
     let outcome = engine(request).metrics(query, &request.limits()).await?;

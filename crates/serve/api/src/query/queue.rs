@@ -58,7 +58,7 @@ pub struct QuerySlot {
 impl QueryQueue {
     /// An empty queue with `querier.max_concurrent` slots.
     pub fn new(context: &Context) -> Self {
-        let slots = Slots { count: context.config.querier.max_concurrent.max(1) };
+        let slots = Slots { count: context.config().querier.max_concurrent.max(1) };
         let (context, state) = (context.clone(), Mutex::default());
         Self(Arc::new(Inner { context, slots, state, readers: Readers::default() }))
     }
@@ -80,7 +80,7 @@ impl QueryQueue {
             state.tenants.retain(|_, queue| queue.is_in_use());
         }
         let queue = state.tenants.entry(tenants).or_insert_with(|| TenantQueue::new(&self.0.context));
-        if queue.waiting_count() >= self.0.context.config.tuning.max_outstanding_per_tenant {
+        if queue.waiting_count() >= self.0.context.config().tuning.max_outstanding_per_tenant {
             return Err(HttpError::new(StatusCode::TOO_MANY_REQUESTS, "too many outstanding requests"));
         }
         queue.waiting.push_back(request);
@@ -143,7 +143,7 @@ async fn run(queue: QueryQueue, request: Request, next: Next) -> HttpResult {
     let tenants = Tenants::from_request_parts(&mut parts, &queue.0.context).await?;
     let arrived = Instant::now();
     let slot = queue.slot(&tenants).await?;
-    let limits = limits::strictest(&queue.0.context.limits, &tenants);
+    let limits = limits::strictest(queue.0.context.limits(), &tenants);
     let resources = QueryResources::new(&slot.resources, &limits, &queue.0.readers, &slot.tenants);
     let memory = ReplyMemory(resources.reply_memory.clone());
     parts.extensions.insert(resources.with_queue_time(arrived.elapsed()));

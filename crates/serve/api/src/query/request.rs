@@ -87,15 +87,15 @@ impl FromRequest<Context> for QueryRequest {
         let tenants = Tenants::from_request_parts(&mut parts, context).await?;
         let headers = parts.headers.clone();
         let resources = parts.extensions.remove().unwrap_or_else(|| {
-            let limits = limits::strictest(&context.limits, &tenants);
+            let limits = limits::strictest(context.limits(), &tenants);
             QueryResources::unqueued(context, &limits, &tenants.to_string())
         });
         let language = language_of(parts.extensions.get::<OriginalUri>().map_or(&parts.uri, |uri| &uri.0));
         let params = Params::from_request(Request::from_parts(parts, body), context).await?;
-        let now_ns = context.clock.now_ns();
+        let now_ns = context.clock().now_ns();
         let text = [params.get("query"), params.get("q")].into_iter().find(|text| !text.is_empty());
         let timer = QueryTimer {
-            queries: context.slow_queries.clone(),
+            queries: context.slow_queries().clone(),
             tenants: tenants.all().to_vec(),
             language,
             query: text.unwrap_or_default().to_owned(),
@@ -131,18 +131,18 @@ fn language_of(uri: &Uri) -> &'static str {
 impl QueryRequest {
     /// Limits of the query: of several tenants the strictest.
     pub fn limits(&self) -> Arc<Limits> {
-        limits::strictest(&self.context.limits, &self.tenants)
+        limits::strictest(self.context.limits(), &self.tenants)
     }
 
     /// The store of `signal`, read in turns with other queries.
     pub fn store(&self, signal: Signal) -> Arc<dyn Select> {
-        self.resources.in_turns(&self.context.stores[signal].select, self.now_ns)
+        self.resources.in_turns(&self.context.stores()[signal].select, self.now_ns)
     }
 
     /// The stores of all signals, for engines whose queries may join them.
     pub fn stores(&self) -> Stores {
         let stores = PerSignal::new(|signal| self.store(signal));
-        Stores::new(stores, self.resources.pool.clone(), self.context.clock.clone())
+        Stores::new(stores, self.resources.pool.clone(), self.context.clock().clone())
     }
 
     /// Encodes a reply, as [`QueryResources::encode`] does.

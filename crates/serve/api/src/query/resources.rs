@@ -47,12 +47,12 @@ pub struct TenantResources {
 impl TenantResources {
     /// Resources of a tenant without queries.
     pub fn new(context: &Context) -> Self {
-        let memory = &context.query_memory;
+        let memory = context.query_memory();
         Self {
             memory: memory.part("tenant's query", memory.limit_bytes() / 4 * 3, TENANT_IS_BUSY),
-            pool: context.pool.sibling(),
-            store_pool: context.pool.clone(),
-            listings: Semaphore::new((context.pool.threads() - 1).max(1)),
+            pool: context.pool().sibling(),
+            store_pool: context.pool().clone(),
+            listings: Semaphore::new((context.pool().threads() - 1).max(1)),
         }
     }
 

@@ -1,10 +1,10 @@
 //! Management of rule groups as YAML, below `/loki/api/v1/rules`, `/api/prom/rules` and `/prometheus/config/v1/rules`.
 //! Grafana's rule editor, `lokitool`, `mimirtool` and `cortextool` use it and search for some of the texts.
 
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Response};
@@ -115,7 +115,7 @@ pub async fn delete_namespace(
 /// # Errors
 /// 400 without one. Grafana searches for this text of a Loki that reads its rules from files.
 fn store<'a>(context: &'a Context, operation: &str) -> HttpResult<&'a RuleStore> {
-    let store = context.rules.as_ref().and_then(|rules| rules.store.as_deref());
+    let store = context.services().rules.as_ref().and_then(|rules| rules.store.as_deref());
     store.ok_or_else(|| HttpError::bad_request(format!("{operation} unsupported in rule local store")))
 }
 

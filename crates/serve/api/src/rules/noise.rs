@@ -36,7 +36,7 @@ struct ReplayBody {
 }
 
 fn range(context: &Context, params: &Params) -> HttpResult<TimeRange> {
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     match params.get("start").is_empty() && params.get("since").is_empty() && params.get("end").is_empty() {
         true => Ok(TimeRange::new(now_ns - SINCE_DEFAULT_NS, now_ns)),
         false => params.range(now_ns),
@@ -46,7 +46,7 @@ fn range(context: &Context, params: &Params) -> HttpResult<TimeRange> {
 /// `GET /trefoil/api/v1/noise`: counts alerts and messages of each rule.
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
     let (range, tenant) = (range(&context, &params)?, tenants.single()?);
-    let rules = rules::noise::noise(&*context.stores.logs.select, tenant, range).await?;
+    let rules = rules::noise::noise(&*context.stores().logs.select, tenant, range).await?;
     let alertmanager = alertmanager(&context, &tenants).await?;
     let (messages, acknowledged) =
         (alertmanager.messages_by_rule(range).await?, alertmanager.acknowledgements_by_rule(range));
@@ -86,7 +86,7 @@ pub async fn replay(
     }
     let range = range(&context, &params)?;
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this process evaluates no rules");
-    let services = context.rules.as_ref().ok_or_else(missing)?;
+    let services = context.services().rules.as_ref().ok_or_else(missing)?;
     let (alertmanager, tenant) = (alertmanager(&context, &tenants).await?, tenants.single()?);
     let mut outcomes = Vec::new();
     for group in groups {

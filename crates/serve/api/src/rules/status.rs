@@ -103,7 +103,7 @@ pub async fn alerts(
 
 /// Returns the Alertmanagers that get the alerts.
 pub async fn alertmanagers(State(context): State<Context>, _: Tenants) -> Response {
-    let notifier = context.rules.as_ref().and_then(|rules| rules.notifier.as_ref());
+    let notifier = context.services().rules.as_ref().and_then(|rules| rules.notifier.as_ref());
     let urls = notifier.map(|notifier| notifier.urls()).unwrap_or_default();
     let active: Vec<_> = urls.iter().map(|url| json!({ "url": url })).collect();
     success(&json!({"activeAlertmanagers": active, "droppedAlertmanagers": []}))
@@ -111,13 +111,13 @@ pub async fn alertmanagers(State(context): State<Context>, _: Tenants) -> Respon
 
 /// `GET /graph`: the page to which Prometheus' links to the result of an expression lead, in the web application.
 pub async fn graph(State(context): State<Context>, params: Params) -> Redirect {
-    let ambiguous = Ambiguous::preferring(context.config.ruler.prefer_promql);
+    let ambiguous = Ambiguous::preferring(context.config().ruler.prefer_promql);
     Redirect::temporary(&application_page(params.get("g0.expr"), ambiguous))
 }
 
 /// All groups of `tenants` with their newest results, wherever they are evaluated.
 async fn groups(context: &Context, tenants: &Tenants) -> Vec<(Arc<Group>, GroupStatus)> {
-    let Some(rules) = &context.rules else { return Vec::new() };
+    let Some(rules) = &context.services().rules else { return Vec::new() };
     let mut found = Vec::new();
     for tenant in tenants.all() {
         let mut others: BTreeMap<GroupKey, GroupStatus> = match &rules.others {

@@ -9,6 +9,7 @@ use crate::push;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use base::Error;
 use config::Config;
 use http::{HeaderMap, Method, StatusCode, header};
 use std::net::IpAddr;
@@ -57,7 +58,7 @@ pub async fn refuse_other_sites(
     }
     match check(&request, &allowed) {
         Ok(()) => next.run(request).await,
-        Err(reason) => (StatusCode::FORBIDDEN, reason).into_response(),
+        Err(reason) => (StatusCode::FORBIDDEN, reason.to_string()).into_response(),
     }
 }
 
@@ -67,21 +68,21 @@ fn takes_data(path: &str) -> bool {
     paths.any(|(end, _)| path.ends_with(end))
 }
 
-fn check(request: &Request, allowed: &BrowserRules) -> Result<(), String> {
+fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     let headers = request.headers();
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
     let changes = !is_read || CHANGING_GETS.iter().any(|end| request.uri().path().ends_with(end));
     let opens_websocket = headers.contains_key(header::UPGRADE) || *request.method() == Method::CONNECT;
     let host = cors::host(request.uri(), headers);
     if (changes || opens_websocket) && cors::is_from_other_site(headers, host) {
-        return Err(cors::OTHER_SITE.to_owned());
+        return Err(Error::invalid(cors::OTHER_SITE));
     }
     let is_local =
         request.extensions().get::<ClientAddress>().is_some_and(|client| client.0.ip().is_loopback());
     if is_local && is_from_browser(headers) && !is_local_host(host, allowed) {
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "this server is not known as {host:?}; open it as localhost, or add the name to trefoil.allowed_hosts"
-        ));
+        )));
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ async fn compressed(context: &Context, response: Response) -> Result<Response> {
     let body =
         body.collect().await.map_err(|e| Error::bug("cannot read a response's body").with_source(e))?;
     let body = body.to_bytes();
-    let gzipped = context.pool.run(move || gzip(&body, Compression::fast())).await??;
+    let gzipped = context.pool().run(move || gzip(&body, Compression::fast())).await??;
     parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     parts.headers.insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
     parts.headers.remove(header::CONTENT_LENGTH);

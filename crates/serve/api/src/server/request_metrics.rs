@@ -42,7 +42,7 @@ static PANICS: Metric =
 
 /// Shows the count of panics before there is one. Otherwise no alert could see the first.
 pub fn register(context: &Context) {
-    context.registry.counter(&PANICS, &[]);
+    context.registry().counter(&PANICS, &[]);
 }
 
 /// A request that is being served. When it is dropped, it is counted: with the status of its response, or as closed by
@@ -67,7 +67,7 @@ pub async fn record(
 ) -> Response {
     let mut in_flight = InFlightRequest::new(&context, path.as_ref(), &request);
     let response = AssertUnwindSafe(next.run(request)).catch_unwind().await.unwrap_or_else(|panic| {
-        context.registry.counter(&PANICS, &[]).inc();
+        context.registry().counter(&PANICS, &[]).inc();
         tracing::error!(path = in_flight.path, panic = panic_text(panic.as_ref()), "a handler panicked");
         HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error").into_response()
     });
@@ -84,7 +84,7 @@ impl<'a> InFlightRequest<'a> {
     fn new(context: &'a Context, path: Option<&MatchedPath>, request: &Request) -> Self {
         let method = request.method().to_string();
         let route = path.map_or_else(|| "other".to_owned(), |path| route_name(path.as_str()));
-        let inflight = context.registry.gauge(&INFLIGHT, &[&method, &route]);
+        let inflight = context.registry().gauge(&INFLIGHT, &[&method, &route]);
         inflight.add(1.0);
         Self {
             context,
@@ -106,7 +106,7 @@ impl Drop for InFlightRequest<'_> {
         let is_websocket = if self.is_websocket { "true" } else { "false" };
         let labels = [self.method.as_str(), &self.route, self.status.as_str(), is_websocket];
         for metric in [Some(&DURATION), metric_of_product(&self.route)].into_iter().flatten() {
-            self.context.registry.histogram(metric, &labels).observe(elapsed.as_secs_f64());
+            self.context.registry().histogram(metric, &labels).observe(elapsed.as_secs_f64());
         }
         let (method, path, status) = (&self.method, &self.path, self.status.as_u16());
         tracing::debug!(method, path, status, ?elapsed, "request");

@@ -1,8 +1,9 @@
 //! Refuses requests without a valid token, on every port, where the configuration requires tokens.
 
+use crate::client_address::ip_text;
 use crate::error::{HttpError, json};
 use crate::push;
-use crate::token::TokenRegistry;
+use auth::token::TokenRegistry;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -31,9 +32,9 @@ pub async fn require_token(
             request.extensions_mut().insert(token);
             next.run(request).await
         }
-        Err(error) => {
-            tokens.record_refusal(request.extensions(), request.headers(), &error).await;
-            refusal(&request, error)
+        Err(rejection) => {
+            tokens.record_refusal(ip_text(request.extensions(), request.headers()), &rejection).await;
+            refusal(&request, HttpError::new(rejection.status(), rejection.to_string()))
         }
     }
 }

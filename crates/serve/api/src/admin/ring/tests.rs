@@ -22,7 +22,7 @@ struct TestCluster {
 }
 
 impl Cluster for TestCluster {
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> base::Result<()> {
         Ok(())
     }
 
@@ -75,7 +75,7 @@ async fn ask(app: &Router, request: http::request::Builder) -> (StatusCode, Stri
 fn app(cluster: &Arc<TestCluster>) -> Router {
     let store = Arc::new(MemoryStore::new());
     let mut context = Context::with_store(store, Pool::new(1).unwrap());
-    context.cluster = cluster.clone();
+    context = context.with(|parts| parts.cluster = cluster.clone());
     http_service(&context, &ShutdownSignal::never())
 }
 

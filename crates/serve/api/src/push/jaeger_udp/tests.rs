@@ -12,7 +12,7 @@ const PACKET: &[u8] = b"\x82\x81\x01\x09emitBatch\x1c\x1c\x18\x04shop\x00\x19\x1
 async fn spans_in_packets_are_stored_and_other_packets_counted() {
     let store = MemoryStore::new();
     let mut context = Context::with_store(Arc::new(store.clone()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let address = socket.local_addr().unwrap();
     let receiver = PacketReceiver { name: "jaeger-compact", socket, context: context.clone() };
@@ -20,7 +20,7 @@ async fn spans_in_packets_are_stored_and_other_packets_counted() {
     let client = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     client.send_to(b"nonsense", address).await.unwrap();
     client.send_to(PACKET, address).await.unwrap();
-    let counted = |result: &str| context.registry.counter(&PACKETS, &[result]).get();
+    let counted = |result: &str| context.registry().counter(&PACKETS, &[result]).get();
     while counted("stored") + counted("refused") < 2.0 {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }

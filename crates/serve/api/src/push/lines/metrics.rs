@@ -1,7 +1,7 @@
 //! Metrics about pushed lines, under the names of Loki.
 
-use crate::admission::lines::{AdmittedLines, count_discarded};
 use base::metrics::{Metric, Registry};
+use ingest::lines::{AdmittedLines, count_discarded};
 use model::Tenant;
 
 static BYTES_RECEIVED: Metric = Metric::counter(

@@ -17,7 +17,7 @@ const PROTO: (&str, &str) = ("content-type", "application/x-protobuf");
 
 fn context(store: &MemoryStore) -> Context {
     let mut context = Context::with_store(Arc::new(store.clone()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     context
 }
 
@@ -85,7 +85,7 @@ async fn every_format_stores_its_lines() {
         assert_eq!((answer.status, answer.text.as_str()), expected, "{path} {headers:?}");
     }
     assert_eq!(store.row_count(), 6, "the repeated ones collapse");
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(metrics.contains("loki_distributor_lines_received_total{tenant=\"fake\"} 8"), "{metrics}");
 }
 
@@ -183,7 +183,7 @@ async fn otlp_refusals_have_the_format_of_the_request() {
     let mut context = context(&MemoryStore::new());
     let mut config = config::Config::for_tests();
     config.auth_enabled = true;
-    context.config = Arc::new(config);
+    context = context.with(|parts| parts.core.config = Arc::new(config));
     let json = ("content-type", "application/json; charset=utf-8");
     let tenant = ("x-scope-orgid", "t1");
     for path in ["/v1/logs", "/otlp/v1/metrics", "/otlp/v1/traces"] {
@@ -212,7 +212,7 @@ async fn sizes_are_bounded() {
     config.distributor.max_recv_msg_size = base::unit::ByteSize(2000);
     config.distributor.max_decompressed_size = base::unit::ByteSize(4000);
     config.distributor.max_inflight_bytes = base::unit::ByteSize(32_000);
-    context.config = Arc::new(config);
+    context = context.with(|parts| parts.core.config = Arc::new(config));
     let path = "/loki/api/v1/push";
     let long = json_push(&"x".repeat(3000));
     let answer = post(&context, path, &[JSON], long.clone()).await;
@@ -232,7 +232,7 @@ async fn sizes_are_bounded() {
     let answer = post(&context, path, &zipped, gzip(json_push(&"x".repeat(5000)).as_bytes())).await;
     assert_eq!(answer.status, 413);
     assert!(answer.text.contains("decompressed size too large than max (4001 vs 4000)"), "{}", answer.text);
-    let budget = context.admission.body_budget.get().unwrap();
+    let budget = context.push_memory();
     assert_eq!(budget.used_bytes(), 0, "the budget is returned");
     let _others = budget.lease(31_990).unwrap();
     let answer = post(&context, path, &[JSON], json_push("x")).await;
@@ -258,7 +258,7 @@ async fn a_decompressed_body_may_take_a_quarter_of_the_budget() {
     let mut context = context(&MemoryStore::new());
     let mut config = config::Config::for_tests();
     config.distributor.max_inflight_bytes = base::unit::ByteSize(8000);
-    context.config = Arc::new(config);
+    context = context.with(|parts| parts.core.config = Arc::new(config));
     let zipped = [JSON, ("content-encoding", "gzip")];
     for (length, status) in [(1000, 204), (3000, 413)] {
         let body = gzip(json_push(&"x".repeat(length)).as_bytes());
@@ -271,7 +271,7 @@ async fn new_bodies_leave_room_for_the_rows_of_those_that_were_read() {
     let mut context = context(&MemoryStore::new());
     let mut config = config::Config::for_tests();
     config.distributor.max_inflight_bytes = base::unit::ByteSize(8000);
-    context.config = Arc::new(config);
+    context = context.with(|parts| parts.core.config = Arc::new(config));
     let push = async |length: usize, has_length: bool| {
         let text = json_push(&"x".repeat(length));
         let parts = text.as_bytes().chunks(100).map(|part| Ok::<_, std::io::Error>(part.to_vec()));
@@ -284,7 +284,7 @@ async fn new_bodies_leave_room_for_the_rows_of_those_that_were_read() {
         let answer = push(4500, has_length).await;
         assert_eq!(answer.status, 413, "sending it again would not help");
         assert!(answer.text.contains("more than the 4000 bytes that one may take"), "{}", answer.text);
-        let _others = context.admission.body_budget.get().unwrap().lease(2000).unwrap();
+        let _others = context.push_memory().lease(2000).unwrap();
         assert_eq!(push(3000, has_length).await.status, 503);
         assert_eq!(push(1500, has_length).await.status, 204);
     }
@@ -296,8 +296,10 @@ async fn tenants_and_rates() {
     let mut config = config::Config::for_tests();
     config.auth_enabled = true;
     config.querier.multi_tenant_queries_enabled = true;
-    context.config = Arc::new(config);
-    context.limits = Limits { ingestion_burst_size_mb: 0.001, ..Limits::default() }.fixed();
+    context = context.with(|parts| {
+        parts.core.config = Arc::new(config);
+        parts.core.limits = Limits { ingestion_burst_size_mb: 0.001, ..Limits::default() }.fixed();
+    });
     let path = "/loki/api/v1/push";
     let answer = post(&context, path, &[JSON], json_push("x")).await;
     assert_eq!((answer.status, answer.text.as_str()), (401, "no org id\n"));
@@ -311,7 +313,7 @@ async fn tenants_and_rates() {
     let other = [JSON, ("x-scope-orgid", "t2")];
     let answer = post(&context, path, &other, json_push(&"x".repeat(5000))).await;
     assert_eq!(answer.status, 204, "a push above the burst needs a full bucket: {}", answer.text);
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(
         metrics.contains("loki_discarded_bytes_total{reason=\"rate_limited\",tenant=\"t1\"} 1000"),
         "{metrics}"
@@ -345,11 +347,14 @@ async fn old_lines_are_accepted_as_backfill_where_the_tenant_may() {
         (false, "never", 400),
     ] {
         let mut context = context(&MemoryStore::new());
-        context.config = Arc::new(config::Config { auth_enabled: has_tenants, ..config::Config::default() });
+        context = context.with(|parts| {
+            parts.core.config =
+                Arc::new(config::Config { auth_enabled: has_tenants, ..config::Config::default() })
+        });
         // No push fits this rate.
         let limits =
             Limits { backfill: setting.to_owned(), ingestion_burst_size_mb: 0.0, ..Limits::default() };
-        context.limits = limits.fixed();
+        context = context.with(|parts| parts.core.limits = limits.fixed());
         for _ in 0..2 {
             let answer = post(&context, "/loki/api/v1/push", &backfill, old.clone()).await;
             assert_eq!(answer.status, status, "{has_tenants} {setting}: {}", answer.text);
@@ -365,7 +370,7 @@ async fn old_lines_are_accepted_as_backfill_where_the_tenant_may() {
 async fn errors_of_the_store_come_before_those_of_admission() {
     let store = Arc::new(ScriptedStore::default());
     let mut context = context(&MemoryStore::new());
-    context.stores.logs.append = store.clone();
+    context = context.with(|parts| parts.core.stores.logs.append = store.clone());
     let two =
         format!(r#"{{"streams":[{{"stream":{{"app":"a"}},"values":[["{NOW_NS}","x"],["1","old"]]}}]}}"#);
     let answer = post(&context, "/loki/api/v1/push", &[JSON], two.clone()).await;
@@ -388,7 +393,7 @@ async fn errors_of_the_store_come_before_those_of_admission() {
         assert_eq!(answer.status, status);
         assert!(answer.text.contains("broken"));
     }
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(
         metrics.contains("loki_discarded_samples_total{reason=\"stream_limit\",tenant=\"fake\"} 1"),
         "{metrics}"
@@ -400,7 +405,7 @@ async fn streams_rejected_by_the_store_are_counted_once() {
     const STREAMS: usize = 30_000;
     let store = Arc::new(ScriptedStore::default());
     let mut context = context(&MemoryStore::new());
-    context.stores.logs.append = store.clone();
+    context = context.with(|parts| parts.core.stores.logs.append = store.clone());
     let stream = |n| format!(r#"{{"stream":{{"n":"{n}"}},"values":[["{NOW_NS}","x"]]}}"#);
     let body = format!(r#"{{"streams":[{}]}}"#, (0..STREAMS).map(stream).collect::<Vec<_>>().join(","));
     let reason = RejectReason::StreamLimit { limit: 1, used_by: UsedBy::All };
@@ -410,7 +415,7 @@ async fn streams_rejected_by_the_store_are_counted_once() {
     let count = rejected.len();
     *store.ack.lock() = Some(Ok(Ack { rejected }));
     assert_eq!(post(&context, "/loki/api/v1/push", &[JSON], body).await.status, 429);
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     let line = format!("loki_discarded_samples_total{{reason=\"stream_limit\",tenant=\"fake\"}} {count}");
     assert!(metrics.contains(&line), "{metrics}");
 }

@@ -1,10 +1,10 @@
 //! Turns the body of a push into a batch: decompresses, decodes and admits it.
 
-use crate::admission::samples::{AdmittedSamples, SampleAdmission};
 use crate::context::Context;
 use crate::push::body::BodyLease;
 use crate::push::store::Push;
 use crate::push::{MessageFormat, PushError};
+use ingest::samples::{AdmittedSamples, SampleAdmission};
 use model::Limits;
 use wire::otlp::metrics::translate::{RejectedPoints, TranslationOptions, to_series};
 use wire::otlp::metrics::{json, proto};
@@ -25,10 +25,11 @@ pub struct DecodedSamples {
 /// # Errors
 /// 400 for an invalid body, 413 for one that is too large after decompression.
 pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<DecodedSamples, PushError> {
-    let (config, state) = (&context.config.distributor, &context.admission);
+    let (config, state) = (&context.config().distributor, context.admission());
     let batch_bytes_max = BATCH_BYTES_MAX.min(lease.decompressed_bytes_max()) as usize;
     // A name that no other process has, whatever the names of the nodes are.
-    let process = (context.cluster.members().len() > 1).then(|| format!("{:x}", context.process.start_ns));
+    let process =
+        (context.cluster().members().len() > 1).then(|| format!("{:x}", context.process().start_ns));
     let mut admission = SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
         .with_delta_sums(&state.delta_sums, process.as_deref());
     if push.is_backfill {

@@ -15,7 +15,7 @@ const NOW_MS: i64 = 1_741_640_400_000;
 
 fn context(store: &MemoryStore) -> Context {
     let mut context = Context::with_store(Arc::new(store.clone()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_MS * 1_000_000);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_MS * 1_000_000));
     context
 }
 
@@ -110,12 +110,12 @@ async fn remote_write_has_three_paths() {
         assert_eq!((answer.status, answer.text().as_str(), answer.written()), (204, "", None), "{path}");
     }
     assert_eq!(store.row_count(), 2);
-    let metadata = context.admission.metric_metadata.get(&Tenant::single(), "up").unwrap();
+    let metadata = context.admission().metric_metadata.get(&Tenant::single(), "up").unwrap();
     assert_eq!((metadata.help.as_str(), metadata.kind), ("Is it?", MetricType::Gauge));
     let answer = post(&context, "/api/v1/write", V2, snappy(&v2(&["a", "b"]))).await;
     assert_eq!((answer.status, answer.written()), (204, Some([2, 0, 0])));
     assert_eq!(store.row_count(), 4);
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(metrics.contains("cortex_distributor_received_samples_total{user=\"fake\"} 8"), "{metrics}");
 }
 
@@ -129,7 +129,7 @@ async fn valid_samples_are_stored_and_others_reported() {
     assert!(answer.text().contains("(err-mimir-missing-metric-name)"), "{}", answer.text());
     let answer = post(&context, "/api/v1/push", V2, snappy(&v2(&["good", ""]))).await;
     assert_eq!((answer.status, answer.written(), store.row_count()), (400, Some([1, 0, 0]), 3));
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     let discarded = "cortex_discarded_samples_total{reason=\"missing_metric_name\",user=\"fake\"} 2";
     assert!(metrics.contains(discarded), "{metrics}");
 }
@@ -149,14 +149,15 @@ async fn a_pair_of_replicas_counts_once() {
         }
     }
     assert_eq!(store.row_count(), 6, "off by default");
-    context.limits = Limits { accept_ha_samples: true, ..Limits::default() }.fixed();
+    context = context
+        .with(|parts| parts.core.limits = Limits { accept_ha_samples: true, ..Limits::default() }.fixed());
     for at in 10..13 {
         for (replica, ts_ms) in [(&b"a"[..], NOW_MS + at), (&b"b"[..], NOW_MS + at + 100)] {
             assert_eq!(post(&context, "/api/v1/push", V1, request(replica, ts_ms)).await.status, 204);
         }
     }
     assert_eq!(store.row_count(), 9);
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(metrics.contains("cortex_distributor_deduped_samples_total{user=\"fake\"} 3"), "{metrics}");
 }
 
@@ -164,7 +165,8 @@ async fn a_pair_of_replicas_counts_once() {
 async fn a_change_of_replicas_leaves_no_gap() {
     let store = MemoryStore::new();
     let mut context = context(&store);
-    context.limits = Limits { accept_ha_samples: true, ..Limits::default() }.fixed();
+    context = context
+        .with(|parts| parts.core.limits = Limits { accept_ha_samples: true, ..Limits::default() }.fixed());
     let labels = |replica: &'static [u8]| -> [(&[u8], &[u8]); 3] {
         [(b"__name__", b"up"), (b"__replica__", replica), (b"cluster", b"c1")]
     };
@@ -173,7 +175,7 @@ async fn a_change_of_replicas_leaves_no_gap() {
         [(0, "a"), (1, "b"), (15, "a"), (16, "b"), (31, "b"), (46, "b"), (61, "b"), (62, "a")]
     {
         let now_ms = NOW_MS + seconds * 1000;
-        context.clock.advance(now_ms * 1_000_000 - context.clock.now_ns());
+        context.clock().advance(now_ms * 1_000_000 - context.clock().now_ns());
         let body = write_request(&[series(&labels(replica.as_bytes()), &[(now_ms, 1.0)])], &[]);
         assert_eq!(post(&context, "/api/v1/push", V1, snappy(&body)).await.status, 204);
     }
@@ -207,10 +209,9 @@ async fn other_encodings_and_messages_are_not_supported() {
         assert_eq!(answer.status, status, "{headers:?} {}", answer.text());
     }
     assert_eq!(store.row_count(), 0);
-    let mut small = context.clone();
     let mut config = config::Config::for_tests();
     config.distributor.max_recv_msg_size = base::unit::ByteSize(100);
-    small.config = Arc::new(config);
+    let small = context.with(|parts| parts.core.config = Arc::new(config));
     let answer = post(&small, "/api/v1/push", V1, snappy(&[0; 98])).await;
     assert_eq!(answer.status, 413, "{}", answer.text());
 }
@@ -219,7 +220,10 @@ async fn other_encodings_and_messages_are_not_supported() {
 async fn a_request_above_the_rate_limit_is_rejected_as_a_whole_and_may_be_repeated() {
     let store = MemoryStore::new();
     let mut context = context(&store);
-    context.limits = Limits { ingestion_rate: 1.0, ingestion_burst_size: 3, ..Limits::default() }.fixed();
+    context = context.with(|parts| {
+        parts.core.limits =
+            Limits { ingestion_rate: 1.0, ingestion_burst_size: 3, ..Limits::default() }.fixed()
+    });
     let body = snappy(&write_request(&[up()], &[]));
     assert_eq!(post(&context, "/api/v1/push", V1, body.clone()).await.status, 204);
     let answer = post(&context, "/api/v1/push", V2, snappy(&v2(&["a", "b"]))).await;
@@ -228,7 +232,7 @@ async fn a_request_above_the_rate_limit_is_rejected_as_a_whole_and_may_be_repeat
     assert!(answer.text().contains("(err-mimir-tenant-max-ingestion-rate)"), "{}", answer.text());
     let answer = post(&context, "/v1/metrics", &[("content-type", "application/json")], otlp(2).into()).await;
     assert_eq!((answer.status, answer.headers["retry-after"].as_bytes()), (429, &b"1"[..]));
-    context.clock = Clock::manual((NOW_MS + 3000) * 1_000_000);
+    context = context.with(|parts| parts.core.clock = Clock::manual((NOW_MS + 3000) * 1_000_000));
     let answer = post(&context, "/api/v1/push", V2, snappy(&v2(&["a", "b", "c", "d"]))).await;
     assert_eq!((answer.status, store.row_count()), (204, 6), "a full bucket is enough for any request");
 }
@@ -266,7 +270,7 @@ impl Append for OneSeries {
 async fn series_rejected_by_the_store_are_counted_and_reported() {
     let store = MemoryStore::new();
     let mut context = context(&store);
-    context.stores.metrics.append = Arc::new(OneSeries(store.clone()));
+    context = context.with(|parts| parts.core.stores.metrics.append = Arc::new(OneSeries(store.clone())));
     let answer = post(&context, "/api/v1/push", V2, snappy(&v2(&["a", "b", "c"]))).await;
     assert_eq!((answer.status, answer.written(), store.row_count()), (400, Some([1, 0, 0]), 1));
     assert!(answer.text().contains("2 new series were rejected"), "{}", answer.text());
@@ -286,7 +290,7 @@ impl Append for FailingStore {
 async fn failures_of_the_store_are_503() {
     let store = MemoryStore::new();
     let mut context = context(&store);
-    context.stores.metrics.append = Arc::new(FailingStore);
+    context = context.with(|parts| parts.core.stores.metrics.append = Arc::new(FailingStore));
     let answer = post(&context, "/api/v1/push", V2, snappy(&v2(&["a"]))).await;
     assert_eq!((answer.status, answer.written()), (503, Some([0, 0, 0])));
     assert_eq!(answer.headers["retry-after"], "1");
@@ -312,12 +316,12 @@ async fn otlp_has_three_paths_and_partial_success() {
         assert_eq!((answer.status, answer.text().as_str()), (200, "{}"), "{path}");
     }
     assert_eq!(store.row_count(), 2);
-    assert!(context.admission.metric_metadata.get(&Tenant::single(), "hits_total").is_some());
+    assert!(context.admission().metric_metadata.get(&Tenant::single(), "hits_total").is_some());
     let answer = post(&context, "/v1/metrics", json, otlp(0).into_bytes()).await;
     assert_eq!(answer.status, 200);
     let start = r#"{"partialSuccess":{"rejectedDataPoints":"1","errorMessage":"metric \"hits\": "#;
     assert!(answer.text().starts_with(start), "{}", answer.text());
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     let discarded = "cortex_discarded_samples_total{reason=\"otlp_parse_error\",user=\"fake\"} 1";
     assert!(metrics.contains(discarded), "{metrics}");
     let proto = &[("content-type", "application/x-protobuf")];

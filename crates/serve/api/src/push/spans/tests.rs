@@ -19,7 +19,7 @@ const JSON: (&str, &str) = ("content-type", "application/json");
 
 fn context(store: &MemoryStore) -> Context {
     let mut context = Context::with_store(Arc::new(store.clone()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     context
 }
 
@@ -82,7 +82,7 @@ async fn every_format_stores_its_spans() {
         );
     }
     assert_eq!(store.row_count(), 4, "the span that came twice collapses");
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     assert!(metrics.contains("tempo_distributor_spans_received_total{tenant=\"fake\"} 5"), "{metrics}");
 }
 
@@ -102,7 +102,7 @@ async fn rejected_spans_are_reported_as_partial_success() {
     let expected = r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"span \"json\" of trace 0102030405060708090a0b0c0d0e0f10 refused: its span id has 1 bytes instead of 8"}}"#;
     assert_eq!(answer, expected);
     assert_eq!(store.row_count(), 1);
-    let metrics = context.registry.render();
+    let metrics = context.registry().render();
     let line = "tempo_discarded_spans_total{reason=\"invalid_span\",tenant=\"fake\"} 2";
     assert!(metrics.contains(line), "{metrics}");
 }
@@ -120,21 +120,25 @@ async fn invalid_and_too_large_exports_are_rejected() {
         let (actual, _, answer) = post_to(&context, "/v1/traces", headers, body).await;
         assert_eq!((actual, answer), (status, error(text)), "{headers:?}");
     }
-    context.limits = Limits {
-        ingestion_rate_limit_bytes: ByteSize(10),
-        ingestion_burst_size_bytes: ByteSize(100),
-        ..Limits::default()
-    }
-    .fixed();
+    context = context.with(|parts| {
+        parts.core.limits = Limits {
+            ingestion_rate_limit_bytes: ByteSize(10),
+            ingestion_burst_size_bytes: ByteSize(100),
+            ..Limits::default()
+        }
+        .fixed()
+    });
     assert_eq!(post_to(&context, "/v1/traces", &[PROTO], export_of(&[1])).await.0, 200);
     assert_eq!(post_to(&context, "/v1/traces", &[PROTO], export_of(&[2, 3, 4])).await.0, 429);
     assert_eq!(store.row_count(), 1);
     let mut config = config::Config::for_tests();
     config.distributor.max_inflight_bytes = ByteSize(20_000);
-    context.config = Arc::new(config);
-    context.admission = Arc::default();
+    context = context.with(|parts| {
+        parts.core.config = Arc::new(config);
+        parts.core.admission = Arc::default();
+    });
     let many: Vec<u8> = (1..=100).collect();
     let (status, _, answer) = post_to(&context, "/v1/traces", &[PROTO], export_of(&many)).await;
     assert_eq!(status, 413, "{}", String::from_utf8_lossy(&answer));
-    assert_eq!(context.admission.body_budget.get().unwrap().used_bytes(), 0, "the budget is returned");
+    assert_eq!(context.push_memory().used_bytes(), 0, "the budget is returned");
 }

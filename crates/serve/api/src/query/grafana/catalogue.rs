@@ -1,8 +1,8 @@
 //! Boards and folders by their uids.
 
-use crate::documents::{Author, Entry, Kind, Library};
 use crate::error::{HttpError, HttpResult};
 use bytes::Bytes;
+use dashboards::{Author, Entry, Kind, TenantDashboards};
 use http::StatusCode;
 use serde_json::{Map, Value};
 
@@ -56,17 +56,17 @@ pub fn number_of(uid: &str) -> u32 {
 }
 
 /// Finds a board or folder by its uid.
-pub async fn find(library: &Library, kind: Kind, uid: &str) -> HttpResult<Option<Item>> {
+pub async fn find(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpResult<Option<Item>> {
     // Most documents are where their uid says; those of the web application have names of their own.
     let direct = name_of(uid);
-    if let Some(item) = read(library, kind, &direct).await?
+    if let Some(item) = read(documents, kind, &direct).await?
         && item.uid == uid
     {
         return Ok(Some(item));
     }
-    let entries = library.list(kind).await?;
+    let entries = documents.list(kind).await?;
     match entries.iter().find(|entry| uid_of(entry) == uid) {
-        Some(entry) => read(library, kind, &entry.name).await,
+        Some(entry) => read(documents, kind, &entry.name).await,
         None => Ok(None),
     }
 }
@@ -75,23 +75,23 @@ pub async fn find(library: &Library, kind: Kind, uid: &str) -> HttpResult<Option
 ///
 /// # Errors
 /// 404 if there is none.
-pub async fn get(library: &Library, kind: Kind, uid: &str) -> HttpResult<Item> {
-    let found = find(library, kind, uid).await?;
+pub async fn get(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpResult<Item> {
+    let found = find(documents, kind, uid).await?;
     found.ok_or_else(|| {
         let what = if kind == Kind::Folder { "folder" } else { "dashboard" };
         HttpError::new(StatusCode::NOT_FOUND, format!("there is no {what} with the uid {uid:?}"))
     })
 }
 
-async fn read(library: &Library, kind: Kind, name: &str) -> HttpResult<Option<Item>> {
+async fn read(documents: &TenantDashboards, kind: Kind, name: &str) -> HttpResult<Option<Item>> {
     // Uids may be longer than names, and then no document has them.
-    let document = match library.read(kind, name).await {
+    let document = match documents.read(kind, name).await {
         Ok(document) => document,
-        Err(error) if error.status() == StatusCode::BAD_REQUEST => None,
-        Err(error) => return Err(error),
+        Err(error) if error.kind() == base::ErrorKind::Invalid => None,
+        Err(error) => return Err(error.into()),
     };
     Ok(document.map(|document| {
-        let summary = crate::documents::Summary::of(&document.content);
+        let summary = dashboards::Summary::of(&document.content);
         let uid = if summary.uid.is_empty() { name.to_owned() } else { summary.uid };
         let content = serde_json::from_slice(&document.content).unwrap_or_default();
         Item { name: name.to_owned(), uid, version: document.version, content }
@@ -100,7 +100,7 @@ async fn read(library: &Library, kind: Kind, name: &str) -> HttpResult<Option<It
 
 /// Writes `content` as the version after `version` of the document `name`.
 pub async fn write(
-    library: &Library,
+    documents: &TenantDashboards,
     kind: Kind,
     name: &str,
     version: Option<u64>,
@@ -108,13 +108,13 @@ pub async fn write(
     author: Author,
 ) -> HttpResult<u64> {
     let bytes = Bytes::from(content.to_string());
-    library.write(kind, name, version, &bytes, author).await
+    Ok(documents.write(kind, name, version, &bytes, author).await?)
 }
 
 /// A uid for a document whose client has chosen none: the title, with a number if it is taken.
-pub async fn free_uid(library: &Library, kind: Kind, title: &str) -> HttpResult<String> {
+pub async fn free_uid(documents: &TenantDashboards, kind: Kind, title: &str) -> HttpResult<String> {
     let slug = slug(title);
-    let entries = library.list(kind).await?;
+    let entries = documents.list(kind).await?;
     let is_taken = |uid: &str| entries.iter().any(|entry| uid_of(entry) == uid || entry.name == uid);
     let base = if slug.is_empty() { kind.name() } else { &slug };
     let base: String = base.chars().take(UID_CHARS_MAX - 6).collect();

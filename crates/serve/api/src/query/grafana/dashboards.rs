@@ -4,14 +4,15 @@ use super::catalogue::{
     self, Item, board_of, free_uid, is_object, members, name_of, number_of, slug, text, valid_uid,
 };
 use super::{json, read_json};
+use crate::changes::author_of;
 use crate::context::Context;
-use crate::documents::{Author, FOLDER_ANNOTATION, Kind, Library, Summary};
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;
-use crate::token::Token;
+use auth::token::Token;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, State};
+use dashboards::{FOLDER_ANNOTATION, Kind, Summary};
 use http::StatusCode;
 use model::time::rfc3339;
 use serde_json::{Value, json};
@@ -69,7 +70,7 @@ pub async fn save(
     token: Option<Extension<Arc<Token>>>,
     body: Body,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let mut body = read_json(body).await?;
     let board = body["dashboard"].take();
     let summary = Summary::of(board.to_string().as_bytes());
@@ -77,14 +78,14 @@ pub async fn save(
         return Err(HttpError::bad_request("a dashboard must have a title"));
     }
     let uid = match summary.uid.as_str() {
-        "" => free_uid(&library, Kind::Board, &summary.title).await?,
+        "" => free_uid(&documents, Kind::Dashboard, &summary.title).await?,
         uid => valid_uid(uid)?.to_owned(),
     };
     let folder = text(&body, "folderUid");
-    if !folder.is_empty() && catalogue::find(&library, Kind::Folder, folder).await?.is_none() {
+    if !folder.is_empty() && catalogue::find(&documents, Kind::Folder, folder).await?.is_none() {
         return Err(HttpError::bad_request(format!("there is no folder with the uid {folder:?}")));
     }
-    let present = catalogue::find(&library, Kind::Board, &uid).await?;
+    let present = catalogue::find(&documents, Kind::Dashboard, &uid).await?;
     if let Some(present) = present.as_ref().filter(|_| body["overwrite"] != true) {
         check_seen(present, &board)?;
     }
@@ -92,9 +93,10 @@ pub async fn save(
         Some(present) => (present.name, present.version),
         None => (name_of(&uid), 0),
     };
-    let author = Author::of(token, text(&body, "message"));
+    let author = author_of(token, text(&body, "message"));
     let content = stored(board, &uid, folder);
-    let version = catalogue::write(&library, Kind::Board, &name, Some(expected), &content, author).await?;
+    let version =
+        catalogue::write(&documents, Kind::Dashboard, &name, Some(expected), &content, author).await?;
     json(&json!({
         "id": number_of(&uid),
         "uid": uid,
@@ -108,19 +110,18 @@ pub async fn save(
 
 /// Returns a board with what the server knows about it.
 pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): Path<String>) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
-    let item = catalogue::get(&library, Kind::Board, &uid).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let item = catalogue::get(&documents, Kind::Dashboard, &uid).await?;
     let summary = Summary::of(item.content.to_string().as_bytes());
     let folder = match summary.folder.as_str() {
         "" => None,
-        folder => catalogue::find(&library, Kind::Folder, folder).await?,
+        folder => catalogue::find(&documents, Kind::Folder, folder).await?,
     };
     let title = folder.as_ref().map_or("General", |folder| text(&folder.content, "title")).to_owned();
-    let versions = library.versions(&item.name).await.unwrap_or_default();
+    let versions = documents.versions(&item.name).await.unwrap_or_default();
     let time = |ms: Option<i64>| ms.map_or_else(|| NO_TIME.to_owned(), |ms| rfc3339(ms * 1_000_000));
     let (first, last) = (versions.last(), versions.first());
-    let by =
-        |version: Option<&crate::documents::Version>| version.map(|one| one.by.clone()).unwrap_or_default();
+    let by = |version: Option<&dashboards::Version>| version.map(|one| one.by.clone()).unwrap_or_default();
     // Boards of the operator are files without versions.
     let is_file = item.version == 0;
     let mut board = board_of(item.content);
@@ -162,10 +163,10 @@ pub async fn delete(
     Path(uid): Path<String>,
     token: Option<Extension<Arc<Token>>>,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
-    let item = catalogue::get(&library, Kind::Board, &uid).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let item = catalogue::get(&documents, Kind::Dashboard, &uid).await?;
     let title = Summary::of(item.content.to_string().as_bytes()).title;
-    library.write(Kind::Board, &item.name, None, &bytes::Bytes::new(), Author::of(token, "")).await?;
+    documents.write(Kind::Dashboard, &item.name, None, &bytes::Bytes::new(), author_of(token, "")).await?;
     json(&json!({"id": number_of(&uid), "title": title, "message": format!("Dashboard {title} deleted")}))
 }
 
@@ -175,9 +176,9 @@ pub async fn versions(
     tenants: Tenants,
     Path(uid): Path<String>,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
-    let item = catalogue::get(&library, Kind::Board, &uid).await?;
-    let versions = library.versions(&item.name).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let item = catalogue::get(&documents, Kind::Dashboard, &uid).await?;
+    let versions = documents.versions(&item.name).await?;
     let described = versions.iter().map(|one| {
         json!({
             "id": one.version,
@@ -201,19 +202,19 @@ pub async fn restore(
     token: Option<Extension<Arc<Token>>>,
     body: Body,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
-    let item = catalogue::get(&library, Kind::Board, &uid).await?;
+    let item = catalogue::get(&documents, Kind::Dashboard, &uid).await?;
     let wanted = body["version"].as_u64();
-    let versions = library.versions(&item.name).await?;
+    let versions = documents.versions(&item.name).await?;
     let found = versions.into_iter().find(|one| Some(one.version) == wanted).and_then(|one| one.content);
     let Some(content) = found else {
         let text = format!("the version {} of the dashboard {uid:?} is not kept", body["version"]);
         return Err(HttpError::new(StatusCode::NOT_FOUND, text));
     };
     let content = bytes::Bytes::from(String::from(Box::<str>::from(content)));
-    let author = Author::of(token, &format!("Restored from version {}", body["version"]));
-    let version = library.write(Kind::Board, &item.name, Some(item.version), &content, author).await?;
+    let author = author_of(token, &format!("Restored from version {}", body["version"]));
+    let version = documents.write(Kind::Dashboard, &item.name, Some(item.version), &content, author).await?;
     let title = Summary::of(&content).title;
     json(&json!({
         "id": number_of(&uid),

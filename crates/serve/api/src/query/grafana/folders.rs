@@ -2,15 +2,16 @@
 
 use super::catalogue::{self, Item, free_uid, name_of, number_of, slug, text, valid_uid};
 use super::{json, read_json};
+use crate::changes::author_of;
 use crate::context::Context;
-use crate::documents::{Author, Kind, Library};
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::tenant::Tenants;
-use crate::token::Token;
+use auth::token::Token;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, RawQuery, State};
+use dashboards::{Author, Kind, TenantDashboards};
 use http::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -40,7 +41,7 @@ fn described(item: &Item) -> Value {
 /// Lists the folders in `parentUid`, or those above all others.
 pub async fn list(State(context): State<Context>, tenants: Tenants, RawQuery(query): RawQuery) -> HttpResult {
     let params = Params::parse(&query.unwrap_or_default())?;
-    let entries = Library::of(&context, &tenants)?.list(Kind::Folder).await?;
+    let entries = context.dashboards_of(tenants.single()?)?.list(Kind::Folder).await?;
     let page = super::search::page(&params)?;
     let inside = entries.iter().filter(|entry| entry.summary.folder == params.get("parentUid"));
     let folders = inside.skip(page.start).take(page.len()).map(|entry| {
@@ -52,15 +53,15 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, RawQuery(que
 
 /// Returns a folder.
 pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): Path<String>) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
-    json(&described(&catalogue::get(&library, Kind::Folder, &uid).await?))
+    let documents = context.dashboards_of(tenants.single()?)?;
+    json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?))
 }
 
 /// Checks that a folder may lie in `parent`.
 ///
 /// # Errors
 /// 400 if `parent` does not exist, lies in the folder itself, or has too many above it.
-async fn check_parent(library: &Library, uid: &str, parent: &str) -> HttpResult<()> {
+async fn check_parent(documents: &TenantDashboards, uid: &str, parent: &str) -> HttpResult<()> {
     let mut above = parent.to_owned();
     for _ in 0..DEPTH_MAX {
         if above.is_empty() {
@@ -69,7 +70,7 @@ async fn check_parent(library: &Library, uid: &str, parent: &str) -> HttpResult<
         if above == uid {
             return Err(HttpError::bad_request(format!("the folder {uid:?} cannot lie in itself")));
         }
-        let Some(item) = catalogue::find(library, Kind::Folder, &above).await? else {
+        let Some(item) = catalogue::find(documents, Kind::Folder, &above).await? else {
             return Err(HttpError::bad_request(format!("there is no folder with the uid {above:?}")));
         };
         above = text(&item.content, "folder").to_owned();
@@ -93,14 +94,14 @@ pub fn content(uid: &str, title: &str, parent: &str) -> HttpResult<Value> {
 
 /// Writes a folder after its checks. `version` is the one that it replaces, and 0 stands for a new folder.
 pub async fn store(
-    library: &Library,
+    documents: &TenantDashboards,
     name: &str,
     version: Option<u64>,
     folder: &Value,
     author: Author,
 ) -> HttpResult<u64> {
-    check_parent(library, text(folder, "uid"), text(folder, "folder")).await?;
-    catalogue::write(library, Kind::Folder, name, version, folder, author).await
+    check_parent(documents, text(folder, "uid"), text(folder, "folder")).await?;
+    catalogue::write(documents, Kind::Folder, name, version, folder, author).await
 }
 
 /// Creates a folder.
@@ -110,20 +111,20 @@ pub async fn create(
     token: Option<Extension<Arc<Token>>>,
     body: Body,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
     let title = text(&body, "title");
     let uid = match text(&body, "uid") {
-        "" => free_uid(&library, Kind::Folder, title).await?,
+        "" => free_uid(&documents, Kind::Folder, title).await?,
         uid => valid_uid(uid)?.to_owned(),
     };
-    if catalogue::find(&library, Kind::Folder, &uid).await?.is_some() {
+    if catalogue::find(&documents, Kind::Folder, &uid).await?.is_some() {
         let text = format!("a folder with the uid {uid:?} exists already");
         return Err(HttpError::new(StatusCode::CONFLICT, text));
     }
     let folder = content(&uid, title, text(&body, "parentUid"))?;
-    store(&library, &name_of(&uid), Some(0), &folder, Author::of(token, "")).await?;
-    json(&described(&catalogue::get(&library, Kind::Folder, &uid).await?))
+    store(&documents, &name_of(&uid), Some(0), &folder, author_of(token, "")).await?;
+    json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?))
 }
 
 /// Gives a folder another title.
@@ -134,17 +135,17 @@ pub async fn update(
     token: Option<Extension<Arc<Token>>>,
     body: Body,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
-    let item = catalogue::get(&library, Kind::Folder, &uid).await?;
+    let item = catalogue::get(&documents, Kind::Folder, &uid).await?;
     let is_meant = body["version"].as_u64().is_none_or(|version| version == item.version);
     if !is_meant && body["overwrite"] != true {
         let text = format!("somebody else changed the folder {uid:?}; read it again, or set overwrite");
         return Err(HttpError::new(StatusCode::PRECONDITION_FAILED, text));
     }
     let folder = content(&uid, text(&body, "title"), text(&item.content, "folder"))?;
-    store(&library, &item.name, Some(item.version), &folder, Author::of(token, "")).await?;
-    json(&described(&catalogue::get(&library, Kind::Folder, &uid).await?))
+    store(&documents, &item.name, Some(item.version), &folder, author_of(token, "")).await?;
+    json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?))
 }
 
 /// Puts a folder into another one.
@@ -155,18 +156,18 @@ pub async fn relocate(
     token: Option<Extension<Arc<Token>>>,
     body: Body,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
-    let item = catalogue::get(&library, Kind::Folder, &uid).await?;
+    let item = catalogue::get(&documents, Kind::Folder, &uid).await?;
     let folder = content(&uid, text(&item.content, "title"), text(&body, "parentUid"))?;
-    store(&library, &item.name, Some(item.version), &folder, Author::of(token, "")).await?;
-    json(&described(&catalogue::get(&library, Kind::Folder, &uid).await?))
+    store(&documents, &item.name, Some(item.version), &folder, author_of(token, "")).await?;
+    json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?))
 }
 
 /// Deletes a folder with all boards and folders in it, as Grafana does.
-pub async fn remove(library: &Library, uid: &str, author: &Author) -> HttpResult<Item> {
-    let item = catalogue::get(library, Kind::Folder, uid).await?;
-    let folders = library.list(Kind::Folder).await?;
+pub async fn remove(documents: &TenantDashboards, uid: &str, author: &Author) -> HttpResult<Item> {
+    let item = catalogue::get(documents, Kind::Folder, uid).await?;
+    let folders = documents.list(Kind::Folder).await?;
     let mut removed = vec![uid.to_owned()];
     // Each pass finds those in the folders of the pass before.
     for _ in 0..DEPTH_MAX {
@@ -180,14 +181,14 @@ pub async fn remove(library: &Library, uid: &str, author: &Author) -> HttpResult
         }
         removed.extend(inside);
     }
-    let boards = library.list(Kind::Board).await?;
+    let boards = documents.list(Kind::Dashboard).await?;
     let boards = boards.iter().filter(|entry| !entry.read_only && removed.contains(&entry.summary.folder));
     for entry in boards {
-        library.write(Kind::Board, &entry.name, None, &bytes::Bytes::new(), author.clone()).await?;
+        documents.write(Kind::Dashboard, &entry.name, None, &bytes::Bytes::new(), author.clone()).await?;
     }
     let folders = folders.iter().filter(|entry| removed.iter().any(|uid| uid == catalogue::uid_of(entry)));
     for entry in folders {
-        library.write(Kind::Folder, &entry.name, None, &bytes::Bytes::new(), author.clone()).await?;
+        documents.write(Kind::Folder, &entry.name, None, &bytes::Bytes::new(), author.clone()).await?;
     }
     Ok(item)
 }
@@ -199,8 +200,8 @@ pub async fn delete(
     Path(uid): Path<String>,
     token: Option<Extension<Arc<Token>>>,
 ) -> HttpResult {
-    let library = Library::of(&context, &tenants)?;
-    let item = remove(&library, &uid, &Author::of(token, "")).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let item = remove(&documents, &uid, &author_of(token, "")).await?;
     let title = text(&item.content, "title");
     json(&json!({"id": number_of(&uid), "title": title, "message": format!("Folder {title} deleted")}))
 }

@@ -6,18 +6,19 @@ use super::catalogue::{
 };
 use super::server::NAMESPACE;
 use super::{folders, json, read_json};
+use crate::changes::author_of;
 use crate::context::Context;
-use crate::documents::{Author, FOLDER_ANNOTATION, Kind, Library};
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::envelope;
 use crate::tenant::Tenants;
-use crate::token::Token;
+use auth::token::Token;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, RawQuery, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use dashboards::{Author, FOLDER_ANNOTATION, Kind, TenantDashboards};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use http::StatusCode;
 use serde_json::{Map, Value, json};
@@ -38,7 +39,7 @@ struct Resource {
 
 const RESOURCES: [Resource; 2] = [
     Resource {
-        kind: Kind::Board,
+        kind: Kind::Dashboard,
         group: "dashboard.grafana.app",
         versions: &["v1", "v1beta1", "v0alpha1", "v2", "v2beta1", "v2alpha1"],
         name: "Dashboard",
@@ -169,16 +170,16 @@ impl Resource {
 
     async fn write(
         &self,
-        library: &Library,
+        documents: &TenantDashboards,
         name: &str,
         expected: Option<u64>,
         document: &Value,
         author: Author,
     ) -> HttpResult<u64> {
         if self.kind == Kind::Folder {
-            return folders::store(library, name, expected, document, author).await;
+            return folders::store(documents, name, expected, document, author).await;
         }
-        catalogue::write(library, self.kind, name, expected, document, author).await
+        catalogue::write(documents, self.kind, name, expected, document, author).await
     }
 }
 
@@ -224,8 +225,8 @@ pub async fn resources(Path((group, version)): Path<(String, String)>) -> HttpRe
 }
 
 /// Like [`catalogue::find`], for a list.
-async fn found(library: &Library, kind: Kind, uid: String) -> HttpResult<Option<Item>> {
-    catalogue::find(library, kind, &uid).await
+async fn found(documents: &TenantDashboards, kind: Kind, uid: String) -> HttpResult<Option<Item>> {
+    catalogue::find(documents, kind, &uid).await
 }
 
 /// Lists all objects of a kind.
@@ -239,11 +240,11 @@ pub async fn list(
     if matches!(Params::parse(&query.unwrap_or_default())?.get("watch"), "true" | "1") {
         return Err(HttpError::new(StatusCode::METHOD_NOT_ALLOWED, "objects cannot be watched; list them"));
     }
-    let library = Library::of(&context, &tenants)?;
-    let entries = library.list(resource.kind).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let entries = documents.list(resource.kind).await?;
     let newest = entries.iter().map(|entry| entry.version).max().unwrap_or_default();
     let uids: Vec<String> = entries.iter().map(|entry| uid_of(entry).to_owned()).collect();
-    let items = futures_util::stream::iter(uids).map(|uid| found(&library, resource.kind, uid));
+    let items = futures_util::stream::iter(uids).map(|uid| found(&documents, resource.kind, uid));
     let items = items.buffered(READS_AT_ONCE);
     let items: Vec<Option<Item>> = items.try_collect().await?;
     let items = items.into_iter().flatten().map(|item| resource.object(item, &version));
@@ -262,7 +263,7 @@ pub async fn read(
     Path((group, version, _namespace, plural, name)): ObjectPath,
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
-    let item = catalogue::get(&Library::of(&context, &tenants)?, resource.kind, &name).await?;
+    let item = catalogue::get(&context.dashboards_of(tenants.single()?)?, resource.kind, &name).await?;
     json(&resource.object(item, &version))
 }
 
@@ -281,13 +282,13 @@ pub async fn create(
     body: Body,
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
     let uid = match text(&body["metadata"], "name") {
-        "" => free_uid(&library, resource.kind, text(&body["spec"], "title")).await?,
+        "" => free_uid(&documents, resource.kind, text(&body["spec"], "title")).await?,
         uid => valid_uid(uid)?.to_owned(),
     };
-    if catalogue::find(&library, resource.kind, &uid).await?.is_some() {
+    if catalogue::find(&documents, resource.kind, &uid).await?.is_some() {
         let text = format!("{} {uid:?} exists already", resource.plural);
         return Err(HttpError::new(StatusCode::CONFLICT, text));
     }
@@ -295,7 +296,7 @@ pub async fn create(
     let name = name_of(&uid);
     let revision = match is_trial(query)? {
         true => 0,
-        false => resource.write(&library, &name, Some(0), &content, Author::of(token, "")).await?,
+        false => resource.write(&documents, &name, Some(0), &content, author_of(token, "")).await?,
     };
     let item = Item { name, uid, version: revision, content };
     Ok((StatusCode::CREATED, json(&resource.object(item, &version))?).into_response())
@@ -311,9 +312,9 @@ pub async fn update(
     body: Body,
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
-    let library = Library::of(&context, &tenants)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
     let body = read_json(body).await?;
-    let present = catalogue::get(&library, resource.kind, &uid).await?;
+    let present = catalogue::get(&documents, resource.kind, &uid).await?;
     let seen = text(&body["metadata"], "resourceVersion");
     if !seen.is_empty() && seen != present.version.to_string() {
         let text = format!("somebody else changed {} {uid:?}; read it again", resource.plural);
@@ -323,7 +324,7 @@ pub async fn update(
     let expected = Some(present.version);
     let revision = match is_trial(query)? {
         true => present.version,
-        false => resource.write(&library, &present.name, expected, &content, Author::of(token, "")).await?,
+        false => resource.write(&documents, &present.name, expected, &content, author_of(token, "")).await?,
     };
     json(&resource.object(Item { name: present.name, uid, version: revision, content }, &version))
 }
@@ -337,14 +338,14 @@ pub async fn delete(
     token: Option<Extension<Arc<Token>>>,
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
-    let library = Library::of(&context, &tenants)?;
-    let item = catalogue::get(&library, resource.kind, &uid).await?;
-    let author = Author::of(token, "");
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let item = catalogue::get(&documents, resource.kind, &uid).await?;
+    let author = author_of(token, "");
     if !is_trial(query)? {
         if resource.kind == Kind::Folder {
-            folders::remove(&library, &uid, &author).await?;
+            folders::remove(&documents, &uid, &author).await?;
         } else {
-            library.write(resource.kind, &item.name, None, &bytes::Bytes::new(), author).await?;
+            documents.write(resource.kind, &item.name, None, &bytes::Bytes::new(), author).await?;
         }
     }
     let details = json!({"name": uid, "group": resource.group, "kind": resource.plural});

@@ -3,11 +3,11 @@
 use super::catalogue::{number_of, slug, uid_of};
 use super::json;
 use crate::context::Context;
-use crate::documents::{Entry, Kind, Library};
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::tenant::Tenants;
 use axum::extract::{RawQuery, State};
+use dashboards::{Entry, Kind};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -69,11 +69,11 @@ pub async fn search(
 ) -> HttpResult {
     let params = Params::parse(&query.unwrap_or_default())?;
     let page = page(&params)?;
-    let library = Library::of(&context, &tenants)?;
-    let folders = library.list(Kind::Folder).await?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let folders = documents.list(Kind::Folder).await?;
     let boards = match params.get("type") {
         "dash-folder" => Vec::new(),
-        _ => library.list(Kind::Board).await?,
+        _ => documents.list(Kind::Dashboard).await?,
     };
     let titles = folders.iter().map(|entry| (uid_of(entry), entry.summary.title.as_str())).collect();
     let wanted = params.get("query").to_lowercase();
@@ -90,14 +90,15 @@ pub async fn search(
     };
     let shown_folders = if params.get("type") == "dash-db" { &[] } else { folders.as_slice() };
     let found = shown_folders.iter().map(|entry| (Kind::Folder, entry));
-    let found = found.chain(boards.iter().map(|entry| (Kind::Board, entry))).filter(|(_, entry)| fits(entry));
+    let found =
+        found.chain(boards.iter().map(|entry| (Kind::Dashboard, entry))).filter(|(_, entry)| fits(entry));
     let found = found.skip(page.start).take(page.len());
     json(&found.map(|(kind, entry)| described(kind, entry, &titles)).collect())
 }
 
 /// Counts the boards with each tag.
 pub async fn tags(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let boards = Library::of(&context, &tenants)?.list(Kind::Board).await?;
+    let boards = context.dashboards_of(tenants.single()?)?.list(Kind::Dashboard).await?;
     let mut counts = BTreeMap::<&str, u64>::new();
     for tag in boards.iter().flat_map(|entry| &entry.summary.tags) {
         *counts.entry(tag).or_default() += 1;

@@ -14,7 +14,7 @@ pub const NAMESPACE: &str = "default";
 
 /// `/api/health`
 pub async fn health(State(context): State<Context>) -> HttpResult {
-    let version = format!("{GRAFANA_VERSION}+trefoil.{}", context.process.build.version);
+    let version = format!("{GRAFANA_VERSION}+trefoil.{}", context.process().build.version);
     json(&json!({"commit": "", "database": "ok", "version": version}))
 }
 

@@ -16,7 +16,10 @@ struct Client(Context);
 impl Client {
     fn new() -> Self {
         let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-        context.documents = Some(Documents::new(Bucket::memory()));
+        context = context.with(|parts| {
+            parts.services.dashboards =
+                Some(dashboards::DashboardStore::new(Documents::new(Bucket::memory()), ""))
+        });
         Self(context)
     }
 

@@ -21,7 +21,7 @@ const SPANS: &str = r#"[
 pub(crate) async fn service() -> axum::Router {
     let store = Arc::new(MemoryStore::new());
     let mut context = Context::with_store(store, Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     let router = crate::router::http(&context, "");
     let push = Request::post("/api/v2/spans").body(axum::body::Body::from(SPANS)).unwrap();
     assert_eq!(router.clone().oneshot(push).await.unwrap().status(), 202);

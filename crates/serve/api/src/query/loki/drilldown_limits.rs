@@ -9,7 +9,7 @@ use serde_json::json;
 
 /// Returns the limits of the tenant that apply to queries.
 pub async fn limits(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let limits = (context.limits)(tenants.single()?);
+    let limits = context.limits()(tenants.single()?);
     let period = |period: base::unit::Period| period.prometheus_text();
     let body = json!({
         "limits": {
@@ -28,8 +28,8 @@ pub async fn limits(State(context): State<Context>, tenants: Tenants) -> HttpRes
             "volume_enabled": limits.volume_enabled,
             "volume_max_series": limits.volume_max_series,
         },
-        "pattern_ingester_enabled": context.patterns.is_some(),
-        "version": context.process.build.version,
+        "pattern_ingester_enabled": context.services().patterns.is_some(),
+        "version": context.process().build.version,
     });
     Ok(json_response(body.to_string().into_bytes()))
 }

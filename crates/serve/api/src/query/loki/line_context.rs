@@ -27,7 +27,7 @@ pub async fn context(request: QueryRequest) -> HttpResult {
     };
     let since_ns = match params.get("since") {
         "" => SINCE_DEFAULT_NS,
-        text => crate::params::duration(text).map_err(HttpError::bad_request)?,
+        text => crate::params::duration(text)?,
     };
     let older = TimeRange::new(time_ns.saturating_sub(since_ns), time_ns);
     let newer = TimeRange::new(time_ns, time_ns.saturating_add(since_ns));

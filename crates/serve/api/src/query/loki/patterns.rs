@@ -15,7 +15,7 @@ pub async fn patterns(request: QueryRequest) -> HttpResult {
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
     let range = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
     let mut patterns = Vec::new();
-    if let Some(miners) = &request.context.patterns {
+    if let Some(miners) = &request.context.services().patterns {
         for tenant in request.tenants.all() {
             patterns.extend(miners.find(tenant, &matchers, range, step_ns));
         }

@@ -65,7 +65,7 @@ pub fn range_query_in(request: &QueryRequest, range: TimeRange, limit: usize) ->
         limit,
         direction,
         categorize: request.has_categorized_labels(),
-        align: request.context.config.query_range.align_queries_with_step,
+        align: request.context.config().query_range.align_queries_with_step,
         cursor: pagination::cursor(request)?,
         partial: pagination::partial(request)?,
         now_ns: request.now_ns,

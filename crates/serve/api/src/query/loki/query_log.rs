@@ -107,7 +107,7 @@ impl QueryLogRecord {
     }
 
     fn count(&self, elapsed: Duration, query_type: &str) {
-        let registry = &self.context.registry;
+        let registry = self.context.registry();
         let labels = [self.status.as_str(), query_type, self.query.range_type];
         registry.histogram(&LATENCY, &labels).observe(elapsed.as_secs_f64());
         let rate = per_second(self.stats.bytes_processed(), elapsed);

@@ -77,10 +77,11 @@ fn open(
         let session = async {
             let limit = request.limits().max_concurrent_tail_requests;
             let _permit = limiter.acquire(&query.tenant, limit)?;
-            start_session(&request, query, format).await?.run(&mut socket, shutdown).await
+            start_session(&request, query, format).await?.run(&mut socket, shutdown).await?;
+            HttpResult::Ok(())
         };
         if let Err(reason) = session.await {
-            close(&mut socket, &reason).await;
+            close(&mut socket, reason.text()).await;
         }
     }))
 }
@@ -125,7 +126,7 @@ impl TailQuery {
 fn delay(text: &str) -> HttpResult<Duration> {
     let seconds = match text {
         "" => 0,
-        text => crate::params::integer("Atoi", text).map_err(HttpError::bad_request)?,
+        text => crate::params::integer("Atoi", text)?,
     };
     if seconds > DELAY_MAX_S {
         return Err(HttpError::bad_request(format!("delay_for can't be greater than {DELAY_MAX_S}")));
@@ -138,26 +139,26 @@ async fn start_session(
     request: &QueryRequest,
     query: TailQuery,
     format: FrameFormat,
-) -> Result<TailSession, String> {
+) -> HttpResult<TailSession> {
     let Expr::Log(LogExpr { matchers, stages }) = query.expr else {
-        return Err("only log selector is supported".to_owned());
+        return Err(HttpError::bad_request("only log selector is supported"));
     };
     let categorize = query.history.categorize;
-    let filter = TailFilter::new(matchers, &stages, categorize).map_err(|error| error.to_string())?;
-    let subscription = request.context.stores.logs.follow.follow(&query.tenant);
-    let history = run_range(request, query.history).await.map_err(|error| error.text().to_owned())?;
+    let filter = TailFilter::new(matchers, &stages, categorize)?;
+    let subscription = request.context.stores().logs.follow.follow(&query.tenant);
+    let history = run_range(request, query.history).await?;
     let QueryResult::Streams(streams) = history.answer else {
-        return Err("only log selector is supported".to_owned());
+        return Err(HttpError::bad_request("only log selector is supported"));
     };
     let queue_memory = request.resources.memory.part("tail", QUEUE_BYTES_MAX, Refusal::default());
     let config = SessionConfig {
         pool: request.resources.pool.clone(),
-        queue_memory: queue_memory.lease(0).map_err(|error| error.to_string())?,
+        queue_memory: queue_memory.lease(0)?,
         subscription,
         filter,
         format,
         delay: query.delay,
-        duration_max: request.context.config.querier.tail_max_duration.duration(),
+        duration_max: request.context.config().querier.tail_max_duration.duration(),
     };
     Ok(TailSession::new(config, oldest_first(streams)))
 }

@@ -12,8 +12,8 @@ const PROMETHEUS_VERSION: &str = "3.14.0";
 
 /// Returns the version of Prometheus, and the version and origin of this program.
 pub async fn build_info(State(context): State<Context>) -> Response {
-    let build = &context.process.build;
-    let has_rule_store = context.rules.as_ref().is_some_and(|rules| rules.store.is_some());
+    let build = &context.process().build;
+    let has_rule_store = context.services().rules.as_ref().is_some_and(|rules| rules.store.is_some());
     let info = json!({
         "version": PROMETHEUS_VERSION,
         "revision": build.revision,
@@ -26,7 +26,7 @@ pub async fn build_info(State(context): State<Context>) -> Response {
         // Features under Mimir's names. Without the first one, Grafana offers no rule editor.
         "features": {
             "ruler_config_api": has_rule_store.to_string(),
-            "alertmanager_config_api": context.config.alertmanager.enable_api.to_string(),
+            "alertmanager_config_api": context.config().alertmanager.enable_api.to_string(),
         },
     });
     json_response(success(&Annotations::default(), |out| out.extend_from_slice(info.to_string().as_bytes())))

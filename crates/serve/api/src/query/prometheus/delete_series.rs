@@ -3,12 +3,12 @@
 
 use super::{params, success};
 use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, requests};
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::params::Params;
 use crate::query::json_response;
 use crate::tenant::Tenants;
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
@@ -33,7 +33,7 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         }
     }
     // The end is part of the range.
-    let end_ns = range.end_ns.min(context.clock.now_ns()).saturating_add(1);
+    let end_ns = range.end_ns.min(context.clock().now_ns()).saturating_add(1);
     let queries: Vec<_> = selectors.into_iter().map(|selector| (Signal::Sample, selector)).collect();
     let range = TimeRange::new(range.start_ns, end_ns);
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
@@ -78,7 +78,7 @@ const ALL_SERIES: &str = "{}";
 /// `POST /compactor/delete_tenant`: deletes all samples that the tenant has now.
 pub async fn delete_tenant(State(context): State<Context>, tenants: Tenants) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
-    let range = TimeRange::new(i64::MIN, context.clock.now_ns().saturating_add(1));
+    let range = TimeRange::new(i64::MIN, context.clock().now_ns().saturating_add(1));
     let queries = [(Signal::Sample, ALL_SERIES)];
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     Ok((StatusCode::OK, Extension(Change::deletion(&id, &queries, range))).into_response())

@@ -27,7 +27,7 @@ pub async fn federate(request: QueryRequest) -> HttpResult {
     if selectors.is_empty() {
         return Err(HttpError::bad_request("no match[] parameter provided"));
     }
-    let lookback_ns = request.context.config.querier.lookback_delta.ns();
+    let lookback_ns = request.context.config().querier.lookback_delta.ns();
     let (tenant, store) = (request.tenants.single()?, request.store(Signal::Sample));
     let memory = &request.resources.memory;
     let mut lease = memory.lease(0)?;
@@ -37,7 +37,7 @@ pub async fn federate(request: QueryRequest) -> HttpResult {
         let query = ReadQuery { start_ms: start_ns / 1_000_000 + 1, end_ms: end_ns / 1_000_000, matchers };
         add_newest(&mut newest, select(&*store, tenant, query, memory, &mut lease).await?);
     }
-    let external = request.context.config.global.external_labels.clone();
+    let external = request.context.config().global.external_labels.clone();
     let body = request.encode(lease.bytes(), move || text(&newest, &external).into_bytes()).await?;
     Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], body).into_response())
 }

@@ -1,9 +1,9 @@
 //! `metadata`: type, help and unit of metrics.
 
-use crate::admission::samples::CachedMetadata;
 use crate::error::HttpResult;
 use crate::query::prometheus::params;
 use crate::query::{QueryRequest, json_response};
+use ingest::samples::CachedMetadata;
 use std::collections::BTreeMap;
 use wire::json_text::{put_array, put_key};
 use wire::response::prometheus::{Annotations, put_object, success};
@@ -14,7 +14,7 @@ pub async fn metadata(request: QueryRequest) -> HttpResult {
     let metric = request.params.get("metric");
     let mut by_metric: BTreeMap<String, Vec<CachedMetadata>> = BTreeMap::new();
     for tenant in request.tenants.all() {
-        for (name, metadata) in request.context.admission.metric_metadata.all(tenant) {
+        for (name, metadata) in request.context.admission().metric_metadata.all(tenant) {
             if metric.is_empty() || metric == name {
                 let entries = by_metric.entry(name).or_default();
                 if !entries.contains(&metadata) {

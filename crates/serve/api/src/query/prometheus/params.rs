@@ -2,6 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::params::{Params, float_or_duration};
+use base::Error;
 use base::unit::SECOND_NS;
 use model::TimeRange;
 use std::fmt::Display;
@@ -15,8 +16,8 @@ pub fn invalid(name: &str, error: impl Display) -> HttpError {
 ///
 /// # Errors
 /// The text of Prometheus for any other text.
-fn parse_time(text: &str) -> Result<i64, String> {
-    let error = || format!("cannot parse {text:?} to a valid timestamp");
+fn parse_time(text: &str) -> base::Result<i64> {
+    let error = || Error::invalid(format!("cannot parse {text:?} to a valid timestamp"));
     if let Ok(seconds) = text.parse::<f64>() {
         let ms = (seconds * 1000.0).round();
         // Clients send very early and late times for an open range. They become the first and last that fit.

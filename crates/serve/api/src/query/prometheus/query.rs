@@ -94,7 +94,7 @@ async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) ->
     let limit = params::limit(&request.params)?;
     let lookback_ns = match params::duration(&request.params, "lookback_delta")? {
         Some(ns) if ns > 0 => ns,
-        _ => request.context.config.querier.lookback_delta.ns(),
+        _ => request.context.config().querier.lookback_delta.ns(),
     };
     let timeout_ns = params::duration(&request.params, "timeout")?;
     let query = MetricQuery {

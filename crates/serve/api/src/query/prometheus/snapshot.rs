@@ -20,16 +20,16 @@ pub async fn create(
     tenants: Tenants,
     params: Params,
 ) -> HttpResult {
-    let (tenant, operate) = (tenants.single()?, &context.stores.metrics.operate);
+    let (tenant, operate) = (tenants.single()?, &context.stores().metrics.operate);
     if params.get("skip_head") != "true" {
         operate.flush(Some(tenant.clone())).await?;
     }
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let mut time = model::time::rfc3339(now_ns);
     time.truncate("2026-01-01T00:00:00".len());
     time.retain(|c| !"-:".contains(c));
     let name = format!("{time}Z-{now_ns:016x}");
-    let folder = Path::new(&context.config.common.path_prefix).join(FOLDER).join(&name);
+    let folder = Path::new(&context.config().common.path_prefix).join(FOLDER).join(&name);
     operate.snapshot(tenant.clone(), folder).await?;
     Ok(success(&json!({"name": name})))
 }

@@ -10,37 +10,37 @@ use serde_json::json;
 
 /// Returns the configuration as YAML: with Prometheus' keys if the server runs with a file of Prometheus, like `/config` otherwise.
 pub async fn config(_: Administrator, State(context): State<Context>) -> Response {
-    success(&json!({"yaml": (context.process.config_text)(ConfigMode::Prometheus)}))
+    success(&json!({"yaml": (context.process().config_text)(ConfigMode::Prometheus)}))
 }
 
 /// Returns the flags of the process.
 pub async fn flags(_: Administrator, State(context): State<Context>) -> Response {
-    success(&json!(context.process.flags))
+    success(&json!(context.process().flags))
 }
 
 /// Returns properties of the running process.
 pub async fn runtime_info(State(context): State<Context>) -> Response {
     let directory = std::env::current_dir().unwrap_or_default();
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let start_ns = context.process.start_ns;
-    let reload = context.lifecycle.as_ref().map(|lifecycle| lifecycle.last_reload());
+    let start_ns = context.process().start_ns;
+    let reload = context.services().lifecycle.as_ref().map(|lifecycle| lifecycle.last_reload());
     let (is_successful, reload_ns) = reload.unwrap_or((true, start_ns));
-    let retention = context.config.limits_config.compactor_blocks_retention_period;
-    let size = context.config.compactor.blocks_retention_size;
+    let retention = context.config().limits_config.compactor_blocks_retention_period;
+    let size = context.config().compactor.blocks_retention_size;
     let limits =
         [(!retention.is_zero()).then(|| retention.prometheus_text()), (size.0 > 0).then(|| size.to_string())];
     let limits: Vec<String> = limits.into_iter().flatten().collect();
-    let is_limited = context.config.compactor.retention_enabled;
+    let is_limited = context.config().compactor.retention_enabled;
     success(&json!({
         "startTime": rfc3339(start_ns),
         "CWD": directory.to_string_lossy(),
         "hostname": host.trim(),
-        "serverTime": rfc3339(context.clock.now_ns()),
+        "serverTime": rfc3339(context.clock().now_ns()),
         "reloadConfigSuccess": is_successful,
         "lastConfigTime": rfc3339(reload_ns),
         "corruptionCount": 0,
         "goroutineCount": 0,
-        "GOMAXPROCS": context.pool.threads(),
+        "GOMAXPROCS": context.pool().threads(),
         "GOMEMLIMIT": 0,
         "GOGC": "",
         "GODEBUG": "",

@@ -24,7 +24,7 @@ const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "[::1]"];
 
 /// The scraper, if `tenants` may see its targets.
 fn scraper<'a>(context: &'a Context, tenants: &Tenants) -> Option<&'a Scraper> {
-    context.scraper.as_deref().filter(|_| tenants.all().contains(&Tenant::single()))
+    context.services().scraper.as_deref().filter(|_| tenants.all().contains(&Tenant::single()))
 }
 
 /// Returns the targets, filtered by `state` and `scrapePool`.
@@ -81,7 +81,7 @@ fn labels_json(labels: &Labels) -> Value {
 
 /// Name under which other machines reach this one.
 fn external_host(context: &Context) -> String {
-    let url = &context.config.ruler.external_url;
+    let url = &context.config().ruler.external_url;
     let host = url.split_once("://").map_or("", |(_, rest)| rest.split(['/', ':']).next().unwrap_or(""));
     if !host.is_empty() {
         return host.to_owned();

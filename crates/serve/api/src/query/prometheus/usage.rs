@@ -17,9 +17,9 @@ pub async fn of_tenant(request: QueryRequest) -> HttpResult {
 
 /// Returns the usage of all tenants that have sent samples to this process lately.
 pub async fn of_all(_: Administrator, State(context): State<Context>) -> HttpResult {
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let mut all = Vec::new();
-    for tenant in context.admission.sample_usage.tenants(now_ns) {
+    for tenant in context.admission().sample_usage.tenants(now_ns) {
         let mut usage = usage(&context, &tenant, now_ns).await?;
         usage["userID"] = tenant.as_str().into();
         all.push(usage);
@@ -34,9 +34,9 @@ async fn usage(context: &Context, tenant: &Tenant, now_ns: i64) -> base::Result<
         range: TimeRange::new(now_ns.saturating_sub(HOUR_NS), now_ns.saturating_add(1)),
         matchers: Vec::new(),
         warnings: Warnings::default(),
-        budget: context.query_memory.clone(),
+        budget: context.query_memory().clone(),
     };
-    let series = context.stores.metrics.select.streams(query).await?.len();
-    let rate = context.admission.sample_usage.rate(tenant, now_ns);
+    let series = context.stores().metrics.select.streams(query).await?.len();
+    let rate = context.admission().sample_usage.rate(tenant, now_ns);
     Ok(json!({"ingestionRate": rate, "numSeries": series, "APIIngestionRate": rate, "RuleIngestionRate": 0}))
 }

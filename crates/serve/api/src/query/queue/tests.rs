@@ -18,7 +18,7 @@ fn context(concurrent: usize, outstanding: usize) -> Context {
     config.querier.max_concurrent = concurrent;
     config.tuning.max_outstanding_per_tenant = outstanding;
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.config = Arc::new(config);
+    context = context.with(|parts| parts.core.config = Arc::new(config));
     context
 }
 
@@ -94,7 +94,9 @@ async fn waiting_requests_are_bounded_per_tenant() {
 #[tokio::test(start_paused = true)]
 async fn a_query_ends_at_its_timeout() {
     let mut context = context(1, 1);
-    context.limits = Limits { query_timeout: Period::seconds(3), ..Limits::default() }.fixed();
+    context = context.with(|parts| {
+        parts.core.limits = Limits { query_timeout: Period::seconds(3), ..Limits::default() }.fixed()
+    });
     let app = App::new(&context);
     let late = app.ask("a").await.unwrap();
     assert_eq!(late.status(), 504);
@@ -147,9 +149,10 @@ async fn who_leaves_or_is_stopped_frees_the_slot() {
 #[tokio::test(start_paused = true)]
 async fn queries_wait_while_their_tenant_is_short_of_memory() {
     let mut context = context(10, 100);
-    context.query_memory = base::ByteBudget::new("server's query", 4 << 20);
+    context =
+        context.with(|parts| parts.core.query_memory = base::ByteBudget::new("server's query", 4 << 20));
     let limits = Limits { max_query_memory: ByteSize(1 << 20), ..Limits::default() };
-    context.limits = limits.fixed();
+    context = context.with(|parts| parts.core.limits = limits.fixed());
     let mut app = App::new(&context);
     let _first = [app.ask("a"), app.ask("a")];
     let running = app.started().await;

@@ -17,7 +17,7 @@ pub fn time(request: &QueryRequest, name: &str) -> HttpResult<Option<i64>> {
     if text.is_empty() || text == "0" {
         return Ok(None);
     }
-    let error = |error: String| HttpError::bad_request(format!("could not parse {name:?}: {error}"));
+    let error = |error: base::Error| HttpError::bad_request(format!("could not parse {name:?}: {error}"));
     timestamp(text, 0).map(Some).map_err(error)
 }
 

@@ -53,20 +53,10 @@ fn unquoted(name: &str) -> String {
 
 /// Resolves percent escapes. Returns a name with an invalid escape unchanged.
 fn percent_decoded(name: &str) -> String {
-    let mut bytes = Vec::with_capacity(name.len());
-    let mut rest = name.as_bytes();
-    while let Some((byte, tail)) = rest.split_first() {
-        rest = tail;
-        if *byte != b'%' {
-            bytes.push(*byte);
-            continue;
-        }
-        let digit = |at: usize| tail.get(at).and_then(|byte| char::from(*byte).to_digit(16));
-        let (Some(high), Some(low)) = (digit(0), digit(1)) else { return name.to_owned() };
-        bytes.push((high << 4 | low) as u8);
-        rest = &tail[2..];
+    if crate::params::form::invalid_escape(name.as_bytes()).is_some() {
+        return name.to_owned();
     }
-    String::from_utf8(bytes).unwrap_or_else(|_| name.to_owned())
+    percent_encoding::percent_decode_str(name).decode_utf8().map_or_else(|_| name.to_owned(), Into::into)
 }
 
 #[cfg(test)]

@@ -55,7 +55,7 @@ pub async fn search(request: QueryRequest) -> HttpResult {
 fn pipeline(request: &QueryRequest) -> HttpResult<Pipeline> {
     let (query, tags) = (request.params.get("q"), request.params.get("tags"));
     if query.is_empty() {
-        return tags_param::pipeline(tags).map_err(HttpError::bad_request);
+        return Ok(tags_param::pipeline(tags)?);
     }
     if !tags.is_empty() {
         return Err(HttpError::bad_request("q and tags exclude each other; write the tags into the query"));

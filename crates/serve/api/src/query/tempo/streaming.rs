@@ -10,7 +10,7 @@ use crate::long_query::put_long_query;
 use crate::push::{self, PushError, body};
 use crate::query::tempo::reply_format::PROTOBUF;
 use crate::shutdown::ShutdownSignal;
-use crate::token::Token;
+use auth::token::Token;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -19,6 +19,7 @@ use axum::routing::post;
 use bytes::Bytes;
 use http::{HeaderValue, Uri, header};
 use http_body_util::BodyExt as _;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::fmt::{Display, Write as _};
 use std::sync::Arc;
 use tower::ServiceExt as _;
@@ -238,14 +239,8 @@ impl<'a> Fields<'a> {
 
 /// `text` with escapes for a URL.
 fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => out.push(char::from(byte)),
-            other => out.push_str(&format!("%{other:02X}")),
-        }
-    }
-    out
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Converts the parameter `tags`, the search syntax before TraceQL, into a query:
 //! `service.name=shop http.method=GET name="GET /"`.
 
+use base::Error;
 use model::go_regex::GoRegex;
 use query::traceql::parse::ast::{
     Attribute, Comparison, Field, FieldBinary, FieldExpr, FieldOp, Intrinsic, Literal, Match, Pipeline,
@@ -33,10 +34,10 @@ const TAGS_MAX: usize = 100;
 ///
 /// # Errors
 /// Text about a syntax error, or too many tags.
-pub fn pipeline(tags: &str) -> Result<Pipeline, String> {
+pub fn pipeline(tags: &str) -> base::Result<Pipeline> {
     let tags = pairs(tags)?;
     if tags.len() > TAGS_MAX {
-        return Err(format!("tags holds {} tags, the most is {TAGS_MAX}", tags.len()));
+        return Err(Error::invalid(format!("tags holds {} tags, the most is {TAGS_MAX}", tags.len())));
     }
     let conditions = tags.iter().map(|(name, value)| condition(name, value));
     let conjunction = conditions.reduce(|left, right| binary(FieldOp::And, left, right));
@@ -96,11 +97,11 @@ fn escape(text: &str) -> String {
 }
 
 /// Parses names and values. A value with spaces is in double quotes, in which `\"` and `\\` are escapes.
-fn pairs(text: &str) -> Result<Vec<(String, String)>, String> {
+fn pairs(text: &str) -> base::Result<Vec<(String, String)>> {
     let mut pairs = Vec::new();
     let mut rest = text.trim_start();
     while !rest.is_empty() {
-        let error = || format!("tags: expected name=value, found {rest:?}");
+        let error = || Error::invalid(format!("tags: expected name=value, found {rest:?}"));
         let (name, tail) = rest.split_once('=').ok_or_else(error)?;
         if name.is_empty() || name.contains(char::is_whitespace) {
             return Err(error());

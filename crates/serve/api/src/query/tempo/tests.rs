@@ -16,7 +16,7 @@ const ID: &str = "000000000000000000000000000abcde";
 
 fn context() -> Context {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     context
 }
 
@@ -143,8 +143,10 @@ async fn unknown_traces_and_invalid_ids_are_errors() {
         let answer = get(&context, path).await;
         assert_eq!((answer.status, answer.text().as_str()), (status, text), "{path}");
     }
-    let mut small = context.clone();
-    small.limits = Limits { max_query_memory: base::unit::ByteSize(500), ..Limits::default() }.fixed();
+    let small = context.with(|parts| {
+        parts.core.limits =
+            Limits { max_query_memory: base::unit::ByteSize(500), ..Limits::default() }.fixed()
+    });
     let first = get(&small, &format!("/tempo/api/traces/{ID}")).await;
     assert_eq!(first.status, 422, "{}", first.text());
 }

@@ -1,7 +1,6 @@
 //! `/trefoil/api/v1/agents`: the agents that report to this server, and configurations for them.
 
 use crate::context::Context;
-use crate::detail::check_not_deleted;
 use crate::error::{HttpError, HttpResult};
 use crate::query::json_of;
 use crate::tenant::{Tenants, TokenHolder};
@@ -9,6 +8,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use base::unit::MS_NS;
+use fleet::detail::check_not_deleted;
 use http::{StatusCode, header};
 use wire::agents::{AgentReport, ReportAnswer};
 
@@ -29,16 +29,21 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Body
     }
     let (tenant, name, detail) = (tenants.single()?, report.name.clone(), report.detail.take());
     if !report.is_only_detail {
-        context.agents.add(tenant, report, now_ms(&context));
+        context.agents().add(tenant, report, now_ms(&context));
     }
-    let mut detail = match context.detail.as_ref().zip(detail) {
+    let mut detail = match context.services().detail.as_ref().zip(detail) {
         Some((requests, report)) => requests.take_report(tenant, &name, report).await?,
         None => Vec::new(),
     };
     // Alerts ask without this check, and rows may have been deleted since a request was made.
     detail.retain(|open| {
-        check_not_deleted(context.deletes.as_deref(), tenant, &open.selector, (open.start_ms, open.end_ms))
-            .is_ok()
+        check_not_deleted(
+            context.services().deletes.as_deref(),
+            tenant,
+            &open.selector,
+            (open.start_ms, open.end_ms),
+        )
+        .is_ok()
     });
     if detail.is_empty() {
         Ok(StatusCode::NO_CONTENT.into_response())
@@ -49,7 +54,7 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Body
 
 /// Returns the agents that have reported within a day.
 pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let list = context.agents.list(tenants.all(), now_ms(&context));
+    let list = context.agents().list(tenants.all(), now_ms(&context));
     json_of(&list)
 }
 
@@ -59,7 +64,7 @@ pub async fn configuration(
     _: TokenHolder,
     Path(name): Path<String>,
 ) -> HttpResult {
-    let directory = &context.config.trefoil.agents_directory;
+    let directory = &context.config().trefoil.agents_directory;
     let missing = |text: String| HttpError::new(StatusCode::NOT_FOUND, text);
     if directory.is_empty() {
         let text = "this server has no configurations for agents; set trefoil.agents_directory";
@@ -75,5 +80,5 @@ pub async fn configuration(
 }
 
 fn now_ms(context: &Context) -> i64 {
-    context.clock.now_ns() / MS_NS
+    context.clock().now_ns() / MS_NS
 }

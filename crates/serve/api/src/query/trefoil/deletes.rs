@@ -1,12 +1,12 @@
 //! Deletion of rows of all signals with one request.
 
 use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, requests};
-use crate::audit::Change;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::{Params, timestamp};
 use crate::query::json_response;
 use crate::tenant::Tenants;
+use auth::audit::Change;
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
@@ -27,7 +27,7 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
             "set logs, metrics or traces to a query for the rows, such as logs={app=\"shop\"} |= \"user=7\"",
         ));
     }
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let time = |name: &str, default_ns: i64| {
         timestamp(params.get(name), default_ns)
             .map_err(|error| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}")))

@@ -1,7 +1,6 @@
 //! `/trefoil/api/v1/detail`: asks agents for the debug lines and unsampled spans on their disks.
 
 use crate::context::Context;
-use crate::detail::{DetailRequests, RANGE_MS, check_not_deleted, for_query};
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::{QueryRequest, json_of};
@@ -9,6 +8,7 @@ use crate::tenant::Tenants;
 use axum::extract::State;
 use base::ErrorKind;
 use base::unit::MS_NS;
+use fleet::detail::{DetailRequests, RANGE_MS, check_not_deleted, for_query};
 use http::StatusCode;
 use model::TimeRange;
 use model::time::rfc3339;
@@ -20,7 +20,7 @@ const QUERY_DELAY_MAX: Duration = Duration::from_secs(2);
 
 fn requests(context: &Context) -> HttpResult<&DetailRequests> {
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this process takes no requests for detail");
-    context.detail.as_deref().ok_or_else(missing)
+    context.services().detail.as_deref().ok_or_else(missing)
 }
 
 /// Returns the open requests, with what agents have sent for them.
@@ -30,12 +30,12 @@ pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResul
 
 /// Asks for the detail of the selector `query` from `start` to `end`; by default of all streams in the last ten minutes.
 pub async fn ask(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
-    let range = params.range(context.clock.now_ns())?;
+    let range = params.range(context.clock().now_ns())?;
     let end_ms = range.end_ns / MS_NS;
     let has_start = !params.get("start").is_empty() || !params.get("since").is_empty();
     let start_ms = if has_start { range.start_ns / MS_NS } else { end_ms - RANGE_MS };
     check_not_deleted(
-        context.deletes.as_deref(),
+        context.services().deletes.as_deref(),
         tenants.single()?,
         params.get("query"),
         (start_ms, end_ms),
@@ -59,7 +59,7 @@ pub async fn ask_for_query(request: &QueryRequest, query: &str, range: TimeRange
     /// Time within which agents with the default settings have answered.
     const ANSWER_MS: i64 = 60_000;
     let (Some(detail), Some((selector, range))) =
-        (&request.context.detail, for_query(query, range, request.now_ns))
+        (&request.context.services().detail, for_query(query, range, request.now_ns))
     else {
         return Vec::new();
     };
@@ -69,7 +69,7 @@ pub async fn ask_for_query(request: &QueryRequest, query: &str, range: TimeRange
             match detail.ask(tenant, &selector, range, DetailOrigin::Query).await {
                 Ok(asked) if request.now_ns / MS_NS - asked.created_ms < ANSWER_MS => {
                     let (deletes, range) =
-                        (request.context.deletes.as_deref(), (asked.start_ms, asked.end_ms));
+                        (request.context.services().deletes.as_deref(), (asked.start_ms, asked.end_ms));
                     warnings.push(match check_not_deleted(deletes, tenant, &asked.selector, range) {
                         Err(error) => error.to_string(),
                         Ok(()) => format!(

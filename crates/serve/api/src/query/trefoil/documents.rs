@@ -1,17 +1,18 @@
 //! `/trefoil/api/v1/documents/{kind}` and `/trefoil/api/v1/documents/{kind}/{name}`: boards with their folders, and saved views
 //! of the web application, as JSON objects with a `title`. `/trefoil/api/v1/versions/board/{name}` has the versions of a board.
 
+use crate::changes::author_of;
 use crate::context::Context;
-use crate::documents::{Author, Entry, Kind, Library, Version};
 use crate::error::{HttpError, HttpResult};
 use crate::query::{json_of, json_response};
 use crate::tenant::Tenants;
-use crate::token::Token;
+use auth::token::Token;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use bytes::Bytes;
+use dashboards::{Entry, Kind, Version};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Serialize;
 use serde::de::IgnoredAny;
@@ -41,7 +42,7 @@ struct DocumentEntry {
 impl From<Entry> for DocumentEntry {
     fn from(entry: Entry) -> Self {
         let Entry { name, summary, read_only, version: _ } = entry;
-        let crate::documents::Summary { title, uid, tags, folder } = summary;
+        let dashboards::Summary { title, uid, tags, folder } = summary;
         Self { name, title, uid, tags, folder, read_only }
     }
 }
@@ -75,7 +76,7 @@ struct VersionList<'a> {
 
 /// Returns names and titles, sorted by title.
 pub async fn list(State(context): State<Context>, tenants: Tenants, Path(kind): Path<String>) -> HttpResult {
-    let entries = Library::of(&context, &tenants)?.list(Kind::parse(&kind)?).await?;
+    let entries = context.dashboards_of(tenants.single()?)?.list(Kind::parse(&kind)?).await?;
     json_of(&DocumentList { documents: entries.into_iter().map(DocumentEntry::from).collect() })
 }
 
@@ -85,7 +86,8 @@ pub async fn read(
     tenants: Tenants,
     Path((kind, name)): Path<(String, String)>,
 ) -> HttpResult {
-    let Some(document) = Library::of(&context, &tenants)?.read(Kind::parse(&kind)?, &name).await? else {
+    let Some(document) = context.dashboards_of(tenants.single()?)?.read(Kind::parse(&kind)?, &name).await?
+    else {
         return Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no {kind} {name:?}")));
     };
     let mut response = json_response(document.content.to_vec());
@@ -128,7 +130,7 @@ pub async fn versions(
     tenants: Tenants,
     Path(name): Path<String>,
 ) -> HttpResult {
-    let versions = Library::of(&context, &tenants)?.versions(&name).await?;
+    let versions = context.dashboards_of(tenants.single()?)?.versions(&name).await?;
     let entries = versions.iter().map(|one| VersionEntry {
         version: one.version,
         saved_ms: one.saved_ms,
@@ -145,7 +147,7 @@ pub async fn version(
     tenants: Tenants,
     Path((name, version)): Path<(String, u64)>,
 ) -> HttpResult {
-    let versions = Library::of(&context, &tenants)?.versions(&name).await?;
+    let versions = context.dashboards_of(tenants.single()?)?.versions(&name).await?;
     let found = versions.into_iter().find(|one| one.version == version);
     match found.and_then(|Version { content, .. }| content) {
         Some(content) => Ok(json_response(String::from(Box::<str>::from(content)))),
@@ -184,8 +186,9 @@ async fn replace(
         text.trim_matches('"').parse().unwrap_or(u64::MAX)
     };
     let expected = headers.get(header::IF_MATCH).map(version);
-    let author = Author::of(token, "");
-    Library::of(context, tenants)?.write(Kind::parse(kind)?, name, expected, &content, author).await
+    let author = author_of(token, "");
+    let documents = context.dashboards_of(tenants.single()?)?;
+    Ok(documents.write(Kind::parse(kind)?, name, expected, &content, author).await?)
 }
 
 fn etag(version: u64) -> HeaderValue {

@@ -21,8 +21,9 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
     };
     let (context, resources) = (&request.context, &request.resources);
     let stores = PerSignal::new(|signal| request.store(signal));
-    let engines = Engines::new(stores, context.limits.clone(), resources.pool.clone(), context.clock.clone())
-        .with_memory(resources.memory.clone());
+    let engines =
+        Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
+            .with_memory(resources.memory.clone());
     let scope = Scope { tenants: request.tenants.all().to_vec(), window_ns: range.length_ns() };
     let times = FailureTimes { since_ns: range.start_ns, until_ns: range.end_ns };
     let message =

@@ -68,8 +68,9 @@ fn second_selection(request: &QueryRequest, first: &Selection) -> HttpResult<Opt
         return Ok(None);
     }
     let time = |name: &str, text: &str, default_ns: i64| {
-        let error =
-            |error: String| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}"));
+        let error = |error: base::Error| {
+            HttpError::bad_request(format!("could not parse '{name}' parameter: {error}"))
+        };
         crate::params::timestamp(text, default_ns).map_err(error)
     };
     let range = TimeRange::new(

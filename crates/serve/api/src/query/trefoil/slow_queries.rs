@@ -17,6 +17,6 @@ struct SlowQueriesResponse {
 
 /// Returns the slow queries of the tenants, as this process has seen them.
 pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let queries = context.slow_queries.list(tenants.all(), context.clock.now_ns() / MS_NS);
+    let queries = context.slow_queries().list(tenants.all(), context.clock().now_ns() / MS_NS);
     json_of(&SlowQueriesResponse { queries })
 }

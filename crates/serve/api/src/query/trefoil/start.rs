@@ -60,32 +60,32 @@ pub async fn start(State(context): State<Context>, tenants: Result<Tenants, Http
         newest_ns = NewestRows { logs: logs?, metrics: metrics?, traces: traces? };
     }
     let mut features = Vec::new();
-    if context.patterns.is_some() {
+    if context.services().patterns.is_some() {
         features.push("patterns");
     }
-    if context.rules.is_some() {
+    if context.services().rules.is_some() {
         features.push("alerts");
     }
-    if context.documents.is_some() {
+    if context.services().dashboards.is_some() {
         features.push("documents");
     }
     let response = StartResponse {
-        version: &context.process.build.version,
+        version: &context.process().build.version,
         // A token says to which tenant it belongs.
-        tenant_required: context.config.auth_enabled && !context.config.trefoil.require_token,
-        lines_max: context.config.limits_config.max_entries_limit_per_query as u64,
+        tenant_required: context.config().auth_enabled && !context.config().trefoil.require_token,
+        lines_max: context.config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,
-        incident: context.incidents.opened.as_deref(),
+        incident: context.services().incidents.opened.as_deref(),
     };
     json_of(&response)
 }
 
 /// Time of one of the newest rows. Runs come only roughly in the order of time, so a few rows may be newer.
 async fn newest_row(context: &Context, tenant: &Tenant, signal: Signal) -> HttpResult<Option<String>> {
-    let now_ns = context.clock.now_ns();
+    let now_ns = context.clock().now_ns();
     let range = TimeRange::new(now_ns.saturating_sub(LOOKBACK_NS), now_ns.saturating_add(AHEAD_NS));
-    let budget = ByteBudget::new("query", (context.limits)(tenant).max_query_memory.0);
+    let budget = ByteBudget::new("query", context.limits()(tenant).max_query_memory.0);
     let selection = Selection {
         projection: Projection { body: false, metadata: false },
         direction: Direction::Backward,
@@ -93,7 +93,7 @@ async fn newest_row(context: &Context, tenant: &Tenant, signal: Signal) -> HttpR
         row_limit: Some(1),
         ..Selection::new(tenant.clone(), signal, range, budget)
     };
-    let mut runs = context.stores[signal].select.select(selection);
+    let mut runs = context.stores()[signal].select.select(selection);
     match runs.next().await {
         Some(run) => Ok(run?.rows.ts_ns().last().map(i64::to_string)),
         None => Ok(None),

@@ -1,5 +1,6 @@
 //! Limits the open tails of each tenant.
 
+use base::Error;
 use base::metrics::{Gauge, Metric, Registry};
 use hashbrown::HashMap;
 use model::Tenant;
@@ -32,13 +33,13 @@ impl TailLimiter {
     ///
     /// # Errors
     /// Reason for the close frame when `limit` tails are open.
-    pub fn acquire(&self, tenant: &Tenant, limit: usize) -> Result<TailPermit, String> {
+    pub fn acquire(&self, tenant: &Tenant, limit: usize) -> base::Result<TailPermit> {
         let mut open = self.open.lock();
         let count = open.get(tenant).copied().unwrap_or(0) + 1;
         if limit > 0 && count > limit {
-            return Err(format!(
+            return Err(Error::limit(format!(
                 "max concurrent tail requests limit exceeded, count > limit ({count} > {limit})"
-            ));
+            )));
         }
         open.insert(tenant.clone(), count);
         self.active.add(1.0);

@@ -4,6 +4,7 @@ use crate::query::loki::legacy;
 use crate::query::loki::tail::filter::TailFilter;
 use crate::shutdown::ShutdownSignal;
 use axum::extract::ws::{Message, WebSocket};
+use base::Error;
 use base::{Lease, Pool};
 use futures_util::StreamExt as _;
 use hashbrown::HashSet;
@@ -80,7 +81,7 @@ impl TailSession {
     ///
     /// # Errors
     /// Reason for the close frame when the server ends the session.
-    pub async fn run(mut self, socket: &mut WebSocket, mut shutdown: ShutdownSignal) -> Result<(), String> {
+    pub async fn run(mut self, socket: &mut WebSocket, mut shutdown: ShutdownSignal) -> base::Result<()> {
         let timeout = sleep(self.config.duration_max);
         tokio::pin!(timeout);
         let mut ping = interval(PING_INTERVAL);
@@ -104,15 +105,15 @@ impl TailSession {
                         return Ok(());
                     }
                 }
-                () = &mut timeout => return Err("reached tail max duration limit".to_owned()),
-                () = shutdown.wait() => return Err("the server is stopping".to_owned()),
+                () = &mut timeout => return Err(Error::limit("reached tail max duration limit")),
+                () = shutdown.wait() => return Err(Error::unavailable("the server is stopping")),
             }
         }
     }
 
-    async fn receive(&mut self, event: Option<FollowEvent>) -> Result<(), String> {
+    async fn receive(&mut self, event: Option<FollowEvent>) -> base::Result<()> {
         match event {
-            None => Err("all ingesters closed the connection".to_owned()),
+            None => Err(Error::unavailable("all ingesters closed the connection")),
             // Neither number nor labels of the missed lines are known.
             Some(FollowEvent::Missed(_)) => {
                 self.report_dropped(DroppedLine { ts_ns: 0, labels: Labels::default() });
@@ -125,10 +126,10 @@ impl TailSession {
     }
 
     /// Adds the matching lines of `batch` to the queue.
-    async fn enqueue(&mut self, batch: Batch) -> Result<(), String> {
+    async fn enqueue(&mut self, batch: Batch) -> base::Result<()> {
         let filter = self.config.filter.clone();
         let lines = self.config.pool.run(move || filter.lines(&batch));
-        let lines = lines.await.map_err(|error| error.to_string())?;
+        let lines = lines.await?;
         let due = Instant::now() + self.config.delay;
         for line in lines {
             if !self.history.is_empty() && self.history.contains(&hash(&self.hasher, &line)) {

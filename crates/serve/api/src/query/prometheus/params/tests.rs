@@ -18,7 +18,7 @@ fn times_are_seconds_or_rfc_3339() {
         ("2025-03-10T21:00:00Z", 1_741_640_400 * SECOND_NS),
         ("9223372036854775", i64::MAX),
     ] {
-        assert_eq!(parse_time(text), Ok(ns), "{text}");
+        assert_eq!(parse_time(text).map_err(|error| error.to_string()), Ok(ns), "{text}");
     }
     for text in ["abc", "NaN", "2025-03-10", "1h"] {
         let error = error_text(time(&params(&format!("time={text}")), "time", 0));

@@ -48,7 +48,7 @@ fn calls_become_requests_over_http() {
 
 async fn answer_to(method: &str, message: &[u8]) -> (String, Vec<u8>) {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_NS));
     let router = crate::router::http(&context, "/base");
     let span = r#"[{"traceId":"1a","id":"1","name":"get","timestamp":1741640390000000,"localEndpoint":{"serviceName":"shop"}}]"#;
     let push = Request::post("/base/api/v2/spans").body(Body::from(span)).unwrap();

@@ -37,7 +37,7 @@ fn span(version: &str, seconds_ago: i64) -> Value {
 async fn observed_and_reported_deployments_are_listed() {
     let store = Arc::new(MemoryStore::new());
     let mut context = Context::with_store(store, Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_S * SECOND_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_S * SECOND_NS));
     let router = crate::router::http(&context, "");
     for (version, seconds_ago) in [("1.8", 4000), ("1.8", 2000), ("1.9", 1500), ("1.9", 10)] {
         assert_eq!(post(&router, "/v1/traces", span(version, seconds_ago)).await.0, StatusCode::OK);

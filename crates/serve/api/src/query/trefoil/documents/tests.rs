@@ -26,11 +26,21 @@ async fn call(
     (status, etag, String::from_utf8(body).unwrap())
 }
 
+/// A server that keeps dashboards in `documents`, and provisions those in `directory`.
+fn with_dashboards(documents: &Documents, directory: &str) -> Context {
+    let store = dashboards::DashboardStore::new(documents.clone(), directory);
+    Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap())
+        .with(|parts| parts.services.dashboards = Some(store))
+}
+
 #[tokio::test]
 async fn documents_are_written_changed_listed_and_deleted() {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
     assert_eq!(call(&context, "GET", "board", "", "").await.0, 501);
-    context.documents = Some(Documents::new(Bucket::memory()));
+    context = context.with(|parts| {
+        parts.services.dashboards =
+            Some(dashboards::DashboardStore::new(Documents::new(Bucket::memory()), ""))
+    });
     let call = async |method, path, version, body| call(&context, method, path, version, body).await;
     assert_eq!(call("GET", "board/shop", "", "").await.0, 404);
     assert_eq!(call("PUT", "board/shop", "", r#"{"title":"Shop","x":1}"#).await.1, "\"1\"");
@@ -59,11 +69,8 @@ async fn boards_of_the_operator_are_files() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("node.json"), r#"{"title":"Node"}"#).unwrap();
     std::fs::write(directory.path().join("notes.txt"), "no board").unwrap();
-    let mut config = config::Config::for_tests();
-    config.trefoil.boards_directory = directory.path().to_str().unwrap().to_owned();
-    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.config = Arc::new(config);
-    context.documents = Some(Documents::new(Bucket::memory()));
+    let documents = Documents::new(Bucket::memory());
+    let context = with_dashboards(&documents, directory.path().to_str().unwrap());
     let list = call(&context, "GET", "board", "", "").await.2;
     assert_eq!(list, r#"{"documents":[{"name":"file-node","title":"Node","readOnly":true}]}"#);
     assert_eq!(call(&context, "GET", "board/file-node", "", "").await.2, r#"{"title":"Node"}"#);
@@ -77,22 +84,20 @@ async fn boards_of_the_operator_are_files() {
 #[tokio::test]
 async fn a_file_hides_the_stored_board_of_its_name() {
     let directory = tempfile::tempdir().unwrap();
-    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.documents = Some(Documents::new(Bucket::memory()));
+    let documents = Documents::new(Bucket::memory());
+    let context = with_dashboards(&documents, "");
     assert_eq!(call(&context, "PUT", "board/file-node", "", r#"{"title":"Mine"}"#).await.0, 204);
     std::fs::write(directory.path().join("node.json"), r#"{"title":"Node"}"#).unwrap();
-    let mut config = config::Config::for_tests();
-    config.trefoil.boards_directory = directory.path().to_str().unwrap().to_owned();
-    context.config = Arc::new(config);
+    let context = with_dashboards(&documents, directory.path().to_str().unwrap());
     let list = call(&context, "GET", "board", "", "").await.2;
     assert_eq!(list, r#"{"documents":[{"name":"file-node","title":"Node","readOnly":true}]}"#);
 }
 
 #[tokio::test]
 async fn versions_of_boards_are_kept() {
-    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.documents = Some(Documents::new(Bucket::memory()));
-    context.clock = base::Clock::manual(5_000_000_000);
+    let documents = Documents::new(Bucket::memory());
+    let context = with_dashboards(&documents, "");
+    let context = context.with(|parts| parts.core.clock = base::Clock::manual(5_000_000_000));
     let get = async |path: &str| {
         let request = Request::get(format!("/trefoil/api/v1/versions/board/{path}"));
         let response = crate::router::http(&context, "").oneshot(request.body(Body::empty()).unwrap());
@@ -111,7 +116,6 @@ async fn versions_of_boards_are_kept() {
     assert_eq!(get("shop/1").await, (200, r#"{"title":"One"}"#.into()));
     assert_eq!((get("shop/3").await.0, get("shop/9").await.0, get("Shop").await.0), (404, 404, 400));
     // Boards that were written before there was a history keep their last version.
-    let documents = context.documents.clone().unwrap();
     assert!(documents.replace("fake/board/old", 0, br#"{"title":"Old"}"#).await.unwrap());
     call(&context, "PUT", "board/old", "\"1\"", r#"{"title":"New"}"#).await;
     assert_eq!(get("old/1").await, (200, r#"{"title":"Old"}"#.into()));
@@ -123,8 +127,8 @@ async fn versions_of_boards_are_kept() {
 
 #[tokio::test]
 async fn lists_show_what_boards_say_of_themselves() {
-    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.documents = Some(Documents::new(Bucket::memory()));
+    let documents = Documents::new(Bucket::memory());
+    let context = with_dashboards(&documents, "");
     let object = r#"{"apiVersion":"dashboard.grafana.app/v2","metadata":{"name":"Ab","annotations":{"grafana.app/folder":"f"}},"spec":{"title":"New","tags":["x"]}}"#;
     call(&context, "PUT", "board/a", "", object).await;
     call(&context, "PUT", "board/b", "", r#"{"title":"Odd","uid":7,"tags":null,"folder":"f"}"#).await;

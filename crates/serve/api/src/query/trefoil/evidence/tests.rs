@@ -31,7 +31,7 @@ async fn push(router: &Router, seconds_ago: i64, count: i64, text: &str) {
 #[tokio::test]
 async fn the_most_frequent_error_is_compared_with_the_time_before() {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
-    context.clock = Clock::manual(NOW_S * SECOND_NS);
+    context = context.with(|parts| parts.core.clock = Clock::manual(NOW_S * SECOND_NS));
     let router = crate::router::http(&context, "");
     push(&router, 600, 100, "level=info msg=added").await;
     push(&router, 100, 60, "level=info msg=added").await;

@@ -21,11 +21,11 @@ const SPANS: &str = r#"[
 async fn requests_are_listed_with_their_rates_and_durations() {
     let (store, clock) = (Arc::new(MemoryStore::new()), Clock::manual(NOW_S * SECOND_NS));
     let mut context = Context::with_store(store.clone(), Pool::new(1).unwrap());
-    context.clock = clock.clone();
+    context = context.with(|parts| parts.core.clock = clock.clone());
     let metrics =
-        SpanMetrics::new(store, context.limits.clone(), clock.clone(), context.registry.clone(), None);
+        SpanMetrics::new(store, context.limits().clone(), clock.clone(), context.registry().clone(), None);
     let metrics = Arc::new(metrics);
-    context.span_metrics = Some(metrics.clone());
+    context = context.with(|parts| parts.services.span_metrics = Some(metrics.clone()));
     let router = crate::router::http(&context, "");
     let push = Request::post("/api/v2/spans").body(axum::body::Body::from(SPANS)).unwrap();
     assert_eq!(router.clone().oneshot(push).await.unwrap().status(), 202);

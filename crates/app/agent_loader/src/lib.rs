@@ -1,0 +1,259 @@
+//! The agent's configuration: its file, with the servers and sources that the command line names.
+
+pub mod modules;
+mod remote;
+
+pub use remote::RemoteConfig;
+
+use crate::kubernetes;
+use agent::machine::machine_name;
+use agent_config::{AgentConfig, LogSourceConfig};
+use anyhow::{Context as _, Result};
+use discovery::OwnCluster;
+use migrate::agent::{AgentFile, Sources, Surroundings, TranslatedFiles};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// Server of an agent that is told none.
+const DEFAULT_SERVER: &str = "http://127.0.0.1:3100";
+/// Folders with the journal of systemd.
+const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
+const POD_FOLDER: &str = "/var/log/pods";
+const DOCKER_FOLDER: &str = "/var/lib/docker/containers";
+
+/// The file of an agent's configuration, and the servers, sources and settings that the command line adds.
+#[derive(Clone, Debug, Default)]
+pub struct ConfigSource {
+    /// Files, folders and patterns to follow; `-` is standard input.
+    pub paths: Vec<String>,
+    /// Servers that get everything.
+    pub server: Vec<String>,
+    /// Configuration file, a folder with several, or a URL.
+    pub config_file: Option<PathBuf>,
+    /// Whether environment variables are replaced in the file.
+    pub expand_env: bool,
+    /// Labels of all lines, as `name=value`.
+    pub label: Vec<String>,
+    /// Tenant of `server`.
+    pub org_id: Option<String>,
+    /// Token for `server`, and for a configuration at a URL.
+    pub token: Option<String>,
+    /// Data directory, which also has the copies of remote configurations and modules.
+    pub data: PathBuf,
+    /// Whether standard input is read instead of the sources in the file.
+    pub stdin: bool,
+    /// Further settings, as `KEY=VALUE`.
+    pub set: Vec<String>,
+}
+
+/// Loads the configuration that `options` name, with the values of Kubernetes that it needs.
+///
+/// # Errors
+/// The errors of [`load`], and objects of Kubernetes that cannot be read.
+pub async fn load_in_cluster(options: &ConfigSource) -> Result<AgentFile> {
+    modules::refresh(options).await?;
+    let keys = migrate::agent::kubernetes_values(&translate(options)?.settings);
+    if keys.is_empty() {
+        return load(options);
+    }
+    let cluster = OwnCluster::new().context("the configuration has values of Kubernetes")?;
+    load_with(options, kubernetes::values(&cluster, &keys).await?)
+}
+
+/// Loads the configuration that `options` name. Values of Kubernetes are their names.
+///
+/// # Errors
+/// Files that cannot be read, and settings of the wrong type.
+pub fn load(options: &ConfigSource) -> Result<AgentFile> {
+    load_with(options, BTreeMap::new())
+}
+
+/// The keys of the agent that the file in `options` stands for.
+///
+/// # Errors
+/// Files that cannot be read.
+pub fn translate(options: &ConfigSource) -> Result<TranslatedFiles> {
+    let Some(path) = &options.config_file else { return Ok(TranslatedFiles::default()) };
+    let surroundings = Surroundings { machine: &machine_name(), modules: &modules::folder(options) };
+    migrate::agent::translate(path, options.expand_env, surroundings)
+}
+
+fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Result<AgentFile> {
+    let mut file = migrate::agent::load(Sources {
+        file: options.config_file.as_deref(),
+        expand_env: options.expand_env,
+        surroundings: Surroundings { machine: &machine_name(), modules: &modules::folder(options) },
+        command_line: settings(options)?,
+        set: &options.set,
+        kubernetes,
+    })?;
+    if options.stdin {
+        read_stdin_only(&mut file.config);
+    }
+    Ok(file)
+}
+
+/// Replaces all sources by standard input, with the labels and stages of the first of them.
+fn read_stdin_only(config: &mut AgentConfig) {
+    let old = std::mem::take(config);
+    let job = old.scrape_configs.into_iter().next().unwrap_or_default();
+    let mut labels = job.static_configs.first().map(|group| group.labels.clone()).unwrap_or_default();
+    labels.0.retain(|name, _| !name.starts_with("__"));
+    labels.0.entry("job".to_owned()).or_insert("stdin".to_owned());
+    *config = AgentConfig {
+        scrape_configs: vec![LogSourceConfig {
+            job_name: "stdin".to_owned(),
+            stdin: Some(labels),
+            pipeline_stages: job.pipeline_stages,
+            find_times: job.find_times,
+            send_to: job.send_to,
+            ..LogSourceConfig::default()
+        }],
+        server: old.server,
+        clients: old.clients,
+        client: old.client,
+        positions: old.positions,
+        outbox: old.outbox,
+        detail: old.detail,
+        processors: old.processors,
+        limits_config: old.limits_config,
+        ..AgentConfig::default()
+    };
+}
+
+/// The keys that `options` stand for. Without a configuration file, everything on this machine is collected.
+fn settings(options: &ConfigSource) -> Result<Value> {
+    let has_file = options.config_file.is_some();
+    let mut settings = Map::new();
+    let default = [DEFAULT_SERVER.to_owned()];
+    let servers = if options.server.is_empty() && !has_file { &default[..] } else { &options.server };
+    if !servers.is_empty() {
+        let client = |server: &String| {
+            json!({
+                "url": server,
+                "tenant_id": options.org_id.clone().unwrap_or_default(),
+                "bearer_token": options.token.clone().unwrap_or_default(),
+            })
+        };
+        settings.insert("clients".to_owned(), servers.iter().map(client).collect());
+    }
+    let mut labels = Map::new();
+    labels.insert("host".to_owned(), machine_name().into());
+    for pair in &options.label {
+        let (name, value) = pair
+            .split_once('=')
+            .with_context(|| format!("--label {pair:?} must have the form name=value"))?;
+        labels.insert(name.to_owned(), value.into());
+    }
+    if !options.paths.is_empty() {
+        settings.insert("scrape_configs".to_owned(), named_sources(&options.paths, &labels).into());
+    } else if !has_file {
+        settings.insert("scrape_configs".to_owned(), found_sources(&labels).into());
+        settings.insert("host_metrics".to_owned(), json!({"enabled": true}));
+    }
+    if !has_file {
+        // Only the user of this machine has asked for it.
+        settings.insert("server".to_owned(), json!({"http_listen_address": "127.0.0.1"}));
+    }
+    Ok(Value::Object(settings))
+}
+
+fn named_sources(paths: &[String], labels: &Map<String, Value>) -> Vec<Value> {
+    let mut labels = labels.clone();
+    labels.entry("job").or_insert("logs".into());
+    let mut jobs = Vec::new();
+    let files: Vec<Value> =
+        paths.iter().filter(|path| *path != "-").map(|path| file_group(&absolute(path), &labels)).collect();
+    if !files.is_empty() {
+        jobs.push(json!({"job_name": "files", "static_configs": files, "find_times": true}));
+    }
+    if paths.iter().any(|path| path == "-") {
+        jobs.push(json!({"job_name": "stdin", "stdin": labels, "find_times": true}));
+    }
+    jobs
+}
+
+/// Positions belong to paths, so these must not depend on the working directory.
+fn absolute(path: &str) -> String {
+    std::path::absolute(path).map_or_else(|_| path.to_owned(), |path| path.to_string_lossy().into_owned())
+}
+
+fn file_group(path: &str, labels: &Map<String, Value>) -> Value {
+    let mut labels = labels.clone();
+    labels.insert("__path__".to_owned(), path.into());
+    json!({"labels": labels})
+}
+
+/// Sources that this machine has.
+fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
+    let with_job = |job: &str| {
+        let mut labels = labels.clone();
+        labels.entry("job").or_insert(job.into());
+        labels
+    };
+    let mut files = with_job("varlogs");
+    files.insert("__path__".to_owned(), "/var/log".into());
+    files.insert("__path_exclude__".to_owned(), "/var/log/{pods,containers,journal}/**".into());
+    let mut jobs =
+        vec![json!({"job_name": "files", "static_configs": [{"labels": files}], "find_times": true})];
+    let is_there = |folder: &&str| Path::new(folder).is_dir();
+    if JOURNAL_FOLDERS.iter().any(is_there) {
+        let rule = |field: &str, label: &str| json!({"source_labels": [format!("__journal_{field}")], "target_label": label});
+        jobs.push(json!({
+            "job_name": "journal",
+            "journal": {"labels": with_job("journal")},
+            "relabel_configs": [
+                rule("_systemd_unit", "unit"),
+                rule("syslog_identifier", "program"),
+                rule("priority_keyword", "level"),
+            ],
+        }));
+    }
+    if is_there(&POD_FOLDER) {
+        let stages = json!([{"cri": {}}, {"static_labels": with_job("pods")}]);
+        jobs.push(json!({"job_name": "pods", "kubernetes_sd_configs": [{}], "pipeline_stages": stages}));
+    }
+    if is_there(&DOCKER_FOLDER) {
+        let stages = json!([{"static_labels": with_job("docker")}]);
+        jobs.push(json!({"job_name": "docker", "docker_sd_configs": [{}], "pipeline_stages": stages}));
+    }
+    jobs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_folder_and_the_command_line_add_to_each_other() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("1.yaml"), "clients: [{url: a}]\nscrape_configs: [{job_name: one}]")
+            .unwrap();
+        std::fs::write(
+            dir.path().join("2.yml"),
+            "scrape_configs: [{job_name: two}]\nserver: {log_level: debug}",
+        )
+        .unwrap();
+        let options = ConfigSource {
+            config_file: Some(dir.path().to_owned()),
+            server: vec!["b".to_owned()],
+            paths: vec!["/z.log".to_owned()],
+            set: vec!["server.http_listen_port=1".to_owned()],
+            ..ConfigSource::default()
+        };
+        let config = load(&options).unwrap().config;
+        let urls: Vec<_> = config.clients.iter().map(|client| client.url.as_str()).collect();
+        let jobs: Vec<_> = config.scrape_configs.iter().map(|job| job.job_name.as_str()).collect();
+        assert_eq!((urls, jobs), (vec!["a", "b"], vec!["one", "two", "files"]));
+        assert_eq!((config.server.http_listen_port, config.server.log_level.as_str()), (1, "debug"));
+    }
+
+    #[test]
+    fn without_a_file_everything_on_this_machine_is_collected() {
+        let config = load(&ConfigSource::default()).unwrap().config;
+        assert_eq!(config.clients[0].url, "http://127.0.0.1:3100");
+        assert!(config.scrape_configs[0].find_times && config.host_metrics.enabled);
+        agent::runtime::check(&config).unwrap();
+    }
+}

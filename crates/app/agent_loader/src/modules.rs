@@ -1,0 +1,219 @@
+//! Loads the modules that files of Alloy import from other machines. With their copies, the agent starts while these are away.
+
+use crate::ConfigSource;
+use anyhow::{Context as _, Result, bail};
+use base::masked;
+use base::unit::Period;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use config::client::ClientOptions;
+use connect::HttpClient;
+use migrate::agent::RemoteModule;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Modules that import others are found one level at a time.
+const LEVELS_MAX: usize = 8;
+const BYTES_MAX: usize = 4 << 20;
+const GIT_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Folder with the copies.
+pub fn folder(options: &ConfigSource) -> PathBuf {
+    options.data.join("modules")
+}
+
+/// Loads the modules whose copies are missing or due, and returns whether one has changed.
+///
+/// # Errors
+/// A module without a copy that cannot be loaded.
+pub async fn refresh(options: &ConfigSource) -> Result<bool> {
+    let mut has_changed = false;
+    for _ in 0..LEVELS_MAX {
+        let mut is_complete = true;
+        for module in super::translate(options)?.modules.iter().filter(|module| is_due(module)) {
+            let origin =
+                masked::url(text(&module.settings, if module.is_git { "repository" } else { "url" }));
+            std::fs::create_dir_all(folder(options)).context("cannot make a folder for modules")?;
+            match if module.is_git { pull(module).await } else { download(module).await } {
+                Ok(is_new) => is_complete &= !is_new,
+                Err(error) if module.copy.exists() => {
+                    tracing::warn!(origin, error = format!("{error:#}"), "the last copy of a module stays");
+                }
+                Err(error) => return Err(error.context(format!("cannot load the module in {origin}"))),
+            }
+            base::replace_file(&stamp(module), b"")?;
+        }
+        if is_complete {
+            break;
+        }
+        has_changed = true;
+    }
+    Ok(has_changed)
+}
+
+fn text<'v>(settings: &'v Value, key: &str) -> &'v str {
+    settings[key].as_str().unwrap_or_default()
+}
+
+fn period(settings: &Value, key: &str, default_seconds: u64) -> Duration {
+    text(settings, key).parse::<Period>().map_or(Duration::from_secs(default_seconds), Period::duration)
+}
+
+/// The file whose time is that of the last attempt.
+fn stamp(module: &RemoteModule) -> PathBuf {
+    module.copy.with_extension("asked")
+}
+
+fn is_due(module: &RemoteModule) -> bool {
+    let interval =
+        period(&module.settings, if module.is_git { "pull_frequency" } else { "poll_frequency" }, 60);
+    let age = std::fs::metadata(stamp(module)).ok().and_then(|file| file.modified().ok()?.elapsed().ok());
+    !module.copy.exists() || (!interval.is_zero() && age.is_none_or(|age| age >= interval))
+}
+
+/// Returns whether the text is new.
+async fn download(module: &RemoteModule) -> Result<bool> {
+    let settings = &module.settings;
+    let options: ClientOptions = match &settings["client"] {
+        Value::Null => ClientOptions::default(),
+        client => config::yaml::read(client.clone()).map_err(|error| anyhow::anyhow!("client: {error}"))?,
+    };
+    let client = HttpClient::new(&options, Some(period(settings, "poll_timeout", 10)))?;
+    let method = settings["method"].as_str().unwrap_or("GET").parse()?;
+    let mut request = client.request(method, text(settings, "url"))?;
+    for (name, value) in settings["headers"].as_object().into_iter().flatten() {
+        request = request.header(name, value.as_str().unwrap_or_default());
+    }
+    let response = client.send(request).await?;
+    if !response.status().is_success() {
+        bail!("status {}", response.status());
+    }
+    let body = connect::read_body(response, BYTES_MAX).await?;
+    migrate::agent::alloy::parse(&String::from_utf8_lossy(&body)).context("the answer is no module")?;
+    let is_new = std::fs::read(&module.copy).ok().is_none_or(|known| known != body);
+    if is_new {
+        base::replace_file(&module.copy, &body)?;
+    }
+    Ok(is_new)
+}
+
+/// Returns whether the revision is another one.
+async fn pull(module: &RemoteModule) -> Result<bool> {
+    let settings = &module.settings;
+    let variables = credentials(settings)?;
+    // The copy is there only when it is complete.
+    let folder = if module.copy.exists() { module.copy.clone() } else { module.copy.with_extension("new") };
+    std::fs::create_dir_all(&folder)?;
+    let git = |arguments| git(&folder, &variables, arguments);
+    git(vec!["init", "--quiet"]).await?;
+    let before = git(vec!["rev-parse", "HEAD"]).await.ok().filter(|_| folder == module.copy);
+    let revision = settings["revision"].as_str().unwrap_or("HEAD");
+    git(vec!["fetch", "--quiet", "--depth=1", "--", text(settings, "repository"), revision]).await?;
+    git(vec!["checkout", "--quiet", "--force", "FETCH_HEAD"]).await?;
+    let is_new = before != Some(git(vec!["rev-parse", "HEAD"]).await?);
+    std::fs::rename(&folder, &module.copy)?;
+    Ok(is_new)
+}
+
+/// Variables for `git`, which other users of the machine cannot read as they can arguments.
+fn credentials(settings: &Value) -> Result<Vec<(&'static str, String)>> {
+    let mut variables = vec![("GIT_TERMINAL_PROMPT", "0".to_owned())];
+    let (basic, ssh) = (&settings["basic_auth"], &settings["ssh_key"]);
+    if !basic.is_null() {
+        let pair = STANDARD.encode(format!("{}:{}", text(basic, "username"), text(basic, "password")));
+        variables.push(("GIT_CONFIG_COUNT", "1".to_owned()));
+        variables.push(("GIT_CONFIG_KEY_0", "http.extraHeader".to_owned()));
+        variables.push(("GIT_CONFIG_VALUE_0", format!("Authorization: Basic {pair}")));
+    }
+    if !ssh.is_null() {
+        if text(ssh, "key_file").is_empty() || !text(ssh, "passphrase").is_empty() {
+            bail!("ssh_key: the agent needs a key_file without a passphrase");
+        }
+        let file = text(ssh, "key_file").replace('\'', r"'\''");
+        variables.push(("GIT_SSH_COMMAND", format!("ssh -o BatchMode=yes -i '{file}'")));
+    }
+    Ok(variables)
+}
+
+async fn git(folder: &Path, variables: &[(&str, String)], arguments: Vec<&str>) -> Result<Vec<u8>> {
+    let mut command = tokio::process::Command::new("git");
+    command.current_dir(folder).envs(variables.iter().cloned()).args(&arguments).kill_on_drop(true);
+    let output = tokio::time::timeout(GIT_TIMEOUT, command.output()).await.context("git does not end")?;
+    let output = output.context("import.git needs the program git; install it, or use import.http")?;
+    if !output.status.success() {
+        bail!("git {}: {}", arguments[0], masked::urls(String::from_utf8_lossy(&output.stderr).trim()));
+    }
+    Ok(output.stdout)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+
+    fn module(path: &str) -> String {
+        format!(
+            "declare \"logs\" {{\n loki.source.file \"f\" {{\n targets = [{{__path__ = \"{path}\"}}]\n forward_to = \
+             [loki.write.w.receiver]\n }}\n loki.write \"w\" {{\n endpoint {{ url = \"http://127.0.0.1:9\" }}\n }}\n}}"
+        )
+    }
+
+    /// Options for a file with an import, and the path that it collects.
+    fn importing(dir: &Path, import: &str) -> ConfigSource {
+        std::fs::write(dir.join("main.alloy"), format!("{import}\nm.logs \"a\" {{ }}")).unwrap();
+        ConfigSource {
+            config_file: Some(dir.join("main.alloy")),
+            data: dir.join("data"),
+            ..Default::default()
+        }
+    }
+
+    async fn collected(options: &ConfigSource) -> String {
+        let config = crate::load_in_cluster(options).await.unwrap().config;
+        config.scrape_configs[0].static_configs[0].labels.0["__path__"].clone()
+    }
+
+    #[tokio::test]
+    async fn a_module_of_a_web_server_is_followed_and_kept() {
+        let (dir, served) = (tempfile::tempdir().unwrap(), Arc::new(std::sync::Mutex::new(module("/a"))));
+        let text = served.clone();
+        let app = axum::Router::new().fallback(move || async move { text.lock().unwrap().clone() });
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/m", listener.local_addr().unwrap());
+        tokio::spawn(async { axum::serve(listener, app).await });
+        let options = importing(
+            dir.path(),
+            &format!("import.http \"m\" {{\n url = \"{url}\"\n poll_frequency = \"1ms\"\n}}"),
+        );
+        assert_eq!(collected(&options).await, "/a");
+        for (text, expected) in [(module("/b"), "/b"), ("<html>".to_owned(), "/b")] {
+            *served.lock().unwrap() = text;
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            assert_eq!(collected(&options).await, expected);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_module_of_a_repository_is_followed() {
+        let (dir, repository) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let Ok(_) = git(repository.path(), &[], vec!["init", "--quiet"]).await else {
+            return println!("skipped: there is no git");
+        };
+        let place = repository.path().display();
+        let import = format!(
+            "import.git \"m\" {{\n repository = \"{place}\"\n path = \"m.alloy\"\n pull_frequency = \"1ms\"\n}}"
+        );
+        let options = importing(dir.path(), &import);
+        assert!(format!("{:#}", refresh(&options).await.unwrap_err()).contains("cannot load the module in"));
+        for path in ["/a", "/b"] {
+            std::fs::write(repository.path().join("m.alloy"), module(path)).unwrap();
+            git(repository.path(), &[], vec!["add", "."]).await.unwrap();
+            let commit =
+                vec!["-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-m", "module"];
+            git(repository.path(), &[], commit).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            assert_eq!(collected(&options).await, path);
+        }
+    }
+}

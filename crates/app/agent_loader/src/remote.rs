@@ -1,0 +1,97 @@
+//! Configuration that a server keeps for its agents.
+
+use crate::ConfigSource;
+use crate::load;
+use anyhow::{Context as _, Result, bail};
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Time for a request.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Time between two attempts to load the first configuration.
+const FIRST_PAUSE: Duration = Duration::from_secs(5);
+/// Largest configuration.
+const BYTES_MAX: usize = 4 << 20;
+
+/// A configuration at a URL. The newest valid text is in a file, with which the agent starts while the server is away.
+pub struct RemoteConfig {
+    url: String,
+    file: PathBuf,
+    http: reqwest::Client,
+    /// Options of the agent, which name `file`.
+    options: ConfigSource,
+}
+
+impl RemoteConfig {
+    /// The configuration that `options` name by a URL; `None` if they name a file. From then on they name the copy.
+    ///
+    /// # Errors
+    /// The system does not allow an HTTP client.
+    pub fn new(options: &mut ConfigSource) -> Result<Option<Self>> {
+        let url = options.config_file.as_ref().map(|path| path.to_string_lossy().into_owned());
+        let Some(url) = url.filter(|url| url.starts_with("http://") || url.starts_with("https://")) else {
+            return Ok(None);
+        };
+        let http = connect::plain_client(TIMEOUT)?;
+        let file = options.data.join("configuration.yaml");
+        options.config_file = Some(file.clone());
+        Ok(Some(Self { url, file, http, options: options.clone() }))
+    }
+
+    /// Loads the configuration for the first time. Waits for the server only if there is no earlier text.
+    pub async fn start(&self) {
+        while let Err(error) = self.refresh().await {
+            let error = format!("{error:#}");
+            if self.file.exists() {
+                tracing::warn!(%error, "starting with the last configuration that the server gave");
+                return;
+            }
+            tracing::warn!(%error, "waiting for the configuration");
+            tokio::time::sleep(FIRST_PAUSE).await;
+        }
+    }
+
+    /// Loads the configuration. The file changes only if the text is another one and valid.
+    ///
+    /// # Errors
+    /// The reason why there is no valid configuration. The file stays then.
+    pub async fn refresh(&self) -> Result<()> {
+        let text = self.fetch().await.with_context(|| format!("cannot load {}", self.url))?;
+        if fs::read(&self.file).is_ok_and(|known| known == text) {
+            return Ok(());
+        }
+        let new = self.file.with_file_name("configuration.new.yaml");
+        let write = || -> std::io::Result<()> {
+            fs::create_dir_all(&self.options.data)?;
+            fs::write(&new, &text)
+        };
+        write().with_context(|| format!("cannot write {}", new.display()))?;
+        let options = ConfigSource { config_file: Some(new.clone()), ..self.options.clone() };
+        let file = load(&options).with_context(|| format!("{} is not valid", self.url))?;
+        agent::runtime::check(&file.config).with_context(|| format!("{} is not valid", self.url))?;
+        // Synced: after a power failure, the agent starts with it while the server is away.
+        base::replace_file(&self.file, &text)?;
+        fs::remove_file(&new).with_context(|| format!("cannot remove {}", new.display()))
+    }
+
+    async fn fetch(&self) -> Result<Vec<u8>> {
+        let mut request = self.http.get(&self.url);
+        if let Some(token) = &self.options.token {
+            request = request.bearer_auth(token);
+        }
+        let mut response = request.send().await?;
+        let status = response.status();
+        let mut text = Vec::new();
+        while let Some(part) = response.chunk().await? {
+            text.extend_from_slice(&part);
+            if text.len() > BYTES_MAX {
+                bail!("it has more than {BYTES_MAX} bytes");
+            }
+        }
+        if !status.is_success() {
+            bail!("status {status}: {}", String::from_utf8_lossy(&text).trim());
+        }
+        Ok(text)
+    }
+}

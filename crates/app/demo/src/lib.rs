@@ -1,0 +1,132 @@
+//! Sources of `trefoil demo`: a small shop with lines, metrics and traces, this machine's log files, and Trefoil's own log and
+//! metrics. They are pushed over HTTP like the data of any other client.
+
+mod scrape;
+mod sender;
+mod shop;
+
+use agent::source::file::Targets;
+use agent::{Agent, AgentOptions};
+use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, StaticLogsConfig, TextMap};
+use anyhow::{Result, bail};
+use base::Clock;
+use base::metrics::Registry;
+use base::unit::Period;
+use config::client::TlsClientConfig;
+use config::{Config, Secret};
+use model::Labels;
+use sender::DemoSender;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Copy of the log of this process: timestamp (Unix nanoseconds) and text of each line.
+pub type LogCopy = tokio::sync::mpsc::Receiver<(i64, Vec<u8>)>;
+
+/// Directories with log files.
+const LOG_DIRECTORIES: &[&str] = &["/var/log"];
+/// Lines wait this long for others that are pushed with them.
+const PUSH_WAIT: Period = Period(300_000_000);
+/// Maximum number of lines of the server's own log in one batch.
+const OWN_LINES_MAX: usize = 200;
+
+/// Listens on this machine only unless the configuration names an address, because anybody who reaches the server reads
+/// this machine's logs. Enables patterns, and accepts existing log files, which are old and come as fast as they can be read.
+/// Does without the ports of OTLP if another server has them.
+///
+/// # Errors
+/// The server answers only clients with a certificate. The demo has none for its own pushes.
+pub fn adjust(config: &mut Config) -> Result<()> {
+    if config.server.http_tls_config.client_auth_type == "RequireAndVerifyClientCert" {
+        bail!(
+            "the demo has no certificate for its own pushes, which server.http_tls_config.client_auth_type requires; start \
+             `trefoil` and an agent, or remove the key"
+        );
+    }
+    if config.server.http_listen_address.is_empty() {
+        config.server.http_listen_address = "127.0.0.1".to_owned();
+    }
+    config.pattern_ingester.enabled = true;
+    let server = &mut config.server;
+    for port in [&mut server.otlp_http_port, &mut server.otlp_grpc_port] {
+        if TcpListener::bind((server.http_listen_address.as_str(), *port)).is_err() {
+            *port = 0;
+        }
+    }
+    let limits = &mut config.limits_config;
+    limits.reject_old_samples = false;
+    limits.ingestion_rate_mb = limits.ingestion_rate_mb.max(64.0);
+    limits.ingestion_burst_size_mb = limits.ingestion_burst_size_mb.max(128.0);
+    limits.per_stream_rate_limit.0 = limits.per_stream_rate_limit.0.max(64 << 20);
+    limits.per_stream_rate_limit_burst.0 = limits.per_stream_rate_limit_burst.0.max(128 << 20);
+    Ok(())
+}
+
+/// Agent of the demo, with the files that it follows.
+pub struct DemoAgent {
+    agent: Arc<Agent>,
+    /// Files that were there at the start.
+    pub files: Vec<PathBuf>,
+}
+
+impl DemoAgent {
+    /// Ends the agent. The server has ended before, so nothing is waited for.
+    pub async fn stop(&self) {
+        self.agent.stop(Duration::ZERO).await;
+    }
+}
+
+/// Starts to push to this process's own server at `url`, which may require `token`.
+///
+/// # Errors
+/// Errors of the agent, whose outbox is below `data`.
+pub async fn start(
+    data: &Path,
+    url: &str,
+    token: Option<&str>,
+    own_log: Option<LogCopy>,
+) -> Result<DemoAgent> {
+    let client = ClientConfig {
+        url: url.to_owned(),
+        tenant_id: model::tenant::SINGLE_TENANT.to_owned(),
+        bearer_token: Secret::new(token.unwrap_or_default()),
+        batchwait: PUSH_WAIT,
+        tls_config: TlsClientConfig { insecure_skip_verify: true, ..TlsClientConfig::default() },
+        ..ClientConfig::default()
+    };
+    let groups = LOG_DIRECTORIES.iter().map(|directory| StaticLogsConfig {
+        labels: TextMap(
+            [("__path__", *directory), ("job", "varlogs")].map(|(n, v)| (n.into(), v.into())).into(),
+        ),
+        ..StaticLogsConfig::default()
+    });
+    let files = LogSourceConfig {
+        job_name: "varlogs".to_owned(),
+        static_configs: groups.collect(),
+        find_times: true,
+        ..LogSourceConfig::default()
+    };
+    let found = Targets::new(&files)?.find().into_keys().collect();
+    let config = AgentConfig { clients: vec![client], scrape_configs: vec![files], ..AgentConfig::default() };
+    let options =
+        AgentOptions { directory: data.join("agent"), registry: Registry::default(), clock: Clock::System };
+    let agent = Agent::start(config, options).await?;
+    task::spawn("demo_shop", DemoSender::new(url, token)?.run());
+    if let Some(lines) = own_log {
+        task::spawn("demo_own_log", push_own_log(lines, agent.clone()));
+    }
+    Ok(DemoAgent { agent, files: found })
+}
+
+async fn push_own_log(mut log: LogCopy, agent: Arc<Agent>) {
+    let labels = Labels::from_pairs([("job", "trefoil")]);
+    let mut lines = Vec::new();
+    while log.recv_many(&mut lines, OWN_LINES_MAX).await > 0 {
+        let texts = lines.drain(..).map(|(ts_ns, text)| (ts_ns, String::from_utf8_lossy(&text).into_owned()));
+        agent.send_lines(&labels, texts.collect()).await;
+    }
+}
+
+#[cfg(test)]
+mod tests;

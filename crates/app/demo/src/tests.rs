@@ -1,0 +1,158 @@
+//! The failure of the shop as those see it who are on call: its rows go to a server whose time is simulated, the rules of the demo are
+//! evaluated, and a receiver gets the notifications.
+
+use super::sender::{DemoSender, RULES, shop_samples};
+use super::shop::{Activity, Shop};
+use alertmanager::AlertmanagerService;
+use alertmanager::tenant::{ConfigFiles, Environment as AlertmanagerEnvironment};
+use api::Context;
+use base::metrics::Registry;
+use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
+use base::{Clock, Pool};
+use bucket::{Bucket, Documents};
+use model::memory_store::MemoryStore;
+use model::{PerSignal, Select, Tenant};
+use rules::alert::AlertMessage;
+use rules::engines::Engines;
+use rules::evaluator::{AlertSink, Environment, GroupEvaluator};
+use rules::expand::External;
+use rules::expression::Ambiguous;
+use rules::file::parse_group;
+use rules::group::GroupDefaults;
+use rules::{Group, GroupKey, Origin};
+use serde_json::Value;
+use server::posted;
+use spanmetrics::SpanMetrics;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::sync::{Semaphore, mpsc};
+
+/// A deployment of the shop, in Unix seconds. Its payments fail from 400 to 580 seconds later, and again from 1120.
+const DEPLOYED_S: i64 = 7200 * 236_111;
+const RUN_S: std::ops::Range<i64> = 240..1110;
+const STEP_S: i64 = 15;
+
+/// Gives the alerts of rules to the Alertmanager.
+struct Inbox(Arc<AlertmanagerService>);
+
+impl AlertSink for Inbox {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+        self.0.put(tenant, messages.into_iter().map(posted).collect()).unwrap();
+    }
+}
+
+/// Starts a server that takes webhooks, and returns its URL and the bodies that it gets.
+async fn webhook() -> (String, mpsc::UnboundedReceiver<Value>) {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let (sender, bodies) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            let mut request = Vec::new();
+            while stream.read_buf(&mut request).await.unwrap() > 0 {
+                let text = String::from_utf8_lossy(&request);
+                let body = text.split_once("\r\n\r\n").map(|(_, body)| serde_json::from_str(body));
+                if let Some(Ok(body)) = body {
+                    let _ = sender.send(body);
+                    break;
+                }
+            }
+            let answer = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+            stream.write_all(answer.as_bytes()).await.unwrap();
+        }
+    });
+    (url, bodies)
+}
+
+/// The notifications about new alerts while the payments of the shop fail once.
+async fn first_messages(rules: &str) -> Vec<Value> {
+    let (store, pool) = (Arc::new(MemoryStore::new()), Pool::new(2).unwrap());
+    let clock = Clock::manual((DEPLOYED_S + RUN_S.start) * SECOND_NS);
+    let (url, mut bodies) = webhook().await;
+    let alertmanager = AlertmanagerEnvironment {
+        append: store.clone(),
+        select: store.clone(),
+        documents: Documents::new(Bucket::memory().with_prefix("alerts").unwrap()),
+        clock: clock.clone(),
+        external_url: String::new(),
+        registry: Registry::default(),
+        is_owner: Arc::new(|_| true),
+    };
+    let setup = ConfigFiles::for_webhook(&url).setup().unwrap();
+    let alertmanager = Arc::new(AlertmanagerService::new(alertmanager, setup));
+    alertmanager.for_tenant(&Tenant::single()).ready().await;
+
+    let mut context = Context::with_store(store.clone(), pool.clone());
+    context = context.with(|parts| parts.core.clock = clock.clone());
+    let (limits, registry) = (context.limits().clone(), context.registry().clone());
+    let span_metrics = SpanMetrics::new(store.clone(), limits.clone(), clock.clone(), registry, None);
+    let span_metrics = Arc::new(span_metrics);
+    context = context.with(|parts| parts.services.span_metrics = Some(span_metrics.clone()));
+    let server = api::Server::bind(context).await.unwrap();
+    let (_, address) = *server.addresses().iter().find(|(name, _)| *name == "http").unwrap();
+    tokio::spawn(server.run(std::future::pending()));
+    let sender = DemoSender::new(&format!("http://{address}"), None).unwrap();
+
+    let select = store.clone();
+    let stores = PerSignal::new(|_| -> Arc<dyn Select> { select.clone() });
+    let environment = Environment {
+        engines: Engines::new(stores, limits, pool.clone(), clock.clone()),
+        append: store.clone(),
+        logs: Some(store),
+        sink: Arc::new(Inbox(alertmanager.clone())),
+        external: Arc::new(External { url: "http://trefoil".to_owned(), ..External::default() }),
+        pool,
+        clock: clock.clone(),
+        permits: Semaphore::new(1),
+        resend_ns: MINUTE_NS,
+        outage_tolerance_ns: HOUR_NS,
+        registry: Registry::default(),
+        evidence: 3,
+    };
+    let key = GroupKey {
+        tenant: Tenant::single(),
+        origin: Origin::PrometheusApi,
+        namespace: "demo".to_owned(),
+        name: "shop".to_owned(),
+    };
+    let defaults = GroupDefaults { interval_ns: MINUTE_NS, ambiguous: Ambiguous::PromQl };
+    let group = Arc::new(Group::new(key, parse_group(rules).unwrap(), defaults).unwrap());
+    let mut evaluator = GroupEvaluator::new(Arc::new(environment), group.clone(), None);
+
+    let mut shop = Shop::at(DEPLOYED_S + RUN_S.start);
+    for second in RUN_S.step_by(STEP_S as usize).map(|second| DEPLOYED_S + second) {
+        let mut activity = Activity::default();
+        (second..second + STEP_S).for_each(|second| shop.run_second(second, &mut activity));
+        clock.advance(STEP_S * SECOND_NS);
+        sender.send(&activity, &shop_samples(&shop, second + STEP_S)).await;
+        span_metrics.flush().await;
+        evaluator.evaluate(clock.now_ns()).await;
+        let errors: Vec<_> = group.status().rules.into_iter().filter_map(|rule| rule.error).collect();
+        assert!(errors.is_empty(), "{errors:?}");
+        // Wakes the Alertmanager, which does not know of the simulated time.
+        alertmanager.put(&Tenant::single(), Vec::new()).unwrap();
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    let messages = std::iter::from_fn(|| bodies.try_recv().ok());
+    let is_first = |message: &Value| {
+        ["first notification", "new alerts added"].contains(&message["notification_reason"].as_str().unwrap())
+    };
+    messages.filter(is_first).collect()
+}
+
+#[tokio::test]
+async fn the_failure_rings_once_and_names_its_cause() {
+    let messages = first_messages(RULES).await;
+    let [message] = messages.as_slice() else { panic!("{messages:#?}") };
+    let alerts = message["alerts"].as_array().unwrap();
+    assert_eq!(alerts.len(), 1, "{alerts:#?}");
+    let text = |name: &str| alerts[0]["annotations"][name].as_str().unwrap_or_default();
+    assert!(text("summary").starts_with("payment fails in "), "{alerts:#?}");
+    assert!(text("evidence").contains("\"connection pool exhausted\" is in "), "{alerts:#?}");
+    assert!(text("evidence").contains("a failed trace of "), "{alerts:#?}");
+    assert!(text("evidence_url").contains("connection+pool+exhausted"), "{alerts:#?}");
+
+    let messages = first_messages(&RULES.replace("trefoil_wait_for_cause", "note")).await;
+    assert!(messages.len() >= 3, "{messages:#?}");
+}

@@ -1,0 +1,178 @@
+//! The Alertmanager in this process, and the way of alerts from rules to it and to others.
+
+use crate::cluster::AlertmanagerOwners;
+use crate::ruler::external_url;
+use alertmanager::AlertmanagerService;
+use alertmanager::alert::ServiceFailure;
+use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};
+use anyhow::{Context as _, Result, bail};
+use api::context::SignalStore;
+use base::metrics::Registry;
+use base::{Clock, Reload};
+use bucket::{Bucket, Documents};
+use config::Config;
+use config::alerting::AlertmanagerConfig;
+use model::{Labels, Tenant};
+use rules::alert::AlertMessage;
+use rules::evaluator::AlertSink;
+use rules::notifier::{AlertLabels, Notifier};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Time between two checks whether the configuration file has changed.
+const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Creates the Alertmanager, whose log of notifications is in `logs`.
+///
+/// # Errors
+/// An invalid configuration file or webhook.
+pub fn start(
+    config: &Arc<Config>,
+    logs: &SignalStore,
+    bucket: &Bucket,
+    registry: &Registry,
+    owners: &AlertmanagerOwners,
+) -> Result<Arc<AlertmanagerService>> {
+    let settings = &config.alertmanager;
+    let files = config_files(settings).context("cannot configure the Alertmanager")?;
+    let environment = Environment {
+        append: logs.append.clone(),
+        select: logs.select.clone(),
+        documents: Documents::new(bucket.with_prefix("alerts")?),
+        clock: Clock::System,
+        external_url: match settings.external_url.trim_end_matches('/') {
+            "" => format!("{}/alertmanager", external_url(config)),
+            url => url.to_owned(),
+        },
+        registry: registry.clone(),
+        is_owner: owners.is_owner(),
+    };
+    let setup = files.setup().context("cannot configure the Alertmanager")?;
+    let service = Arc::new(AlertmanagerService::new(environment, setup));
+    owners.serve(&service);
+    if !config.auth_enabled {
+        // Its receivers may know of alerts that no rule reports after this start.
+        service.for_tenant(&Tenant::single());
+    }
+    let (refreshed, interval) = (service.clone(), settings.poll_interval.duration());
+    task::spawn_restarting("alertmanager_refresh", move || refresh(refreshed.clone(), interval));
+    if !settings.fallback_config_file.is_empty() {
+        task::spawn("alertmanager_file", watch_file(service.clone(), settings.clone(), files));
+    }
+    Ok(service)
+}
+
+/// The configuration that the settings name.
+fn config_files(settings: &AlertmanagerConfig) -> Result<ConfigFiles> {
+    Ok(match (settings.webhook_url.reveal(), settings.fallback_config_file.as_str()) {
+        ("", "") => ConfigFiles::without_receiver(),
+        (url, "") => ConfigFiles::for_webhook(url),
+        ("", file) => ConfigFiles::read(Path::new(file))?,
+        _ => bail!("set either alertmanager.webhook_url or alertmanager.fallback_config_file"),
+    })
+}
+
+/// Reads now and then what other servers have changed.
+async fn refresh(service: Arc<AlertmanagerService>, interval: Duration) {
+    loop {
+        tokio::time::sleep(interval.max(Duration::from_secs(1))).await;
+        if let Err(error) = service.refresh().await {
+            tracing::warn!(%error, "cannot look for changed silences");
+        }
+    }
+}
+
+/// Uses the configuration file again whenever it changes. While it is invalid, the last valid one stays.
+async fn watch_file(service: Arc<AlertmanagerService>, settings: AlertmanagerConfig, current: ConfigFiles) {
+    let mut files = Reload::in_force("the configuration of the Alertmanager", current);
+    loop {
+        tokio::time::sleep(FILE_CHECK_INTERVAL).await;
+        let path = settings.fallback_config_file.clone();
+        let read = tokio::task::spawn_blocking(move || ConfigFiles::read(Path::new(&path)));
+        // The task fails only at shutdown.
+        let Ok(read) = read.await else { return };
+        files.update(read, |files| {
+            service.set_fallback(files.setup()?);
+            Ok(())
+        });
+    }
+}
+
+/// Gives the alerts of rules to the Alertmanager of their tenant, and to those outside.
+pub struct AlertDistributor {
+    labels: AlertLabels,
+    service: Arc<AlertmanagerService>,
+    owners: AlertmanagerOwners,
+    notifier: Option<Arc<Notifier>>,
+    /// Whether the log has said that no receiver is configured.
+    has_warned: AtomicBool,
+}
+
+impl AlertDistributor {
+    /// Distributes alerts to `service`, or to that of another node if `owners` says so, and to `notifier`.
+    ///
+    /// # Errors
+    /// Invalid relabeling.
+    pub fn new(
+        config: &Config,
+        service: Arc<AlertmanagerService>,
+        owners: AlertmanagerOwners,
+        notifier: Option<Arc<Notifier>>,
+    ) -> Result<Self> {
+        let labels = AlertLabels::new(config)?;
+        Ok(Self { labels, service, owners, notifier, has_warned: AtomicBool::new(false) })
+    }
+
+    fn warn_without_receiver(&self, tenant: &Tenant) {
+        let has_receiver =
+            self.notifier.is_some() || self.service.for_tenant(tenant).setup().has_integrations();
+        if !has_receiver && !self.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                "alerts fire, but nobody is notified; set alertmanager.webhook_url or alertmanager.fallback_config_file"
+            );
+        }
+    }
+}
+
+impl AlertSink for AlertDistributor {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+        if messages.is_empty() {
+            return;
+        }
+        let prepared = messages.iter().filter_map(|message| self.labels.apply(message.clone()));
+        let alerts: Vec<PostedAlert> = prepared.map(posted).collect();
+        if self.owners.is_owner()(tenant) {
+            if let Err(error) = self.service.put(tenant, alerts) {
+                tracing::error!(%tenant, %error, "the Alertmanager refuses alerts");
+            }
+            self.warn_without_receiver(tenant);
+        } else {
+            task::spawn_job(
+                "alerts_to_owner",
+                self.owners.clone().send(self.service.clone(), tenant.clone(), alerts),
+            );
+        }
+        if let Some(notifier) = &self.notifier {
+            notifier.send(tenant, messages);
+        }
+    }
+}
+
+/// The message of a rule as the Alertmanager takes it.
+pub fn posted(message: AlertMessage) -> PostedAlert {
+    let annotations = message.texts.annotations.iter();
+    PostedAlert {
+        annotations: Labels::from_pairs(annotations.map(|(name, value)| (name.as_str(), value.as_str()))),
+        labels: message.texts.labels,
+        starts_ns: Some(message.starts_ns),
+        ends_ns: Some(message.ends_ns),
+        generator_url: message.generator_url,
+        failure: message.failure.map(|failure| ServiceFailure {
+            service: failure.service,
+            because_of: failure.because_of,
+            waits_for_cause: failure.waits_for_cause,
+        }),
+    }
+}

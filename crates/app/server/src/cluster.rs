@@ -1,0 +1,553 @@
+//! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
+
+mod alerts;
+mod disk_watch;
+mod http;
+mod rules;
+mod service_graph;
+mod shared_limits;
+
+pub use alerts::AlertmanagerOwners;
+pub use http::HttpCluster;
+
+use crate::older_blocks::MissingRows;
+use crate::stores::{StartupProgress, Stores};
+use ::rules::Ruler;
+use ::rules::ruler::{OtherRulers, Ownership};
+use anyhow::{Context as _, Result, bail};
+use api::context::SignalStore;
+use base::metrics::Registry;
+use base::{Clock, Pool};
+use bucket::{Bucket, OtherServers};
+use cluster::Members;
+use cluster::disk_list::DiskList;
+use cluster::gossip::{self, Gossip, MemberMetrics};
+use cluster::handoff::Handoff;
+use cluster::identity::Identity;
+use cluster::join::{JoinAddresses, local_address};
+use cluster::lost_rows::LostRows;
+use cluster::member::{Member, Role, State};
+use cluster::node::{Links, Node};
+use cluster::rpc::{Client, Security, Server, Services};
+use cluster::transport::{NoTransport, Transport};
+use config::Config;
+use disk_watch::DiskWatch;
+use model::{PerSignal, Signal, TenantLimits};
+use spanmetrics::SpanMetrics;
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use store::{Maintains, Phase, disk_id};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+
+/// Time limit for writing all rows to blocks when this node leaves.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Time that the bucket has for the list of disks before this node starts without it.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Longest time between two looks at the health of the cluster while this node waits for it.
+const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Time for which a leaving node still answers clients although it is not ready. Load balancers need a moment to notice.
+const UNREADY_FOR: Duration = Duration::from_secs(2);
+
+/// Time between two looks at the disk of the write-ahead logs.
+const DISK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Time that the other ingesters have for their start before missing ones are reported.
+const COPIES_WARNING: Duration = Duration::from_secs(300);
+
+/// This process among the others, of which there may be none.
+pub struct ClusterNode {
+    members: Members,
+    metrics: MemberMetrics,
+    /// Number of ingesters that should have each row.
+    copies: usize,
+    /// Whether this node and the others know each other; if not, what it waits for.
+    readiness: Readiness,
+    /// `None` for a process without a cluster.
+    network: Option<Network>,
+    /// Disks that may have rows in no block.
+    disks: Arc<DiskList>,
+    /// Folder of the write-ahead logs.
+    wal_directory: PathBuf,
+    /// Set by [`ClusterNode::connect`].
+    stores: OnceLock<Stores>,
+    /// Set by [`ClusterNode::connect`].
+    handoff: OnceLock<Arc<Handoff>>,
+}
+
+/// The cause for which a starting node waits, besides its stores. `None` when it is ready.
+type Readiness = watch::Sender<Option<&'static str>>;
+
+/// Both directions of requests between nodes.
+struct Network {
+    client: Arc<Client>,
+    services: Services,
+    security: Security,
+    gossip: Arc<Gossip>,
+    /// Stops the server.
+    stop: oneshot::Sender<()>,
+    server: JoinHandle<()>,
+}
+
+impl ClusterNode {
+    /// Opens the port for other nodes and joins them, if `config` names any. The node has no tasks until
+    /// [`ClusterNode::run`].
+    ///
+    /// # Errors
+    /// Unusable settings, a port that is taken, or a cluster that this node does not belong to.
+    pub async fn open(config: &Config, bucket: &Bucket, registry: &Registry) -> Result<Self> {
+        let roles = Role::of_target(&config.target)?;
+        let (metrics, copies) = (MemberMetrics::new(registry), config.common.replication_factor);
+        let (name, disk): (Arc<str>, _) = (own_name(config).into(), disk_id::of(&config.wal_directory()));
+        let disks = Arc::new(DiskList::new(bucket.clone(), Clock::System));
+        let kvstore = &config.common.ring.kvstore;
+        if config.memberlist.join_members.is_empty() && !kvstore.is_used() && roles == Role::ALL {
+            let address = format!("127.0.0.1:{}", config.server.http_listen_port);
+            let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
+            find_missing(&disks, &members).await;
+            if let Err(error) = disks.forget_oldest(&members).await {
+                tracing::warn!(%error, "cannot shorten the list of lost disks");
+            }
+            if let Some(lost) = LostRows::of(&members.view()) {
+                tracing::warn!("{lost}");
+            }
+            watch_other_servers(bucket, &members, OtherServers::None);
+            return Ok(Self {
+                members,
+                metrics,
+                // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
+                copies: 1,
+                readiness: Readiness::default(),
+                network: None,
+                disks,
+                wal_directory: config.wal_directory(),
+                stores: OnceLock::new(),
+                handoff: OnceLock::new(),
+            });
+        }
+        check_name(&name)?;
+        if copies == 0 {
+            bail!("common.replication_factor is 0, so no ingester would keep a row; set it to 1, 2, 3 or 5");
+        }
+        // The nodes write to the same catalogues.
+        crate::storage::check_bucket(bucket.check_concurrent_creates()).await?;
+        let security = Security::open(config)?;
+        let join = JoinAddresses::new(&config.memberlist.join_members, &name, bucket)?;
+        let join = join.with_key_value_store(kvstore, &name)?;
+        let server = Server::bind(&listen_addresses(config), security.clone()).await?;
+        let address = own_address(config, &server.addresses(), &join).await?;
+        check_protection(config, &security, &address)?;
+        let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
+        let client = Arc::new(Client::new(security.clone()));
+        let identity = Identity::new(bucket, &config.memberlist.cluster_label)
+            .with_home(Path::new(&config.common.path_prefix));
+        let gossip = Gossip::new(members.clone(), client.clone(), bucket.clone(), identity, join, registry);
+        let services = Services::default();
+        services.add(gossip::OPERATION, gossip.clone());
+        let (stop, stopped) = oneshot::channel::<()>();
+        let server = task::spawn(
+            "cluster_server",
+            server.run(services.clone(), async {
+                let _ = stopped.await;
+            }),
+        );
+        gossip.join().await?;
+        find_missing(&disks, &members).await;
+        watch_other_servers(bucket, &members, OtherServers::Announcing);
+        let network = Network { client, services, security, gossip, stop, server };
+        let readiness = Readiness::new(Some("joining the cluster"));
+        Ok(Self {
+            members,
+            metrics,
+            copies,
+            readiness,
+            network: Some(network),
+            disks,
+            wal_directory: config.wal_directory(),
+            stores: OnceLock::new(),
+            handoff: OnceLock::new(),
+        })
+    }
+
+    /// Whether other nodes get copies of the records in the write-ahead logs.
+    pub fn has_copies(&self) -> bool {
+        self.network.is_some() && self.copies > 1
+    }
+
+    /// Joins `stores` with those of all other nodes. Returns their interfaces for clients, and what keeps rows safe when nodes leave.
+    /// A process without a cluster uses its stores directly.
+    pub fn connect(
+        &self,
+        stores: &Stores,
+        pool: &Pool,
+        registry: &Registry,
+    ) -> (PerSignal<SignalStore>, Arc<Handoff>) {
+        if stores.shared().values().iter().any(|store| store.has_lost_copies()) {
+            self.members.update_own(|own| own.disk = disk_id::replace(&self.wal_directory));
+        }
+        let _ = self.stores.set(stores.clone());
+        let transport: Arc<dyn Transport> = match &self.network {
+            Some(network) => network.client.clone(),
+            None => Arc::new(NoTransport),
+        };
+        let links = Links {
+            transport,
+            members: self.members.clone(),
+            disks: self.disks.clone(),
+            copies: self.copies,
+            is_ingester: self.members.own().roles.contains(&Role::Ingester),
+            pool: pool.clone(),
+            registry: registry.clone(),
+        };
+        let node = Node::new(stores.shared(), links);
+        for store in stores.shared().into_values() {
+            store.set_peers(node.peers());
+            store.set_replicate(node.replicate());
+        }
+        let _ = self.handoff.set(node.handoff());
+        let Some(network) = &self.network else { return (stores.by_signal(), node.handoff()) };
+        for (operation, service) in node.services() {
+            network.services.add(operation, service);
+        }
+        network.services.complete();
+        let by_signal = PerSignal::new(|signal| SignalStore {
+            append: node.append(signal),
+            follow: node.follow(signal),
+            operate: node.operate(signal),
+            ..stores.of(signal)
+        });
+        (by_signal, node.handoff())
+    }
+
+    /// Limits for the requests of clients to this node.
+    pub fn limits(&self, limits: TenantLimits) -> TenantLimits {
+        match self.network {
+            Some(_) => shared_limits::divide(limits, self.members.clone()),
+            None => limits,
+        }
+    }
+
+    /// Name of this process.
+    pub fn name(&self) -> Arc<str> {
+        self.members.own().name.clone()
+    }
+
+    /// Name of this process among the others; `None` without a cluster.
+    pub fn name_in_cluster(&self) -> Option<Arc<str>> {
+        self.network.as_ref().map(|_| self.members.own().name.clone())
+    }
+
+    /// Id of the disk of this process; `None` without a cluster.
+    pub fn disk_in_cluster(&self) -> Option<Arc<str>> {
+        self.network.as_ref().map(|_| self.members.own().disk_id())
+    }
+
+    /// Lets `metrics` pair spans that arrive at different nodes.
+    pub fn join_service_graphs(&self, metrics: SpanMetrics) -> Arc<SpanMetrics> {
+        let Some(network) = &self.network else { return Arc::new(metrics) };
+        let nodes = service_graph::PairingNodes::new(self.members.clone(), network.client.clone());
+        let metrics = Arc::new(metrics.with_meeting_places(Arc::new(nodes)));
+        service_graph::serve(&network.services, metrics.clone());
+        metrics
+    }
+
+    /// Tells which blocks this process merges and deletes: each signal has one compactor.
+    pub fn maintenance(&self) -> Maintains {
+        let members = self.members.clone();
+        match self.network {
+            Some(_) => Arc::new(move |signal| members.owns(Role::Compactor, signal.name())),
+            None => Arc::new(|_| true),
+        }
+    }
+
+    /// Tells which groups of rules this process evaluates: each group has one ruler.
+    pub fn rule_ownership(&self) -> Ownership {
+        let members = self.members.clone();
+        match self.network {
+            Some(_) => Arc::new(move |group| members.owns(Role::Ruler, &format!("{};{group}", group.tenant))),
+            None => Arc::new(|_| true),
+        }
+    }
+
+    /// The rulers of other nodes, which can ask `ruler` from now on; `None` without a cluster.
+    pub fn other_rulers(&self, ruler: &Arc<Ruler>) -> Option<Arc<dyn OtherRulers>> {
+        let network = self.network.as_ref()?;
+        let (members, client) = (self.members.clone(), network.client.clone());
+        Some(Arc::new(rules::RulerPeers::new(members, client, &network.services, ruler.clone())))
+    }
+
+    /// Tells which node runs the Alertmanager of each tenant.
+    pub fn alertmanager_owners(&self) -> AlertmanagerOwners {
+        let network = self.network.as_ref().map(|network| (network.client.clone(), network.services.clone()));
+        AlertmanagerOwners::new(self.members.clone(), network)
+    }
+
+    /// Lets other nodes pass requests of clients to `server`.
+    pub fn serve_http(&self, server: &api::Server) {
+        if let Some(network) = &self.network {
+            network.services.set_http(server.http_router());
+        }
+    }
+
+    /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
+    pub fn http_cluster(&self, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
+        let handoff = self.handoff.get().cloned();
+        let readiness = self.readiness.subscribe();
+        HttpCluster::new(self.members.clone(), readiness, handoff, older_blocks, self.network.as_ref())
+    }
+
+    /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,
+    /// with the reason.
+    pub async fn run(&self, mut startup: StartupProgress, handoff: &Handoff) -> base::Error {
+        let activating = async {
+            while startup.phase() != Phase::Ready {
+                if !startup.changed().await {
+                    // The stores are gone, because the process ends.
+                    return;
+                }
+            }
+            self.members.update_own(|own| own.state = State::Active);
+            self.metrics.update(&self.members.view());
+            if let Some(network) = &self.network {
+                network.gossip.announce().await;
+            }
+        };
+        let background = async {
+            activating.await;
+            let serving = async {
+                if self.network.is_some() {
+                    self.wait_for_others(handoff).await;
+                    self.members.update_own(|own| own.is_ready = true);
+                    self.readiness.send_replace(None);
+                    tokio::join!(self.watch_disk(), self.warn_of_missing_copies());
+                }
+            };
+            tokio::join!(handoff.run(), serving, self.metrics.show_health(handoff.watch_health()));
+            std::future::pending::<base::Error>().await
+        };
+        tokio::select! {
+            error = self.gossip() => error,
+            error = background => error,
+        }
+    }
+
+    /// Exchanges records with other members. Returns only when this process must stop, with the reason.
+    async fn gossip(&self) -> base::Error {
+        match &self.network {
+            Some(network) => network.gossip.clone().run().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Waits until this node can serve clients. One with rows also waits until the cluster is healthy, so that whoever replaces nodes
+    /// one after the other waits for each. If no other one serves, it does not wait.
+    async fn wait_for_others(&self, handoff: &Handoff) {
+        self.wait_for_ingester().await;
+        if !self.members.own().roles.contains(&Role::Ingester) {
+            return;
+        }
+        self.readiness.send_replace(Some("waiting until rows of other nodes are safe; see /cluster/status"));
+        let mut health = handoff.watch_health();
+        while health.borrow_and_update().is_changing() && self.is_served_by_others() {
+            let _ = tokio::time::timeout(HEALTH_INTERVAL, health.changed()).await;
+        }
+    }
+
+    /// Whether clients are sent to another ingester.
+    fn is_served_by_others(&self) -> bool {
+        let view = self.members.view();
+        view.ingesters().any(|status| {
+            let member = &status.member;
+            let serves = member.is_ready || !member.reports();
+            !view.is_own(&member.name) && status.is_healthy && member.is_active_ingester() && serves
+        })
+    }
+
+    /// Waits until pushes can be stored, if this node receives any.
+    async fn wait_for_ingester(&self) {
+        let needs_ingesters = [Role::Distributor, Role::Querier, Role::Ruler];
+        if self.members.own().roles.iter().any(|role| needs_ingesters.contains(role)) {
+            self.readiness.send_replace(Some("waiting for an ingester"));
+            // The sender lives as long as `self`.
+            let _ = self.members.watch().wait_for(|view| !view.ring().names().is_empty()).await;
+        }
+    }
+
+    /// Warns once if there are fewer ingesters than each row should have copies.
+    async fn warn_of_missing_copies(&self) {
+        tokio::time::sleep(COPIES_WARNING).await;
+        let (view, copies) = (self.members.view(), self.copies);
+        let ingesters = view.ingesters().count();
+        if !view.is_alone() && ingesters < copies {
+            tracing::warn!(
+                ingesters,
+                "common.replication_factor is {copies}, but there are fewer ingesters, and each has every row; start more, or \
+                 reduce the factor"
+            );
+        }
+    }
+
+    /// Tells the others to send no new rows while the disk is full or slow. Runs until it is dropped.
+    async fn watch_disk(&self) {
+        let Some(stores) = self.stores.get() else { return };
+        let mut watches = Signal::ALL.map(|_| DiskWatch::default());
+        loop {
+            tokio::time::sleep(DISK_INTERVAL).await;
+            let usages = stores.shared().into_values().map(|store| store.disk_usage());
+            // Each watch has to see each check.
+            let reasons = watches.iter_mut().zip(usages).map(|(watch, usage)| watch.check(usage));
+            let reason = reasons.collect::<Vec<_>>().into_iter().flatten().next();
+            if self.members.own().read_only != reason.is_some() {
+                self.members.update_own(|own| own.read_only = reason.is_some());
+                match reason {
+                    Some(reason) => tracing::warn!(reason, "this node takes no new rows; others take them"),
+                    None => tracing::info!("this node takes new rows again"),
+                }
+            }
+        }
+    }
+
+    /// Tells the others that this node leaves, so that they send it no more rows, and writes its rows to blocks. A process without
+    /// others does that if `writes_rows`.
+    pub async fn leave(&self, handoff: &Handoff, writes_rows: bool) {
+        let leaving = async {
+            match &self.network {
+                Some(network) => {
+                    self.readiness.send_replace(Some("leaving the cluster"));
+                    network.gossip.leave().await;
+                    tokio::join!(handoff.leave(), tokio::time::sleep(UNREADY_FOR));
+                    network.gossip.leave().await;
+                }
+                None if writes_rows => {
+                    self.members.update_own(|own| own.state = State::Leaving);
+                    handoff.leave().await;
+                }
+                None => {}
+            }
+        };
+        tokio::select! {
+            left = tokio::time::timeout(LEAVE_TIMEOUT, leaving) => if left.is_err() {
+                tracing::warn!(timeout = ?LEAVE_TIMEOUT, "some rows are in no block yet; they are safe on this disk and in the copies of others");
+            },
+            // The others must hear of this node until it has written its rows.
+            _ = self.gossip() => {}
+            () = crate::stop_signal::stop_signal() => tracing::warn!("stopping at once; some rows are in no block yet"),
+        }
+    }
+
+    /// Stops answering other nodes.
+    pub async fn stop(self) {
+        if let Some(network) = self.network {
+            let _ = network.stop.send(());
+            let _ = network.server.await;
+        }
+    }
+}
+
+/// Tells `bucket` who else uses it: the `expected` servers, unless there are older nodes, or disks of servers that are no members.
+fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
+    let members = members.clone();
+    bucket.set_other_servers(move || match members.view().all_announce_changes() {
+        true => expected,
+        false => OtherServers::Unknown,
+    });
+}
+
+/// Finds out which ingesters have rows in no block, before this node answers queries.
+async fn find_missing(disks: &DiskList, members: &Members) {
+    match tokio::time::timeout(LIST_TIMEOUT, disks.find_missing(members)).await {
+        // The stores of this node read the catalogue later.
+        Ok(Ok(found)) => found.removed.iter().for_each(|member| members.release(&member.name, &member.disk)),
+        Ok(Err(error)) => {
+            tracing::warn!(%error, "cannot read which ingesters may have rows in no block; will try again")
+        }
+        Err(_) => tracing::warn!(
+            "the bucket does not tell yet which ingesters may have rows in no block; will ask again"
+        ),
+    }
+}
+
+fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>, disk: Arc<str>) -> Member {
+    let now_ns = Clock::System.now_ns();
+    Member {
+        incarnation: u64::try_from(now_ns).unwrap_or(0),
+        zone: config.common.ring.instance_availability_zone.clone(),
+        registered_ns: now_ns,
+        disk,
+        ..Member::new(&name, &address, roles)
+    }
+}
+
+/// The configured name, or the host name.
+fn own_name(config: &Config) -> String {
+    match config.common.ring.instance_id.as_str() {
+        "" => rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        name => name.to_owned(),
+    }
+}
+
+/// Refuses names that cannot be part of an object's name.
+fn check_name(name: &str) -> Result<()> {
+    let is_valid = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
+    if name.is_empty() || name.len() > 253 || name.starts_with('.') || !name.chars().all(is_valid) {
+        bail!(
+            "{name:?} cannot be the name of a node; set common.ring.instance_id to letters, digits, '-', '_' and '.'"
+        );
+    }
+    Ok(())
+}
+
+/// Addresses on which other nodes are answered: first the one for all requests, then the one for starting nodes.
+fn listen_addresses(config: &Config) -> [String; 2] {
+    let server = &config.server;
+    let given = [&server.grpc_listen_address, &server.http_listen_address];
+    let host = given.into_iter().find(|host| !host.is_empty()).map_or("0.0.0.0", String::as_str);
+    [server.grpc_listen_port, config.memberlist.bind_port].map(|port| format!("{host}:{port}"))
+}
+
+/// Address at which other nodes reach this one.
+async fn own_address(config: &Config, bound: &[SocketAddr], join: &JoinAddresses) -> Result<String> {
+    let bound = bound.first().context("the port for other nodes is closed")?;
+    let port = match config.common.ring.instance_port {
+        0 => bound.port(),
+        port => port,
+    };
+    let given = [&config.common.ring.instance_addr, &config.common.instance_addr];
+    if let Some(host) = given.into_iter().find(|host| !host.is_empty()) {
+        let is_plain_ipv6 = host.parse::<IpAddr>().is_ok_and(|address| address.is_ipv6());
+        return Ok(if is_plain_ipv6 { format!("[{host}]:{port}") } else { format!("{host}:{port}") });
+    }
+    let ip = match bound.ip() {
+        ip if ip.is_unspecified() => local_address(join.resolve_names().await.addresses.iter()),
+        ip => ip,
+    };
+    Ok(SocketAddr::new(ip, port).to_string())
+}
+
+/// Warns when strangers could send requests as a node. Refuses it where clients need a certificate or a token.
+fn check_protection(config: &Config, security: &Security, address: &str) -> Result<()> {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    let is_loopback = host == "localhost"
+        || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+    if security.is_protected() || is_loopback {
+        return Ok(());
+    }
+    if config.server.http_tls_config.client_auth_type == "RequireAndVerifyClientCert"
+        || config.trefoil.require_token
+    {
+        bail!(
+            "clients need a certificate or a token, but requests between nodes are not protected; set trefoil.cluster_secret to the same \
+             secret on all nodes"
+        );
+    }
+    tracing::warn!(
+        "requests between nodes are not protected: whoever reaches server.grpc_listen_port can read and write all data; set \
+         trefoil.cluster_secret"
+    );
+    Ok(())
+}

@@ -1,0 +1,157 @@
+//! The cluster for the HTTP API: ring pages, and requests that another member answers.
+
+use super::Network;
+use crate::older_blocks::MissingRows;
+use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
+use cluster::Members;
+use cluster::gossip::Gossip;
+use cluster::handoff::Handoff;
+use cluster::lost_rows::LostRows;
+use cluster::member::{Member, Role, State};
+use cluster::membership::MemberStatus;
+use cluster::ring::TOKENS;
+use cluster::rpc::{Forwarder, is_refused};
+use futures_util::future::BoxFuture;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// Members, and connections for the requests of clients.
+pub struct HttpCluster {
+    members: Members,
+    own_roles: Vec<Role>,
+    readiness: watch::Receiver<Option<&'static str>>,
+    handoff: Option<Arc<Handoff>>,
+    older_blocks: Option<Arc<MissingRows>>,
+    network: Option<(Forwarder, Arc<Gossip>)>,
+}
+
+impl HttpCluster {
+    /// `network` is `None` for a process without a cluster.
+    pub(super) fn new(
+        members: Members,
+        readiness: watch::Receiver<Option<&'static str>>,
+        handoff: Option<Arc<Handoff>>,
+        older_blocks: Option<Arc<MissingRows>>,
+        network: Option<&Network>,
+    ) -> Self {
+        let own_roles = members.own().roles.clone();
+        let network =
+            network.map(|network| (Forwarder::new(network.security.clone()), network.gossip.clone()));
+        Self { members, own_roles, readiness, handoff, older_blocks, network }
+    }
+
+    /// Lets the first of `members` answer that is reached.
+    async fn forward_to(&self, members: Vec<Arc<Member>>, role: Role, mut request: Request) -> Response {
+        let Some((forwarder, _)) = &self.network else { return no_member(role) };
+        for member in members {
+            match forwarder.forward(&member.address, request).await {
+                Ok(response) => return response,
+                Err(unsent) => {
+                    tracing::debug!(member = %member.name, error = %unsent.error, "cannot pass a request on");
+                    if is_refused(&unsent.error) {
+                        self.members.suspect(&member.name);
+                    }
+                    match unsent.request {
+                        Some(unsent) => request = unsent,
+                        // The member may have got it, and a push must not fail in silence.
+                        None => return no_member(role),
+                    }
+                }
+            }
+        }
+        no_member(role)
+    }
+}
+
+impl Cluster for HttpCluster {
+    fn ready(&self) -> base::Result<()> {
+        self.readiness.borrow().map_or(Ok(()), |waits_for| Err(base::Error::unavailable(waits_for)))
+    }
+
+    fn has_role(&self, role: Role) -> bool {
+        self.own_roles.contains(&role)
+    }
+
+    fn forward(&self, role: Role, request: Request) -> BoxFuture<'_, Response> {
+        Box::pin(self.forward_to(self.members.with_role(role), role, request))
+    }
+
+    fn is_alone(&self) -> bool {
+        self.network.is_none()
+    }
+
+    fn owns(&self, role: Role, work: &str) -> bool {
+        self.members.owns(role, work)
+    }
+
+    fn forward_to_owner(&self, role: Role, work: String, request: Request) -> BoxFuture<'_, Response> {
+        let owner = self.members.owner(role, &work);
+        Box::pin(self.forward_to(owner.into_iter().collect(), role, request))
+    }
+
+    fn members(&self) -> Vec<MemberInfo> {
+        let view = self.members.view();
+        let info = |status: &MemberStatus| {
+            let member = &status.member;
+            let tokens = view.ring().tokens_of(&member.name);
+            MemberInfo {
+                name: member.name.to_string(),
+                state: match member.state {
+                    _ if !status.is_healthy => "UNHEALTHY",
+                    State::Joining => "JOINING",
+                    State::Active => "ACTIVE",
+                    State::Leaving => "LEAVING",
+                },
+                address: member.address.clone(),
+                zone: member.zone.clone(),
+                roles: member.roles.clone(),
+                is_read_only: member.read_only,
+                registered_ns: member.registered_ns,
+                heard_ns: status.heard_ns,
+                share: tokens.len() as f64 / TOKENS as f64,
+                tokens,
+            }
+        };
+        view.members().iter().map(info).collect()
+    }
+
+    fn join_addresses(&self) -> Vec<JoinAddressInfo> {
+        let contacts = self.network.iter().flat_map(|(_, gossip)| gossip.contacts());
+        let info = |(address, contact): (String, cluster::gossip::Contact)| JoinAddressInfo {
+            address,
+            answer: contact.answer.map(|name| name.to_string()),
+            at_ns: contact.at_ns,
+        };
+        contacts.map(info).collect()
+    }
+
+    fn forget(&self, name: &str) {
+        self.members.forget(name);
+    }
+
+    fn health(&self) -> BoxFuture<'_, ClusterHealth> {
+        Box::pin(async move {
+            let Some(handoff) = &self.handoff else { return ClusterHealth::default() };
+            let problems = handoff.health().await.problems.iter().map(ToString::to_string).collect();
+            let view = self.members.view();
+            let mut notes = Vec::new();
+            if handoff.copies() <= 1 || view.ingester_count() <= 1 {
+                notes.push("rows that are in no block yet are on the disk of a single ingester".to_owned());
+            }
+            if self.network.is_none() {
+                notes.extend(LostRows::of(&view).map(|lost| lost.to_string()));
+            }
+            notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
+            ClusterHealth { problems, notes }
+        })
+    }
+
+    fn confirm_loss(&self, name: Option<String>) -> BoxFuture<'_, base::Result<bool>> {
+        Box::pin(async move {
+            match &self.handoff {
+                Some(handoff) => handoff.confirm_loss(name.as_deref()).await,
+                None => Ok(false),
+            }
+        })
+    }
+}

@@ -1,0 +1,68 @@
+//! The server's configuration that a command line names.
+
+use anyhow::{Context as _, Result};
+use migrate::{LoadedConfig, Sources};
+use std::path::PathBuf;
+
+/// The file of a server's configuration, and the settings that the command line overrides.
+#[derive(Clone, Debug, Default)]
+pub struct ConfigSource {
+    /// Configuration file; `None` for the defaults.
+    pub config_file: Option<PathBuf>,
+    /// Whether environment variables are replaced in the file.
+    pub expand_env: bool,
+    /// Overrides `server.http_listen_port`.
+    pub port: Option<u16>,
+    /// Overrides `common.path_prefix`.
+    pub data: Option<PathBuf>,
+    /// Overrides `target`.
+    pub target: Option<String>,
+    /// Further settings, as `KEY=VALUE`.
+    pub set: Vec<String>,
+    /// Keys that flags of Loki have set.
+    pub loki_flags: Vec<String>,
+}
+
+impl ConfigSource {
+    /// Loads the configuration.
+    ///
+    /// # Errors
+    /// The errors of [`migrate::load`], and jobs or servers that cannot be used.
+    pub fn load(&self) -> Result<LoadedConfig> {
+        let mut loaded = migrate::load(Sources {
+            file: self.config_file.as_deref(),
+            expand_env: self.expand_env,
+            set: &self.set,
+            flags: &self.loki_flags,
+        })?;
+        let config = &mut loaded.config;
+        scrape::Scraper::check(&config.global, &config.scrape_configs).context("invalid configuration")?;
+        forward::check(&config.global, &config.remote_write).context("invalid configuration")?;
+        auth::token::check_hashes(&config.trefoil.basic_auth_users).context("invalid configuration")?;
+        for (at, consumer) in config.kafka_consumers.iter().enumerate() {
+            kafka::Consumer::check(consumer)
+                .with_context(|| format!("invalid configuration: kafka_consumers[{at}]"))?;
+        }
+        api::reports::check(config).context("invalid configuration")?;
+        if let Some(port) = self.port {
+            config.server.http_listen_port = port;
+        }
+        if let Some(data) = &self.data {
+            config.common.path_prefix = data.to_string_lossy().into_owned();
+        }
+        if let Some(target) = &self.target {
+            config.target.clone_from(target);
+        }
+        config::Role::of_target(&config.target)?;
+        let trefoil = &mut config.trefoil;
+        for (secret, variable) in [
+            (&mut trefoil.cluster_secret, "TREFOIL_CLUSTER_SECRET"),
+            (&mut trefoil.previous_cluster_secret, "TREFOIL_PREVIOUS_CLUSTER_SECRET"),
+        ] {
+            if secret.reveal().is_empty() {
+                *secret = config::Secret::new(std::env::var(variable).unwrap_or_default());
+            }
+        }
+        Ok(loaded)
+    }
+}

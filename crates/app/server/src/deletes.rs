@@ -1,0 +1,50 @@
+//! Deletion of chosen rows in this process.
+
+use anyhow::Result;
+use api::context::SignalStore;
+use base::{Clock, Pool};
+use bucket::Bucket;
+use config::Config;
+use model::{PerSignal, Signal, Tenant, TenantLimits};
+use retention::deletes::worker::{self, WorkerConfig};
+use retention::deletes::{DeleteRequests, VisibleRows};
+use std::sync::Arc;
+use store::Maintains;
+
+/// Mode of tenants whose rows are removed from storage.
+const DELETES: &str = "filter-and-delete";
+
+/// Hides the rows of delete requests in all stores, and removes them from storage when they are due.
+///
+/// # Errors
+/// Errors of [`DeleteRequests::new`].
+pub fn start(
+    config: &Config,
+    stores: &mut PerSignal<SignalStore>,
+    bucket: &Bucket,
+    limits: &TenantLimits,
+    pool: &Pool,
+    maintains: Maintains,
+) -> Result<Arc<DeleteRequests>> {
+    let operate = stores.as_ref().map(|store| store.operate.clone());
+    let requests = Arc::new(DeleteRequests::new(bucket, Clock::System)?.with_stores(operate.clone()));
+    for signal in Signal::ALL {
+        // The requests hold the stores.
+        let requests = Arc::downgrade(&requests);
+        let times = move |tenant: &Tenant| {
+            requests.upgrade().map_or(Ok(Vec::new()), |requests| requests.separation_times(signal, tenant))
+        };
+        operate[signal].keep_separate(Arc::new(times));
+    }
+    for store in stores.values_mut() {
+        store.select = Arc::new(VisibleRows::new(store.select.clone(), requests.clone(), pool.clone()));
+    }
+    let limits = limits.clone();
+    let worker = WorkerConfig {
+        cancel_period_ns: config.compactor.delete_request_cancel_period.ns(),
+        is_active: maintains,
+        deletes: Box::new(move |tenant| limits(tenant).deletion_mode == DELETES),
+    };
+    task::spawn("deletes", worker::run(requests.clone(), operate, worker));
+    Ok(requests)
+}

@@ -1,0 +1,61 @@
+//! Alerts that begin to fire ask agents for their detail.
+
+use base::unit::MS_NS;
+use base::{Clock, ErrorKind};
+use fleet::detail::{ALERT_ANNOTATION, DetailRequests, RANGE_MS, for_alert};
+use model::Tenant;
+use rules::alert::AlertMessage;
+use rules::evaluator::AlertSink;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use wire::agents::DetailOrigin;
+
+/// Evaluations whose alerts wait for the bucket. Those of others ask when they are sent again.
+const WAITING_MAX: usize = 256;
+
+/// Passes alerts on to `next`, and asks for the detail of new ones.
+pub struct DetailOfAlerts<S> {
+    requests: Arc<DetailRequests>,
+    waiting: Arc<Semaphore>,
+    next: S,
+}
+
+impl<S> DetailOfAlerts<S> {
+    pub fn new(requests: Arc<DetailRequests>, next: S) -> Self {
+        Self { requests, waiting: Arc::new(Semaphore::new(WAITING_MAX)), next }
+    }
+}
+
+impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+        let now_ns = Clock::System.now_ns();
+        // Messages about an alert are repeated while it fires, and find the request of the first.
+        let is_new =
+            |alert: &&AlertMessage| alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS;
+        let wanted = messages.iter().filter(is_new).filter_map(|alert| {
+            let annotation =
+                alert.texts.annotations.iter().find(|(name, _)| name.as_str() == ALERT_ANNOTATION);
+            for_alert(&alert.texts.labels, annotation.map(|(_, text)| text.as_str()), alert.starts_ns)
+        });
+        let wanted: BTreeSet<_> = wanted.collect();
+        self.next.send(tenant, messages);
+        let permit = self.waiting.clone().try_acquire_owned();
+        let Some(permit) = permit.ok().filter(|_| !wanted.is_empty()) else { return };
+        let (requests, tenant) = (self.requests.clone(), tenant.clone());
+        task::spawn_job("detail_of_alerts", async move {
+            let _permit = permit;
+            for (selector, range) in wanted {
+                let Err(error) = requests.ask(&tenant, &selector, range, DetailOrigin::Alert).await else {
+                    continue;
+                };
+                if error.kind() != ErrorKind::Missing {
+                    tracing::warn!(%tenant, %selector, %error, "cannot ask for the detail of an alert");
+                }
+                if error.kind() != ErrorKind::Invalid {
+                    break;
+                }
+            }
+        });
+    }
+}

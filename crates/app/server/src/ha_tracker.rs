@@ -1,0 +1,93 @@
+//! Saves which of several Prometheus servers with the same targets was chosen, and shares it with other nodes.
+
+use base::{Error, Result};
+use bucket::{Bucket, Documents};
+use config::Config;
+use ingest::AdmissionState;
+use ingest::samples::{Election, HaTracker};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Name of the document with all choices.
+const DOCUMENT: &str = "elections";
+
+/// Time that the bucket may take at startup. Without the saved choices, the first server of each group that sends is chosen.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Creates the state of admission with the saved choices, and goes on to exchange them with other nodes.
+///
+/// # Errors
+/// Only for a faulty program.
+pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionState>> {
+    let config = &config.distributor.ha_tracker;
+    let tracker = HaTracker::new(config.ha_tracker_failover_timeout.ns());
+    let admission = Arc::new(AdmissionState::new(tracker));
+    if config.enable_ha_tracker {
+        let documents = Documents::unwatched(bucket.with_prefix("ha-tracker")?);
+        let interval = config.ha_tracker_update_timeout.duration().max(Duration::from_secs(1));
+        let first = exchange(&admission, &documents, interval);
+        match tokio::time::timeout(START_TIMEOUT, first).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => tracing::warn!(%error, "cannot read which Prometheus servers were chosen"),
+            Err(_) => tracing::warn!("the bucket does not tell in time which Prometheus servers were chosen"),
+        }
+        let shared = admission.clone();
+        task::spawn_restarting("ha_tracker", move || {
+            synchronize(shared.clone(), documents.clone(), interval)
+        });
+    }
+    Ok(admission)
+}
+
+/// Exchanges choices again and again, once there are any.
+async fn synchronize(admission: Arc<AdmissionState>, documents: Documents, interval: Duration) {
+    let mut last_error = None;
+    loop {
+        tokio::time::sleep(interval).await;
+        if admission.ha_tracker.elections().is_empty() {
+            continue;
+        }
+        match exchange(&admission, &documents, interval).await {
+            Ok(()) => last_error = None,
+            Err(error) => {
+                let error = error.to_string();
+                if last_error.as_ref() != Some(&error) {
+                    tracing::warn!(%error, "cannot share which Prometheus servers were chosen");
+                    last_error = Some(error);
+                }
+            }
+        }
+    }
+}
+
+/// Takes over the saved choices, and saves those that they lack.
+async fn exchange(admission: &AdmissionState, documents: &Documents, interval: Duration) -> Result<()> {
+    let document = documents.read(DOCUMENT).await?;
+    let (version, saved) = match &document {
+        Some(document) => (document.version, parse(&document.content)?),
+        None => (0, Vec::new()),
+    };
+    admission.ha_tracker.merge(&saved);
+    let elections = admission.ha_tracker.elections();
+    // Other nodes only need to know that a server is not silent, so half an interval more or less is no news.
+    let half_ms = interval.as_millis() as i64 / 2;
+    let is_known = |election: &Election| {
+        saved.iter().any(|other| {
+            (&other.tenant, &other.cluster, &other.replica)
+                == (&election.tenant, &election.cluster, &election.replica)
+                && election.received_ms - other.received_ms < half_ms
+        })
+    };
+    if elections.iter().all(is_known) {
+        return Ok(());
+    }
+    let content = serde_json::to_vec(&elections)
+        .map_err(|error| Error::bug("cannot write the choices").with_source(error))?;
+    // Another node was faster: its choices are read next time.
+    documents.replace(DOCUMENT, version, &content).await.map(drop)
+}
+
+fn parse(content: &[u8]) -> Result<Vec<Election>> {
+    serde_json::from_slice(content)
+        .map_err(|error| Error::corrupt(format!("the document {DOCUMENT} is damaged")).with_source(error))
+}

@@ -1,0 +1,147 @@
+//! `trefoil open`: a server for the file of an incident. Anybody may have made the file, so the server has only stores and dashboards:
+//! no rules, receivers, scrapes or mail, and no configuration of this machine. It listens on this machine, and refuses changes.
+
+use crate::stop_signal::stop_signal;
+use crate::stores::Stores;
+use anyhow::{Context as _, Result, bail};
+use api::cluster::SingleProcess;
+use api::context::{Access, ContextParts, Core, Incidents, Services};
+use base::metrics::Registry;
+use base::{Clock, Pool};
+use bucket::{Bucket, Documents};
+use bytes::Bytes;
+use config::Config;
+use dashboards::DashboardStore;
+use incident::{FILE_BYTES_MAX, IncidentFile, Manifest};
+use model::{BoxFuture, Signal, Tenant};
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::Arc;
+use store::{Phase, SharedResources};
+use tempfile::TempDir;
+
+/// Encodes the blocks of files.
+pub const ENCODER: incident::BlockEncoder =
+    |tenant, signal, streams, received_ns| Ok(store::block::build(tenant, signal, streams, received_ns)?.1);
+
+/// A server for one incident file.
+pub struct IncidentViewer {
+    http: api::Server,
+    stores: Stores,
+    manifest: Arc<Manifest>,
+    /// Removed when the viewer ends.
+    _data: TempDir,
+}
+
+impl IncidentViewer {
+    /// Loads `file` and binds `port` of this host, or a free one.
+    ///
+    /// # Errors
+    /// A file that is damaged or too large, and a port that is taken.
+    pub fn open(file: &Path, port: Option<u16>) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(open(file, port))
+    }
+
+    /// Description of the incident.
+    pub fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    /// Address of the UI's first page for the incident.
+    pub fn url(&self) -> String {
+        format!(
+            "{}/ui/home?from={}&to={}",
+            self.http.local_url(),
+            self.manifest.start_ms,
+            self.manifest.end_ms
+        )
+    }
+
+    /// Serves until [`stop_signal`].
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let Self { http, stores, _data, .. } = self;
+            http.run(stop_signal()).await;
+            stores.shutdown().await;
+        })
+    }
+}
+
+async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
+    // Rows stay in memory, so that no copy is left on the disk.
+    let bucket = Bucket::memory();
+    let manifest = load(file, &bucket).await;
+    let manifest = Arc::new(manifest.with_context(|| format!("cannot open {}", file.display()))?);
+    let data = tempfile::Builder::new().prefix("trefoil-open-").tempdir()?;
+    let config = Arc::new(config(data.path(), port));
+    let (pool, registry) = (Pool::new(config.trefoil.threads)?, Registry::default());
+    let limits = config.limits_config.clone().fixed();
+    let shared = SharedResources::new(
+        config.clone(),
+        bucket.clone(),
+        limits,
+        Clock::System,
+        registry.clone(),
+        pool.clone(),
+    );
+    let stores = Stores::open(&shared.with_maintenance(Arc::new(|_| false))).await?;
+    wait_until_ready(&stores).await?;
+    // Queries without times are about the incident.
+    let clock = Clock::manual(manifest.range().end_ns);
+    let context = api::Context::new(ContextParts {
+        core: Core { registry, clock, ..Core::new(config, stores.by_signal(), pool) },
+        access: Access::default(),
+        services: Services {
+            dashboards: Some(DashboardStore::new(Documents::new(bucket.with_prefix("web")?), "")),
+            incidents: Incidents { encoder: Some(ENCODER), opened: Some(manifest.clone()) },
+            ..Services::default()
+        },
+        cluster: Arc::new(SingleProcess),
+        process: Arc::default(),
+    });
+    Ok(IncidentViewer { http: api::Server::bind(context).await?, stores, manifest, _data: data })
+}
+
+/// Checks the whole file, and puts its blocks and documents into `bucket`.
+async fn load(path: &Path, bucket: &Bucket) -> Result<Manifest> {
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        bail!("it has more than {} MiB, which no file of an incident has", FILE_BYTES_MAX >> 20);
+    }
+    let IncidentFile { mut manifest, blocks, documents } = IncidentFile::decode(&Bytes::from(bytes))?;
+    let tenant = Tenant::single();
+    let blocks = store::import_blocks(bucket, &tenant, &blocks).await?;
+    let rows = |signal| blocks.iter().filter(|block| block.signal == signal).map(|block| block.rows).sum();
+    (manifest.lines, manifest.samples, manifest.spans) =
+        (rows(Signal::Line), rows(Signal::Sample), rows(Signal::Span));
+    let store = Documents::new(bucket.with_prefix("web")?);
+    for document in documents {
+        store.replace(&format!("{tenant}/{}", document.name), 0, &document.content).await?;
+    }
+    Ok(manifest)
+}
+
+fn config(data: &Path, port: Option<u16>) -> Config {
+    let mut config = Config { auth_enabled: false, ..Config::default() };
+    config.common.path_prefix = data.display().to_string();
+    let server = &mut config.server;
+    server.http_listen_address = "127.0.0.1".to_owned();
+    server.http_listen_port = port.unwrap_or(0);
+    (server.otlp_http_port, server.otlp_grpc_port, server.grpc_listen_port) = (0, 0, 0);
+    // The file is bounded, and whoever made it may have had wider limits.
+    config.limits_config.max_query_length = base::unit::Period(0);
+    config.limits_config.max_search_duration = base::unit::Period(0);
+    config
+}
+
+async fn wait_until_ready(stores: &Stores) -> Result<()> {
+    let mut progress = stores.startup_progress();
+    loop {
+        match progress.phase() {
+            Phase::Ready => return Ok(()),
+            Phase::Opening | Phase::Replaying { .. } if progress.changed().await => {}
+            phase => bail!("the stores did not start: {phase:?}"),
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Rules and boards from objects of Kubernetes: PrometheusRule, and ConfigMaps with dashboards. Each node follows them by itself, as it
+//! does files.
+
+use anyhow::{Context as _, Result};
+use base::metrics::{Metric, Registry};
+use bytes::Bytes;
+use config::kubernetes::KubernetesObjectsConfig;
+use dashboards::ProvisionedDashboards;
+use discovery::{KubernetesApi, SelectedObjects};
+use model::Tenant;
+use rules::Ruler;
+use rules::operator::ObjectRules;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Pause after a change, because changes come in groups.
+const CHANGE_PAUSE: Duration = Duration::from_millis(500);
+/// Most bytes of all boards together.
+const DASHBOARD_BYTES_MAX: usize = 128 << 20;
+
+static REJECTED: Metric = Metric::gauge(
+    "trefoil_kubernetes_rejected_objects",
+    "Objects of Kubernetes that cannot be used. A list that fails counts as one.",
+    &["kind"],
+);
+
+/// The cluster whose objects are followed.
+#[derive(Clone)]
+pub struct ClusterObjects {
+    config: KubernetesObjectsConfig,
+    api: KubernetesApi,
+    tenant: Tenant,
+    registry: Registry,
+}
+
+impl ClusterObjects {
+    /// `None` if no objects are asked for. Sends no request.
+    ///
+    /// # Errors
+    /// An invalid tenant, and no cluster.
+    pub fn new(config: &KubernetesObjectsConfig, registry: &Registry) -> Result<Option<Self>> {
+        if !config.rules.enabled && !config.dashboards.enabled {
+            return Ok(None);
+        }
+        let api = KubernetesApi::new(&config.cluster()).context("trefoil.kubernetes")?;
+        let tenant = match config.tenant.as_str() {
+            "" => Tenant::single(),
+            name => Tenant::new(name).context("trefoil.kubernetes.tenant")?,
+        };
+        Ok(Some(Self { config: config.clone(), api, tenant, registry: registry.clone() }))
+    }
+
+    /// Gives the groups of PrometheusRule objects to `ruler` whenever they change, if they are asked for.
+    pub async fn follow_rules(self, ruler: Arc<Ruler>) {
+        if !self.config.rules.enabled {
+            return;
+        }
+        let (kind, selection) =
+            (("monitoring.coreos.com/v1", "prometheusrules"), self.config.rules.selection());
+        let objects = SelectedObjects::start(&self.api, kind, selection, |object| {
+            rules::operator::parse(&object["spec"])
+        });
+        let mut known = ObjectRules::default();
+        self.follow("PrometheusRule", objects, |objects, errors| {
+            let all = objects.all();
+            let mut parsed = Vec::new();
+            for object in &all {
+                let name = format!("{}/{}", object.namespace, object.name);
+                errors.extend(object.content.clone().err().map(|error| (name.clone(), error)));
+                parsed.push((name, object.content.as_deref().ok()));
+            }
+            known.apply(&ruler, &self.tenant, parsed);
+        })
+        .await;
+    }
+
+    /// Gives the dashboards in ConfigMaps to `boards` whenever they change, if they are asked for.
+    async fn follow_dashboards(self, boards: ProvisionedDashboards) {
+        if !self.config.dashboards.enabled {
+            return;
+        }
+        let selection = self.config.dashboards.selection();
+        let objects =
+            SelectedObjects::start(&self.api, ("v1", "configmaps"), selection, |object| dashboards(&object));
+        self.follow("ConfigMap", objects, |objects, errors| {
+            let (mut found, mut bytes) = (BTreeMap::new(), 0);
+            for object in objects.all() {
+                for (stem, content) in &object.content {
+                    let name = format!("k8s_{}_{}_{stem}", object.namespace, object.name);
+                    bytes += content.as_ref().map_or(0, Bytes::len);
+                    let error = match content {
+                        Ok(content) if bytes <= DASHBOARD_BYTES_MAX => {
+                            found.insert(name, content.clone());
+                            continue;
+                        }
+                        Ok(_) => {
+                            format!("all dashboards have more than {DASHBOARD_BYTES_MAX} bytes; choose fewer")
+                        }
+                        Err(error) => format!("{stem}.json is no dashboard: {error}"),
+                    };
+                    errors.insert(format!("{}/{}", object.namespace, object.name), error);
+                }
+            }
+            boards.set(self.tenant.as_str(), found);
+        })
+        .await;
+    }
+
+    /// Calls `apply` after each change, and reports the errors that it notes by the names of objects. Never returns.
+    async fn follow<T: PartialEq + Send + Sync + 'static>(
+        &self,
+        kind: &str,
+        mut objects: SelectedObjects<T>,
+        mut apply: impl FnMut(&SelectedObjects<T>, &mut BTreeMap<String, String>),
+    ) {
+        let (rejected, mut known) = (self.registry.gauge(&REJECTED, &[kind]), BTreeMap::new());
+        objects.ready().await;
+        loop {
+            let mut errors: BTreeMap<_, _> =
+                objects.error().map(|error| ("all".to_owned(), error)).into_iter().collect();
+            apply(&objects, &mut errors);
+            for (object, error) in errors.iter().filter(|(name, error)| known.get(*name) != Some(*error)) {
+                tracing::warn!(kind, object, error, "an object of Kubernetes cannot be used");
+            }
+            rejected.set(errors.len() as f64);
+            known = errors;
+            objects.changed().await;
+            tokio::time::sleep(CHANGE_PAUSE).await;
+        }
+    }
+}
+
+/// Gives `provisioned` the dashboards in ConfigMaps from now on, if `config` asks for them.
+///
+/// # Errors
+/// The errors of [`ClusterObjects::new`].
+pub fn provision_dashboards(
+    config: &KubernetesObjectsConfig,
+    provisioned: ProvisionedDashboards,
+    registry: &Registry,
+) -> Result<()> {
+    if let Some(objects) = ClusterObjects::new(config, registry)? {
+        task::spawn_restarting("kubernetes_dashboards", move || {
+            objects.clone().follow_dashboards(provisioned.clone())
+        });
+    }
+    Ok(())
+}
+
+/// The entries `STEM.json` of a ConfigMap, without the spaces between their values.
+fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, String>)> {
+    let dashboard = |(key, text): (&String, &Value)| {
+        let (stem, text) = (key.strip_suffix(".json")?, text.as_str()?);
+        let content =
+            serde_json::from_str::<serde_json::Map<String, Value>>(text).map_err(|error| error.to_string());
+        Some((stem.to_owned(), content.map(|content| Value::Object(content).to_string().into())))
+    };
+    object["data"].as_object().into_iter().flatten().filter_map(dashboard).collect()
+}

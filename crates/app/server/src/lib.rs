@@ -1,0 +1,37 @@
+//! The wiring of a server: opens the stores, joins the cluster, starts the services beside them, and stops all in order.
+//!
+//! [`start`] is the place to begin reading. The roles of a process decide which requests it answers itself, and which ones other members
+//! of the cluster answer.
+
+mod alertmanager;
+mod cluster;
+mod config_source;
+mod deletes;
+mod detail;
+pub mod document_copies;
+pub mod error_text;
+mod ha_tracker;
+mod incident_viewer;
+mod kafka;
+mod kubernetes;
+mod lifecycle;
+pub mod older_blocks;
+mod process;
+mod process_info;
+mod remote_write;
+mod ruler;
+mod runtime_limits;
+mod sampling;
+mod scraper;
+mod services;
+mod stop_signal;
+mod storage;
+mod stores;
+
+pub use alertmanager::posted;
+pub use config_source::ConfigSource;
+pub use incident_viewer::IncidentViewer;
+pub use process::{RunningServer, ServerOptions, start};
+pub use runtime_limits::RuntimeLimits;
+pub use stop_signal::stop_signal;
+pub use stores::StartupProgress;

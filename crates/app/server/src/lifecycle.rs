@@ -1,0 +1,165 @@
+//! Reloads the configuration after `SIGHUP` or a request to `/-/reload`.
+
+use crate::config_source::ConfigSource;
+use crate::error_text;
+use api::context::Lifecycle;
+use base::metrics::{Gauge, Metric, Registry};
+use base::unit::SECOND_NS;
+use base::{Clock, Error, Result};
+use config::Config;
+use forward::Forwarder;
+use model::select::BoxFuture;
+use parking_lot::Mutex;
+use rules::source::RuleFiles;
+use scrape::Scraper;
+use std::sync::Arc;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+
+static SUCCESSFUL: Metric = Metric::gauge(
+    "prometheus_config_last_reload_successful",
+    "Whether the last attempt to load the configuration has succeeded.",
+    &[],
+);
+
+static SUCCESS_TIME: Metric = Metric::gauge(
+    "prometheus_config_last_reload_success_timestamp_seconds",
+    "Time of the last load of a valid configuration.",
+    &[],
+);
+
+/// Sections that a reload applies. Others need a restart.
+const RELOADED: [&str; 5] = ["global", "scrape_configs", "scrape_config_files", "rule_files", "remote_write"];
+
+/// Parts of the process that follow changes of the configuration.
+#[derive(Clone)]
+pub struct ReloadedParts {
+    /// Follows `scrape_configs`.
+    pub scraper: Arc<Scraper>,
+    /// Follows `remote_write`.
+    pub forwarder: Arc<Forwarder>,
+    /// Tells the ruler where `rule_files` are.
+    pub rule_files: watch::Sender<RuleFiles>,
+}
+
+impl ReloadedParts {
+    /// Ends scrapes, with a last sample for their series, and then the copies for other servers.
+    pub async fn shutdown(&self) {
+        self.scraper.shutdown().await;
+        self.forwarder.shutdown().await;
+    }
+}
+
+/// Reads the configuration again.
+pub struct Reloader {
+    source: ConfigSource,
+    parts: ReloadedParts,
+    /// Configuration in force, and the result of the last reload.
+    state: Mutex<ReloadState>,
+    successful: Gauge,
+    success_time: Gauge,
+}
+
+struct ReloadState {
+    config: Arc<Config>,
+    is_successful: bool,
+    time_ns: i64,
+}
+
+impl Reloader {
+    /// A reloader for a process that runs with `config`, which comes from `source`. It waits for `SIGHUP` from now on.
+    pub fn start(
+        source: ConfigSource,
+        config: &Arc<Config>,
+        parts: ReloadedParts,
+        registry: &Registry,
+    ) -> Arc<Self> {
+        let state = ReloadState { config: config.clone(), is_successful: true, time_ns: 0 };
+        let reloader = Arc::new(Self {
+            source,
+            parts,
+            state: Mutex::new(state),
+            successful: registry.gauge(&SUCCESSFUL, &[]),
+            success_time: registry.gauge(&SUCCESS_TIME, &[]),
+        });
+        reloader.report(true);
+        let signalled = reloader.clone();
+        task::spawn_restarting("reload", move || signalled.clone().reload_on_signal());
+        reloader
+    }
+
+    /// Reloads after every `SIGHUP`. Never returns.
+    async fn reload_on_signal(self: Arc<Self>) {
+        let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
+        while hangups.recv().await.is_some() {
+            // The error is in the log.
+            let _ = self.reload().await;
+        }
+    }
+
+    fn report(&self, is_successful: bool) {
+        self.successful.set(f64::from(u8::from(is_successful)));
+        let now_ns = Clock::System.now_ns();
+        if is_successful {
+            self.success_time.set((now_ns / SECOND_NS) as f64);
+        }
+        let mut state = self.state.lock();
+        (state.is_successful, state.time_ns) = (is_successful, now_ns);
+    }
+
+    fn apply(&self) -> anyhow::Result<()> {
+        let config = self.source.load()?.config;
+        let files = rule_files(&config);
+        files.read()?;
+        let ReloadedParts { scraper, forwarder, rule_files } = &self.parts;
+        scraper.apply(&config.global, &config.scrape_configs)?;
+        forwarder.apply(&config.global, &config.remote_write)?;
+        rule_files.send_replace(files);
+        let config = Arc::new(config);
+        let old = std::mem::replace(&mut self.state.lock().config, config.clone());
+        for section in config.changed_keys(&old) {
+            if !RELOADED.contains(&section) {
+                tracing::warn!(section, "the section has changed, which takes effect after a restart");
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Places of rule files in `config`.
+pub fn rule_files(config: &Config) -> RuleFiles {
+    RuleFiles { patterns: config.rule_files.clone(), tenant_directory: config.rule_directory() }
+}
+
+impl Lifecycle for Reloader {
+    fn reload(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async {
+            let result = self.apply();
+            self.report(result.is_ok());
+            match result {
+                Ok(()) => {
+                    tracing::info!("reloaded the configuration");
+                    Ok(())
+                }
+                Err(error) => {
+                    let error = error_text::with_causes(&error);
+                    tracing::error!(
+                        error,
+                        "cannot reload the configuration; the previous one stays in force"
+                    );
+                    Err(Error::invalid(error))
+                }
+            }
+        })
+    }
+
+    fn last_reload(&self) -> (bool, i64) {
+        let state = self.state.lock();
+        (state.is_successful, state.time_ns)
+    }
+
+    fn quit(&self) {
+        // The handler of this signal ends the process in order.
+        let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::TERM);
+    }
+}

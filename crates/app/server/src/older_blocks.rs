@@ -1,0 +1,213 @@
+//! Takes a server from a local storage to an object store: copies the blocks and documents of its disk in the background.
+//! Until they are all there, answers of every node warn about the rows that may be missing.
+
+mod missing_rows;
+
+use crate::document_copies as documents;
+use crate::stores::Stores;
+use anyhow::{Result, bail};
+use api::context::SignalStore;
+use base::Clock;
+use bucket::{Bucket, Documents};
+use config::Config;
+pub use missing_rows::MissingRows;
+use missing_rows::{Ranges, publish};
+use model::{PerSignal, Signal};
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use store::BlockCopy;
+
+/// Part of the local storage that tells where its blocks went.
+const MARKER_FOLDER: &str = "moved";
+const MARKER: &str = "target";
+
+/// Time that documents may take at startup. Later ones are copied in the background.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time before the next attempt after an error.
+const RETRY_PAUSE: Duration = Duration::from_secs(30);
+/// Time between two messages about the progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
+/// Time after which other nodes are told what is still missing.
+const PUBLISH_INTERVAL: Duration = Duration::from_secs(20);
+
+/// Where the blocks of a local storage go.
+#[derive(Serialize, Deserialize)]
+struct Marker {
+    /// Address of the object store.
+    target: String,
+    /// Name of the node that had the storage.
+    node: String,
+    /// When everything was there, in Unix nanoseconds; `None` until then.
+    finished_ns: Option<i64>,
+}
+
+/// Refuses a local storage whose blocks have moved to an object store, because that has the newer ones.
+///
+/// # Errors
+/// The way to go on.
+pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
+    let Some(folder) = bucket.local_directory() else { return Ok(()) };
+    let Some(Marker { target, .. }) = read_marker(bucket).await? else { return Ok(()) };
+    let folder = folder.display();
+    bail!(
+        "the blocks in {folder} were copied to {target}, which has the newer ones: configure that object store again. To go back to \
+         a folder, make one of all blocks with `trefoil backup FOLDER` and set common.storage.filesystem.chunks_directory to it; to \
+         go on with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
+    )
+}
+
+/// Starts to copy the blocks of an earlier local storage to `bucket`, if there are any. `by_signal` are the stores for clients, which
+/// warn about rows that this node or another one has not copied yet; `stores` are those of this node, which is called `node`. Returns
+/// what is missing; `None` for a local storage.
+///
+/// # Errors
+/// A local storage that cannot be read.
+pub async fn start(
+    config: &Config,
+    bucket: &Bucket,
+    stores: &Stores,
+    by_signal: &mut PerSignal<SignalStore>,
+    node: &str,
+) -> Result<Option<Arc<MissingRows>>> {
+    if bucket.local_directory().is_some() {
+        return Ok(None);
+    }
+    let operate = stores.by_signal().map(|store| store.operate);
+    let missing = Arc::new(MissingRows::new(bucket, node, operate.into_values().into())?);
+    missing.warn_in(by_signal);
+    if let Some(older) = OlderBlocks::find(&config.block_directory(), bucket, node).await? {
+        missing.set_own(Ranges::everything());
+        // Services read rules and boards when they start.
+        match tokio::time::timeout(START_TIMEOUT, older.copy_documents()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "cannot copy rules and other documents yet; will try again")
+            }
+            Err(_) => {
+                tracing::warn!("copying rules and other documents takes long; it goes on in the background")
+            }
+        }
+        task::spawn("older_blocks", older.copy(missing.clone()));
+    }
+    match tokio::time::timeout(START_TIMEOUT, missing.refresh()).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => {
+            tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks")
+        }
+        Err(_) => {
+            tracing::warn!("the bucket does not tell in time whether nodes have older blocks that it lacks")
+        }
+    }
+    let watched = missing.clone();
+    task::spawn_restarting("missing_blocks", move || watched.clone().watch());
+    Ok(Some(missing))
+}
+
+/// Notes that `bucket` has everything of the storage in `local`, if a server was to copy it.
+///
+/// # Errors
+/// Errors of both buckets.
+pub async fn finish_copy(local: &Bucket, bucket: &Bucket) -> Result<()> {
+    let Some(marker) = read_marker(local).await?.filter(|marker| marker.target == bucket.address()) else {
+        return Ok(());
+    };
+    publish(bucket, &marker.node, &Ranges::default()).await?;
+    write_marker(local, &Marker { finished_ns: Some(Clock::System.now_ns()), ..marker }).await
+}
+
+/// The local storage that the server had before.
+struct OlderBlocks {
+    folder: PathBuf,
+    node: String,
+    local: Bucket,
+    bucket: Bucket,
+}
+
+impl OlderBlocks {
+    /// The storage in `folder`; `None` if there is none, or `bucket` has everything of it.
+    async fn find(folder: &Path, bucket: &Bucket, node: &str) -> Result<Option<Self>> {
+        if !folder.is_dir() {
+            return Ok(None);
+        }
+        let local = store::folder_bucket(folder)?;
+        let is_finished = |marker: &Marker| marker.target == bucket.address() && marker.finished_ns.is_some();
+        if local.list("").await?.is_empty() || read_marker(&local).await?.as_ref().is_some_and(is_finished) {
+            return Ok(None);
+        }
+        Ok(Some(Self { folder: folder.to_owned(), node: node.to_owned(), local, bucket: bucket.clone() }))
+    }
+
+    /// Copies everything, and tries again until it is done.
+    async fn copy(self, missing: Arc<MissingRows>) {
+        let (folder, target) = (self.folder.display(), self.bucket.address());
+        tracing::info!(%folder, target, "copying the blocks of the earlier local storage; older rows are missing until then");
+        while let Err(error) = self.try_copy(&missing).await {
+            tracing::warn!(error = %format!("{error:#}"), retry_after = ?RETRY_PAUSE, "cannot copy older blocks");
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+        tracing::info!(%folder, target, "all older blocks are copied; the folder is not used any more and can be deleted");
+    }
+
+    async fn try_copy(&self, missing: &MissingRows) -> Result<()> {
+        let marker =
+            Marker { target: self.bucket.address().to_owned(), node: self.node.clone(), finished_ns: None };
+        write_marker(&self.local, &marker).await?;
+        self.copy_documents().await?;
+        let mut copies = Vec::new();
+        for signal in Signal::ALL {
+            copies.push((signal, BlockCopy::new(&self.local, &self.bucket, signal, None).await?));
+        }
+        let ranges = |copies: &[(Signal, BlockCopy)]| {
+            Ranges::new(copies.iter().filter_map(|(signal, copy)| Some((*signal, copy.missing_range()?))))
+        };
+        missing.publish_own(ranges(&copies)).await?;
+        let (mut published, mut reported) = (Instant::now(), Instant::now());
+        while let Some(signal) = ranges(&copies).newest() {
+            let Some((_, copy)) = copies.iter_mut().find(|(other, _)| *other == signal) else { break };
+            let report = |done_bytes, total_bytes| {
+                if reported.elapsed() >= PROGRESS_INTERVAL {
+                    reported = Instant::now();
+                    tracing::info!(signal = signal.name(), done_bytes, total_bytes, "copying older blocks");
+                }
+            };
+            copy.copy_next(report).await?;
+            if published.elapsed() >= PUBLISH_INTERVAL {
+                missing.publish_own(ranges(&copies)).await?;
+                published = Instant::now();
+            }
+        }
+        // A server may have finished requests to delete rows before their blocks arrived.
+        documents::restore_deletes(&self.local, &self.bucket, None).await?;
+        missing.publish_own(Ranges::default()).await?;
+        finish_copy(&self.local, &self.bucket).await
+    }
+
+    /// Copies the rules, silences, boards and the like that the object store lacks, and hides the rows that were to be deleted.
+    async fn copy_documents(&self) -> Result<()> {
+        documents::restore_deletes(&self.local, &self.bucket, None).await?;
+        let stats = documents::restore(&self.local, &self.bucket, None).await?;
+        for name in stats.kept {
+            tracing::info!(name, "the object store keeps its own version of a document");
+        }
+        Ok(())
+    }
+}
+
+async fn write_marker(local: &Bucket, marker: &Marker) -> Result<()> {
+    let documents = Documents::new(local.with_prefix(MARKER_FOLDER)?);
+    let version = documents.read(MARKER).await?.map_or(0, |document| document.version);
+    documents.replace(MARKER, version, &serde_json::to_vec(marker)?).await?;
+    Ok(())
+}
+
+async fn read_marker(local: &Bucket) -> Result<Option<Marker>> {
+    let Some(document) = Documents::new(local.with_prefix(MARKER_FOLDER)?).read(MARKER).await? else {
+        return Ok(None);
+    };
+    Ok(Some(serde_json::from_slice(&document.content)?))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,148 @@
+use super::*;
+use model::{Labels, LabelsRef, RowColumns, RowRef, Stream, Tenant, TimeRange, Warnings};
+use store::block;
+use store::catalogue::{Catalogue, Change};
+
+const DAY_NS: i64 = base::unit::DAY_NS;
+
+fn catalogue(bucket: &Bucket, signal: Signal) -> Catalogue {
+    Catalogue::new(bucket.clone(), signal, "a".to_owned(), Clock::System)
+}
+
+/// Adds a block with one row, as the server with the local storage has done.
+async fn add(bucket: &Bucket, signal: Signal, ts_ns: i64) {
+    let row = RowRef { ts_ns, body: &1f64.to_le_bytes(), metadata: LabelsRef::EMPTY };
+    let rows =
+        vec![(Arc::new(Stream::new(Labels::from_pairs([("app", "a")]))), RowColumns::from_rows([row]))];
+    let (meta, bytes) = block::build(Tenant::single(), signal, rows, ts_ns..=ts_ns).unwrap();
+    bucket.put(&meta.name, bytes).await.unwrap();
+    catalogue(bucket, signal).commit(&Change { added: vec![meta], ..Change::default() }).await.unwrap();
+}
+
+async fn times(bucket: &Bucket, signal: Signal) -> Vec<i64> {
+    let catalogue = catalogue(bucket, signal);
+    catalogue.refresh().await.unwrap();
+    catalogue.state().all_blocks().map(|meta| meta.min_ns).collect()
+}
+
+fn warnings(missing: &MissingRows, signal: Signal, days: std::ops::Range<i64>) -> usize {
+    let warnings = Warnings::default();
+    missing.warn(signal, TimeRange::new(days.start * DAY_NS, days.end * DAY_NS), &warnings);
+    warnings.texts().len()
+}
+
+async fn write_rules(bucket: &Bucket, content: &str) {
+    let rules = Documents::new(bucket.with_prefix("rules").unwrap());
+    assert!(rules.replace("fake/loki", 0, content.as_bytes()).await.unwrap());
+}
+
+#[tokio::test]
+async fn a_disk_moves_into_an_object_store_once() {
+    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let local = store::folder_bucket(folder.path()).unwrap();
+    for day in [3, 5, 4] {
+        add(&local, Signal::Line, day * DAY_NS).await;
+    }
+    add(&local, Signal::Sample, DAY_NS).await;
+    write_rules(&local, "old").await;
+    let older = OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().unwrap();
+    let missing = Arc::new(MissingRows::new(&bucket, "a", Vec::new()).unwrap());
+    missing.set_own(Ranges::everything());
+    assert_eq!(warnings(&missing, Signal::Line, 4..6), 1);
+
+    older.try_copy(&missing).await.unwrap();
+    assert_eq!(warnings(&missing, Signal::Line, 0..9), 0);
+    assert_eq!(
+        times(&bucket, Signal::Line).await,
+        [5, 4, 3].map(|day| day * DAY_NS),
+        "the newest day comes first"
+    );
+    assert_eq!(times(&bucket, Signal::Sample).await, [DAY_NS]);
+    let rules =
+        Documents::new(bucket.with_prefix("rules").unwrap()).read("fake/loki").await.unwrap().unwrap();
+    assert_eq!(rules.content, "old");
+
+    add(&local, Signal::Line, 6 * DAY_NS).await;
+    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_none(), "it is copied once");
+    let error = refuse_moved(&local).await.unwrap_err().to_string();
+    assert!(error.contains("copied to memory"), "{error}");
+    refuse_moved(&bucket).await.unwrap();
+}
+
+#[tokio::test]
+async fn other_nodes_warn_about_the_times_of_missing_blocks() {
+    let bucket = Bucket::memory();
+    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    let range = TimeRange::new(3 * DAY_NS, 5 * DAY_NS + 1);
+    publish(&bucket, "a", &Ranges::new([(Signal::Line, range)])).await.unwrap();
+    other.refresh().await.unwrap();
+    assert_eq!(warnings(&other, Signal::Line, 5..6), 1);
+    assert_eq!(warnings(&other, Signal::Line, 6..9), 0);
+    assert_eq!(warnings(&other, Signal::Line, 0..3), 0);
+    assert_eq!(warnings(&other, Signal::Span, 0..9), 0);
+    assert_eq!(other.texts().len(), 1);
+    publish(&bucket, "a", &Ranges::default()).await.unwrap();
+    other.refresh().await.unwrap();
+    assert_eq!((warnings(&other, Signal::Line, 0..9), other.texts().len()), (0, 0));
+}
+
+#[tokio::test]
+async fn an_interrupted_copy_can_be_finished_by_hand() {
+    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let local = store::folder_bucket(folder.path()).unwrap();
+    add(&local, Signal::Line, DAY_NS).await;
+    let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
+    write_marker(&local, &marker).await.unwrap();
+    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
+    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_some());
+
+    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    other.refresh().await.unwrap();
+    assert_eq!(warnings(&other, Signal::Line, 0..9), 1, "the node is gone, and its blocks are still missing");
+    finish_copy(&local, &bucket).await.unwrap();
+    other.refresh().await.unwrap();
+    assert_eq!(warnings(&other, Signal::Line, 0..9), 0);
+    assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_none());
+}
+
+#[tokio::test]
+async fn a_server_without_a_local_storage_copies_nothing() {
+    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let find = async |folder: &Path| OlderBlocks::find(folder, &bucket, "a").await.unwrap().is_some();
+    assert!(!find(&folder.path().join("bucket")).await);
+    assert!(!folder.path().join("bucket").exists());
+    assert!(!find(folder.path()).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
+    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    for received_ns in [1, 2] {
+        add(&bucket, Signal::Line, received_ns).await;
+    }
+    let mut config = Config::for_tests();
+    config.common.path_prefix = directory.path().display().to_string();
+    let (limits, pool) = (config.limits_config.clone().fixed(), base::Pool::new(1).unwrap());
+    let (clock, registry) = (Clock::System, base::metrics::Registry::default());
+    let shared = store::SharedResources::new(Arc::new(config), bucket.clone(), limits, clock, registry, pool);
+    let stores = Stores::open(&shared).await.unwrap();
+    let mut by_signal = stores.by_signal();
+    Arc::new(MissingRows::new(&bucket, "a", Vec::new()).unwrap()).warn_in(&mut by_signal);
+    let mut progress = stores.startup_progress();
+    while progress.phase() != store::Phase::Ready && progress.changed().await {}
+
+    let deletion =
+        retention::deletes::condition::RowDeletion::new(Signal::Line, &Tenant::single(), r#"{app="a"}"#, TimeRange::ALL);
+    let deletions: model::Deletions = Arc::new([Arc::new(deletion.unwrap().received_until(1)) as _]);
+    let query = model::StreamQuery {
+        tenant: Tenant::single(),
+        signal: Signal::Line,
+        range: TimeRange::ALL,
+        matchers: Vec::new(),
+        warnings: Warnings::default(),
+        budget: base::ByteBudget::unbounded("test"),
+    };
+    let streams = by_signal.logs.select.remaining_streams(query, deletions).await.unwrap();
+    let times: Vec<i64> = streams.iter().flat_map(|stream| &stream.runs).map(|run| run.min_ns).collect();
+    assert_eq!(times, [2]);
+}

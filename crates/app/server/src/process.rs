@@ -1,0 +1,158 @@
+//! Starts and stops all components of a server.
+
+use crate::cluster::ClusterNode;
+use crate::config_source::ConfigSource;
+use crate::process_info::process_info;
+use crate::runtime_limits::RuntimeLimits;
+use crate::services::{self, Foundation, RunningServices};
+use crate::stop_signal::stop_signal;
+use crate::storage::{create_data_directory, open_bucket};
+use crate::stores::{StartupProgress, Stores};
+use anyhow::Result;
+use api::context::{Build, LogLevel};
+use base::metrics::Registry;
+use base::{Clock, Pool};
+use cluster::handoff::Handoff;
+use config::Config;
+use migrate::Product;
+use model::BoxFuture;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use store::SharedResources;
+
+/// Everything that a server gets from the command line.
+pub struct ServerOptions {
+    /// The configuration in force at the start.
+    pub config: Config,
+    /// The product for which the configuration file was written.
+    pub product: Product,
+    /// Where a reload reads the configuration again.
+    pub source: ConfigSource,
+    /// Version and origin of the program.
+    pub build: Build,
+    /// Level of the process's own log.
+    pub log_level: Box<dyn LogLevel>,
+}
+
+/// A server whose ports are bound. Its stores may still replay their write-ahead logs.
+pub struct RunningServer {
+    http: api::Server,
+    data: PathBuf,
+    node: ClusterNode,
+    stores: Stores,
+    services: RunningServices,
+    handoff: Arc<Handoff>,
+    flush_on_shutdown: bool,
+}
+
+/// Starts all components. Connections are accepted from [`RunningServer::run`] on.
+///
+/// # Errors
+/// Invalid settings, a data directory or bucket that cannot keep data, and ports that are taken.
+pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>> {
+    Box::pin(start_all(options))
+}
+
+async fn start_all(options: ServerOptions) -> Result<RunningServer> {
+    let ServerOptions { config, product, source, build, log_level } = options;
+    let config = Arc::new(config);
+    let data = create_data_directory(&config)?;
+    let runtime_limits = RuntimeLimits::open(config.limits_config.clone(), &config.runtime_config.file)?;
+    let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
+    task::count_panics_in(&registry);
+    let (watched, period, metrics) =
+        (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
+    task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
+    let bucket = open_bucket(&config, &registry).await?;
+    let node = ClusterNode::open(&config, &bucket, &registry).await?;
+    let limits = runtime_limits.by_tenant();
+    let shared = SharedResources::new(
+        config.clone(),
+        bucket.clone(),
+        limits.clone(),
+        Clock::System,
+        registry.clone(),
+        pool.clone(),
+    )
+    .with_selector_parser(query::logql::parse_row_selector)
+    .with_maintenance(node.maintenance())
+    .with_copies(node.has_copies());
+    let stores = Stores::open(&shared).await?;
+    let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
+    task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
+    let watched = stores.clone();
+    task::spawn_restarting("disk_space", move || watched.clone().watch_disks());
+    let process = process_info(&config, product, build, log_level, stores.clone());
+    let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
+    let foundation = Foundation { config, registry, pool, bucket, limits, node, stores };
+    let (context, services, handoff) = services::start(&foundation, process, source).await?;
+    let Foundation { node, stores, .. } = foundation;
+    if let Some(audit) = context.access().audit.clone() {
+        runtime_limits.note_changes(audit);
+    }
+    let http = api::Server::bind(context.clone()).await?;
+    api::reports::start(&context, http.local_url())?;
+    node.serve_http(&http);
+    Ok(RunningServer { http, data, node, stores, services, handoff, flush_on_shutdown })
+}
+
+impl RunningServer {
+    /// The ports.
+    pub fn http(&self) -> &api::Server {
+        &self.http
+    }
+
+    /// The data directory.
+    pub fn data(&self) -> &Path {
+        &self.data
+    }
+
+    /// Follows the start of the stores.
+    pub fn startup_progress(&self) -> StartupProgress {
+        self.stores.startup_progress()
+    }
+
+    /// Serves until [`stop_signal`], or until this process must leave its cluster. Then runs `after_requests` and stops all components.
+    ///
+    /// # Errors
+    /// The reason for which the process had to leave its cluster.
+    pub fn run(self, after_requests: BoxFuture<'static, ()>) -> BoxFuture<'static, Result<()>> {
+        let Self { http, node, stores, services, handoff, flush_on_shutdown, .. } = self;
+        Box::pin(async move {
+            let result = tokio::select! {
+                result = run_until_stopped(http, &node, &stores, &handoff, flush_on_shutdown) => result,
+                () = services.run() => Ok(()),
+            };
+            tracing::info!("shutting down");
+            after_requests.await;
+            services.shutdown().await;
+            stores.shutdown().await;
+            node.stop().await;
+            result
+        })
+    }
+}
+
+/// Serves until [`stop_signal`], or until this process must leave its cluster. `writes_rows` is that of [`ClusterNode::leave`].
+async fn run_until_stopped(
+    server: api::Server,
+    node: &ClusterNode,
+    stores: &Stores,
+    handoff: &Handoff,
+    writes_rows: bool,
+) -> Result<()> {
+    let mut result = Ok(());
+    let (shutdown, delay) = (server.shutdown_sender(), server.shutdown_delay());
+    let stop = async {
+        tokio::select! {
+            () = stop_signal() => {
+                shutdown.announce();
+                tokio::time::sleep(delay).await;
+            }
+            error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
+        }
+        node.leave(handoff, writes_rows).await;
+    };
+    server.run(stop).await;
+    result
+}

@@ -1,0 +1,61 @@
+//! Information about the process for operators: build, configuration, log level and state of its components.
+
+use crate::stores::Stores;
+use api::context::{Build, ConfigMode, LogLevel, Process};
+use base::Clock;
+use config::Config;
+use migrate::flags::prometheus;
+use migrate::{Product, changes_to_yaml, to_prometheus_yaml, to_public_yaml};
+use std::sync::Arc;
+use store::Phase;
+
+/// Information about the process that runs with `config`.
+pub fn process_info(
+    config: &Arc<Config>,
+    product: Product,
+    build: Build,
+    log_level: Box<dyn LogLevel>,
+    stores: Stores,
+) -> Process {
+    let flags = prometheus::of_process(&config.common.path_prefix);
+    let config = config.clone();
+    let text = move |which| match which {
+        ConfigMode::Prometheus if product == Product::Prometheus => {
+            to_prometheus_yaml(&config).unwrap_or_default()
+        }
+        ConfigMode::Effective | ConfigMode::Prometheus => to_public_yaml(&config).unwrap_or_default(),
+        ConfigMode::Changed => changes_to_yaml(&config).unwrap_or_default(),
+        ConfigMode::Defaults => to_public_yaml(&Config::default()).unwrap_or_default(),
+    };
+    Process {
+        build,
+        config_text: Box::new(text),
+        flags,
+        start_ns: Clock::System.now_ns(),
+        log_level,
+        services: Box::new(move || services(&stores)),
+    }
+}
+
+/// State of each component under Loki's names, and of each store. Loki's ingester corresponds to the store of
+/// logs.
+fn services(stores: &Stores) -> Vec<(String, String)> {
+    let phases = stores.phases();
+    let always_running =
+        ["server", "distributor", "querier"].map(|name| (name.to_owned(), "Running".to_owned()));
+    let ingester = phases.first().map(|(_, phase)| ("ingester".to_owned(), service_state(phase)));
+    let stores = phases.iter().map(|(signal, phase)| (format!("store-{signal}"), service_state(phase)));
+    always_running.into_iter().chain(ingester).chain(stores).collect()
+}
+
+/// Loki's name for a phase.
+fn service_state(phase: &Phase) -> String {
+    let state = match phase {
+        Phase::Opening | Phase::Replaying { .. } => "Starting",
+        Phase::Ready => "Running",
+        Phase::Failed(_) => "Failed",
+        Phase::Draining => "Stopping",
+        Phase::Closed => "Terminated",
+    };
+    state.to_owned()
+}

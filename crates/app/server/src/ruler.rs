@@ -1,0 +1,223 @@
+//! Evaluation of recording and alerting rules in this process.
+
+use crate::alertmanager::AlertDistributor;
+use crate::cluster::AlertmanagerOwners;
+use crate::kubernetes::ClusterObjects;
+use crate::remote_write;
+use crate::stores::Stores;
+use alertmanager::AlertmanagerService;
+use anyhow::{Context as _, Result};
+use api::context::{RuleServices, SignalStore};
+use base::{ByteBudget, Clock, Pool};
+use bucket::{Bucket, Documents};
+use config::Config;
+use model::{Labels, PerSignal, TenantLimits};
+use rules::engines::Engines;
+use rules::evaluator::{AlertSink, Environment};
+use rules::expand::External;
+use rules::expression::Ambiguous;
+use rules::file::RuleGroup;
+use rules::group::GroupDefaults;
+use rules::notifier::Notifier;
+use rules::ruler::Ownership;
+use rules::source::RuleFiles;
+use rules::{GroupKey, Origin, Ruler};
+use std::sync::Arc;
+use std::time::Duration;
+use store::Phase;
+use tokio::sync::{Semaphore, watch};
+
+/// Time between two checks whether rule files have changed.
+const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Pause after a failed attempt to read the rules in the bucket.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// Parts of the process that rules use.
+pub struct RulerParts<'a> {
+    /// Configuration.
+    pub config: &'a Arc<Config>,
+    /// Stores of this process. Rules begin when they are ready.
+    pub stores: &'a Stores,
+    /// Stores that rules read and write.
+    pub by_signal: &'a PerSignal<SignalStore>,
+    /// Groups that this process evaluates.
+    pub ownership: Ownership,
+    /// Bucket with the rules of the API.
+    pub bucket: &'a Bucket,
+    pub limits: &'a TenantLimits,
+    /// Metrics of the process.
+    pub registry: &'a base::metrics::Registry,
+    /// Compute threads.
+    pub pool: &'a Pool,
+    /// Memory for all queries of the process.
+    pub query_memory: &'a ByteBudget,
+    /// Alertmanager of this process.
+    pub alertmanager: &'a Arc<AlertmanagerService>,
+    /// Nodes with the Alertmanagers of all tenants.
+    pub owners: &'a AlertmanagerOwners,
+    /// Requests to agents, which firing alerts add to.
+    pub detail: &'a Arc<fleet::detail::DetailRequests>,
+    /// Places of rule files, which change when the configuration is reloaded.
+    pub files: watch::Receiver<RuleFiles>,
+}
+
+/// Creates the ruler. It begins when the stores are ready, and looks for changed rules from then on.
+///
+/// # Errors
+/// A rule file that cannot be read or is invalid, and invalid settings of Alertmanagers.
+pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
+    let config = parts.config.clone();
+    let files = parts.files.clone();
+    files.borrow().read().context("cannot load the rules")?;
+    let notifier = Notifier::start(&config, parts.registry).context("cannot send alerts")?;
+    let sink =
+        AlertDistributor::new(&config, parts.alertmanager.clone(), parts.owners.clone(), notifier.clone())?;
+    let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), sink);
+    let environment = environment(parts, Arc::new(sink))?;
+    let defaults = GroupDefaults {
+        interval_ns: config.ruler.evaluation_interval.ns(),
+        ambiguous: Ambiguous::preferring(config.ruler.prefer_promql),
+    };
+    let ruler = Ruler::new(environment, defaults);
+    let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
+    let documents = Documents::new(parts.bucket.with_prefix("rules")?);
+    let allows_source_tenants = config.ruler.tenant_federation.enabled;
+    let store = || {
+        let limits = parts.limits.clone();
+        Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), limits, allows_source_tenants))
+    };
+    let services = RuleServices {
+        ruler: ruler.clone(),
+        store: config.ruler.enable_api.then(store),
+        notifier,
+        others: None,
+    };
+    let (stores, store) = (parts.stores.clone(), services.store.clone());
+    let objects = ClusterObjects::new(&config.trefoil.kubernetes, parts.registry)?;
+    task::spawn("rule_files", async move {
+        wait_until_ready(&stores).await;
+        if let Some(objects) = objects {
+            task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
+        }
+        if let Some(store) = store {
+            let interval = config.ruler.poll_interval.duration();
+            task::spawn_restarting("rule_store", move || watch_store(store.clone(), interval));
+        }
+        watch_files(files, &ruler).await;
+    });
+    Ok(services)
+}
+
+/// Leaves out the groups of tenants whose rules are switched off.
+fn of_chosen_tenants(config: &Config, ownership: Ownership) -> Ownership {
+    let names = |text: &str| -> Vec<String> {
+        text.split(',').map(|name| name.trim().to_owned()).filter(|name| !name.is_empty()).collect()
+    };
+    let (enabled, disabled) = (names(&config.ruler.enabled_tenants), names(&config.ruler.disabled_tenants));
+    let is_in = |names: &[String], key: &GroupKey| names.iter().any(|name| name == key.tenant.as_str());
+    Arc::new(move |key| {
+        (enabled.is_empty() || is_in(&enabled, key)) && !is_in(&disabled, key) && ownership(key)
+    })
+}
+
+fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Environment> {
+    let ruler = &parts.config.ruler;
+    let append =
+        remote_write::for_rules(parts.config, parts.by_signal.metrics.append.clone(), parts.registry)?;
+    let stores = parts.by_signal.as_ref().map(|store| store.select.clone());
+    let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    // Rules do not wait for the evaluation of other queries.
+    let pool = parts.pool.sibling();
+    let engines = Engines::new(stores, parts.limits.clone(), pool.clone(), Clock::System);
+    Ok(Environment {
+        engines: engines
+            .with_memory(parts.query_memory.clone())
+            .with_lookback(parts.config.querier.lookback_delta.ns()),
+        append,
+        logs: Some(parts.by_signal.logs.append.clone()),
+        sink,
+        external: Arc::new(External { labels: Labels::from_pairs(labels), url: external_url(parts.config) }),
+        pool,
+        clock: Clock::System,
+        permits: Semaphore::new(ruler.max_concurrent_evals.max(1)),
+        resend_ns: ruler.resend_delay.ns(),
+        outage_tolerance_ns: ruler.for_outage_tolerance.ns(),
+        registry: parts.registry.clone(),
+        evidence: ruler.alert_evidence,
+    })
+}
+
+/// URL of the server for links, without a slash at the end.
+pub fn external_url(config: &Config) -> String {
+    let server = &config.server;
+    let url = match (config.ruler.external_url.as_str(), server.http_listen_address.as_str()) {
+        ("", "" | "0.0.0.0" | "::") => format!("http://localhost:{}", server.http_listen_port),
+        ("", address) => format!("http://{address}:{}", server.http_listen_port),
+        (url, _) => return url.trim_end_matches('/').to_owned(),
+    };
+    format!("{url}{}", server.http_path_prefix.trim_end_matches('/'))
+}
+
+async fn wait_until_ready(stores: &Stores) {
+    let mut progress = stores.startup_progress();
+    while progress.phase() != Phase::Ready && progress.changed().await {}
+}
+
+/// Reads the rules in the bucket now and then, for changes by other servers.
+async fn watch_store(store: Arc<rules::store::RuleStore>, interval: Duration) {
+    loop {
+        let pause = match store.refresh().await {
+            Ok(()) => interval.max(Duration::from_secs(1)),
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the rules in the bucket");
+                RETRY_PAUSE
+            }
+        };
+        tokio::time::sleep(pause).await;
+    }
+}
+
+/// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.
+async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: &Ruler) {
+    // No rules are there before the first look.
+    let (mut current, mut known_hash, mut last_error) = (Some(Vec::new()), None, None);
+    loop {
+        let files = places.borrow_and_update().clone();
+        match tokio::task::spawn_blocking(move || read_changed(&files, known_hash)).await {
+            Ok(Ok(None)) => {}
+            Ok(Ok(Some((hash, groups)))) => {
+                (known_hash, last_error) = (Some(hash), None);
+                if current.as_ref() != Some(&groups) {
+                    tracing::info!(groups = groups.len(), "loaded the rule files");
+                    ruler.set_groups(|key| key.origin == Origin::File && !key.is_of_object(), groups.clone());
+                    current = Some(groups);
+                }
+            }
+            Ok(Err(error)) => {
+                let error = error.to_string();
+                known_hash = None;
+                if last_error.as_ref() != Some(&error) {
+                    tracing::error!(%error, "cannot load the rule files; the previous rules stay in force");
+                    last_error = Some(error);
+                }
+            }
+            // Only at shutdown.
+            Err(_) => return,
+        }
+        // At shutdown there are no more changes.
+        if let Ok(Err(_)) = tokio::time::timeout(FILE_CHECK_INTERVAL, places.changed()).await {
+            return;
+        }
+    }
+}
+
+/// Groups with the hash of the files in which they stand.
+type HashedGroups = (u64, Vec<(GroupKey, RuleGroup)>);
+
+/// Groups in `files`; `None` if the hash is still `known_hash`.
+fn read_changed(files: &RuleFiles, known_hash: Option<u64>) -> base::Result<Option<HashedGroups>> {
+    let texts = files.texts()?;
+    let hash = texts.hash();
+    if known_hash == Some(hash) { Ok(None) } else { texts.parse().map(|groups| Some((hash, groups))) }
+}

@@ -1,0 +1,112 @@
+//! Limits of each tenant: those of the configuration, overridden by the runtime file. The file is reloaded when
+//! it changes. While it is invalid, the last valid version stays in force.
+
+use anyhow::{Context, Result};
+use arc_swap::ArcSwap;
+use auth::audit::{AuditEntry, AuditLog};
+use base::Reload;
+use base::metrics::{Metric, Registry};
+use migrate::parse_overrides;
+use model::{Limits, TenantLimits};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+static SUCCESSFUL: Metric = Metric::gauge(
+    "loki_runtime_config_last_reload_successful",
+    "Whether the runtime file is readable and valid.",
+    &[],
+);
+
+/// Current limits of all tenants.
+pub struct RuntimeLimits {
+    /// Limits of tenants without overrides.
+    defaults: Arc<Limits>,
+    file: Option<PathBuf>,
+    overrides: ArcSwap<Overrides>,
+    /// Where changes are noted, once the stores are there.
+    audit: OnceLock<Arc<AuditLog>>,
+}
+
+/// Limits by tenant.
+type Overrides = BTreeMap<String, Arc<Limits>>;
+
+impl RuntimeLimits {
+    /// Loads the runtime file at `file`. An empty path means that there is none.
+    ///
+    /// # Errors
+    /// The file is missing or invalid.
+    pub fn open(defaults: Limits, file: &str) -> Result<Arc<Self>> {
+        let file = (!file.is_empty()).then(|| PathBuf::from(file));
+        let limits = Self {
+            defaults: Arc::new(defaults),
+            file,
+            overrides: ArcSwap::default(),
+            audit: OnceLock::new(),
+        };
+        if let Some(text) = limits.read()? {
+            limits.apply(&text)?;
+        }
+        Ok(Arc::new(limits))
+    }
+
+    /// Limits by tenant.
+    pub fn by_tenant(self: &Arc<Self>) -> TenantLimits {
+        let limits = self.clone();
+        Arc::new(move |tenant| {
+            limits.overrides.load().get(tenant.as_str()).unwrap_or(&limits.defaults).clone()
+        })
+    }
+
+    /// Notes changes in `audit` from now on.
+    pub fn note_changes(&self, audit: Arc<AuditLog>) {
+        let _ = self.audit.set(audit);
+    }
+
+    /// Reloads the file whenever it has changed. Never returns.
+    pub async fn watch(self: Arc<Self>, interval: Duration, registry: Registry) {
+        let successful = registry.gauge(&SUCCESSFUL, &[]);
+        successful.set(1.0);
+        let mut file = Reload::in_force("the runtime file", self.read().ok().flatten());
+        loop {
+            tokio::time::sleep(interval).await;
+            let before = self.overrides.load_full();
+            let is_in_force =
+                file.update(self.read(), |text| text.as_deref().map_or(Ok(()), |text| self.apply(text)));
+            successful.set(f64::from(u8::from(is_in_force)));
+            let tenants = changed_tenants(&before, &self.overrides.load());
+            if let Some(audit) = self.audit.get().filter(|_| !tenants.is_empty()) {
+                let details = "the runtime file has changed".to_owned();
+                audit
+                    .write(AuditEntry { kind: "limits", tenant: tenants, details, ..AuditEntry::default() })
+                    .await;
+            }
+        }
+    }
+
+    fn read(&self) -> Result<Option<String>> {
+        let Some(file) = &self.file else { return Ok(None) };
+        let text = std::fs::read_to_string(file)
+            .with_context(|| format!("cannot read the runtime file {}", file.display()))?;
+        Ok(Some(text))
+    }
+
+    /// Replaces all overrides by those in `text` and logs keys without effect.
+    fn apply(&self, text: &str) -> Result<()> {
+        let (overrides, warnings) = parse_overrides(text, &self.defaults)?;
+        for warning in warnings {
+            tracing::warn!(%warning, "key of the runtime file is not used");
+        }
+        let overrides = overrides.into_iter().map(|(tenant, limits)| (tenant, Arc::new(limits)));
+        self.overrides.store(Arc::new(overrides.collect()));
+        Ok(())
+    }
+}
+
+/// Names of the tenants whose limits differ, joined by `|`.
+fn changed_tenants(before: &Overrides, after: &Overrides) -> String {
+    let names = before.keys().chain(after.keys()).filter(|tenant| before.get(*tenant) != after.get(*tenant));
+    let names: BTreeSet<&str> = names.map(String::as_str).collect();
+    names.into_iter().collect::<Vec<_>>().join("|")
+}

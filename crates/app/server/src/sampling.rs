@@ -1,0 +1,39 @@
+//! Sampling of stored traces in this process.
+
+use crate::stores::Stores;
+use anyhow::Result;
+use api::context::SignalStore;
+use base::Clock;
+use bucket::{Bucket, Documents};
+use model::{Signal, TenantLimits};
+use retention::sampling::{Sampler, SamplerParts};
+use store::Maintains;
+
+/// Starts to sample the traces of tenants that have set `trace_sampling_after`.
+///
+/// # Errors
+/// Errors of [`Bucket::with_prefix`].
+pub fn start(
+    stores: &Stores,
+    traces: &SignalStore,
+    bucket: &Bucket,
+    limits: &TenantLimits,
+    maintains: Maintains,
+) -> Result<()> {
+    let store = stores.shared().traces;
+    let sampler = Sampler::new(SamplerParts {
+        select: traces.select.clone(),
+        operate: traces.operate.clone(),
+        documents: Documents::unwatched(bucket.with_prefix("sampling")?),
+        limits: limits.clone(),
+        clock: Clock::System,
+        tenants: Box::new(move || store.tenants_with_blocks()),
+        is_active: Box::new(move || maintains(Signal::Span)),
+    });
+    let sampler = std::sync::Arc::new(sampler);
+    task::spawn_restarting("trace_sampling", move || {
+        let sampler = sampler.clone();
+        async move { sampler.run().await }
+    });
+    Ok(())
+}

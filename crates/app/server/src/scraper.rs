@@ -1,0 +1,76 @@
+//! Scrapes of targets, whose samples go to the store of metrics.
+
+use crate::stores::Stores;
+use anyhow::Result;
+use api::context::Core;
+use base::{Clock, Error};
+use config::Config;
+use ingest::AdmissionState;
+use ingest::samples::CachedMetadata;
+use model::select::BoxFuture;
+use model::{Append, Batch, Tenant};
+use scrape::{Environment, MetricDescription, Receiver, Scraper};
+use std::sync::Arc;
+use store::Phase;
+
+/// Stores what is scraped.
+struct StoreReceiver {
+    append: Arc<dyn Append>,
+    admission: Arc<AdmissionState>,
+}
+
+impl Receiver for StoreReceiver {
+    fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(async move {
+            let ack = self.append.append(batch.clone()).await?;
+            let Some(why) = ack.series_text(&batch) else { return Ok(()) };
+            Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())))
+        })
+    }
+
+    fn describe(&self, metrics: Vec<MetricDescription>) {
+        let metadata = metrics
+            .into_iter()
+            .map(|MetricDescription { name, kind, help, unit }| (name, CachedMetadata { kind, help, unit }));
+        self.admission.metric_metadata.put(&Tenant::single(), metadata.collect());
+    }
+}
+
+/// Creates a scraper for `core`. It begins with the configured jobs when the stores are ready.
+///
+/// # Errors
+/// Jobs that are not valid.
+pub fn start(core: &Core, stores: &Stores) -> Result<Arc<Scraper>> {
+    let config = &core.config;
+    Scraper::check(&config.global, &config.scrape_configs)?;
+    let receiver =
+        StoreReceiver { append: core.stores.metrics.append.clone(), admission: core.admission.clone() };
+    let scraper = Arc::new(Scraper::new(Environment {
+        receiver: Arc::new(receiver),
+        tenant: Tenant::single(),
+        pool: core.pool.clone(),
+        clock: Clock::System,
+        registry: core.registry.clone(),
+        seed: seed(config),
+    }));
+    let (config, stores, started) = (config.clone(), stores.clone(), scraper.clone());
+    task::spawn("scrape_start", async move {
+        let mut progress = stores.startup_progress();
+        while progress.phase() != Phase::Ready {
+            if !progress.changed().await {
+                return;
+            }
+        }
+        if let Err(error) = started.apply(&config.global, &config.scrape_configs) {
+            tracing::error!(%error, "cannot scrape");
+        }
+    });
+    Ok(scraper)
+}
+
+/// A number that differs between the servers of a pair, so that they scrape at different times.
+fn seed(config: &Config) -> u64 {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let text = format!("{host}{:?}", config.global.external_labels);
+    model::stream::fingerprint(text.as_bytes())
+}

@@ -1,0 +1,206 @@
+//! Components that work beside the stores: rules, alerts, deletes, scrapes, and metrics from spans.
+
+use crate::cluster::ClusterNode;
+use crate::config_source::ConfigSource;
+use crate::kafka::Consumers;
+use crate::lifecycle::{self, ReloadedParts, Reloader};
+use crate::ruler::{self, RulerParts};
+use crate::stores::Stores;
+use crate::{
+    alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, remote_write, sampling,
+    scraper,
+};
+use ::alertmanager::AlertmanagerService;
+use anyhow::{Context as _, Result};
+use api::context::{Access, Context, ContextParts, Core, Incidents, Process, RuleServices, Services};
+use auth::audit::AuditLog;
+use auth::token::SharedTokens;
+use base::metrics::Registry;
+use base::{Clock, Pool};
+use bucket::{Bucket, Documents};
+use cluster::handoff::Handoff;
+use config::Config;
+use dashboards::DashboardStore;
+use fleet::detail::DetailRequests;
+use ingest::samples::StoredMetricMetadata;
+use model::{Tenant, TenantLimits};
+use rules::source::RuleFiles;
+use spanmetrics::SpanMetrics;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// Part of the bucket with the tokens that all nodes know.
+const ACCESS_FOLDER: &str = "access";
+
+/// Components that all services use.
+pub struct Foundation {
+    /// Configuration of the process.
+    pub config: Arc<Config>,
+    /// Metrics of the process.
+    pub registry: Registry,
+    /// Compute threads.
+    pub pool: Pool,
+    /// Storage of blocks and documents.
+    pub bucket: Bucket,
+    /// Limits of each tenant.
+    pub limits: TenantLimits,
+    /// Membership of a cluster.
+    pub node: ClusterNode,
+    /// Stores of this process.
+    pub stores: Stores,
+}
+
+/// Running services.
+pub struct RunningServices {
+    rules: RuleServices,
+    span_metrics: Arc<SpanMetrics>,
+    metric_metadata: Arc<StoredMetricMetadata>,
+    reloaded: ReloadedParts,
+    consumers: Consumers,
+}
+
+impl RunningServices {
+    /// Writes the metrics from spans regularly. Never returns.
+    pub async fn run(&self) {
+        self.span_metrics.run().await;
+    }
+
+    /// Ends all services. The stores must still accept their last samples.
+    pub async fn shutdown(&self) {
+        self.consumers.shutdown().await;
+        self.span_metrics.flush().await;
+        self.rules.ruler.shutdown();
+        self.metric_metadata.save().await;
+        self.reloaded.shutdown().await;
+    }
+}
+
+/// Starts all services. Returns also the context for the server, and what keeps rows safe when nodes leave.
+///
+/// # Errors
+/// Invalid settings of one of them.
+pub async fn start(
+    foundation: &Foundation,
+    process: Process,
+    source: ConfigSource,
+) -> Result<(Context, RunningServices, Arc<Handoff>)> {
+    let Foundation { config, registry, pool, bucket, limits, node, stores } = foundation;
+    let (mut by_signal, handoff) = node.connect(stores, pool, registry);
+    let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
+    let forwarder = remote_write::start(config, &mut by_signal.metrics, registry)?;
+    let deletes = deletes::start(config, &mut by_signal, bucket, limits, pool, node.maintenance())?;
+    sampling::start(stores, &by_signal.traces, bucket, limits, node.maintenance())?;
+    let mut core = Core {
+        config: config.clone(),
+        stores: by_signal,
+        limits: node.limits(limits.clone()),
+        clock: Clock::System,
+        registry: registry.clone(),
+        pool: pool.clone(),
+        query_memory: api::context::query_memory(config),
+        admission: ha_tracker::start(config, bucket).await?,
+    };
+    let detail = Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System));
+    let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
+    let (alertmanager, rules) = start_alerting(foundation, &core, &detail, watched_rule_files)?;
+    let span_metrics = span_metrics(node, &core);
+    let access = open_access(foundation, &core)?;
+    let scraper = scraper::start(&core, stores)?;
+    remote_write::send_metadata(&forwarder, core.admission.clone());
+    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
+    let metric_metadata = keep_metric_metadata(&core, bucket)?;
+    let services = Services {
+        patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
+        dashboards: Some(open_dashboards(foundation)?),
+        rules: Some(rules.clone()),
+        alertmanager: Some(alertmanager),
+        scraper: Some(scraper),
+        span_metrics: Some(span_metrics.clone()),
+        deletes: Some(deletes),
+        detail: Some(detail),
+        lifecycle: Some(Reloader::start(source, config, reloaded.clone(), registry)),
+        incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
+    };
+    let cluster = Arc::new(node.http_cluster(older_blocks));
+    let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
+    let consumers = Consumers::start(&context, stores)?;
+    Ok((context, RunningServices { rules, span_metrics, metric_metadata, reloaded, consumers }, handoff))
+}
+
+/// The documents below `folder` of the bucket.
+fn documents(bucket: &Bucket, folder: &str) -> Result<Documents> {
+    Ok(Documents::unwatched(bucket.with_prefix(folder)?))
+}
+
+/// Starts the Alertmanager, and the ruler that sends to it.
+fn start_alerting(
+    foundation: &Foundation,
+    core: &Core,
+    detail: &Arc<DetailRequests>,
+    files: watch::Receiver<RuleFiles>,
+) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
+    let Foundation { config, registry, pool, bucket, limits, node, stores } = foundation;
+    let owners = node.alertmanager_owners();
+    let alertmanager = alertmanager::start(config, &core.stores.logs, bucket, registry, &owners)?;
+    let mut rules = ruler::start(&RulerParts {
+        config,
+        stores,
+        by_signal: &core.stores,
+        ownership: node.rule_ownership(),
+        bucket,
+        limits,
+        registry,
+        pool,
+        query_memory: &core.query_memory,
+        alertmanager: &alertmanager,
+        owners: &owners,
+        detail,
+        files,
+    })?;
+    rules.others = node.other_rulers(&rules.ruler);
+    Ok((alertmanager, rules))
+}
+
+fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
+    let (append, limits) = (core.stores.metrics.append.clone(), core.limits.clone());
+    let name = node.name_in_cluster();
+    node.join_service_graphs(SpanMetrics::new(append, limits, Clock::System, core.registry.clone(), name))
+}
+
+fn open_dashboards(foundation: &Foundation) -> Result<DashboardStore> {
+    let settings = &foundation.config.trefoil;
+    let store = DashboardStore::new(documents(&foundation.bucket, "web")?, &settings.boards_directory);
+    kubernetes::provision_dashboards(
+        &settings.kubernetes,
+        store.provisioned().clone(),
+        &foundation.registry,
+    )?;
+    Ok(store)
+}
+
+/// Reads the tokens, and opens the audit log if a tenant is to have it.
+fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
+    let Foundation { config, bucket, node, .. } = foundation;
+    // An operator who names the file gives it to each node, and takes tokens back by changing it.
+    let shares_file = config.trefoil.token_file.is_empty();
+    let disk = node.disk_in_cluster().filter(|_| shares_file);
+    let shared_tokens = SharedTokens::new(documents(bucket, ACCESS_FOLDER)?, disk);
+    let audit = match config.trefoil.audit_tenant.as_str() {
+        "" => None,
+        tenant => {
+            let tenant = Tenant::new(tenant).context("invalid trefoil.audit_tenant")?;
+            let append = core.stores.logs.append.clone();
+            Some(Arc::new(AuditLog::new(append, tenant, Clock::System, node.name_in_cluster())))
+        }
+    };
+    Ok(Access::open(config, Some(shared_tokens), audit, Clock::System)?)
+}
+
+/// Loads the metadata of metrics, and stores them from now on.
+fn keep_metric_metadata(core: &Core, bucket: &Bucket) -> Result<Arc<StoredMetricMetadata>> {
+    let metadata =
+        Arc::new(StoredMetricMetadata::new(core.admission.clone(), documents(bucket, "metadata")?));
+    let saved = metadata.clone();
+    task::spawn_restarting("metric_metadata", move || saved.clone().run());
+    Ok(metadata)
+}

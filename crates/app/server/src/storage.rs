@@ -1,0 +1,45 @@
+//! Opens the data directory and the bucket, and checks that they can keep data.
+
+use crate::older_blocks;
+use anyhow::{Context as _, Result};
+use base::metrics::Registry;
+use bucket::Bucket;
+use config::Config;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Time that the bucket may take for the check at startup.
+const BUCKET_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Creates the data directory, and returns its path.
+pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
+    let data = PathBuf::from(&config.common.path_prefix);
+    std::fs::create_dir_all(&data)
+        .with_context(|| format!("cannot create the data directory {}", data.display()))?;
+    Ok(data)
+}
+
+/// Opens the bucket with the blocks.
+pub async fn open_bucket(config: &Config, registry: &Registry) -> Result<Bucket> {
+    let bucket = Bucket::open(config, registry)?;
+    check_bucket(bucket.check_create_only()).await?;
+    older_blocks::refuse_moved(&bucket).await?;
+    Ok(bucket)
+}
+
+/// Refuses a bucket on which blocks could be lost, as `check` finds out. A bucket that does not answer is no reason not to start: rows
+/// stay in the write-ahead log until it does.
+pub async fn check_bucket(check: impl Future<Output = base::Result<()>>) -> Result<()> {
+    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, check).await {
+        Ok(Err(error)) if error.kind() == base::ErrorKind::Invalid => Err(error.into()),
+        Ok(Ok(())) => Ok(()),
+        Ok(Err(error)) => {
+            tracing::warn!(%error, "cannot check the bucket; starting without it");
+            Ok(())
+        }
+        Err(_) => {
+            tracing::warn!(timeout = ?BUCKET_CHECK_TIMEOUT, "the bucket does not answer; starting without it");
+            Ok(())
+        }
+    }
+}

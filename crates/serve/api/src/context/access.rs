@@ -1,0 +1,32 @@
+//! Who may call a server, and the record of their changes.
+
+use auth::audit::AuditLog;
+use auth::token::{SharedTokens, TokenRegistry};
+use base::{Clock, Result};
+use config::Config;
+use std::sync::Arc;
+
+/// Authentication and audit of a server. The default knows no token and writes no audit log.
+#[derive(Clone, Default)]
+pub struct Access {
+    /// Tokens that requests need if `trefoil.require_token` is set.
+    pub tokens: Arc<TokenRegistry>,
+    /// Log of changes and of rejected tokens.
+    pub audit: Option<Arc<AuditLog>>,
+}
+
+impl Access {
+    /// Reads the token file of `config`. The tokens in `shared` are read when the server binds its ports.
+    ///
+    /// # Errors
+    /// The errors of [`TokenRegistry::open`].
+    pub fn open(
+        config: &Config,
+        shared: Option<SharedTokens>,
+        audit: Option<Arc<AuditLog>>,
+        clock: Clock,
+    ) -> Result<Self> {
+        let tokens = TokenRegistry::open(config, shared, clock)?.with_audit(audit.clone());
+        Ok(Self { tokens: Arc::new(tokens), audit })
+    }
+}

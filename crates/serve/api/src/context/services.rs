@@ -1,0 +1,63 @@
+//! Components that only some servers have. The endpoints of a missing one answer with an error, or with an empty list.
+
+use super::process::Lifecycle;
+use crate::patterns::PatternMiners;
+use alertmanager::AlertmanagerService;
+use dashboards::DashboardStore;
+use fleet::detail::DetailRequests;
+use incident::{BlockEncoder, Manifest};
+use retention::deletes::DeleteRequests;
+use rules::Ruler;
+use rules::notifier::Notifier;
+use rules::ruler::OtherRulers;
+use rules::store::RuleStore;
+use scrape::Scraper;
+use spanmetrics::SpanMetrics;
+use std::sync::Arc;
+
+/// Components beside the stores. An ordinary server has all that its settings enable; the server of `trefoil open` has nearly none.
+#[derive(Clone, Default)]
+pub struct Services {
+    /// Miners of log patterns; `None` when `pattern_ingester` is disabled.
+    pub patterns: Option<PatternMiners>,
+    /// Dashboards and saved views of the UI.
+    pub dashboards: Option<DashboardStore>,
+    /// Recording and alerting rules.
+    pub rules: Option<RuleServices>,
+    /// Notifies receivers of alerts.
+    pub alertmanager: Option<Arc<AlertmanagerService>>,
+    /// Fetches the metrics of other programs.
+    pub scraper: Option<Arc<Scraper>>,
+    /// Makes span metrics of stored spans.
+    pub span_metrics: Option<Arc<SpanMetrics>>,
+    /// Requests to delete data.
+    pub deletes: Option<Arc<DeleteRequests>>,
+    /// Requests for the data that agents keep on their disks.
+    pub detail: Option<Arc<DetailRequests>>,
+    /// Reloads the configuration and ends the process.
+    pub lifecycle: Option<Arc<dyn Lifecycle>>,
+    /// Makes incident files, or shows one.
+    pub incidents: Incidents,
+}
+
+/// Services about recording and alerting rules.
+#[derive(Clone)]
+pub struct RuleServices {
+    /// Groups that are evaluated, with their results.
+    pub ruler: Arc<Ruler>,
+    /// Groups that clients manage; `None` when `ruler.enable_api` is off.
+    pub store: Option<Arc<RuleStore>>,
+    /// Alertmanagers that get the alerts; `None` without any.
+    pub notifier: Option<Arc<Notifier>>,
+    /// Rulers that evaluate other groups; `None` for a process without a cluster.
+    pub others: Option<Arc<dyn OtherRulers>>,
+}
+
+/// The part that a process has in incident files.
+#[derive(Clone, Default)]
+pub struct Incidents {
+    /// Makes the blocks of files; `None` if this process makes none.
+    pub encoder: Option<BlockEncoder>,
+    /// The file that this process shows. It rejects all changes then.
+    pub opened: Option<Arc<Manifest>>,
+}

@@ -1,0 +1,242 @@
+//! `/trefoil/api/v1/incident`: the rows, alerts and boards of a range and some services as one file.
+
+use crate::caller::Caller;
+use crate::error::{HttpError, HttpResult};
+use crate::query::QueryRequest;
+use crate::query::limits::clamp_range;
+use crate::query::tempo::params::check_length;
+use axum::response::IntoResponse as _;
+use base::unit::{HOUR_NS, MS_NS};
+use base::{ErrorKind, Lease};
+use dashboards::{Entry, Kind};
+use http::{StatusCode, header};
+use incident::{Document, Export, HISTORY_JOB, Manifest, Redactor, Rule};
+use model::labels::GoQuoted;
+use model::{Matcher, PerSignal, TimeRange};
+use query::shared::engine::check_scanned_bytes;
+use serde_json::Value;
+use std::sync::Arc;
+use tools::Api as _;
+
+/// Most services, and most selectors of each signal.
+const CHOICES_MAX: usize = 100;
+
+const TITLE_CHARS_MAX: usize = 200;
+
+/// Memory of a board while secrets are removed from it, as a multiple of its size.
+const BOARD_FACTOR: u64 = 3;
+
+/// Answers with the file.
+pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
+    let unable = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server makes no files of incidents");
+    let encoder = request.context.services().incidents.encoder.ok_or_else(unable)?;
+    let tenant = request.tenants.single()?.clone();
+    let mut manifest = manifest(&request)?;
+    let mut board_memory = request.resources.memory.lease(0)?;
+    let more_lines = selectors(&request, "logs", |text| Ok(query::logql::parse_selector(text)?))?;
+    let (has_service_lines, has_history) = allowed_lines(&request, &mut manifest).await?;
+    let limits = request.limits();
+    let lookback_ns = limits.max_query_lookback.ns();
+    let export = Export {
+        tenant,
+        oldest_ns: if lookback_ns > 0 { request.now_ns.saturating_sub(lookback_ns) } else { i64::MIN },
+        has_service_lines,
+        has_history,
+        check_scan: Box::new(move |stats| check_scanned_bytes(stats, &limits)),
+        more_lines,
+        more_series: selectors(&request, "metrics", |text| {
+            query::promql::parse_selector(text)
+                .map_err(|error| HttpError::bad_request(format!("metrics: {error}")))
+        })?,
+        redactor: redactor(&request)?,
+        documents: documents(&request, &mut board_memory).await?,
+        has_chosen_boards: request.params.all("board").next().is_some(),
+        rules: rules(&caller, &mut manifest).await,
+        manifest,
+        stores: PerSignal::new(|signal| request.store(signal)),
+        encoder,
+        pool: request.resources.pool.clone(),
+        memory: request.resources.memory.clone(),
+    };
+    let (file, memory) = incident::export(export).await?;
+    let name = format!("attachment; filename=\"{}\"", file.manifest.file_name());
+    let bytes =
+        request.resources.try_encode(memory.bytes() + board_memory.bytes(), move || file.encode()).await?;
+    let headers = [
+        (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
+        (header::CONTENT_DISPOSITION, name),
+        // Its parts are compressed.
+        (header::CONTENT_ENCODING, "identity".to_owned()),
+    ];
+    Ok((headers, bytes).into_response())
+}
+
+/// Title, range and services that the request names.
+fn manifest(request: &QueryRequest) -> HttpResult<Manifest> {
+    let params = &request.params;
+    let range = params.forward_range(request.now_ns)?;
+    let range = TimeRange::new(range.start_ns.max(0), range.end_ns.min(request.now_ns + HOUR_NS));
+    let range = clamp_range(range, &request.limits(), request.now_ns)?;
+    check_length(range, request.limits().max_search_duration, "max_search_duration")?;
+    let (start_ms, end_ms) = (range.start_ns / MS_NS, range.end_ns / MS_NS);
+    if start_ms >= end_ms {
+        return Err(HttpError::bad_request("the range is empty, or lies in the future"));
+    }
+    let mut services: Vec<String> = choices(request, "service")?.into_iter().map(str::to_owned).collect();
+    services.sort();
+    services.dedup();
+    Ok(Manifest {
+        title: params.get("title").chars().take(TITLE_CHARS_MAX).collect(),
+        tenant: request.tenants.to_string(),
+        start_ms,
+        end_ms,
+        created_ms: request.now_ns / MS_NS,
+        services,
+        ..Manifest::default()
+    })
+}
+
+/// Checks each selector of lines as a query of its own. Returns whether the file may have the lines of the services, and those of
+/// the history of alerts.
+async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpResult<(bool, bool)> {
+    let (engine, limits, range) = (request.stores().logs(), request.limits(), manifest.range());
+    let refusal = async |query: &str| match engine.check(query, range, request.tenants.all(), &limits).await {
+        Ok(()) => Ok(None),
+        Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
+            Ok(Some(format!("the query {query} is refused: {}", error.message())))
+        }
+        Err(error) => Err(error),
+    };
+    let chosen = choices(request, "logs")?;
+    for &query in &chosen {
+        if let Some(text) = refusal(query).await? {
+            return Err(HttpError::bad_request(text));
+        }
+    }
+    let of_service = |name: &String| format!("{{service_name={}}}", GoQuoted(name));
+    let mut queries: Vec<String> = manifest.services.iter().map(of_service).collect();
+    queries.extend(queries.is_empty().then(|| r#"{service_name=~".+"}"#.to_owned()));
+    let mut has_service_lines = true;
+    for query in queries {
+        let Some(text) = refusal(&query).await? else { continue };
+        if chosen.is_empty() {
+            let fix = "name the services, and their lines with a selector that is allowed (--logs)";
+            return Err(HttpError::bad_request(format!("{text}; {fix}")));
+        }
+        manifest
+            .warnings
+            .push(format!("the file has only the lines that were chosen by selectors, because {text}"));
+        has_service_lines = false;
+        break;
+    }
+    let history = refusal(&format!("{{job={}}}", GoQuoted(HISTORY_JOB))).await?;
+    manifest.warnings.extend(history.iter().map(|text| format!("alerts lack their history, because {text}")));
+    Ok((has_service_lines, history.is_none()))
+}
+
+/// All values of a parameter. An empty one is refused: it would choose everything.
+fn choices<'a>(request: &'a QueryRequest, name: &'a str) -> HttpResult<Vec<&'a str>> {
+    let values: Vec<_> = request.params.all(name).collect();
+    if values.len() > CHOICES_MAX || values.contains(&"") {
+        return Err(HttpError::bad_request(format!(
+            "{name} may be given {CHOICES_MAX} times, and never empty"
+        )));
+    }
+    Ok(values)
+}
+
+fn selectors(
+    request: &QueryRequest,
+    name: &str,
+    parse: impl Fn(&str) -> HttpResult<Vec<Matcher>>,
+) -> HttpResult<Vec<Vec<Matcher>>> {
+    let selectors = choices(request, name)?;
+    if !selectors.is_empty() && request.params.get("service").is_empty() {
+        let text = format!(
+            "{name} adds to the rows of services, and without a service the file has all rows; name one"
+        );
+        return Err(HttpError::bad_request(text));
+    }
+    selectors.into_iter().map(parse).collect()
+}
+
+fn flag(request: &QueryRequest, name: &str) -> HttpResult<bool> {
+    match request.params.get(name) {
+        "" | "false" => Ok(false),
+        "true" => Ok(true),
+        other => Err(HttpError::bad_request(format!("{name} is {other:?}, must be true or false"))),
+    }
+}
+
+fn redactor(request: &QueryRequest) -> HttpResult<Option<Arc<Redactor>>> {
+    let expressions = choices(request, "redact")?;
+    match flag(request, "keep_secrets")? {
+        true if expressions.is_empty() => Ok(None),
+        true => Err(HttpError::bad_request("redact and keep_secrets exclude each other")),
+        false => Ok(Some(Arc::new(Redactor::new(&expressions)?))),
+    }
+}
+
+/// The boards that `board` names, or all, and all folders; each with the name of the folder above it.
+async fn documents(
+    request: &QueryRequest,
+    memory: &mut Lease,
+) -> HttpResult<Vec<(Document, Option<String>)>> {
+    if flag(request, "no_boards")? || request.context.services().dashboards.is_none() {
+        return Ok(Vec::new());
+    }
+    let store = request.context.dashboards_of(request.tenants.single()?)?;
+    let (mut boards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
+    let chosen = choices(request, "board")?;
+    let is_called = |entry: &Entry, name: &str| {
+        [&entry.name, &entry.summary.uid, &entry.summary.title].iter().any(|own| *own == name)
+    };
+    if let Some(name) = chosen.iter().find(|name| !boards.iter().any(|board| is_called(board, name))) {
+        return Err(HttpError::bad_request(format!("no board has the name, uid or title {name:?}")));
+    }
+    boards.retain(|board| chosen.is_empty() || chosen.iter().any(|name| is_called(board, name)));
+    let mut documents = Vec::<(Document, Option<String>)>::new();
+    let entries = boards.iter().map(|board| (Kind::Dashboard, board));
+    for (kind, entry) in entries.chain(folders.iter().map(|folder| (Kind::Folder, folder))) {
+        let Some(document) = store.read(kind, &entry.name).await? else { continue };
+        memory.grow(BOARD_FACTOR * document.content.len() as u64)?;
+        let above = &entry.summary.folder;
+        let folder =
+            folders.iter().find(|one| !above.is_empty() && (one.summary.uid == *above || one.name == *above));
+        let mut name = document_name(kind, &entry.name);
+        if documents.iter().any(|(other, _)| other.name == name) {
+            name = format!("{name}-{}", documents.len());
+        }
+        let folder = folder.map(|folder| document_name(Kind::Folder, &folder.name));
+        documents.push((Document { name, content: document.content }, folder));
+    }
+    Ok(documents)
+}
+
+/// Boards from files of the operator may have names that no document can have.
+fn document_name(kind: Kind, name: &str) -> String {
+    let valid = name.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
+    format!("{}/{}", kind.name(), valid.take(100).collect::<String>())
+}
+
+/// The alerting rules of the tenant, from whichever nodes evaluate them.
+async fn rules(caller: &Caller, manifest: &mut Manifest) -> Vec<Rule> {
+    let answer = caller.get("/prometheus/api/v1/rules", &[("type", "alert".to_owned())]).await;
+    let answer = answer.unwrap_or_else(|error| {
+        manifest.warnings.push(format!("alerts lack their queries and evidence: {}", error.text));
+        Value::Null
+    });
+    fn items(value: &Value) -> impl Iterator<Item = &Value> {
+        value.as_array().into_iter().flatten()
+    }
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let texts = |value: &Value| serde_json::from_value(value.clone()).unwrap_or_default();
+    let rules = items(&answer["data"]["groups"]).flat_map(|group| items(&group["rules"])).map(|rule| Rule {
+        name: text(&rule["name"]),
+        query: text(&rule["query"]),
+        alerts: items(&rule["alerts"])
+            .map(|one| (texts(&one["labels"]), texts(&one["annotations"])))
+            .collect(),
+    });
+    rules.collect()
+}

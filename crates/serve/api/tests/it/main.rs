@@ -1,0 +1,15 @@
+//! Tests of the HTTP and gRPC endpoints over a store in memory.
+
+#![allow(clippy::unwrap_used)] // in tests, also in the functions around them
+
+mod beyond;
+mod conformance;
+mod endpoints;
+mod grafana;
+mod limits;
+mod prometheus;
+mod reference_server;
+mod schemas;
+mod server;
+mod small_store;
+mod tokens;

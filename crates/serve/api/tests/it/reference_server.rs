@@ -1,0 +1,49 @@
+//! A server over a store in memory, with the settings of the Loki whose answers were recorded.
+
+use api::context::Context;
+use base::unit::{ByteSize, Period};
+use base::{Error, Pool, Result};
+use config::Config;
+use model::memory_store::MemoryStore;
+use model::{Limits, Tenant, TenantLimits};
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+
+/// An empty store with the settings of the recorded Loki and the limits per tenant in the file `overrides`.
+pub fn context(overrides: Option<&Path>) -> Result<Context> {
+    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?)
+        .with(|parts| parts.services.patterns = Some(parts.core.mine_patterns()));
+    context = context.with(|parts| parts.core.limits = limits(overrides)?);
+    let mut config = Config::for_tests();
+    config.auth_enabled = true;
+    config.querier.multi_tenant_queries_enabled = true;
+    context = context.with(|parts| parts.core.config = Arc::new(config));
+    Ok(context)
+}
+
+fn limits(path: Option<&Path>) -> Result<TenantLimits> {
+    let reference = Limits {
+        reject_old_samples: false,
+        ingestion_rate_mb: 200.0,
+        ingestion_burst_size_mb: 400.0,
+        per_stream_rate_limit: ByteSize(200 << 20),
+        per_stream_rate_limit_burst: ByteSize(400 << 20),
+        query_timeout: Period::seconds(120),
+        shard_aggregations: vec!["approx_topk".to_owned()],
+        ..Limits::default()
+    };
+    let mut tenants = HashMap::new();
+    if let Some(path) = path {
+        let unreadable =
+            |e: &dyn std::fmt::Display| Error::invalid(format!("cannot read {}: {e}", path.display()));
+        let text = std::fs::read_to_string(path).map_err(|e| unreadable(&e))?;
+        let yaml: serde_json::Value = serde_saphyr::from_str(&text).map_err(|e| unreadable(&e))?;
+        for (tenant, overrides) in yaml["overrides"].as_object().into_iter().flatten() {
+            let overrides = overrides.as_object().cloned().unwrap_or_default();
+            tenants.insert(Tenant::new(tenant)?, Arc::new(config::with_overrides(&reference, overrides)?));
+        }
+    }
+    let reference = Arc::new(reference);
+    Ok(Arc::new(move |tenant| tenants.get(tenant).unwrap_or(&reference).clone()))
+}

@@ -1,0 +1,169 @@
+//! The audit log: who has changed or deleted what, and which clients came with a wrong token. It is a stream in the logs of one
+//! tenant, that of the operator.
+
+use base::unit::MINUTE_NS;
+use base::{Clock, Result};
+use hashbrown::HashMap;
+use model::time::rfc3339;
+use model::{Append, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Signal, Tenant, TimeRange};
+use parking_lot::Mutex;
+use serde::Serialize;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Labels of the stream.
+const STREAM: [(&str, &str); 2] = [("job", "trefoil/audit"), ("service_name", "trefoil")];
+
+/// Longest text about a change; the rest is cut off.
+const DETAILS_CHARS_MAX: usize = 2_000;
+
+/// Time between two entries about wrong tokens from one address.
+const REFUSALS_INTERVAL_NS: i64 = MINUTE_NS;
+
+/// Addresses whose wrong tokens are counted. Those of others are left out until some have been quiet for a while.
+const ADDRESSES_MAX: usize = 1_000;
+
+/// Time for writing an entry. The answer to the request waits for it.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Extension of a response: what the request has changed, where its path does not say it. Never has secrets.
+#[derive(Clone, Debug)]
+pub struct Change(pub String);
+
+impl Change {
+    /// The request `id` to delete the rows of `queries` in `range`.
+    pub fn deletion(id: &str, queries: &[(Signal, &str)], range: TimeRange) -> Self {
+        let time = |ts_ns: i64| if ts_ns == i64::MIN { "the beginning".to_owned() } else { rfc3339(ts_ns) };
+        let queries: Vec<String> =
+            queries.iter().map(|(signal, query)| format!("{} {query}", signal.name())).collect();
+        let (start, end) = (time(range.start_ns), time(range.end_ns));
+        Self(format!("delete request {id}: {} from {start} to {end}", queries.join(", ")))
+    }
+}
+
+/// A line of the log.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct AuditEntry {
+    /// Kind of change: `rules`, `deletes`, `silences`, `boards`, `tokens`, `limits`, `server`; or `refused`.
+    pub kind: &'static str,
+    /// Name of the token or user; empty where none is required.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub by: String,
+    /// Address of the client.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub client: String,
+    /// Tenants whose data were changed.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub tenant: String,
+    /// Method and path.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub request: String,
+    /// Description of the change.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub details: String,
+    /// Requests that the entry is about, if it can be about several.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub requests: Option<u64>,
+    /// Node that has noticed it, in a cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<Arc<str>>,
+}
+
+/// Writes the audit log.
+pub struct AuditLog {
+    append: Arc<dyn Append>,
+    tenant: Tenant,
+    clock: Clock,
+    node: Option<Arc<str>>,
+    /// Wrong tokens by the address of the client.
+    refusals: Mutex<HashMap<String, Refusals>>,
+}
+
+/// Wrong tokens from one address.
+#[derive(Default)]
+struct Refusals {
+    /// Time of the last entry, Unix nanoseconds.
+    written_ns: Option<i64>,
+    /// Requests since then.
+    count: u64,
+}
+
+impl AuditLog {
+    /// Writes to the logs of `tenant`. `node` is the name of this process in a cluster.
+    pub fn new(append: Arc<dyn Append>, tenant: Tenant, clock: Clock, node: Option<Arc<str>>) -> Self {
+        Self { append, tenant, clock, node, refusals: Mutex::default() }
+    }
+
+    /// Writes an entry. If that fails, it stands in the log of this process.
+    pub fn write(&self, mut entry: AuditEntry) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some((end, _)) = entry.details.char_indices().nth(DETAILS_CHARS_MAX) {
+                entry.details.truncate(end);
+                entry.details.push('…');
+            }
+            entry.node = self.node.clone();
+            let text = serde_json::to_string(&entry).unwrap_or_default();
+            let written = tokio::time::timeout(WRITE_TIMEOUT, self.append(&text)).await;
+            let error = match written {
+                Ok(Ok(())) => return,
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => format!("no answer within {} s", WRITE_TIMEOUT.as_secs()),
+            };
+            tracing::warn!(error, entry = text, "cannot write to the audit log");
+        })
+    }
+
+    async fn append(&self, text: &str) -> Result<()> {
+        let ts_ns = self.clock.now_ns();
+        let mut batch = BatchBuilder::new(self.tenant.clone(), Signal::Line, ts_ns);
+        let row = RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
+        batch.add_rows(Labels::from_pairs(STREAM).as_ref(), [row]);
+        let ack = self.append.append(batch.build()).await?;
+        match ack.rejected.first() {
+            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} refuses it", self.tenant))),
+            None => Ok(()),
+        }
+    }
+
+    /// Notes a wrong token from `client`. Each address gets one entry in a minute, with the number of its requests.
+    pub async fn refused(&self, client: String, reason: &str) {
+        let now_ns = self.clock.now_ns();
+        let count = {
+            let mut refusals = self.refusals.lock();
+            let is_quiet = |refusals: &Refusals| {
+                refusals.written_ns.is_some_and(|written_ns| now_ns - written_ns >= REFUSALS_INTERVAL_NS)
+            };
+            if refusals.len() >= ADDRESSES_MAX && !refusals.contains_key(&client) {
+                refusals.retain(|_, refusals| !is_quiet(refusals));
+                if refusals.len() >= ADDRESSES_MAX {
+                    return;
+                }
+            }
+            let of_client = refusals.entry(client.clone()).or_default();
+            of_client.count += 1;
+            if of_client.written_ns.is_some() && !is_quiet(of_client) {
+                return;
+            }
+            of_client.written_ns = Some(now_ns);
+            std::mem::take(&mut of_client.count)
+        };
+        let details = reason.to_owned();
+        self.write(AuditEntry {
+            kind: "refused",
+            client,
+            details,
+            requests: Some(count),
+            ..AuditEntry::default()
+        })
+        .await;
+    }
+}
+
+impl std::fmt::Debug for AuditLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("AuditLog").field("tenant", &self.tenant).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

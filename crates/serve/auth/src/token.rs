@@ -1,0 +1,186 @@
+//! Tokens: secrets by which clients read or write the data of tenants, or administer the server.
+//!
+//! Clients send the secret as `Authorization: Bearer SECRET`, or as the password of basic authentication with the tenant as user
+//! name. Only hashes are stored. A secret has 256 random bits, so a plain SHA-256 cannot be reversed and needs no salt.
+//!
+//! A server accepts the tokens of its file and those that all nodes share in the bucket.
+
+mod file;
+mod passwords;
+mod permissions;
+mod registry;
+mod rejection;
+mod shared;
+
+pub use file::TokenFile;
+pub use passwords::check_hashes;
+pub use permissions::{Permission, Permissions};
+pub use registry::{ListedToken, TokenRegistry, credentials, tenants_text};
+pub use rejection::Rejection;
+pub use shared::SharedTokens;
+
+use aws_lc_rs::{digest, rand};
+use base::hex;
+use base::{Error, Result};
+use model::Tenant;
+use model::time::{parse_rfc3339, rfc3339};
+use serde::{Deserialize, Serialize};
+
+/// Begins every secret, so that programs which search for published secrets recognize it.
+const SECRET_PREFIX: &str = "trefoil_";
+
+/// Random bytes of a secret.
+const SECRET_BYTES: usize = 32;
+
+/// Longest name.
+const NAME_BYTES_MAX: usize = 200;
+
+/// A token without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "StoredToken", into = "StoredToken")]
+pub struct Token {
+    /// Name by which the token is listed and revoked.
+    pub name: String,
+    /// Tenants whose data the token opens, ascending. None for a token that only administers.
+    pub tenants: Vec<Tenant>,
+    /// Requests that the token permits.
+    pub permissions: Permissions,
+    /// Time of creation in RFC 3339.
+    pub created: String,
+    /// Time from which on the token is refused, Unix nanoseconds.
+    pub expires_ns: Option<i64>,
+    /// SHA-256 of the secret in hexadecimal digits.
+    pub sha256: String,
+}
+
+/// A token as it stands in files. Version 1 has no `tenants`, no `expires`, and only the first three permissions.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct StoredToken {
+    name: String,
+    /// The tenant, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tenant: Option<Tenant>,
+    /// The tenants, if there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    tenants: Vec<Tenant>,
+    permissions: Permissions,
+    created: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    expires: Option<String>,
+    sha256: String,
+}
+
+impl TryFrom<StoredToken> for Token {
+    type Error = Error;
+
+    fn try_from(stored: StoredToken) -> Result<Self> {
+        let StoredToken { name, tenant, mut tenants, permissions, created, expires, sha256 } = stored;
+        tenants.extend(tenant);
+        tenants.sort();
+        tenants.dedup();
+        let expires_ns = expires.as_deref().map(parse_rfc3339).transpose();
+        let expires_ns =
+            expires_ns.map_err(|error| Error::invalid(format!("expires of the token {name:?}: {error}")))?;
+        Ok(Self { name, tenants, permissions, created, expires_ns, sha256 })
+    }
+}
+
+impl From<Token> for StoredToken {
+    fn from(token: Token) -> Self {
+        let Token { name, mut tenants, permissions, created, expires_ns, sha256 } = token;
+        let tenant = if tenants.len() == 1 { tenants.pop() } else { None };
+        Self { name, tenant, tenants, permissions, created, expires: expires_ns.map(rfc3339), sha256 }
+    }
+}
+
+/// Purpose of a new token.
+#[derive(Clone, Debug, Default)]
+pub struct TokenRequest {
+    /// Name; empty for one that is made of the hash.
+    pub name: String,
+    /// Tenants whose data the token opens.
+    pub tenants: Vec<Tenant>,
+    /// Requests that it permits.
+    pub permissions: Permissions,
+    /// Time from which on it is refused, Unix nanoseconds.
+    pub expires_ns: Option<i64>,
+}
+
+impl Token {
+    /// Makes a token with a new secret. Returns the secret, too, which is stored nowhere.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a token that would permit nothing. [`base::ErrorKind::Bug`] when the operating system gives no
+    /// random bytes.
+    pub fn create(request: TokenRequest, now_ns: i64) -> Result<(String, Self)> {
+        let TokenRequest { mut name, mut tenants, permissions, expires_ns } = request;
+        check(&name, &tenants, permissions, expires_ns, now_ns)?;
+        tenants.sort();
+        tenants.dedup();
+        let mut random = [0; SECRET_BYTES];
+        rand::fill(&mut random).map_err(|_| Error::bug("the operating system gives no random bytes"))?;
+        let secret = format!("{SECRET_PREFIX}{}", hex::encode(&random));
+        let sha256 = hash(&secret);
+        if name.is_empty() {
+            sha256[..8].clone_into(&mut name);
+        }
+        let created = rfc3339(now_ns / 1_000_000_000 * 1_000_000_000);
+        Ok((secret, Self { name, tenants, permissions, created, expires_ns, sha256 }))
+    }
+
+    /// The token with only what `other`, another version of it, permits as well.
+    fn narrowed_by(&self, other: &Self) -> Self {
+        let mut tenants = self.tenants.clone();
+        tenants.retain(|tenant| other.tenants.contains(tenant));
+        let is_common = |permission: &Permission| {
+            let has_data = *permission == Permission::Admin || !tenants.is_empty();
+            has_data && self.permissions.permit(*permission) && other.permissions.permit(*permission)
+        };
+        let expires_ns = [self.expires_ns, other.expires_ns].into_iter().flatten().min();
+        let permissions = Permission::ALL.into_iter().filter(is_common).collect();
+        Self { tenants, permissions, expires_ns, ..self.clone() }
+    }
+
+    /// Whether the first version of stored tokens can say what this one permits.
+    fn fits_version_1(&self) -> bool {
+        let is_known =
+            |permission| matches!(permission, Permission::Read | Permission::Write | Permission::Admin);
+        self.tenants.len() <= 1 && self.expires_ns.is_none() && self.permissions.given().all(is_known)
+    }
+}
+
+fn check(
+    name: &str,
+    tenants: &[Tenant],
+    permissions: Permissions,
+    expires_ns: Option<i64>,
+    now_ns: i64,
+) -> Result<()> {
+    if name.len() > NAME_BYTES_MAX || name.chars().any(char::is_control) {
+        let text =
+            format!("the name of a token has {NAME_BYTES_MAX} bytes at most and no control characters");
+        return Err(Error::invalid(text));
+    }
+    if permissions.is_empty() {
+        let names = Permission::ALL.map(Permission::name).join(", ");
+        return Err(Error::invalid(format!("a token needs a permission: {names}")));
+    }
+    if tenants.is_empty() && permissions.given().any(|permission| permission != Permission::Admin) {
+        let text = "a token that permits more than to administer needs a tenant; that of servers without tenants is fake";
+        return Err(Error::invalid(text));
+    }
+    if let Some(expires_ns) = expires_ns.filter(|expires_ns| *expires_ns <= now_ns) {
+        let text = format!("a token cannot expire in the past, at {}", rfc3339(expires_ns));
+        return Err(Error::invalid(text));
+    }
+    Ok(())
+}
+
+/// SHA-256 of a secret in hexadecimal digits.
+fn hash(secret: &str) -> String {
+    hex::encode(digest::digest(&digest::SHA256, secret.as_bytes()).as_ref())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,51 @@
+//! Admission: the checks and limits that a push must pass before it is stored, per signal.
+//!
+//! Rows that fail a check are rejected one by one; the others of the push are stored, and the response names what was
+//! rejected and why.
+
+pub mod lines;
+mod rate_limiter;
+mod rate_reserve;
+pub mod samples;
+mod sender_clock;
+pub mod spans;
+mod usage;
+
+pub use rate_limiter::{RateLimit, RateLimiter};
+pub use rate_reserve::RateReserve;
+pub use sender_clock::SenderClock;
+pub use usage::SampleUsage;
+
+use model::PerSignal;
+
+/// State that admission keeps between pushes, shared by all endpoints of a process.
+#[derive(Debug, Default)]
+pub struct AdmissionState {
+    /// Log streams whose labels passed the checks.
+    pub streams: lines::StreamCache,
+    /// Limits the bytes of lines and spans, and the number of samples, per tenant.
+    pub rates: PerSignal<RateLimiter>,
+    /// Room for others while a service uses up the rate limit.
+    pub rate_reserve: PerSignal<RateReserve>,
+    /// Samples that tenants have sent.
+    pub sample_usage: SampleUsage,
+    /// Accepted replicas of Prometheus clusters.
+    pub ha_tracker: samples::HaTracker,
+    /// Requests of the other replicas.
+    pub standby: samples::StandbyRequests,
+    /// Sums of counters with delta temporality.
+    pub delta_sums: samples::DeltaSums,
+    /// Type, help and unit of metrics.
+    pub metric_metadata: samples::MetricMetadataCache,
+    /// Whether the clock of this server is behind.
+    pub sender_clock: SenderClock,
+    /// Bytes of the traces that are being received.
+    pub trace_sizes: spans::TraceSizes,
+}
+
+impl AdmissionState {
+    /// State with settings for the choice of Prometheus servers.
+    pub fn new(ha_tracker: samples::HaTracker) -> Self {
+        Self { ha_tracker, ..Self::default() }
+    }
+}

@@ -1,0 +1,186 @@
+//! Admission of log lines: turns a decoded [`wire::Push`] into a [`Batch`] in one pass.
+//!
+//! The order is that of Loki: first the labels of a stream are checked, then age, size and metadata of each line. Lines
+//! that pass get their metadata in canonical form and a detected level.
+
+mod decode;
+mod labels;
+mod level;
+mod metadata;
+mod rejections;
+mod stream;
+mod stream_cache;
+
+pub use decode::{LinePush, decode};
+pub use level::LevelDetector;
+pub use rejections::{LineRejectReason, LineRejections, LineTotals, count_discarded};
+pub use stream_cache::{StreamCache, StreamLookup};
+
+use crate::RateLimit;
+use base::{Error, ErrorKind, Result};
+use model::time::rfc3339;
+use model::{Ack, Batch, BatchBuilder, Limits, RejectReason, Signal, Tenant};
+use std::sync::Arc;
+use stream::StreamAdmission;
+use wire::Push;
+
+/// Approximate bytes of a line in a batch besides its text: time, lengths and level.
+const ROW_BYTES: usize = 40;
+
+/// Approximate bytes of a stream's labels in a batch.
+const STREAM_BYTES: usize = 128;
+
+/// A push after admission.
+#[derive(Debug)]
+pub struct AdmittedLines {
+    /// Lines that passed all checks.
+    pub batch: Batch,
+    /// Bytes of text and metadata in `batch`, as the client sent them. Rate limits count these.
+    pub bytes: u64,
+    /// Contents of the push before any check.
+    pub received: PushTotals,
+    /// Lines that failed a check.
+    pub rejections: LineRejections,
+    /// Lines that were truncated, and the bytes that were removed from them.
+    pub truncated: LineTotals,
+}
+
+/// Contents of a push.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PushTotals {
+    /// Streams, also those without lines.
+    pub streams: u64,
+    pub lines: u64,
+    /// Bytes of text.
+    pub line_bytes: u64,
+    /// Bytes of structured metadata.
+    pub metadata_bytes: u64,
+}
+
+/// Tenant, limits and time of a push.
+#[derive(Clone, Copy, Debug)]
+pub struct AdmissionContext<'a> {
+    /// Tenant of the push.
+    pub tenant: &'a Tenant,
+    /// Limits of the tenant.
+    pub limits: &'a Arc<Limits>,
+    /// Streams whose labels passed the checks before.
+    pub streams: &'a StreamCache,
+    /// Time of arrival in Unix nanoseconds.
+    pub now_ns: i64,
+    /// Whether lines of any age are accepted.
+    pub is_backfill: bool,
+}
+
+/// Admits a push that is decoded as a whole.
+///
+/// # Errors
+/// [`ErrorKind::Invalid`] for metadata with a name that cannot become a label name. It rejects the whole push.
+pub fn admit(push: &Push<'_>, context: AdmissionContext<'_>) -> Result<AdmittedLines> {
+    let lines_bytes = push.line_bytes() + ROW_BYTES * push.entry_count();
+    let mut admission = LineAdmission::new(context, lines_bytes + STREAM_BYTES * push.streams().len());
+    admission.add(push, None)?;
+    Ok(admission.finish())
+}
+
+/// Admits a push that is decoded stream by stream.
+pub struct LineAdmission<'a> {
+    admission: StreamAdmission<'a>,
+    batch: BatchBuilder,
+    streams: u64,
+}
+
+impl<'a> LineAdmission<'a> {
+    /// Admission of a push whose batch will have about `batch_bytes`.
+    pub fn new(context: AdmissionContext<'a>, batch_bytes: usize) -> Self {
+        let mut batch = BatchBuilder::new(context.tenant.clone(), Signal::Line, context.now_ns);
+        batch.reserve(batch_bytes);
+        Self { admission: StreamAdmission::new(context), batch, streams: 0 }
+    }
+
+    /// Admits the streams of `push`. With `lookup` there is one, whose labels were looked up in the cache.
+    ///
+    /// # Errors
+    /// Errors of [`admit`].
+    pub fn add(&mut self, push: &Push<'_>, lookup: Option<&StreamLookup<'_>>) -> Result<()> {
+        for stream in push.streams() {
+            self.streams += 1;
+            self.admission.stream(push, stream, lookup, &mut self.batch)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the push.
+    pub fn finish(self) -> AdmittedLines {
+        self.admission.finish(self.batch.build(), self.streams)
+    }
+}
+
+/// Text of the response, 422, to a push without any stream.
+pub const NO_STREAM_TEXT: &str = "error at least one valid stream is required for ingestion";
+
+/// Rate limit of a tenant in bytes of text and metadata.
+pub fn rate_limit(limits: &Limits) -> RateLimit {
+    const MB: f64 = 1_048_576.0;
+    let burst = (limits.ingestion_burst_size_mb * MB).floor();
+    RateLimit { per_second: limits.ingestion_rate_mb * MB, burst }
+}
+
+/// Response to a push that exceeds the rate limit of its tenant: 429 for the whole push.
+pub fn rate_limit_error(tenant: &Tenant, limits: &Limits, admitted: &AdmittedLines) -> Error {
+    let limit_bytes = rate_limit(limits).per_second as i64;
+    let (lines, bytes) = (admitted.batch.row_count(), admitted.bytes);
+    let text = format!(
+        "ingestion rate limit exceeded for user {tenant} (limit: {limit_bytes} bytes/sec) while attempting to \
+         ingest '{lines}' lines totaling '{bytes}' bytes, reduce log volume or contact your Loki administrator \
+         to see if the limit can be increased"
+    );
+    Error::new(ErrorKind::Rate, text)
+}
+
+/// Most lines of a rejected stream that an error names one by one.
+const NAMED_LINES_MAX: usize = 10;
+
+/// Response to a push of which the store rejected streams: 429 with the last of them, as from Loki. `None` when the
+/// store rejected none.
+pub fn store_error(batch: &Batch, ack: &Ack) -> Option<Error> {
+    let last = ack.rejected.last()?;
+    let stream = batch.streams().nth(last.stream)?;
+    let (labels, user) = (stream.labels, batch.tenant());
+    let text = match last.reason {
+        RejectReason::StreamLimit { .. } | RejectReason::OwnerLimit { .. } => {
+            let used_by = last.reason.used_by(Signal::Line, labels);
+            let used_by = used_by.map(|(selector, streams)| format!(", {selector} has {streams} streams"));
+            format!(
+                "maximum active stream limit exceeded when trying to create stream {labels}, reduce the number of \
+                 active streams (reduce labels or reduce label values), or contact your Loki administrator to see if \
+                 the limit can be increased, user: '{user}'{}",
+                used_by.unwrap_or_default()
+            )
+        }
+        RejectReason::StreamRate { limit_bytes, .. } => {
+            let limit = base::unit::ByteSize(limit_bytes);
+            let mut text = String::new();
+            for line in stream.rows().take(NAMED_LINES_MAX) {
+                let (time, size) = (go_time(line.ts_ns), base::unit::ByteSize(line.body.len() as u64));
+                text.push_str(&format!(
+                    "entry with timestamp {time} ignored, reason: 'Per stream rate limit exceeded (limit: \
+                     {limit}/sec) while attempting to ingest for stream '{labels}' totaling {size}, consider \
+                     splitting a stream via additional labels or contact your Loki administrator to see if the \
+                     limit can be increased',\n"
+                ));
+            }
+            let lines = stream.row_count;
+            format!("{text}user '{user}', total ignored: {lines} out of {lines} for stream: {labels}")
+        }
+    };
+    Some(Error::new(ErrorKind::Rate, text))
+}
+
+/// `ts_ns` as Go prints a time: `2025-03-10 22:00:00.000000001 +0000 UTC`.
+fn go_time(ts_ns: i64) -> String {
+    rfc3339(ts_ns).replace('T', " ").replace('Z', " +0000 UTC")
+}
+
+#[cfg(test)]
+mod tests;

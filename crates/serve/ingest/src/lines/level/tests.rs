@@ -1,0 +1,260 @@
+use super::*;
+use proptest::prelude::*;
+use serde_json::Value;
+use std::io::Read as _;
+use std::path::PathBuf;
+
+fn detector() -> LevelDetector {
+    LevelDetector::new(&Limits::default()).unwrap()
+}
+
+fn of_text(line: &str) -> &'static str {
+    detector().of_text(line.as_bytes())
+}
+
+#[test]
+fn words_count_when_they_stand_alone() {
+    for (line, level) in [
+        ("this has an error inside", "error"),
+        ("[ERROR] bracket", "error"),
+        ("E0310 12:00:00 klog", "unknown"),
+        ("info then warn then err", "info"),
+        ("warning: Trace me", "warn"),
+        ("stacktrace trace", "trace"),
+        ("errors", "unknown"),
+        ("error_code", "unknown"),
+        ("CRITICAL!", "critical"),
+        ("fatal and critical", "fatal"),
+        ("éerror", "error"),
+        ("\u{aa}error", "unknown"),
+        ("informational", "unknown"),
+        ("GET /docs/error-codes HTTP/1.1", "unknown"),
+        ("removed error.log and db:error", "unknown"),
+        ("ended with an error.", "error"),
+        ("10:00:00|ERROR|<13>", "error"),
+        ("<Error> void DB::run()", "error"),
+        ("[10:00:00] local.ERROR: no such class", "error"),
+        ("org.acme.Error: thrown, then a warning", "warn"),
+        ("[0701/114930:WARNING:dns.cc(306)] failed", "warn"),
+        ("from error", "error"),
+        ("farmerror mError", "unknown"),
+        ("", "unknown"),
+    ] {
+        // Bytes are characters of Latin-1: the last byte of é is not a letter there, that of ª is.
+        assert_eq!(of_text(line), level, "{line}");
+    }
+}
+
+#[test]
+fn logfmt_is_read_up_to_the_first_bad_pair() {
+    for (line, level) in [
+        ("level=warn msg=x", "warn"),
+        ("a=b lvl=ERR", "error"),
+        ("severity=Critical msg=info", "critical"),
+        ("lvl=debug LEVEL=\"info\"", "info"),
+        ("msg=\"level=error\" x=y", "error"),
+        ("msg=\"quoted \\\" text\" level=debug", "debug"),
+        ("a=b=c level=warn error", "warn"),
+        ("=novalue level=error", "error"),
+        ("level= warn", "warn"),
+        ("level=10 x", "unknown"),
+        ("level=information", "info"),
+        ("open=\"never level=debug", "debug"),
+        ("err=nil all good", "error"),
+    ] {
+        assert_eq!(of_text(line), level, "{line}");
+    }
+}
+
+#[test]
+fn json_is_searched_two_objects_deep() {
+    for (line, level) in [
+        (r#"{"level":"INFO"}"#, "info"),
+        (r#"  {"a":[{"level":"error"}],"severity" : "WARNING"}  "#, "warn"),
+        (r#"{"log":{"level":"error"}}"#, "error"),
+        (r#"{"a":{"b":{"level":"x"}},"m":"plain"}"#, "unknown"),
+        (r#"{"a":{"level":"debug"},"level":"info"}"#, "debug"),
+        (r#"{"level":5,"lvl":"dbg"}"#, "debug"),
+        (r#"{"level":"odd","msg":"an error"}"#, "error"),
+        (r#"{"Lvl":"warn","x":tru,"level":"info"}"#, "warn"),
+        (r#"{"x":nope,"y":}"#, "unknown"),
+        (r#"{level:"debug",x:1}"#, "debug"),
+        (r#"{"k":"a\\\"}","level":"trace"}"#, "trace"),
+        ("{}", "unknown"),
+    ] {
+        assert_eq!(of_text(line), level, "{line}");
+    }
+    let limits = Limits { log_level_from_json_max_depth: 1, ..Limits::default() };
+    let detector = LevelDetector::new(&limits).unwrap();
+    assert_eq!(detector.of_text(br#"{"a":{"level":"debug"},"level":"info"}"#), "info");
+}
+
+fn set(pairs: &[(&str, &str)]) -> MetadataSet {
+    let pairs: Vec<_> = pairs.iter().map(|(n, v)| (n.as_bytes().into(), v.as_bytes().into())).collect();
+    let mut set = MetadataSet::default();
+    set.fill(&pairs).unwrap();
+    set
+}
+
+#[test]
+fn hints_count_before_the_text() {
+    let detector = detector();
+    let level = |label: Option<&'static str>, own: &[(&str, &str)], shared: &[(&str, &str)]| {
+        let (own, shared) = (set(own), set(shared));
+        let label = label.map(str::as_bytes);
+        let level = detector.level(label, detector.hints(&own), detector.hints(&shared), b"level=debug");
+        String::from_utf8(level.to_vec()).unwrap()
+    };
+    assert_eq!(level(None, &[], &[]), "debug");
+    assert_eq!(level(None, &[("severity_number", "17")], &[]), "error");
+    assert_eq!(level(None, &[("severity_number", "99")], &[]), "unknown");
+    assert_eq!(level(None, &[("severity_number", "x")], &[]), "info");
+    assert_eq!(level(None, &[("severity_text", "WARN"), ("severity_number", "1")], &[]), "warn");
+    assert_eq!(level(None, &[("severity_text", "WARN")], &[("level", "Fatal")]), "fatal");
+    assert_eq!(level(None, &[("level", "info")], &[("level", "own word")]), "own word");
+    assert_eq!(level(Some("Trc"), &[("level", "info")], &[]), "trace");
+    assert_eq!(level(Some("info"), &[("detected_level", "forced")], &[]), "forced");
+    assert_eq!(level(None, &[("level", "")], &[]), "");
+    let off = Limits { discover_log_levels: false, ..Limits::default() };
+    assert!(LevelDetector::new(&off).is_none());
+}
+
+/// Reference implementation: compares each word at each position.
+fn naive_words(line: &[u8]) -> &'static str {
+    const WORDS: [(&str, &str); 9] = [
+        ("trace", "trace"),
+        ("debug", "debug"),
+        ("fatal", "fatal"),
+        ("critical", "critical"),
+        ("error", "error"),
+        ("err", "error"),
+        ("warning", "warn"),
+        ("warn", "warn"),
+        ("info", "info"),
+    ];
+    let text: String = line.iter().copied().map(char::from).collect();
+    let chars: Vec<char> = text.chars().collect();
+    let is_word = |c: char| c == '_' || c.is_alphanumeric() && !"²³¹¼½¾".contains(c);
+    let joins = |c: char| is_word(c) || "/\\-@%#&+~$".contains(c);
+    for start in 0..chars.len() {
+        for (word, level) in WORDS {
+            let end = start + word.len();
+            let Some(found) = chars.get(start..end) else { continue };
+            let found: String = found.iter().collect();
+            if found.to_ascii_lowercase() != word {
+                continue;
+            }
+            let (before, behind): (String, String) =
+                (chars[..start].iter().collect(), chars[end..].iter().collect());
+            let is_level = before.ends_with(['.', ':'])
+                && behind.starts_with(':')
+                && found == found.to_ascii_uppercase();
+            let is_free = before.chars().last().is_none_or(|c| !joins(c) && !".:".contains(c));
+            let mut next = behind.chars();
+            let is_ended = match (next.next(), next.next()) {
+                (Some('.'), second) => !second.is_some_and(is_word),
+                (first, _) => !first.is_some_and(joins),
+            };
+            if (is_free || is_level) && is_ended {
+                return level;
+            }
+        }
+    }
+    "unknown"
+}
+
+proptest! {
+    #[test]
+    fn one_pass_finds_what_nine_searches_find(
+        parts in proptest::collection::vec(prop_oneof![
+            "(trace|DEBUG|Fatal|critical|error|Err|warning|WARN|info)", "[a-z _.:/é²ª-]{0,3}",
+        ], 0..8),
+        noise in proptest::collection::vec(any::<u8>(), 0..20),
+    ) {
+        let mut line = parts.concat().into_bytes();
+        prop_assert_eq!(words::find(&line), naive_words(&line), "{}", parts.concat());
+        line.extend(noise);
+        prop_assert_eq!(words::find(&line), naive_words(&line));
+    }
+
+    #[test]
+    fn lines_that_are_not_read_as_logfmt_tell_no_level_by_it(
+        line in "(level|Lvl|severity|x|=|=|==|\"| |\\\\|warn|info|é|trace me|some longer text ){0,24}",
+    ) {
+        let detector = detector();
+        let (text, fields) = (line.as_bytes(), &detector.fields);
+        let field = text.contains(&b'=').then(|| logfmt::find(text, fields)).flatten().and_then(canonical);
+        prop_assert_eq!(detector.of_text(text), field.unwrap_or_else(|| naive_words(text)));
+    }
+
+    #[test]
+    fn any_line_has_a_level(line in proptest::collection::vec(any::<u8>(), 0..60), shape in "[{}\\[\\]\":,=a \\\\level]{0,40}") {
+        let detector = detector();
+        let _ = detector.of_text(&line);
+        let _ = detector.of_text(shape.as_bytes());
+        let _ = detector.of_text(format!("{{{shape}}}").as_bytes());
+    }
+}
+
+/// Directory with recorded responses of Loki.
+fn recorded() -> PathBuf {
+    let given = std::env::var_os("TREFOIL_SHARED").map(PathBuf::from);
+    let shared =
+        given.unwrap_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../../shared"));
+    shared.join("conformance/loki")
+}
+
+/// Resolves references to the string table of the recording.
+fn expand(value: &Value, strings: &[Value]) -> Value {
+    match value {
+        Value::Object(fields) => match fields.get("$").and_then(Value::as_u64) {
+            Some(at) if fields.len() == 1 => strings[at as usize].clone(),
+            _ => fields.iter().map(|(key, value)| (key.clone(), expand(value, strings))).collect(),
+        },
+        Value::Array(items) => items.iter().map(|item| expand(item, strings)).collect(),
+        other => other.clone(),
+    }
+}
+
+/// Detected levels equal those of Loki in all recorded lines of queries without a pipeline.
+#[test]
+#[ignore = "needs recorded answers of Loki"]
+fn levels_are_those_that_loki_found() {
+    let dir = recorded();
+    let mut text = Vec::new();
+    let file = std::fs::File::open(dir.join("golden/visible.json.gz")).unwrap();
+    flate2::read::GzDecoder::new(file).read_to_end(&mut text).unwrap();
+    let recording: Value = serde_json::from_str(&String::from_utf8_lossy(&text)).unwrap();
+    let strings = recording["strings"].as_array().unwrap();
+    let cases = std::fs::read_to_string(dir.join("visible.jsonl")).unwrap();
+    let detector = detector();
+    let mut checked = 0;
+    for case in cases.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
+        let query = case["query"].as_str().unwrap_or("");
+        let is_selector = query.starts_with('{') && query.ends_with('}') && !query.contains('|');
+        let answer = &recording["answers"][case["id"].as_str().unwrap()];
+        if !is_selector || answer["data"]["type"] != "streams" || !answer["data"]["flags"].is_null() {
+            continue;
+        }
+        for stream in expand(&answer["data"]["streams"], strings).as_array().unwrap() {
+            let labels: Value = serde_json::from_str(stream[0].as_str().unwrap()).unwrap();
+            let labels = labels.as_object().unwrap();
+            let pairs = labels.iter().filter(|(name, _)| *name != DETECTED_LEVEL);
+            let pairs: Vec<_> = pairs.map(|(name, value)| (name.as_str(), value.as_str().unwrap())).collect();
+            let want = labels.get(DETECTED_LEVEL).map_or("", |level| level.as_str().unwrap());
+            if want == "forced" || want.is_empty() {
+                continue;
+            }
+            let pairs = set(&pairs);
+            for entry in stream[1].as_array().unwrap() {
+                let line = entry[1].as_str().unwrap();
+                let level =
+                    detector.level(None, detector.hints(&pairs), LevelHints::default(), line.as_bytes());
+                assert_eq!(String::from_utf8_lossy(level), want, "{line}");
+                checked += 1;
+            }
+        }
+    }
+    println!("{checked} lines");
+    assert!(checked > 1000, "{checked}");
+}

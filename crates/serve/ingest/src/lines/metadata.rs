@@ -1,0 +1,171 @@
+//! Structured metadata in canonical form. Runs for every line, so buffers are reused and nothing is allocated per
+//! line.
+
+pub use model::DETECTED_LEVEL;
+use model::varint;
+use std::cmp::Ordering;
+use std::ops::Range;
+use wire::label_name;
+use wire::push::MetadataPair;
+
+/// Bytes of names and values as pushed, which count against limits. A level that the client detected itself is free,
+/// because Loki would have added it too.
+pub fn counted_bytes(pairs: &[MetadataPair<'_>]) -> u64 {
+    let counted = pairs.iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes());
+    counted.map(|(name, value)| (name.len() + value.len()) as u64).sum()
+}
+
+/// Metadata of one line, or shared by several lines: valid label names, ascending, each once. Of several values of a
+/// name the last counts. A buffer that is reused from line to line.
+#[derive(Debug, Default)]
+pub struct MetadataSet {
+    bytes: Vec<u8>,
+    slots: Vec<Slot>,
+}
+
+#[derive(Clone, Debug)]
+struct Slot {
+    name: Range<usize>,
+    value: Range<usize>,
+}
+
+impl MetadataSet {
+    /// Replaces the contents with `pairs`.
+    ///
+    /// # Errors
+    /// Text for the client about a name that cannot become a label name.
+    pub fn fill(&mut self, pairs: &[MetadataPair<'_>]) -> base::Result<()> {
+        self.bytes.clear();
+        self.slots.clear();
+        if pairs.is_empty() {
+            return Ok(());
+        }
+        for (name, value) in pairs {
+            let start = self.bytes.len();
+            label_name::put_normalized(&mut self.bytes, name).map_err(base::Error::invalid)?;
+            let middle = self.bytes.len();
+            put_clean(&mut self.bytes, value);
+            self.slots.push(Slot { name: start..middle, value: middle..self.bytes.len() });
+        }
+        let Self { bytes, slots } = self;
+        let name = |slot: &Slot| &bytes[slot.name.clone()];
+        if !slots.is_sorted_by(|a, b| name(a) < name(b)) {
+            // A stable sort keeps values of one name in their order, so that the last of them can be kept.
+            slots.sort_by(|a, b| name(a).cmp(name(b)));
+            slots.reverse();
+            slots.dedup_by(|earlier, last| name(earlier) == name(last));
+            slots.reverse();
+        }
+        Ok(())
+    }
+
+    /// Whether there are no pairs.
+    pub fn is_empty(&self) -> bool {
+        self.slots.is_empty()
+    }
+
+    fn pair(&self, slot: &Slot) -> (&[u8], &[u8]) {
+        (&self.bytes[slot.name.clone()], &self.bytes[slot.value.clone()])
+    }
+
+    /// Names and values, ascending by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.slots.iter().map(|slot| self.pair(slot))
+    }
+
+    /// The value of `name`.
+    pub fn get(&self, name: &str) -> Option<&[u8]> {
+        let name = name.as_bytes();
+        let at = self.slots.binary_search_by(|slot| self.pair(slot).0.cmp(name)).ok()?;
+        Some(self.pair(self.slots.get(at)?).1)
+    }
+}
+
+/// Appends `value` with a space in place of each U+FFFD and each byte that is not UTF-8.
+fn put_clean(out: &mut Vec<u8>, value: &[u8]) {
+    let is_clean =
+        value.is_ascii() || std::str::from_utf8(value).is_ok_and(|text| !text.contains('\u{fffd}'));
+    if is_clean {
+        out.extend_from_slice(value);
+        return;
+    }
+    for chunk in value.utf8_chunks() {
+        for part in chunk.valid().split_inclusive('\u{fffd}') {
+            match part.strip_suffix('\u{fffd}') {
+                Some(before) => {
+                    out.extend_from_slice(before.as_bytes());
+                    out.push(b' ');
+                }
+                None => out.extend_from_slice(part.as_bytes()),
+            }
+        }
+        out.extend(chunk.invalid().iter().map(|_| b' '));
+    }
+}
+
+/// Pairs of `own` and `shared`, ascending by name; of equal names the one in `shared`.
+fn union<'s>(own: &'s MetadataSet, shared: &'s MetadataSet) -> impl Iterator<Item = (&'s [u8], &'s [u8])> {
+    let (mut own, mut shared) = (own.iter().peekable(), shared.iter().peekable());
+    std::iter::from_fn(move || {
+        let (Some(a), Some(b)) = (own.peek(), shared.peek()) else {
+            return own.next().or_else(|| shared.next());
+        };
+        match a.0.cmp(b.0) {
+            Ordering::Less => own.next(),
+            Ordering::Equal => {
+                own.next();
+                shared.next()
+            }
+            Ordering::Greater => shared.next(),
+        }
+    })
+}
+
+/// Appends the union of `own` and `shared` in the encoding of [`model::Labels`], with `level` as the detected level.
+/// For equal names the one in `shared` counts. Pairs with an empty value are left out.
+pub fn write_canonical(out: &mut Vec<u8>, own: &MetadataSet, shared: &MetadataSet, level: Option<&[u8]>) {
+    let level_name = DETECTED_LEVEL.as_bytes();
+    if own.is_empty() && shared.is_empty() {
+        // Most lines have no metadata but their level.
+        level.into_iter().for_each(|level| put_pair(out, level_name, level));
+        return;
+    }
+    let mut pending = level;
+    for (name, value) in union(own, shared) {
+        if level_name <= name
+            && let Some(level) = pending.take()
+        {
+            put_pair(out, level_name, level);
+        }
+        if level.is_none() || name != level_name {
+            put_pair(out, name, value);
+        }
+    }
+    if let Some(level) = pending {
+        put_pair(out, level_name, level);
+    }
+}
+
+/// Constant encoding of metadata with nothing but `level`; `None` for levels that are not in this list.
+pub fn only_level(level: &[u8]) -> Option<&'static [u8]> {
+    // The first letter identifies each level.
+    let bytes: &[u8] = match level.first()? {
+        b'i' => b"\x0edetected_level\x04info",
+        b'e' => b"\x0edetected_level\x05error",
+        b'w' => b"\x0edetected_level\x04warn",
+        b'd' => b"\x0edetected_level\x05debug",
+        b'u' => b"\x0edetected_level\x07unknown",
+        b't' => b"\x0edetected_level\x05trace",
+        b'f' => b"\x0edetected_level\x05fatal",
+        b'c' => b"\x0edetected_level\x08critical",
+        _ => return None,
+    };
+    bytes.get(DETECTED_LEVEL.len() + 2..).is_some_and(|expected| expected == level).then_some(bytes)
+}
+
+fn put_pair(out: &mut Vec<u8>, name: &[u8], value: &[u8]) {
+    if !value.is_empty() {
+        varint::put_bytes(out, name);
+        varint::put_bytes(out, value);
+    }
+}

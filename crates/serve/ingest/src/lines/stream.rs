@@ -1,0 +1,374 @@
+//! Checks the streams and lines of one push and adds those that pass to its batch.
+
+use crate::lines::labels::StreamLabels;
+use crate::lines::level::LevelDetector;
+use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, write_canonical};
+use crate::lines::rejections::{LineRejectReason, LineRejection, LineRejections, LineTotals};
+use crate::lines::stream_cache::{CachedStream, StreamCache, StreamLookup};
+use crate::lines::{AdmissionContext, AdmittedLines, PushTotals};
+use http::StatusCode;
+use model::time::{parse_rfc3339, rfc3339};
+use model::{Batch, BatchBuilder, LabelsRef, Limits, RowRef, Tenant};
+use std::sync::Arc;
+use wire::Push;
+use wire::push::{MISSING_TS_NS, MetadataPair, PushEntry, PushStream};
+
+/// Admission of one push.
+pub struct StreamAdmission<'a> {
+    tenant: &'a Tenant,
+    limits: &'a Arc<Limits>,
+    streams: &'a StreamCache,
+    /// `None` when the tenant has level detection turned off.
+    levels: Option<LevelDetector>,
+    /// Older lines are rejected.
+    oldest_ns: i64,
+    /// Newer lines are rejected.
+    newest_ns: i64,
+    /// Status and text of the response when the tenant is blocked.
+    blocked: Option<(StatusCode, String)>,
+    received: PushTotals,
+    bytes: u64,
+    truncated: LineTotals,
+    rejections: LineRejections,
+    // Buffers that are reused for every line.
+    own: MetadataSet,
+    shared: MetadataSet,
+    canonical: Vec<u8>,
+    truncated_text: Vec<u8>,
+}
+
+/// Moves lines with equal times apart, for tenants with `increment_duplicate_timestamp`: a line that has the time of the
+/// line before it, but another text, gets a time one nanosecond later.
+#[derive(Default)]
+struct TimestampIncrementer<'p> {
+    /// Time and text of the line before.
+    previous: Option<(i64, &'p [u8])>,
+    /// Time of the last line that was not moved.
+    original_ns: i64,
+}
+
+impl<'p> TimestampIncrementer<'p> {
+    /// Time of the next line, which has `text` and was pushed with `ts_ns`.
+    fn next(&mut self, ts_ns: i64, text: &'p [u8]) -> i64 {
+        let result_ns = match self.previous {
+            Some((previous_ns, previous))
+                if previous != text && (ts_ns == self.original_ns || ts_ns == previous_ns) =>
+            {
+                previous_ns.saturating_add(1)
+            }
+            _ => {
+                self.original_ns = ts_ns;
+                ts_ns
+            }
+        };
+        self.previous = Some((result_ns, text));
+        result_ns
+    }
+}
+
+impl<'a> StreamAdmission<'a> {
+    pub fn new(context: AdmissionContext<'a>) -> Self {
+        let AdmissionContext { tenant, limits, streams, now_ns, is_backfill } = context;
+        let oldest_ns = match limits.reject_old_samples && !is_backfill {
+            true => now_ns.saturating_sub(limits.reject_old_samples_max_age.ns()).max(0),
+            // Lines before 1970 are mistakes of the client. Loki cannot store them either.
+            false => 0,
+        };
+        Self {
+            tenant,
+            limits,
+            streams,
+            levels: LevelDetector::new(limits),
+            oldest_ns,
+            newest_ns: now_ns.saturating_add(limits.creation_grace_period.ns()),
+            blocked: blocked(tenant, limits, now_ns),
+            received: PushTotals::default(),
+            bytes: 0,
+            truncated: LineTotals::default(),
+            rejections: LineRejections::default(),
+            own: MetadataSet::default(),
+            shared: MetadataSet::default(),
+            canonical: Vec::new(),
+            truncated_text: Vec::new(),
+        }
+    }
+
+    /// Adds the lines of `stream`, a stream of `push`, to `batch`. When `lookup` found the stream in the cache, its
+    /// labels are not read and may be missing.
+    ///
+    /// # Errors
+    /// Text for the client about metadata with a name that cannot become a label name.
+    pub fn stream(
+        &mut self,
+        push: &Push<'_>,
+        stream: &PushStream<'_>,
+        lookup: Option<&StreamLookup<'_>>,
+        batch: &mut BatchBuilder,
+    ) -> base::Result<()> {
+        if stream.entry_count() == 0 {
+            return Ok(());
+        }
+        let checked = match lookup.and_then(|lookup| lookup.stream.clone()) {
+            Some(cached) => cached,
+            None => match self.check_labels(stream, lookup) {
+                Ok(checked) => checked,
+                Err((reason, text)) => {
+                    let rejected = self.count_rejected_stream(push, stream);
+                    self.rejections.add(reason, rejected, text);
+                    return Ok(());
+                }
+            },
+        };
+        if let Some((status, text)) = self.blocked.clone() {
+            let rejected = self.count_rejected_stream(push, stream);
+            self.rejections.block(rejected, status, text);
+            return Ok(());
+        }
+        self.lines(push, stream, &checked, batch)?;
+        batch.end_stream_with_fingerprint(checked.labels(), checked.fingerprint());
+        Ok(())
+    }
+
+    /// Checks the labels of a stream that is not in the cache, and adds it to the cache when they pass.
+    fn check_labels(
+        &self,
+        stream: &PushStream<'_>,
+        lookup: Option<&StreamLookup<'_>>,
+    ) -> Result<Arc<CachedStream>, LineRejection> {
+        let labels = StreamLabels::new(&stream.labels, &self.limits.discover_service_name);
+        labels.check(self.limits, self.tenant)?;
+        let checked = Arc::new(CachedStream::new(&labels, self.limits));
+        if let Some(lookup) = lookup {
+            self.streams.insert(self.tenant, self.limits, lookup.text, checked.clone());
+        }
+        Ok(checked)
+    }
+
+    /// Counts the lines of a stream of which none is stored.
+    fn count_rejected_stream(&mut self, push: &Push<'_>, stream: &PushStream<'_>) -> LineTotals {
+        let mut shared_bytes = SharedBytes::default();
+        let (mut line_bytes, mut metadata_bytes) = (0, 0);
+        for entry in push.entries(stream) {
+            line_bytes += entry.line.len() as u64;
+            metadata_bytes += counted_bytes(entry.metadata) + shared_bytes.get(entry.shared_metadata);
+        }
+        let lines = stream.entry_count() as u64;
+        self.received.lines += lines;
+        self.received.line_bytes += line_bytes;
+        self.received.metadata_bytes += metadata_bytes;
+        LineTotals { lines, bytes: line_bytes + metadata_bytes }
+    }
+
+    fn lines(
+        &mut self,
+        push: &Push<'_>,
+        stream: &PushStream<'_>,
+        checked: &CachedStream,
+        batch: &mut BatchBuilder,
+    ) -> base::Result<()> {
+        let (labels, label_level) = (checked.labels(), checked.level());
+        let mut timestamps = self.limits.increment_duplicate_timestamp.then(TimestampIncrementer::default);
+        let mut shared_bytes = SharedBytes::default();
+        let mut shared: &[MetadataPair<'_>] = &[];
+        self.shared.fill(&[])?;
+        for entry in push.entries(stream) {
+            let size = LineSize {
+                text: entry.line.len() as u64,
+                metadata: counted_bytes(entry.metadata) + shared_bytes.get(entry.shared_metadata),
+            };
+            self.received.lines += 1;
+            self.received.line_bytes += size.text;
+            self.received.metadata_bytes += size.metadata;
+            if let Err((reason, text)) = self.check_line(&entry, size, labels) {
+                if reason == LineRejectReason::TooNew {
+                    self.rejections.future_ns = Some(entry.ts_ns);
+                }
+                self.rejections.add(reason, LineTotals { lines: 1, bytes: size.text + size.metadata }, text);
+                continue;
+            }
+            if !is_same_slice(shared, entry.shared_metadata) {
+                shared = entry.shared_metadata;
+                self.shared.fill(shared)?;
+            }
+            let ts_ns = timestamps
+                .as_mut()
+                .map_or(entry.ts_ns, |timestamps| timestamps.next(entry.ts_ns, entry.line));
+            self.add_line(&entry, ts_ns, label_level, batch)?;
+            self.bytes += size.metadata;
+        }
+        Ok(())
+    }
+
+    /// Adds a line that passed its checks, with its detected level.
+    fn add_line(
+        &mut self,
+        entry: &PushEntry<'_, '_>,
+        ts_ns: i64,
+        label_level: Option<&[u8]>,
+        batch: &mut BatchBuilder,
+    ) -> base::Result<()> {
+        let text = truncate(entry.line, self.limits, &mut self.truncated_text);
+        if text.len() != entry.line.len() {
+            self.truncated.add(1, entry.line.len().saturating_sub(text.len()) as u64);
+        }
+        if !(entry.metadata.is_empty() && self.own.is_empty()) {
+            self.own.fill(entry.metadata)?;
+        }
+        let level =
+            self.levels.as_ref().map(|detector| match (label_level, entry.metadata, entry.shared_metadata) {
+                // Without labels and metadata that could name a level, only the text is searched.
+                (None, [], []) => detector.of_text(text).as_bytes(),
+                _ => {
+                    detector.level(label_level, detector.hints(&self.own), detector.hints(&self.shared), text)
+                }
+            });
+        let level = level.filter(|level| !level.is_empty());
+        // Most lines have no metadata but their level, which has a constant encoding.
+        let has_metadata = !(self.own.is_empty() && self.shared.is_empty());
+        let metadata = match level.filter(|_| !has_metadata).and_then(only_level) {
+            Some(constant) => constant,
+            None => {
+                self.canonical.clear();
+                write_canonical(&mut self.canonical, &self.own, &self.shared, level);
+                &self.canonical
+            }
+        };
+        self.bytes += text.len() as u64;
+        batch.add_row(RowRef { ts_ns, body: text, metadata: LabelsRef::from_canonical(metadata) });
+        Ok(())
+    }
+
+    /// Checks time and size of a line of the stream with `labels`.
+    ///
+    /// # Errors
+    /// Reason and text of the first failed check. Texts are those of Loki.
+    fn check_line(
+        &self,
+        entry: &PushEntry<'_, '_>,
+        size: LineSize,
+        labels: LabelsRef<'_>,
+    ) -> Result<(), LineRejection> {
+        let (limits, ts_ns) = (self.limits, entry.ts_ns);
+        if ts_ns < self.oldest_ns {
+            let (time, oldest) = (seconds_text(ts_ns), seconds_text(self.oldest_ns));
+            let text = format!(
+                "entry for stream '{labels}' has timestamp too old: {time}, oldest acceptable timestamp is: {oldest}"
+            );
+            return Err((LineRejectReason::TooOld, text));
+        }
+        if ts_ns > self.newest_ns {
+            let time = seconds_text(ts_ns);
+            let text = format!("entry for stream '{labels}' has timestamp too new: {time}");
+            return Err((LineRejectReason::TooNew, text));
+        }
+        let line_max = limits.max_line_size.0;
+        if line_max != 0 && size.text > line_max && !limits.max_line_size_truncate {
+            let text = format!(
+                "max entry size '{line_max}' bytes exceeded for stream '{labels}' while adding an entry with length \
+                 '{}' bytes",
+                size.text
+            );
+            return Err((LineRejectReason::LineTooLong, text));
+        }
+        match entry.metadata.len() + entry.shared_metadata.len() {
+            0 => Ok(()),
+            count => self.check_metadata(count, size.metadata, labels),
+        }
+    }
+
+    fn check_metadata(&self, count: usize, bytes: u64, labels: LabelsRef<'_>) -> Result<(), LineRejection> {
+        let limits = self.limits;
+        let (bytes_max, count_max) =
+            (limits.max_structured_metadata_size.0, limits.max_structured_metadata_entries_count);
+        let (reason, problem, setting, remedy) = if !limits.allow_structured_metadata {
+            let problem = "includes structured metadata, but this feature is disallowed".to_owned();
+            (LineRejectReason::DisallowedMetadata, problem, "allow_structured_metadata", "enable")
+        } else if bytes_max != 0 && bytes > bytes_max {
+            let problem =
+                format!("has structured metadata too large: '{bytes}' bytes, limit: '{bytes_max}' bytes");
+            (LineRejectReason::MetadataTooLarge, problem, "max_structured_metadata_size", "increase")
+        } else if count_max != 0 && count > count_max {
+            let problem = format!("has too many structured metadata labels: '{count}', limit: '{count_max}'");
+            (LineRejectReason::MetadataTooMany, problem, "max_structured_metadata_entries_count", "increase")
+        } else {
+            return Ok(());
+        };
+        let text = format!(
+            "stream '{labels}' {problem}. Please see `limits_config.{setting}` or contact your Loki administrator to \
+             {remedy} it"
+        );
+        Err((reason, text))
+    }
+
+    /// Ends a push that had `streams` streams and became `batch`.
+    pub fn finish(self, batch: Batch, streams: u64) -> AdmittedLines {
+        AdmittedLines {
+            batch,
+            bytes: self.bytes,
+            received: PushTotals { streams, ..self.received },
+            rejections: self.rejections,
+            truncated: self.truncated,
+        }
+    }
+}
+
+/// Bytes of a line that count against limits.
+#[derive(Clone, Copy)]
+struct LineSize {
+    text: u64,
+    metadata: u64,
+}
+
+/// Size of the metadata that consecutive lines share. It is computed again only when the metadata changes.
+#[derive(Default)]
+struct SharedBytes<'p, 'a> {
+    pairs: &'p [MetadataPair<'a>],
+    bytes: u64,
+}
+
+impl<'p, 'a> SharedBytes<'p, 'a> {
+    fn get(&mut self, pairs: &'p [MetadataPair<'a>]) -> u64 {
+        if !is_same_slice(self.pairs, pairs) {
+            *self = Self { pairs, bytes: counted_bytes(pairs) };
+        }
+        self.bytes
+    }
+}
+
+/// Whether both slices have the same address and length.
+fn is_same_slice<T>(a: &[T], b: &[T]) -> bool {
+    std::ptr::eq(a, b)
+}
+
+/// Shortens `text` to `max_line_size`, for tenants with `max_line_size_truncate`.
+fn truncate<'p>(text: &'p [u8], limits: &Limits, buffer: &'p mut Vec<u8>) -> &'p [u8] {
+    let max = limits.max_line_size.0 as usize;
+    if !limits.max_line_size_truncate || max == 0 || text.len() <= max {
+        return text;
+    }
+    let suffix = limits.max_line_size_truncate_identifier.as_bytes();
+    buffer.clear();
+    buffer.extend_from_slice(&text[..max.saturating_sub(suffix.len())]);
+    buffer.extend_from_slice(suffix);
+    buffer
+}
+
+/// Status and text of the response when `tenant` is blocked at `now_ns`.
+fn blocked(tenant: &Tenant, limits: &Limits, now_ns: i64) -> Option<(StatusCode, String)> {
+    let until_ns = parse_rfc3339(&limits.block_ingestion_until).ok()?;
+    if now_ns >= until_ns {
+        return None;
+    }
+    let code = limits.block_ingestion_status_code;
+    let until = seconds_text(until_ns);
+    let text = format!("ingestion blocked for user '{tenant}' until '{until}' with status code '{code}'");
+    Some((StatusCode::from_u16(code).unwrap_or(StatusCode::FORBIDDEN), text))
+}
+
+/// `ts_ns` in RFC 3339, rounded down to a second.
+fn seconds_text(ts_ns: i64) -> String {
+    if ts_ns == MISSING_TS_NS {
+        return "0001-01-01T00:00:00Z".to_owned();
+    }
+    rfc3339(ts_ns.div_euclid(base::unit::SECOND_NS).saturating_mul(base::unit::SECOND_NS))
+}

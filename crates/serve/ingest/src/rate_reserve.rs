@@ -1,0 +1,126 @@
+//! Room for others while one service uses up the rate limit of its tenant.
+//!
+//! Only pushes above the limit are looked at. What their services have wanted in the last seconds tells who is the cause. The streams
+//! of all others are stored from a reserve of a fifth of the limit. Their sender repeats the push, and the store keeps each row once.
+
+use crate::RateLimit;
+use hashbrown::HashMap;
+use model::batch::BatchStream;
+use model::{Batch, Signal, StreamOwner, Tenant};
+use parking_lot::Mutex;
+
+/// Time over which the wishes of a service count, in seconds.
+const WINDOW_S: f64 = 10.0;
+/// Part of the limit that is added for those who want little.
+const RESERVE: f64 = 0.2;
+/// Part of the limit from which on a service wants much.
+const LARGE: f64 = 0.1;
+/// Most tenants and services that are remembered.
+const ENTRIES_MAX: usize = 4096;
+
+/// Reserves of all tenants that have reached their rate limit.
+#[derive(Debug, Default)]
+pub struct RateReserve {
+    tenants: Mutex<HashMap<Tenant, Reserve>>,
+}
+
+#[derive(Debug, Default)]
+struct Reserve {
+    tokens: f64,
+    updated_ns: i64,
+    /// Bytes or rows that services wanted above the limit, by their hashed names. They fade.
+    wanted: HashMap<u32, f64>,
+}
+
+impl RateReserve {
+    /// Positions of the streams in `batch` for which there is no room, ascending. The push exceeds `limit` at `now_ns`.
+    pub fn refuse(&self, batch: &Batch, limit: RateLimit, now_ns: i64) -> Vec<usize> {
+        let size = |stream: &BatchStream<'_>| match batch.signal() {
+            Signal::Sample => stream.row_count as f64,
+            Signal::Line | Signal::Span => stream.row_bytes() as f64,
+        };
+        let owner = |stream: &BatchStream<'_>| {
+            let [first, second] = StreamOwner::of(batch.signal(), stream.labels).hashed().owners;
+            // The service of a series is its second owner.
+            if batch.signal() == Signal::Sample { second } else { first }.unwrap_or(0)
+        };
+        let mut tenants = self.tenants.lock();
+        if tenants.len() >= ENTRIES_MAX && !tenants.contains_key(batch.tenant()) {
+            tenants.clear();
+        }
+        let new = || Reserve { tokens: RESERVE * limit.burst, updated_ns: now_ns, ..Reserve::default() };
+        let reserve = tenants.entry(batch.tenant().clone()).or_insert_with(new);
+        reserve.pass_time(limit, now_ns);
+        batch
+            .streams()
+            .for_each(|stream| *reserve.wanted.entry(owner(&stream)).or_default() += size(&stream));
+        let large = LARGE * limit.per_second * WINDOW_S;
+        let mut refused = Vec::new();
+        for (position, stream) in batch.streams().enumerate() {
+            let is_large = reserve.wanted.get(&owner(&stream)).is_some_and(|wanted| *wanted > large);
+            if is_large || reserve.tokens < size(&stream) {
+                refused.push(position);
+            } else {
+                reserve.tokens -= size(&stream);
+            }
+        }
+        refused
+    }
+}
+
+impl Reserve {
+    fn pass_time(&mut self, limit: RateLimit, now_ns: i64) {
+        let passed_s = now_ns.saturating_sub(self.updated_ns).max(0) as f64 / 1e9;
+        self.updated_ns = now_ns;
+        self.tokens = (self.tokens + passed_s * RESERVE * limit.per_second).min(RESERVE * limit.burst);
+        let faded = (-passed_s / WINDOW_S).exp();
+        self.wanted.values_mut().for_each(|wanted| *wanted *= faded);
+        if self.wanted.len() >= ENTRIES_MAX {
+            self.wanted.retain(|_, wanted| *wanted > LARGE * LARGE * limit.per_second * WINDOW_S);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::unit::SECOND_NS;
+    use model::{BatchBuilder, Labels, LabelsRef, RowRef};
+
+    const LIMIT: RateLimit = RateLimit { per_second: 1000.0, burst: 1000.0 };
+
+    fn batch(services: &[(&str, usize)]) -> Batch {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+        for (service, bytes) in services {
+            let text = vec![b'x'; *bytes];
+            let row = RowRef { ts_ns: 1, body: &text, metadata: LabelsRef::EMPTY };
+            batch.add_rows(Labels::from_pairs([("app", *service)]).as_ref(), [row]);
+        }
+        batch.build()
+    }
+
+    #[test]
+    fn only_the_service_that_floods_is_refused() {
+        let reserve = RateReserve::default();
+        let mut stored = 0;
+        for tenth in 0..100 {
+            let push = batch(&[("bank", 5), ("flood", 500), ("shop", 5)]);
+            let refused = reserve.refuse(&push, LIMIT, tenth * SECOND_NS / 10);
+            assert!(refused.contains(&1), "{tenth}");
+            stored += 3 - refused.len();
+        }
+        assert_eq!(stored, 200, "both others want 50 bytes a second");
+    }
+
+    #[test]
+    fn the_reserve_is_bounded() {
+        let reserve = RateReserve::default();
+        let names: Vec<String> = (0..50).map(|name| name.to_string()).collect();
+        let services: Vec<(&str, usize)> = names.iter().map(|name| (name.as_str(), 10)).collect();
+        let mut stored = 0;
+        for second in 0..10 {
+            stored += 50 - reserve.refuse(&batch(&services), LIMIT, second * SECOND_NS).len();
+        }
+        assert_eq!(stored, 200, "a fifth of the limit");
+    }
+}

@@ -1,0 +1,127 @@
+//! Keeps the metadata of metrics over restarts: one document for each tenant (`docs/format/document.md`). Sources repeat
+//! metadata, but those of OTLP only with their samples, and some are gone when somebody looks at their metrics.
+
+use super::{CachedMetadata, MetadataByMetric};
+use crate::AdmissionState;
+use base::{Error, Result};
+use bucket::{Document, Documents};
+use model::Tenant;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::series::MetricType;
+
+/// Time between two attempts to load or store metadata.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// Most time for storing metadata when the process ends.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Attempts to replace a document while other nodes replace it.
+const ATTEMPTS: usize = 5;
+/// Part of the names of all documents.
+const FOLDER: &str = "metrics";
+
+/// Metadata of a metric in a document.
+#[derive(Debug, Serialize, Deserialize)]
+struct StoredEntry {
+    #[serde(rename = "type")]
+    kind: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    help: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    unit: String,
+}
+
+/// Stores the metadata of [`AdmissionState::metric_metadata`].
+pub struct StoredMetricMetadata {
+    state: Arc<AdmissionState>,
+    documents: Documents,
+}
+
+impl StoredMetricMetadata {
+    /// Keeps the metadata of `state` in `documents`.
+    pub fn new(state: Arc<AdmissionState>, documents: Documents) -> Self {
+        Self { state, documents }
+    }
+
+    /// Loads all metadata, then stores what changes.
+    pub async fn run(self: Arc<Self>) {
+        while let Err(error) = self.load().await {
+            tracing::warn!(%error, "cannot load the metadata of metrics");
+            tokio::time::sleep(INTERVAL).await;
+        }
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            self.save_changed().await;
+        }
+    }
+
+    /// Stores what has changed. Returns after a few seconds in any case.
+    pub async fn save(&self) {
+        if tokio::time::timeout(SAVE_TIMEOUT, self.save_changed()).await.is_err() {
+            tracing::warn!("the metadata of metrics could not be stored in time; sources will send it again");
+        }
+    }
+
+    async fn load(&self) -> Result<()> {
+        for name in self.documents.versions(FOLDER).await?.into_keys() {
+            let tenant = name.strip_prefix(FOLDER).and_then(|name| Tenant::new(name.strip_prefix('/')?).ok());
+            if let Some(tenant) = tenant {
+                self.load_tenant(&tenant).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the stored metadata of `tenant` to the cache. Returns the version of the document, 0 if there is none.
+    async fn load_tenant(&self, tenant: &Tenant) -> Result<u64> {
+        let Some(Document { version, content }) = self.documents.read(&document_name(tenant)).await? else {
+            return Ok(0);
+        };
+        let entries: BTreeMap<String, StoredEntry> = serde_json::from_slice(&content).map_err(|e| {
+            Error::corrupt(format!("the metadata of tenant {tenant} cannot be read")).with_source(e)
+        })?;
+        let cached = |entry: StoredEntry| CachedMetadata {
+            kind: MetricType::from_name(&entry.kind),
+            help: entry.help,
+            unit: entry.unit,
+        };
+        let metrics: MetadataByMetric =
+            entries.into_iter().map(|(name, entry)| (name, cached(entry))).collect();
+        self.state.metric_metadata.put_stored(tenant, metrics);
+        Ok(version)
+    }
+
+    async fn save_changed(&self) {
+        for tenant in self.state.metric_metadata.take_changed() {
+            if let Err(error) = self.save_tenant(&tenant).await {
+                self.state.metric_metadata.mark_changed(&tenant);
+                tracing::warn!(%error, %tenant, "cannot store the metadata of metrics");
+            }
+        }
+    }
+
+    async fn save_tenant(&self, tenant: &Tenant) -> Result<()> {
+        for _ in 0..ATTEMPTS {
+            // Other nodes may have stored metadata of further metrics.
+            let version = self.load_tenant(tenant).await?;
+            let entries = self.state.metric_metadata.all(tenant).into_iter().map(|(name, metadata)| {
+                let CachedMetadata { kind, help, unit } = metadata;
+                (name, StoredEntry { kind: kind.name().to_owned(), help, unit })
+            });
+            let content = serde_json::to_vec(&entries.collect::<BTreeMap<_, _>>())
+                .map_err(|e| Error::bug("metadata cannot be encoded").with_source(e))?;
+            if self.documents.replace(&document_name(tenant), version, &content).await? {
+                return Ok(());
+            }
+        }
+        Err(Error::unavailable("other nodes store metadata all the time"))
+    }
+}
+
+fn document_name(tenant: &Tenant) -> String {
+    format!("{FOLDER}/{tenant}")
+}
+
+#[cfg(test)]
+mod tests;

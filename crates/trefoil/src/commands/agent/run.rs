@@ -1,0 +1,183 @@
+//! Runs the agent, and reloads its configuration without a gap.
+
+use crate::args::AgentRunOptions;
+use crate::server_log;
+use agent::{Agent, AgentOptions};
+use agent_loader::{ConfigSource, RemoteConfig, load_in_cluster, modules};
+use anyhow::Result;
+use api::context::LogLevel as _;
+use base::Clock;
+use base::metrics::Registry;
+use migrate::KeyEffect;
+use migrate::agent::AgentFile;
+use model::time::rfc3339;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::{mpsc, oneshot};
+
+/// Time between two looks at the configuration, which is loaded when it has changed.
+const WATCH_INTERVAL: Duration = Duration::from_secs(10);
+/// Time in which servers may confirm the last lines when the agent stops.
+const LAST_LINES_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time between two looks whether all sources have ended.
+const END_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Runs until Ctrl-C or SIGTERM, or until all sources have ended.
+pub async fn run(options: AgentRunOptions) -> Result<()> {
+    let mut source = options.source();
+    let (log_level, _) = server_log::start("info", false);
+    let remote = RemoteConfig::new(&mut source)?;
+    if let Some(remote) = &remote {
+        remote.start().await;
+    }
+    let file = load_in_cluster(&source).await?;
+    if options.print_config {
+        eprint!("{}", migrate::to_public_yaml(&file.config)?);
+    }
+    agent::runtime::check(&file.config).map_err(|error| file.explain(error))?;
+    if options.verify_config {
+        println!("config is valid");
+        return Ok(());
+    }
+    if options.dry_run {
+        agent::dry_run::run(&file.config, &mut |mut entry| {
+            println!("{}\t{}\t{}", rfc3339(entry.ts_ns), entry.labels.build(), entry.line);
+        })?;
+        return Ok(());
+    }
+    let AgentFile { config, effects, .. } = file;
+    if let Err(error) = log_level.set(&config.server.log_level) {
+        tracing::warn!(%error, "server.log_level is not used");
+    }
+    report(&effects);
+    if !config.processors.is_empty() {
+        crate::allocator::keep_freed_memory_briefly();
+    }
+    let server = config.server.clone();
+    let registry = Registry::default();
+    task::count_panics_in(&registry);
+    let agent =
+        Agent::start(config, AgentOptions { directory: options.data, registry, clock: Clock::System })
+            .await?;
+    let (reload, reloads) = mpsc::channel(1);
+    let (stop_server, server_stopped) = oneshot::channel::<()>();
+    if !server.disable {
+        match agent::server::bind(&server).await {
+            Ok(listener) => {
+                let (agent, reload) = (agent.clone(), reload.clone());
+                let stopped = async { drop(server_stopped.await) };
+                task::spawn("agent_http", async move {
+                    agent::server::serve(listener, &server, agent, reload, stopped).await
+                });
+            }
+            // Collecting is more important than showing it.
+            Err(error) => tracing::warn!(%error, "`trefoil agent status` and /metrics do not work"),
+        }
+    }
+    let status = agent.status();
+    for client in &status.clients {
+        tracing::info!(server = base::masked::urls(&client.url), "sending");
+    }
+    tokio::select! {
+        () = server::stop_signal() => {}
+        () = reload_on_request(&agent, &source, remote.as_ref(), reloads) => {}
+        () = agent.export_positions() => {}
+        () = until_sources_end(&agent) => {}
+    }
+    tracing::info!("shutting down");
+    drop(stop_server);
+    agent.stop(LAST_LINES_TIMEOUT).await;
+    task::check()?;
+    // A blocked read of standard input would keep the process alive.
+    std::process::exit(0)
+}
+
+/// Logs keys without effect.
+fn report(effects: &[(String, KeyEffect)]) {
+    for (key, effect) in effects {
+        if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
+            tracing::warn!(%key, %reason, "configuration key is not used");
+        }
+    }
+}
+
+async fn until_sources_end(agent: &Agent) {
+    while !agent.has_ended().await {
+        tokio::time::sleep(END_INTERVAL).await;
+    }
+}
+
+/// Applies the configuration again after SIGHUP, a request, or a change of its files or on the server. Never returns.
+async fn reload_on_request(
+    agent: &Arc<Agent>,
+    options: &ConfigSource,
+    remote: Option<&RemoteConfig>,
+    mut requests: mpsc::Receiver<()>,
+) {
+    let mut hangup = signal(SignalKind::hangup()).ok();
+    let (mut modified, mut last_error) = (modified(options), None);
+    loop {
+        let asked = async {
+            match &mut hangup {
+                Some(hangup) => drop(hangup.recv().await),
+                None => std::future::pending().await,
+            }
+        };
+        let is_request = tokio::select! {
+            () = asked => true,
+            Some(()) = requests.recv() => true,
+            () = tokio::time::sleep(WATCH_INTERVAL) => false,
+        };
+        if let Some(remote) = remote {
+            let refreshed = remote.refresh().await;
+            if refreshed.is_err() || last_error.is_some() {
+                note_reload(agent, &mut last_error, refreshed);
+            }
+        }
+        let now_modified = self::modified(options);
+        // A failure is reported when the configuration is loaded.
+        let has_new_modules =
+            modules::folder(options).exists() && modules::refresh(options).await.unwrap_or(true);
+        if !is_request && !has_new_modules && now_modified == modified {
+            continue;
+        }
+        modified = now_modified;
+        let applied = match load_in_cluster(options).await {
+            Ok(AgentFile { config, effects, .. }) => {
+                report(&effects);
+                agent.apply(config).await.map_err(anyhow::Error::from)
+            }
+            Err(error) => Err(error),
+        };
+        note_reload(agent, &mut last_error, applied);
+    }
+}
+
+/// Logs the result of loading the configuration, except a failure that lasts, and keeps a failure for the status.
+fn note_reload(agent: &Agent, last_error: &mut Option<String>, result: Result<()>) {
+    let error = result.err().map(|error| format!("{error:#}"));
+    match &error {
+        Some(text) if error != *last_error => {
+            tracing::error!(error = %text, "the configuration has an error; the previous one stays");
+        }
+        Some(_) => {}
+        None => tracing::info!("the configuration was loaded"),
+    }
+    agent.note_reload_error(error.clone());
+    *last_error = error;
+}
+
+/// Times of the last changes of the configuration files.
+fn modified(options: &ConfigSource) -> Vec<(PathBuf, Option<SystemTime>)> {
+    let Some(path) = &options.config_file else { return Vec::new() };
+    let files = std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+    let time = |path: PathBuf| {
+        let modified = std::fs::metadata(&path).and_then(|metadata| metadata.modified()).ok();
+        (path, modified)
+    };
+    let mut times: Vec<_> = std::iter::once(path.clone()).chain(files).map(time).collect();
+    times.sort();
+    times
+}

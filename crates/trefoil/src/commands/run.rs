@@ -1,0 +1,72 @@
+//! `trefoil`, `trefoil run` and `trefoil demo`: the server.
+
+use crate::args::RunOptions;
+use crate::greeting::Greeting;
+use crate::{allocator, server_log};
+use anyhow::{Result, bail};
+use api::context::Build;
+use migrate::LoadedConfig;
+use migrate::agent::Collector;
+use server::{ConfigSource, ServerOptions};
+
+/// Runs the server until it is stopped. With `is_demo` it also follows this machine's log files.
+pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
+    if let Some(file) = &options.config_file
+        // Other errors of the file are reported below.
+        && let Ok(Some(collector)) = Collector::at(file, options.expand_env)
+    {
+        let file = file.display();
+        bail!("{file} is a configuration of {collector}; run it with `trefoil agent -config.file={file}`");
+    }
+    let loaded = options.source().load()?;
+    if options.print_config {
+        eprint!("{}", migrate::to_public_yaml(&loaded.config)?);
+    }
+    if options.verify_config {
+        for warning in &loaded.warnings {
+            eprintln!("not used: {warning}");
+        }
+        println!("config is valid");
+        return Ok(());
+    }
+    serve(loaded, options.source(), is_demo).await
+}
+
+async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Result<()> {
+    let LoadedConfig { mut config, product, warnings, .. } = loaded;
+    if is_demo {
+        demo::adjust(&mut config)?;
+    }
+    let (log_level, log_copy) = server_log::start(&config.server.log_level, is_demo);
+    for warning in &warnings {
+        tracing::warn!(%warning, "configuration key is not used");
+    }
+    let log_level = Box::new(log_level);
+    let server = server::start(ServerOptions { config, product, source, build: build(), log_level }).await?;
+    task::spawn_restarting("free_memory", allocator::wake_threads);
+    let (http, data) = (server.http(), server.data());
+    let mut greeting = Greeting::new(http, data);
+    let mut demo = None;
+    if is_demo {
+        let started = demo::start(data, http.local_url(), http.own_token(), log_copy).await?;
+        greeting.set_followed_files(started.files.clone());
+        demo = Some(started);
+    }
+    task::spawn_job("greeting", greeting.print_when_ready(server.startup_progress()));
+    let stop_demo = async move {
+        if let Some(demo) = demo {
+            demo.stop().await;
+        }
+    };
+    server.run(Box::pin(stop_demo)).await
+}
+
+fn build() -> Build {
+    Build {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        revision: env!("TREFOIL_REVISION").to_owned(),
+        branch: env!("TREFOIL_BRANCH").to_owned(),
+        compiler: env!("TREFOIL_COMPILER").to_owned(),
+        ..Build::default()
+    }
+}
