@@ -2,12 +2,12 @@
 
 mod alerts;
 mod blocks;
-mod boards;
+mod dashboards;
 
 pub use alerts::{HISTORY_JOB, Rule};
 pub use blocks::BlockEncoder;
 
-use crate::{Document, IncidentFile, Manifest, Redactor};
+use crate::{Document, IncidentFile, Manifest};
 use alerts::FiringTimes;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Lease, Pool, Result};
@@ -16,9 +16,10 @@ use futures_util::TryStreamExt as _;
 use model::filter::KeySet;
 use model::span::{TraceId, trace_id_of};
 use model::{
-    Labels, MatchOp, Matcher, PerSignal, Predicate, Projection, RowColumns, Run, RunStream, ScanStats,
-    Select, Selection, Signal, Tenant, TimeRange,
+    BoxFuture, Labels, MatchOp, Matcher, PerSignal, Predicate, Projection, RowColumns, Run, RunStream,
+    ScanStats, Select, Selection, Signal, Tenant, TimeRange,
 };
+use redact::Redactor;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -60,10 +61,10 @@ pub struct Export {
     /// Streams of lines and series that are taken in addition to those of the services.
     pub more_lines: Vec<Vec<Matcher>>,
     pub more_series: Vec<Vec<Matcher>>,
-    /// Boards of the tenant, and their folders, each with the name of the folder above it.
+    /// Dashboards of the tenant, and their folders, each with the name of the folder above it.
     pub documents: Vec<(Document, Option<String>)>,
-    /// Whether all these boards are taken. Otherwise those are that name a chosen service or one of its metrics.
-    pub has_chosen_boards: bool,
+    /// Whether all these dashboards are taken. Otherwise those are that name a chosen service or one of its metrics.
+    pub has_chosen_dashboards: bool,
     pub rules: Vec<Rule>,
     /// `None` keeps secrets.
     pub redactor: Option<Arc<Redactor>>,
@@ -79,35 +80,37 @@ pub struct Export {
 ///
 /// # Errors
 /// Errors of the stores; [`base::ErrorKind::Limit`] if the file is too large, also for the memory.
-pub async fn export(export: Export) -> Result<(IncidentFile, Lease)> {
-    let mut collector = Collector {
-        blocks: BlockWriter::new(&export)?,
-        stats: Arc::default(),
-        metric_names: HashSet::new(),
-        firing: FiringTimes::new(export.memory.lease(0)?),
-        export,
-    };
-    let mut manifest = collector.export.manifest.clone();
-    let range = manifest.range();
-    manifest.lines = collector.copy_streams(Signal::Line, range).await?;
-    let with_margin = TimeRange::new(range.start_ns - SAMPLE_MARGIN_NS, range.end_ns);
-    manifest.samples = collector.copy_streams(Signal::Sample, with_margin).await?;
-    if collector.export.has_history {
-        manifest.lines += collector.copy_history(range).await?;
-    }
-    (manifest.traces, manifest.spans) = collector.copy_traces(range).await?;
-    let Collector { export, blocks, stats, metric_names, firing } = collector;
-    manifest.warnings.extend(stats.warnings.texts());
-    let redactor = export.redactor.clone();
-    manifest.alerts = firing.into_alerts(&export.rules, redactor.as_deref(), &mut manifest);
-    let is_all = export.has_chosen_boards || manifest.services.is_empty();
-    let words = (!is_all).then(|| metric_names.into_iter().chain(manifest.services.clone()).collect());
-    let choose = move || boards::choose(export.documents, words, redactor.as_deref());
-    let documents = export.pool.run(choose).await?;
-    manifest.boards = documents.iter().filter(|one| one.name.starts_with("board/")).count() as u64;
-    manifest.secrets_removed = export.redactor.as_deref().map(Redactor::count);
-    let (blocks, lease) = blocks.finish();
-    Ok((IncidentFile { manifest, blocks, documents }, lease))
+pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)>> {
+    Box::pin(async move {
+        let mut collector = Collector {
+            blocks: BlockWriter::new(&export)?,
+            stats: Arc::default(),
+            metric_names: HashSet::new(),
+            firing: FiringTimes::new(export.memory.lease(0)?),
+            export,
+        };
+        let mut manifest = collector.export.manifest.clone();
+        let range = manifest.range();
+        manifest.lines = collector.copy_streams(Signal::Line, range).await?;
+        let with_margin = TimeRange::new(range.start_ns - SAMPLE_MARGIN_NS, range.end_ns);
+        manifest.samples = collector.copy_streams(Signal::Sample, with_margin).await?;
+        if collector.export.has_history {
+            manifest.lines += collector.copy_history(range).await?;
+        }
+        (manifest.traces, manifest.spans) = collector.copy_traces(range).await?;
+        let Collector { export, blocks, stats, metric_names, firing } = collector;
+        manifest.warnings.extend(stats.warnings.texts());
+        let redactor = export.redactor.clone();
+        manifest.alerts = firing.into_alerts(&export.rules, redactor.as_deref(), &mut manifest);
+        let is_all = export.has_chosen_dashboards || manifest.services.is_empty();
+        let words = (!is_all).then(|| metric_names.into_iter().chain(manifest.services.clone()).collect());
+        let choose = move || dashboards::choose(export.documents, words, redactor.as_deref());
+        let documents = export.pool.run(choose).await?;
+        manifest.dashboards = documents.iter().filter(|one| one.name.starts_with("board/")).count() as u64;
+        manifest.secrets_removed = export.redactor.as_deref().map(Redactor::count);
+        let (blocks, lease) = blocks.finish();
+        Ok((IncidentFile { manifest, blocks, documents }, lease))
+    })
 }
 
 struct Collector {

@@ -35,7 +35,7 @@ pub struct IncidentFile {
     pub documents: Vec<Document>,
 }
 
-/// A board, or a folder of boards.
+/// A dashboard, or a folder of dashboards.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Document {
     /// `board/NAME` or `folder/NAME`.
@@ -121,7 +121,7 @@ impl IncidentFile {
         Ok(file)
     }
 
-    /// Only boards and folders are accepted: a server acts on other documents, such as rules and receivers.
+    /// Only dashboards and folders are accepted: a server acts on other documents, such as rules and receivers.
     fn add_document(&mut self, name: &[u8], content: Vec<u8>) -> Result<()> {
         let name = String::from_utf8_lossy(name);
         let is_plain = |own: &str| {

@@ -1,10 +1,9 @@
-//! An incident in a file (`docs/format/incident.md`): the lines, samples, traces, alerts and boards of a time range and of some
+//! An incident in a file (`docs/format/incident.md`): the lines, samples, traces, alerts and dashboards of a time range and of some
 //! services. [`export`] collects them from any [`model::Select`], and [`IncidentFile`] is the file.
 
 mod export;
 mod file;
 mod manifest;
-mod redact;
 
 pub use export::{BlockEncoder, Export, HISTORY_JOB, Rule, ScanCheck, export};
 pub use file::{Document, FILE_BYTES_MAX, IncidentFile};

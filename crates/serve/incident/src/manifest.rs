@@ -21,7 +21,8 @@ pub struct Manifest {
     pub samples: u64,
     pub spans: u64,
     pub traces: u64,
-    pub boards: u64,
+    #[serde(rename = "boards")]
+    pub dashboards: u64,
     /// Number of replaced texts; `None` if secrets were kept.
     pub secrets_removed: Option<u64>,
     /// Alerts that fired, by their start.

@@ -1,10 +1,11 @@
 //! Alerts that fired, from the samples of the metric `ALERTS` and from the lines of their history.
 
-use crate::{Alert, Manifest, Redactor};
+use crate::{Alert, Manifest};
 use base::unit::{MINUTE_NS, MS_NS};
 use base::{Lease, Result};
 use model::sample::is_stale;
 use model::{Labels, RowColumns, RowRef, decode_float};
+use redact::Redactor;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -86,7 +87,7 @@ impl FiringTimes {
             let periods = periods.filter(|(_, end_ns)| end_ns.is_none_or(|end_ns| end_ns > range.start_ns));
             found.extend(periods.map(|(start_ns, end_ns)| (start_ns, end_ns, labels.clone())));
         }
-        found.sort();
+        found.sort_unstable();
         if found.len() > ALERTS_MAX {
             let count = found.len();
             manifest

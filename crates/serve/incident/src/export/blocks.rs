@@ -1,11 +1,11 @@
 //! Turns runs, which come in any order, into blocks.
 
 use super::Export;
-use crate::Redactor;
 use crate::file::check_size;
 use base::{Lease, Pool, Result};
 use bytes::Bytes;
 use model::{Labels, RowColumns, Signal, Stream, Tenant};
+use redact::Redactor;
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -47,7 +47,7 @@ fn request(store: MemoryStore, services: &[&str]) -> Export {
         more_lines: Vec::new(),
         more_series: Vec::new(),
         documents: Vec::new(),
-        has_chosen_boards: false,
+        has_chosen_dashboards: false,
         rules: Vec::new(),
         redactor: None,
         stores: PerSignal::new(|_| store.clone()),
@@ -199,7 +199,7 @@ async fn alerts_are_listed_with_the_times_in_which_they_fired() {
 }
 
 #[tokio::test]
-async fn boards_are_those_about_the_services_with_their_folders() {
+async fn dashboards_are_those_about_the_services_with_their_folders() {
     let store = MemoryStore::new();
     let labels = Labels::from_pairs([("__name__", "orders_total"), ("job", "cart")]);
     add(&store, "acme", &(1, labels, START_NS, float_body(1.0).to_vec())).await;
@@ -218,5 +218,5 @@ async fn boards_are_those_about_the_services_with_their_folders() {
         export(Export { documents: documents.into(), ..request(store, &["cart"]) }).await.unwrap();
     let names: Vec<_> = file.documents.iter().map(|one| one.name.as_str()).collect();
     assert_eq!(names, ["board/by-name", "board/by-metric", "folder/inner", "folder/outer"]);
-    assert_eq!(file.manifest.boards, 2);
+    assert_eq!(file.manifest.dashboards, 2);
 }

@@ -12,8 +12,8 @@ fn block(tenant: Tenant) -> Bytes {
 
 fn example() -> IncidentFile {
     let manifest = Manifest { title: "Cards fail".into(), end_ms: 1, lines: 2, ..Manifest::default() };
-    let board = Document { name: "board/shop".into(), content: Bytes::from(r#"{"title":"Shop"}"#) };
-    IncidentFile { manifest, blocks: vec![block(Tenant::single())], documents: vec![board] }
+    let dashboard = Document { name: "board/shop".into(), content: Bytes::from(r#"{"title":"Shop"}"#) };
+    IncidentFile { manifest, blocks: vec![block(Tenant::single())], documents: vec![dashboard] }
 }
 
 /// Rows in the blocks of a file, as `trefoil open` checks them.
@@ -60,7 +60,7 @@ async fn changes_behind_a_right_checksum_never_panic() {
 }
 
 #[test]
-fn only_boards_and_folders_are_accepted() {
+fn only_dashboards_and_folders_are_accepted() {
     for name in
         ["rules/loki", "board/../../alerts/fake/config", "/etc/passwd", "board/", "board/shop", "view/a"]
     {

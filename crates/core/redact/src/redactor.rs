@@ -1,12 +1,12 @@
 //! Removal of secrets from rows and documents.
 
+use crate::rules::{self, Rules};
 use base::{Error, Result};
 use model::attribute::{TextType, Value};
 use model::go_regex::GoRegex;
 use model::row::RowColumnsBuilder;
 use model::span::Span;
 use model::{Labels, LabelsRef, RowColumns, RowRef, Signal};
-use secrets::Rules;
 use std::borrow::Cow;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
@@ -108,7 +108,7 @@ impl Redactor {
                 (*quote, *place) = ("\"", number.clone());
             }
         }
-        Cow::Owned(secrets::replace(text, places, |quote, secret| {
+        Cow::Owned(rules::replace(text, places, |quote, secret| {
             format!("{quote}{}{quote}", self.replacement(secret))
         }))
     }

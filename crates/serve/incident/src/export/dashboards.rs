@@ -1,20 +1,22 @@
-//! Boards that belong to an incident.
+//! Dashboards that belong to an incident.
 
-use crate::{Document, Redactor};
+use crate::Document;
+use redact::Redactor;
 use serde_json::Value;
 use std::collections::HashSet;
 
-/// Words by which a board chooses any service.
+/// Words by which a dashboard chooses any service.
 const SERVICE_WORDS: [&str; 2] = ["service_name", "resource.service.name"];
 
-/// The boards that have one of `words`, or all without words, and the folders above them. Each document comes with the name of its
+/// The dashboards that have one of `words`, or all without words, and the folders above them. Each document comes with the name of its
 /// folder.
 pub fn choose(
     documents: Vec<(Document, Option<String>)>,
     words: Option<HashSet<String>>,
     redactor: Option<&Redactor>,
 ) -> Vec<Document> {
-    let is_wanted = |board: &Document| words.as_ref().is_none_or(|words| has_word(&board.content, words));
+    let is_wanted =
+        |dashboard: &Document| words.as_ref().is_none_or(|words| has_word(&dashboard.content, words));
     let mut chosen = HashSet::new();
     for entry in documents.iter().filter(|(one, _)| one.name.starts_with("board/") && is_wanted(one)) {
         let mut next = Some(entry);
@@ -33,8 +35,8 @@ pub fn choose(
     cleaned.collect()
 }
 
-fn has_word(board: &[u8], words: &HashSet<String>) -> bool {
-    let text = String::from_utf8_lossy(board).replace("\\n", " ");
+fn has_word(dashboard: &[u8], words: &HashSet<String>) -> bool {
+    let text = String::from_utf8_lossy(dashboard).replace("\\n", " ");
     let is_part = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':');
     text.split(|c| !is_part(c)).any(|word| words.contains(word) || SERVICE_WORDS.contains(&word))
 }
