@@ -5,9 +5,8 @@ use super::functions::{Function, TEXT_BYTES_MAX, function, too_long};
 use super::strings::url_encode;
 use super::value::Type::{self, Any};
 use super::value::{BasicValue, Value};
+use base::{Error, Result};
 use std::cmp::Ordering;
-
-type Result<T> = std::result::Result<T, String>;
 
 const ONE: &[Type] = &[Any];
 const TWO: &[Type] = &[Any, Any];
@@ -33,8 +32,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("call", ONE, Some(Any), |_, args| {
         let function = args.first().unwrap_or(&Value::Nil);
         Err(match function {
-            Value::Nil => "call of nil".to_owned(),
-            _ => format!("non-function of type {}", function.type_name()),
+            Value::Nil => Error::invalid("call of nil"),
+            _ => Error::invalid(format!("non-function of type {}", function.type_name())),
         })
     }),
     function("html", &[], Some(Any), |_, args| escape_args(args, html)),
@@ -46,7 +45,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 fn equal(args: &[Value<'_>]) -> Result<bool> {
     let Some((first, others)) = args.split_first() else { return Ok(false) };
     if others.is_empty() {
-        return Err("missing argument for comparison".to_owned());
+        return Err(Error::invalid("missing argument for comparison"));
     }
     for other in others {
         let is_equal = match (first.as_basic(), other.as_basic()) {
@@ -55,7 +54,13 @@ fn equal(args: &[Value<'_>]) -> Result<bool> {
                 (Value::Nil, Value::Nil) => true,
                 (Value::Nil, _) | (_, Value::Nil) => false,
                 (Value::Time(a), Value::Time(b)) => a == b,
-                _ => return Err(format!("non-comparable type {}: {}", first.to_text(), first.type_name())),
+                _ => {
+                    return Err(Error::invalid(format!(
+                        "non-comparable type {}: {}",
+                        first.to_text(),
+                        first.type_name()
+                    )));
+                }
             },
             _ if matches!(first, Value::Nil) || matches!(other, Value::Nil) => false,
             _ => return Err(incompatible(first, other)),
@@ -71,13 +76,13 @@ fn is_same_type(a: BasicValue<'_>, b: BasicValue<'_>) -> bool {
     std::mem::discriminant(&a) == std::mem::discriminant(&b)
 }
 
-fn incompatible(a: &Value<'_>, b: &Value<'_>) -> String {
-    format!("incompatible types for comparison: {} and {}", a.type_name(), b.type_name())
+fn incompatible(a: &Value<'_>, b: &Value<'_>) -> Error {
+    Error::invalid(format!("incompatible types for comparison: {} and {}", a.type_name(), b.type_name()))
 }
 
 /// Order of two arguments; `None` if one is NaN.
 fn order(args: &[Value<'_>]) -> Result<Option<Ordering>> {
-    let invalid = || "invalid type for comparison".to_owned();
+    let invalid = || Error::invalid("invalid type for comparison");
     let (Some(a), Some(b)) = (args.first(), args.get(1)) else { return Err(invalid()) };
     match (a.as_basic().ok_or_else(invalid)?, b.as_basic().ok_or_else(invalid)?) {
         (BasicValue::Int(a), BasicValue::Int(b)) => Ok(Some(a.cmp(&b))),
@@ -92,35 +97,45 @@ fn len<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
     let item = args.first().unwrap_or(&Value::Nil);
     match (item, item.len()) {
         (_, Some(length)) => Ok(Value::Int(length as i64)),
-        (Value::Nil, None) => Err("len of nil pointer".to_owned()),
-        _ => Err(format!("len of type {}", item.type_name())),
+        (Value::Nil, None) => Err(Error::invalid("len of nil pointer")),
+        _ => Err(Error::invalid(format!("len of type {}", item.type_name()))),
     }
 }
 
 fn index<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
-    let Some((item, indexes)) = args.split_first() else { return Err("index of untyped nil".to_owned()) };
+    let Some((item, indexes)) = args.split_first() else {
+        return Err(Error::invalid("index of untyped nil"));
+    };
     if let Value::Nil = item {
-        return Err("index of untyped nil".to_owned());
+        return Err(Error::invalid("index of untyped nil"));
     }
     let mut item = item.clone();
     for index in indexes {
         item = match item.underlying() {
             Value::Fields(_) | Value::Map(_) => match index {
                 Value::Text(key) => item.entry(key).unwrap_or(Value::Nil),
-                Value::Nil => return Err("value is nil; should be of type string".to_owned()),
-                _ => return Err(format!("value has type {}; should be string", index.type_name())),
+                Value::Nil => return Err(Error::invalid("value is nil; should be of type string")),
+                _ => {
+                    return Err(Error::invalid(format!(
+                        "value has type {}; should be string",
+                        index.type_name()
+                    )));
+                }
             },
             Value::List(items) => {
                 let at = position(index, items.len())?;
-                items.get(at).cloned().ok_or("reflect: slice index out of range")?
+                items.get(at).cloned().ok_or_else(|| Error::invalid("reflect: slice index out of range"))?
             }
             Value::Text(text) => {
                 let at = position(index, text.len())?;
-                let byte = text.as_bytes().get(at).ok_or("reflect: string index out of range")?;
+                let byte = text
+                    .as_bytes()
+                    .get(at)
+                    .ok_or_else(|| Error::invalid("reflect: string index out of range"))?;
                 Value::Int(i64::from(*byte))
             }
-            Value::Nil => return Err("index of nil pointer".to_owned()),
-            _ => return Err(format!("can't index item of type {}", item.type_name())),
+            Value::Nil => return Err(Error::invalid("index of nil pointer")),
+            _ => return Err(Error::invalid(format!("can't index item of type {}", item.type_name()))),
         };
     }
     Ok(item)
@@ -129,30 +144,30 @@ fn index<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
 fn position(index: &Value<'_>, length: usize) -> Result<usize> {
     let at = match (index, index.as_int()) {
         (_, Some(at)) => at,
-        (Value::Nil, None) => return Err("cannot index slice/array with nil".to_owned()),
-        _ => return Err(format!("cannot index slice/array with type {}", index.type_name())),
+        (Value::Nil, None) => return Err(Error::invalid("cannot index slice/array with nil")),
+        _ => return Err(Error::invalid(format!("cannot index slice/array with type {}", index.type_name()))),
     };
     let position = usize::try_from(at).ok().filter(|at| *at <= length);
-    position.ok_or_else(|| format!("index out of range: {at}"))
+    position.ok_or_else(|| Error::invalid(format!("index out of range: {at}")))
 }
 
 fn slice<'a>(args: &[Value<'a>]) -> Result<Value<'a>> {
-    let Some((item, bounds)) = args.split_first() else { return Err("slice of untyped nil".to_owned()) };
+    let Some((item, bounds)) = args.split_first() else { return Err(Error::invalid("slice of untyped nil")) };
     if bounds.len() > 3 {
-        return Err(format!("too many slice indexes: {}", bounds.len()));
+        return Err(Error::invalid(format!("too many slice indexes: {}", bounds.len())));
     }
     let item = item.underlying();
     let length = match item {
-        Value::Nil => return Err("slice of untyped nil".to_owned()),
-        Value::Text(_) if bounds.len() == 3 => return Err("cannot 3-index slice a string".to_owned()),
+        Value::Nil => return Err(Error::invalid("slice of untyped nil")),
+        Value::Text(_) if bounds.len() == 3 => return Err(Error::invalid("cannot 3-index slice a string")),
         Value::Text(text) => text.len(),
         Value::List(items) => items.len(),
-        _ => return Err(format!("can't slice item of type {}", item.type_name())),
+        _ => return Err(Error::invalid(format!("can't slice item of type {}", item.type_name()))),
     };
     let from = bounds.first().map_or(Ok(0), |bound| position(bound, length))?;
     let to = bounds.get(1).map_or(Ok(length), |bound| position(bound, length))?;
     if from > to {
-        return Err(format!("invalid slice index: {from} > {to}"));
+        return Err(Error::invalid(format!("invalid slice index: {from} > {to}")));
     }
     Ok(match item {
         Value::Text(text) => {

@@ -5,11 +5,10 @@ use super::layout::{format, parse, zero_time};
 use super::value::Type::{self, Any, Duration, Int, Text};
 use super::value::Value;
 use crate::go;
+use base::{Error, Result};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, Zoned};
 use std::rc::Rc;
-
-type Result<T> = std::result::Result<T, String>;
 
 const TIME: &[Type] = &[Type::Time];
 
@@ -160,8 +159,8 @@ fn parse_time<'a>(layout: &str, text: &str, zone: TimeZone) -> Value<'a> {
 /// Converts a Unix time. The number of digits determines its unit: days, seconds, milliseconds, microseconds or
 /// nanoseconds.
 fn unix_to_time<'a>(text: &str) -> Result<Value<'a>> {
-    let error = |cause: &str| format!("unable to parse time '{text}': {cause}");
-    let number = go::parse_int(text, 10).map_err(|cause| error(&cause))?;
+    let error = |cause: &str| Error::invalid(format!("unable to parse time '{text}': {cause}"));
+    let number = go::parse_int(text, 10).map_err(|cause| error(cause.message()))?;
     let unit_ns: i128 = match text.len() {
         5 => 86_400_000_000_000,
         10 => 1_000_000_000,

@@ -119,7 +119,7 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
     fn node(&mut self, node: &'t Node, dot: &Value<'a>) -> Result<()> {
         self.step(1)?;
         if self.out.len() > TEXT_BYTES_MAX {
-            return self.fail(&too_long());
+            return self.fail(too_long().message());
         }
         match node {
             Node::Text(text) => self.out.push_str(text),
@@ -147,7 +147,7 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
                 value.write(self.out);
                 // Long values are cut.
                 if self.out.len() > TEXT_BYTES_MAX {
-                    return self.fail(&too_long());
+                    return self.fail(too_long().message());
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! Functions that templates can call, and the state that they use.
 
 use super::value::{Type, Value};
-use base::Clock;
+use base::{Clock, Error, Result};
 use hashbrown::HashMap;
 use model::go_regex::GoRegex;
 
@@ -26,7 +26,7 @@ pub struct Function {
 }
 
 /// Implementation of a function. The number of arguments and their types were checked.
-pub type Call = for<'a> fn(&mut Context<'_, 'a>, &[Value<'a>]) -> Result<Value<'a>, String>;
+pub type Call = for<'a> fn(&mut Context<'_, 'a>, &[Value<'a>]) -> Result<Value<'a>>;
 
 impl std::fmt::Debug for Function {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -54,7 +54,7 @@ pub trait Host {
     ///
     /// # Errors
     /// The text of the error, which ends the execution.
-    fn query(&mut self, text: &str) -> Result<Value<'static>, String>;
+    fn query(&mut self, text: &str) -> Result<Value<'static>>;
 }
 
 /// Cache of compiled regular expressions.
@@ -66,15 +66,15 @@ impl Regexes {
     ///
     /// # Errors
     /// The text of the error in the expression.
-    pub fn get(&mut self, text: &str) -> Result<&GoRegex, String> {
+    pub fn get(&mut self, text: &str) -> Result<&GoRegex> {
         if !self.0.contains_key(text) {
             if self.0.len() == REGEXES_MAX {
                 self.0.clear();
             }
-            let compiled = GoRegex::new(text).map_err(|error| error.to_string())?;
+            let compiled = GoRegex::new(text)?;
             self.0.insert(text.to_owned(), compiled);
         }
-        self.0.get(text).ok_or_else(|| "expression lost".to_owned())
+        self.0.get(text).ok_or_else(|| Error::invalid("expression lost"))
     }
 }
 
@@ -94,8 +94,8 @@ pub const fn function(
 }
 
 /// Error text for a result that exceeds [`TEXT_BYTES_MAX`].
-pub fn too_long() -> String {
-    format!("a text is longer than {TEXT_BYTES_MAX} bytes")
+pub fn too_long() -> Error {
+    Error::invalid(format!("a text is longer than {TEXT_BYTES_MAX} bytes"))
 }
 
 /// Returns a string argument, or an empty text for any other value.

@@ -2,6 +2,7 @@
 
 use crate::go::{format_float, parse_float};
 use crate::value::Value;
+use base::{Error, Result};
 
 const LARGE: [&str; 8] = ["k", "M", "G", "T", "P", "E", "Z", "Y"];
 const LARGE_BINARY: [&str; 8] = ["ki", "Mi", "Gi", "Ti", "Pi", "Ei", "Zi", "Yi"];
@@ -11,14 +12,14 @@ const SMALL: [&str; 8] = ["m", "u", "n", "p", "f", "a", "z", "y"];
 ///
 /// # Errors
 /// Texts of Prometheus for a text that is no number, and for other types.
-pub fn to_float(value: &Value<'_>) -> Result<f64, String> {
+pub fn to_float(value: &Value<'_>) -> Result<f64> {
     match value.underlying() {
         Value::Float(value) => Ok(*value),
         Value::Text(text) => parse_float(text),
         Value::Duration(ns) => Ok(*ns as f64 / 1e9),
         other => match other.as_int() {
             Some(value) => Ok(value as f64),
-            None => Err(format!("can't convert {} to float", other.type_name())),
+            None => Err(Error::invalid(format!("can't convert {} to float", other.type_name()))),
         },
     }
 }

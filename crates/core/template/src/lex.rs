@@ -1,5 +1,6 @@
 //! Lexer of templates. Token kinds and error texts are those of the Go package `text/template/parse`.
 
+use base::{Error, Result};
 use std::fmt;
 
 /// Kind of a token.
@@ -109,9 +110,9 @@ pub(super) fn tokens(input: &str) -> Vec<Token> {
             Ok(State::Action) => is_in_action = true,
             Ok(State::Text) => is_in_action = false,
             Ok(State::End) => return lexer.tokens,
-            Err(message) => {
+            Err(error) => {
                 let (pos, line) = (lexer.start, lexer.start_line);
-                lexer.tokens.push(Token { kind: Kind::Error, pos, line, text: message });
+                lexer.tokens.push(Token { kind: Kind::Error, pos, line, text: error.to_string() });
                 return lexer.tokens;
             }
         }
@@ -202,7 +203,7 @@ impl Lexer<'_> {
     }
 
     /// Reads text up to a left delimiter, and the delimiter.
-    fn text(&mut self) -> Result<State, String> {
+    fn text(&mut self) -> Result<State> {
         let Some(delimiter_at) = self.rest().find(LEFT) else {
             self.skip(self.rest().len());
             if self.pos > self.start {
@@ -223,7 +224,7 @@ impl Lexer<'_> {
         self.left_delim()
     }
 
-    fn left_delim(&mut self) -> Result<State, String> {
+    fn left_delim(&mut self) -> Result<State> {
         self.skip(LEFT.len());
         let marker = if has_left_trim_marker(self.rest()) { 2 } else { 0 };
         if self.rest()[marker..].starts_with("/*") {
@@ -238,11 +239,11 @@ impl Lexer<'_> {
         Ok(State::Action)
     }
 
-    fn comment(&mut self) -> Result<State, String> {
-        let Some(end) = self.rest().find("*/") else { return Err("unclosed comment".to_owned()) };
+    fn comment(&mut self) -> Result<State> {
+        let Some(end) = self.rest().find("*/") else { return Err(Error::invalid("unclosed comment")) };
         self.skip(end + 2);
         let Some(trims) = self.at_right_delim() else {
-            return Err("comment ends before closing delimiter".to_owned());
+            return Err(Error::invalid("comment ends before closing delimiter"));
         };
         self.skip(if trims { 2 } else { 0 } + RIGHT.len());
         if trims {
@@ -274,21 +275,21 @@ impl Lexer<'_> {
         }
     }
 
-    fn action(&mut self) -> Result<State, String> {
+    fn action(&mut self) -> Result<State> {
         if let Some(trims) = self.at_right_delim() {
             if self.paren_depth > 0 {
-                return Err("unclosed left paren".to_owned());
+                return Err(Error::invalid("unclosed left paren"));
             }
             self.right_delim(trims);
             return Ok(State::Text);
         }
-        let Some(c) = self.next() else { return Err("unclosed action".to_owned()) };
+        let Some(c) = self.next() else { return Err(Error::invalid("unclosed action")) };
         match c {
             c if is_space(c) => self.space(),
             '=' => self.emit(Kind::Assign),
             ':' => {
                 if self.next() != Some('=') {
-                    return Err("expected :=".to_owned());
+                    return Err(Error::invalid("expected :="));
                 }
                 self.emit(Kind::Declare);
             }
@@ -309,11 +310,11 @@ impl Lexer<'_> {
             }
             ')' => {
                 let depth = self.paren_depth.checked_sub(1);
-                self.paren_depth = depth.ok_or_else(|| "unexpected right paren".to_owned())?;
+                self.paren_depth = depth.ok_or_else(|| Error::invalid("unexpected right paren"))?;
                 self.emit(Kind::RightParen);
             }
             ' '..='~' => self.emit(Kind::Char),
-            c => return Err(format!("unrecognized character in action: {}", unicode(c))),
+            c => return Err(Error::invalid(format!("unrecognized character in action: {}", unicode(c)))),
         }
         Ok(State::Action)
     }
@@ -333,13 +334,13 @@ impl Lexer<'_> {
         self.emit(Kind::Space);
     }
 
-    fn quoted(&mut self, quote: char, kind: Kind, unterminated: &str) -> Result<(), String> {
+    fn quoted(&mut self, quote: char, kind: Kind, unterminated: &str) -> Result<()> {
         loop {
             match self.next() {
                 Some('\\') if !matches!(self.peek(), None | Some('\n')) => {
                     self.next();
                 }
-                None | Some('\n' | '\\') => return Err(unterminated.to_owned()),
+                None | Some('\n' | '\\') => return Err(Error::invalid(unterminated)),
                 Some(c) if c == quote => break,
                 Some(_) => {}
             }
@@ -348,16 +349,16 @@ impl Lexer<'_> {
         Ok(())
     }
 
-    fn raw_string(&mut self) -> Result<(), String> {
+    fn raw_string(&mut self) -> Result<()> {
         self.accept_run(|c| c != '`');
         if self.next().is_none() {
-            return Err("unterminated raw quoted string".to_owned());
+            return Err(Error::invalid("unterminated raw quoted string"));
         }
         self.emit(Kind::RawString);
         Ok(())
     }
 
-    fn field_or_variable(&mut self, kind: Kind) -> Result<(), String> {
+    fn field_or_variable(&mut self, kind: Kind) -> Result<()> {
         if self.at_terminator() {
             self.emit(if kind == Kind::Variable { kind } else { Kind::Keyword(Keyword::Dot) });
             return Ok(());
@@ -368,7 +369,7 @@ impl Lexer<'_> {
         Ok(())
     }
 
-    fn identifier(&mut self) -> Result<(), String> {
+    fn identifier(&mut self) -> Result<()> {
         self.accept_run(is_alphanumeric);
         self.expect_terminator()?;
         let word = &self.input[self.start..self.pos];
@@ -386,16 +387,19 @@ impl Lexer<'_> {
         is_space(c) || matches!(c, '.' | ',' | '|' | ':' | ')' | '(') || self.rest().starts_with(RIGHT)
     }
 
-    fn expect_terminator(&mut self) -> Result<(), String> {
+    fn expect_terminator(&mut self) -> Result<()> {
         match self.peek() {
-            Some(c) if !self.at_terminator() => Err(format!("bad character {}", unicode(c))),
+            Some(c) if !self.at_terminator() => Err(Error::invalid(format!("bad character {}", unicode(c)))),
             _ => Ok(()),
         }
     }
 
-    fn number(&mut self) -> Result<(), String> {
+    fn number(&mut self) -> Result<()> {
         let bad = |lexer: &Self| {
-            format!("bad number syntax: {}", crate::go::quote(&lexer.input[lexer.start..lexer.pos]))
+            Error::invalid(format!(
+                "bad number syntax: {}",
+                crate::go::quote(&lexer.input[lexer.start..lexer.pos])
+            ))
         };
         if !self.scan_number() {
             return Err(bad(self));

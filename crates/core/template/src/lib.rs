@@ -26,7 +26,7 @@ pub use functions::{
 pub use layout::{format as format_time, parse as parse_time};
 pub use value::{Object, ObjectKind, Type, Value};
 
-use base::Clock;
+use base::{Clock, Error, Result};
 use exec::{Executor, Interrupt};
 use tree::Node;
 
@@ -73,7 +73,7 @@ impl Template {
     ///
     /// # Errors
     /// Texts of Go: `template: line:1: unclosed action`.
-    pub fn parse(name: &str, text: &str, functions: FunctionTable) -> Result<Self, String> {
+    pub fn parse(name: &str, text: &str, functions: FunctionTable) -> Result<Self> {
         let parsed = parse::parse(name, text, functions)?;
         Ok(Self {
             name: name.to_owned(),
@@ -96,12 +96,7 @@ impl Template {
     ///
     /// # Errors
     /// Texts of Go: `template: line:1:3: executing "line" at <div 1 0>: error calling div: …`.
-    pub fn run(
-        &self,
-        input: &Input<'_>,
-        scratch: &mut TemplateScratch,
-        out: &mut String,
-    ) -> Result<(), String> {
+    pub fn run(&self, input: &Input<'_>, scratch: &mut TemplateScratch, out: &mut String) -> Result<()> {
         let context = Context {
             line: input.line,
             ts_ns: input.ts_ns,
@@ -122,10 +117,10 @@ impl Template {
         data: Value<'a>,
         context: Context<'c, 'a>,
         out: &'c mut String,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         match Executor::new(self, context, out).run(data) {
             Ok(()) | Err(Interrupt::Break | Interrupt::Continue) => Ok(()),
-            Err(Interrupt::Error(message)) => Err(message),
+            Err(Interrupt::Error(message)) => Err(Error::invalid(message)),
         }
     }
 

@@ -4,8 +4,7 @@ use super::functions::{Context, Function, function, int};
 use super::value::Type::{self, Any, Float, Int, Text};
 use super::value::Value;
 use crate::go;
-
-type Result<T> = std::result::Result<T, String>;
+use base::{Error, Result};
 
 const ONE: &[Type] = &[Any];
 const TWO: &[Type] = &[Any, Any];
@@ -35,7 +34,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mulf", ONE, Some(Any), |_, args| fold_args(args, Decimal::mul, |a, b| a * b)),
     function("divf", ONE, Some(Any), |_, args| {
         if (1..args.len()).any(|at| to_float(args, at) == 0.0) {
-            return Err("decimal division by 0".to_owned());
+            return Err(Error::invalid("decimal division by 0"));
         }
         fold_args(args, Decimal::div, |a, b| a / b)
     }),
@@ -96,7 +95,7 @@ fn to_float(args: &[Value<'_>], at: usize) -> f64 {
 
 fn divide<'a>(args: &[Value<'a>], divide: fn(i64, i64) -> i64) -> Result<Value<'a>> {
     match to_int(args, 1) {
-        0 => Err("runtime error: integer divide by zero".to_owned()),
+        0 => Err(Error::invalid("runtime error: integer divide by zero")),
         divisor => Ok(Value::Int64(divide(to_int(args, 0), divisor))),
     }
 }
@@ -132,7 +131,7 @@ impl Decimal {
     /// Returns the shortest decimal that is parsed to `value`.
     fn new(value: f64) -> Result<Self> {
         if !value.is_finite() {
-            return Err(format!("Cannot create a Decimal from {}", go::format_g(value)));
+            return Err(Error::invalid(format!("Cannot create a Decimal from {}", go::format_g(value))));
         }
         let text = format!("{value:e}");
         let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));

@@ -6,6 +6,7 @@ use super::functions::FunctionTable;
 use super::lex::{Keyword, Kind, Token, tokens};
 use super::tree::{Branch, Node};
 use crate::go;
+use base::{Error, Result};
 
 /// Deepest nesting of blocks and of pipelines in parentheses.
 const DEPTH_MAX: usize = 100;
@@ -20,7 +21,7 @@ pub(super) struct ParsedTemplate {
 ///
 /// # Errors
 /// Texts of Go: `template: name:1: unclosed action`.
-pub(super) fn parse(name: &str, text: &str, functions: FunctionTable) -> Result<ParsedTemplate, String> {
+pub(super) fn parse(name: &str, text: &str, functions: FunctionTable) -> Result<ParsedTemplate> {
     let mut parser = Parser {
         name,
         functions,
@@ -35,8 +36,6 @@ pub(super) fn parse(name: &str, text: &str, functions: FunctionTable) -> Result<
     let root = parser.root()?;
     Ok(ParsedTemplate { root, definitions: parser.definitions })
 }
-
-type Result<T, E = String> = std::result::Result<T, E>;
 
 struct Parser<'a> {
     name: &'a str,
@@ -99,7 +98,11 @@ impl Parser<'_> {
     fn error<T>(&self, message: &str) -> Result<T> {
         // Like Go, reports the line of the last token that was read.
         let last = self.tokens.get(self.at.saturating_sub(1)).or(self.tokens.last());
-        Err(format!("template: {}:{}: {message}", self.name, last.map_or(1, |token| token.line)))
+        Err(Error::invalid(format!(
+            "template: {}:{}: {message}",
+            self.name,
+            last.map_or(1, |token| token.line)
+        )))
     }
 
     fn unexpected<T>(&self, token: &Token, context: &str) -> Result<T> {

@@ -4,6 +4,7 @@ use super::functions::{Function, TEXT_BYTES_MAX, function, text, too_long};
 use super::value::Type::{Any, Text};
 use super::value::{ObjectKind, Value};
 use crate::go;
+use base::Result;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("print", &[], Some(Any), |_, args| Ok(Value::text(sprint(args)?))),
@@ -31,7 +32,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ///
 /// # Errors
 /// The text of the error when the result is too long.
-pub(super) fn sprint(args: &[Value<'_>]) -> Result<String, String> {
+pub(super) fn sprint(args: &[Value<'_>]) -> Result<String> {
     let mut out = String::new();
     let mut before_is_text = true;
     for arg in args {
@@ -46,7 +47,7 @@ pub(super) fn sprint(args: &[Value<'_>]) -> Result<String, String> {
     Ok(out)
 }
 
-fn check_length(out: &str) -> Result<(), String> {
+fn check_length(out: &str) -> Result<()> {
     if out.len() > TEXT_BYTES_MAX { Err(too_long()) } else { Ok(()) }
 }
 
@@ -75,7 +76,7 @@ struct Printer<'p, 'a> {
 }
 
 impl Printer<'_, '_> {
-    fn print(&mut self, format: &str) -> Result<(), String> {
+    fn print(&mut self, format: &str) -> Result<()> {
         let mut rest = format;
         while let Some(percent) = rest.find('%') {
             self.out.push_str(&rest[..percent]);

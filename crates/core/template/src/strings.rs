@@ -4,10 +4,10 @@ use super::functions::{Context, Function, TEXT_BYTES_MAX, function, int, text, t
 use super::value::Type::{Int, Text};
 use super::value::{Type, Value};
 use crate::go;
+use base::{Error, Result};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use smallvec::SmallVec;
 use std::borrow::Cow;
-
-type Result<T> = std::result::Result<T, String>;
 
 /// Most bytes of replacements that one call expands.
 const EXPANDED_BYTES_MAX: usize = 4 * TEXT_BYTES_MAX;
@@ -154,7 +154,8 @@ fn trunc(count: i64, text: &str) -> String {
 }
 
 fn substr<'a>(start: i64, end: i64, text: &str) -> Result<Value<'a>> {
-    let error = |bounds: String| Err(format!("runtime error: slice bounds out of range {bounds}"));
+    let error =
+        |bounds: String| Err(Error::invalid(format!("runtime error: slice bounds out of range {bounds}")));
     let length = text.len() as i64;
     let (from, to) = match (start, end) {
         (..0, ..0) => return error(format!("[:{end}]")),
@@ -174,7 +175,7 @@ fn substr<'a>(start: i64, end: i64, text: &str) -> Result<Value<'a>> {
 /// # Errors
 /// A negative count, or a result that is too long.
 pub fn repeat(count: i64, text: &str) -> Result<String> {
-    let count = usize::try_from(count).map_err(|_| "strings: negative Repeat count".to_owned())?;
+    let count = usize::try_from(count).map_err(|_| Error::invalid("strings: negative Repeat count"))?;
     if count.saturating_mul(text.len()) > TEXT_BYTES_MAX {
         return Err(too_long());
     }
@@ -244,15 +245,10 @@ fn base64_decode(text: &str) -> String {
 
 /// Escapes a text for the query of a URL.
 pub fn url_encode(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => out.push(char::from(byte)),
-            b' ' => out.push('+'),
-            _ => out.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    out
+    /// Spaces are kept, to become `+`.
+    const ESCAPED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b' ');
+    utf8_percent_encode(text, ESCAPED).to_string().replace(' ', "+")
 }
 
 /// Resolves the escapes of [`url_encode`].
@@ -260,27 +256,16 @@ pub fn url_encode(text: &str) -> String {
 /// # Errors
 /// The text of Go for an invalid escape.
 pub fn url_decode(text: &str) -> Result<String> {
-    let mut out = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((byte, tail)) = rest.split_first() {
-        rest = tail;
-        match byte {
-            b'+' => out.push(b' '),
-            b'%' => {
-                let digits = tail.first_chunk::<2>().filter(|d| d.iter().all(u8::is_ascii_hexdigit));
-                let value =
-                    digits.and_then(|d| std::str::from_utf8(d).ok()).map(|d| u8::from_str_radix(d, 16));
-                let Some(Ok(value)) = value else {
-                    let digits = go::decode_utf8(&tail[..tail.len().min(2)]);
-                    return Err(format!("invalid URL escape {}", go::quote(&format!("%{digits}"))));
-                };
-                out.push(value);
-                rest = &tail[2..];
-            }
-            _ => out.push(*byte),
+    // The library lets invalid escapes pass, and Go does not.
+    for (at, _) in text.match_indices('%') {
+        let digits = &text.as_bytes()[at + 1..text.len().min(at + 3)];
+        if digits.len() < 2 || !digits.iter().all(u8::is_ascii_hexdigit) {
+            let escape = format!("%{}", go::decode_utf8(digits));
+            return Err(Error::invalid(format!("invalid URL escape {}", go::quote(&escape))));
         }
     }
-    Ok(go::decode_utf8(&out).into_owned())
+    let bytes: Vec<u8> = percent_decode_str(&text.replace('+', " ")).collect();
+    Ok(go::decode_utf8(&bytes).into_owned())
 }
 
 /// Replaces all matches of `regex`. With `expands_groups`, `$1` in the replacement stands for the first group.

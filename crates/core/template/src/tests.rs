@@ -9,14 +9,14 @@ const FIELDS: &[(&str, &str)] =
 fn run(text: &str) -> String {
     let template = match Template::parse("line", text, LOKI_FUNCTIONS) {
         Ok(template) => template,
-        Err(error) => return error,
+        Err(error) => return error.to_string(),
     };
     let clock = Clock::manual(1_000_000_000);
     let input = Input { fields: FIELDS, line: "the line", ts_ns: 1_741_640_402_317_558_270, clock: &clock };
     let mut out = String::new();
     match template.run(&input, &mut TemplateScratch::default(), &mut out) {
         Ok(()) => out,
-        Err(error) => error,
+        Err(error) => error.to_string(),
     }
 }
 

@@ -3,6 +3,7 @@
 use super::functions::{Function, TEXT_BYTES_MAX};
 use super::layout;
 use crate::go;
+use base::{Error, Result};
 use jiff::Zoned;
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -264,13 +265,13 @@ impl<'a> Value<'a> {
     ///
     /// # Errors
     /// The text of the error when it is too large.
-    pub(super) fn check_size(&self) -> Result<usize, String> {
+    pub(super) fn check_size(&self) -> Result<usize> {
         let (mut elements, mut text_bytes) = (0, 0);
         match self.add_size(0, &mut elements, &mut text_bytes) {
             true => Ok(text_bytes),
-            false => {
-                Err(format!("a list or map has more than {ELEMENTS_MAX} elements or {LEVELS_MAX} levels"))
-            }
+            false => Err(Error::invalid(format!(
+                "a list or map has more than {ELEMENTS_MAX} elements or {LEVELS_MAX} levels"
+            ))),
         }
     }
 

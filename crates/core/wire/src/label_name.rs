@@ -1,6 +1,7 @@
 //! Conversion of attribute names into label names, by the rules of Prometheus' OTLP translator
 //! (`github.com/prometheus/otlptranslator`). Loki applies them to structured metadata, too.
 
+use base::{Error, Result};
 use model::labels::GoQuoted;
 use std::borrow::Cow;
 
@@ -9,7 +10,7 @@ use std::borrow::Cow;
 ///
 /// # Errors
 /// The translator's text for an empty name, and for a name of which only underscores remain.
-pub fn normalize(name: &[u8]) -> Result<Cow<'_, str>, String> {
+pub fn normalize(name: &[u8]) -> Result<Cow<'_, str>> {
     if let Some(text) = as_label_name(name) {
         return Ok(Cow::Borrowed(text));
     }
@@ -22,12 +23,12 @@ pub fn normalize(name: &[u8]) -> Result<Cow<'_, str>, String> {
 ///
 /// # Errors
 /// The errors of [`normalize`]; `out` may then hold a part of the name.
-pub fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<(), String> {
+pub fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<()> {
     if as_label_name(name).is_some() {
         out.extend_from_slice(name);
         return Ok(());
     }
-    let Some(first) = name.first() else { return Err("label name is empty".to_owned()) };
+    let Some(first) = name.first() else { return Err(Error::invalid("label name is empty")) };
     let start = out.len();
     let reserved = name.strip_prefix(b"__").and_then(|rest| rest.strip_suffix(b"__"));
     out.extend_from_slice(match reserved {
@@ -48,11 +49,11 @@ pub fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<(), String> {
     }
     let normal = out.get(start..).unwrap_or(&[]);
     if normal.iter().all(|byte| *byte == b'_') {
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "normalization for label name {} resulted in invalid name {}",
             GoQuoted(&String::from_utf8_lossy(name)),
             GoQuoted(&String::from_utf8_lossy(normal))
-        ));
+        )));
     }
     Ok(())
 }

@@ -101,9 +101,9 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
                 self.step(text_bytes / STEP_BYTES)?;
                 Ok(value)
             }
-            Err(message) => {
+            Err(error) => {
                 self.location = location;
-                self.fail(&format!("error calling {name}: {message}"))
+                self.fail(&format!("error calling {name}: {error}"))
             }
         }
     }

@@ -1,17 +1,20 @@
 //! `time.ParseDuration` and `Duration.Seconds` of Go.
 
+use base::{Error, Result};
 use std::fmt::Write;
 
 /// Parses a duration such as `1h2m3.5s`, `-5s` or `0` to nanoseconds.
 ///
 /// # Errors
 /// Texts of Go: `time: invalid duration "bad"`.
-pub fn parse_duration(text: &str) -> Result<i64, String> {
+pub fn parse_duration(text: &str) -> Result<i64> {
     parse(text).map_err(|error| match error {
-        DurationError::Invalid => format!("time: invalid duration {}", quote(text)),
-        DurationError::MissingUnit => format!("time: missing unit in duration {}", quote(text)),
+        DurationError::Invalid => Error::invalid(format!("time: invalid duration {}", quote(text))),
+        DurationError::MissingUnit => {
+            Error::invalid(format!("time: missing unit in duration {}", quote(text)))
+        }
         DurationError::UnknownUnit(unit) => {
-            format!("time: unknown unit {} in duration {}", quote(unit), quote(text))
+            Error::invalid(format!("time: unknown unit {} in duration {}", quote(unit), quote(text)))
         }
     })
 }

@@ -1,6 +1,7 @@
 //! `strconv.ParseFloat` and `strconv.FormatFloat` of Go.
 
 use super::quote::quote;
+use base::{Error, Result};
 use std::borrow::Cow;
 
 /// Parses a float as `ParseFloat(text, 64)` does: decimal, hexadecimal with `p` exponent, underscores between digits,
@@ -8,8 +9,8 @@ use std::borrow::Cow;
 ///
 /// # Errors
 /// Texts of Go: `strconv.ParseFloat: parsing "x": invalid syntax` or `…: value out of range`.
-pub fn parse_float(text: &str) -> Result<f64, String> {
-    let error = |what: &str| format!("strconv.ParseFloat: parsing {}: {what}", quote(text));
+pub fn parse_float(text: &str) -> Result<f64> {
+    let error = |what: &str| Error::invalid(format!("strconv.ParseFloat: parsing {}: {what}", quote(text)));
     let value = parse(text).ok_or_else(|| error("invalid syntax"))?;
     if value.is_infinite() && !text.trim_start_matches(['+', '-']).starts_with(['i', 'I']) {
         return Err(error("value out of range"));

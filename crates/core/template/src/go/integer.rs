@@ -1,14 +1,15 @@
 //! `strconv.ParseInt` of Go.
 
 use super::quote::quote;
+use base::{Error, Result};
 
 /// Parses an integer as `ParseInt(text, base, 64)` does. With base 0, prefixes (`0x`, `0o`, `0b`, `0`) and underscores
 /// between digits are accepted.
 ///
 /// # Errors
 /// Texts of Go: `strconv.ParseInt: parsing "x": invalid syntax` or `…: value out of range`.
-pub fn parse_int(text: &str, base: u32) -> Result<i64, String> {
-    let error = |what: &str| format!("strconv.ParseInt: parsing {}: {what}", quote(text));
+pub fn parse_int(text: &str, base: u32) -> Result<i64> {
+    let error = |what: &str| Error::invalid(format!("strconv.ParseInt: parsing {}: {what}", quote(text)));
     let (negative, digits) = match text.as_bytes().first() {
         Some(b'-') => (true, &text[1..]),
         Some(b'+') => (false, &text[1..]),

@@ -1,12 +1,13 @@
 //! Byte sizes of the Go package `humanize`.
 
 use super::float::parse_float;
+use base::{Error, Result};
 
 /// Parses a size such as `1.5KiB`, `7 MB` or `1,000` to bytes.
 ///
 /// # Errors
 /// Texts of `humanize`: `unhandled size name: e3b`, or those of [`parse_float`].
-pub fn parse_size(text: &str) -> Result<u64, String> {
+pub fn parse_size(text: &str) -> Result<u64> {
     let is_digit = |c: char| c.is_numeric() || c == '.' || c == ',';
     // Like `humanize`, uses a number of characters as a number of bytes. They are equal for all valid numbers.
     let number_len = text.chars().take_while(|c| is_digit(*c)).count();
@@ -16,11 +17,11 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
         false => parse_float(number)?,
     };
     let unit = unit.trim().to_lowercase();
-    let factor = factor(&unit).ok_or_else(|| format!("unhandled size name: {unit}"))?;
+    let factor = factor(&unit).ok_or_else(|| Error::invalid(format!("unhandled size name: {unit}")))?;
     let bytes = number * factor;
     // 2^64, the smallest float that exceeds the range.
     if bytes >= 18_446_744_073_709_551_616.0 {
-        return Err(format!("too large: {text}"));
+        return Err(Error::invalid(format!("too large: {text}")));
     }
     Ok(bytes as u64)
 }

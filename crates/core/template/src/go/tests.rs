@@ -12,7 +12,7 @@ fn durations() {
     assert_eq!(ok("9223372036854775807ns"), Some(i64::MAX));
     assert_eq!(ok("-9223372036854775808ns"), Some(i64::MIN));
     assert_eq!(ok("9223372036854775808ns"), None);
-    let error = |text: &str| parse_duration(text).unwrap_err();
+    let error = |text: &str| parse_duration(text).unwrap_err().to_string();
     assert_eq!(error("bad"), r#"time: invalid duration "bad""#);
     assert_eq!(error("42"), r#"time: missing unit in duration "42""#);
     assert_eq!(error("1d"), r#"time: unknown unit "d" in duration "1d""#);
@@ -36,15 +36,15 @@ fn parsed_floats() {
         ("1e-400", 0.0),
     ];
     for (text, value) in same {
-        assert_eq!(parse_float(text), Ok(value), "{text}");
+        assert_eq!(parse_float(text).map_err(|error| error.to_string()), Ok(value), "{text}");
     }
     assert!(parse_float("nan").is_ok_and(f64::is_nan));
     for text in ["", ".", "+nan", "0x10", "1,5", "1__0", "_1", "1_", "infx", "1e", "e5", " 1", "0xp1"] {
         let words = format!("strconv.ParseFloat: parsing {text:?}: invalid syntax");
-        assert_eq!(parse_float(text), Err(words));
+        assert_eq!(parse_float(text).map_err(|error| error.to_string()), Err(words));
     }
     let words = "strconv.ParseFloat: parsing \"1e400\": value out of range";
-    assert_eq!(parse_float("1e400"), Err(words.to_owned()));
+    assert_eq!(parse_float("1e400").map_err(|error| error.to_string()), Err(words.to_owned()));
 }
 
 #[test]
@@ -73,14 +73,20 @@ fn formatted_floats() {
 
 #[test]
 fn integers() {
-    assert_eq!(parse_int("-42", 10), Ok(-42));
-    assert_eq!(parse_int("0x1f", 0), Ok(31));
-    assert_eq!(parse_int("017", 0), Ok(15));
-    assert_eq!(parse_int("1_000", 0), Ok(1000));
-    assert_eq!(parse_int("-9223372036854775808", 10), Ok(i64::MIN));
-    assert_eq!(parse_int("abc", 10), Err("strconv.ParseInt: parsing \"abc\": invalid syntax".to_owned()));
+    assert_eq!(parse_int("-42", 10).map_err(|error| error.to_string()), Ok(-42));
+    assert_eq!(parse_int("0x1f", 0).map_err(|error| error.to_string()), Ok(31));
+    assert_eq!(parse_int("017", 0).map_err(|error| error.to_string()), Ok(15));
+    assert_eq!(parse_int("1_000", 0).map_err(|error| error.to_string()), Ok(1000));
+    assert_eq!(parse_int("-9223372036854775808", 10).map_err(|error| error.to_string()), Ok(i64::MIN));
+    assert_eq!(
+        parse_int("abc", 10).map_err(|error| error.to_string()),
+        Err("strconv.ParseInt: parsing \"abc\": invalid syntax".to_owned())
+    );
     let words = "strconv.ParseInt: parsing \"9223372036854775808\": value out of range";
-    assert_eq!(parse_int("9223372036854775808", 10), Err(words.to_owned()));
+    assert_eq!(
+        parse_int("9223372036854775808", 10).map_err(|error| error.to_string()),
+        Err(words.to_owned())
+    );
     for text in ["", "-", "1_000", "0x1", " 1"] {
         assert!(parse_int(text, 10).is_err(), "{text}");
     }
@@ -103,13 +109,19 @@ fn sizes() {
         ("3Gi", 3 << 30),
     ];
     for (text, bytes) in same {
-        assert_eq!(parse_size(text), Ok(bytes), "{text}");
+        assert_eq!(parse_size(text).map_err(|error| error.to_string()), Ok(bytes), "{text}");
     }
-    assert_eq!(parse_size("1e3B"), Err("unhandled size name: e3b".to_owned()));
+    assert_eq!(
+        parse_size("1e3B").map_err(|error| error.to_string()),
+        Err("unhandled size name: e3b".to_owned())
+    );
     let words = "strconv.ParseFloat: parsing \"\": invalid syntax";
-    assert_eq!(parse_size("bad"), Err(words.to_owned()));
-    assert_eq!(parse_size("-1KB"), Err(words.to_owned()));
-    assert_eq!(parse_size("99999999EB"), Err("too large: 99999999EB".to_owned()));
+    assert_eq!(parse_size("bad").map_err(|error| error.to_string()), Err(words.to_owned()));
+    assert_eq!(parse_size("-1KB").map_err(|error| error.to_string()), Err(words.to_owned()));
+    assert_eq!(
+        parse_size("99999999EB").map_err(|error| error.to_string()),
+        Err("too large: 99999999EB".to_owned())
+    );
 }
 
 #[test]

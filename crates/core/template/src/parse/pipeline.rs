@@ -1,10 +1,11 @@
 //! Parser of pipelines, commands and operands.
 
-use super::{Parser, Result};
+use super::Parser;
 use crate::functions;
 use crate::go;
 use crate::lex::{Keyword, Kind, Token};
 use crate::tree::{Command, Number, Operand, OperandKind, Pipeline};
+use base::{Error, Result};
 
 impl Parser<'_> {
     pub(super) fn pipeline(&mut self, context: &str, end: Kind) -> Result<Pipeline> {
@@ -159,7 +160,7 @@ impl Parser<'_> {
             Kind::Bool => OperandKind::Bool(token.text == "true"),
             Kind::CharConstant | Kind::Complex | Kind::Number => match number(&token) {
                 Ok(number) => OperandKind::Number(number),
-                Err(message) => return self.error(&message),
+                Err(error) => return self.error(error.message()),
             },
             Kind::LeftParen => {
                 OperandKind::Pipeline(self.pipeline("parenthesized pipeline", Kind::RightParen)?)
@@ -182,7 +183,7 @@ fn number(token: &Token) -> Result<Number> {
     let text = token.text.clone();
     if token.kind == Kind::CharConstant {
         let Some(c) = go::unquote(&text).and_then(|text| text.chars().next()) else {
-            return Err(format!("malformed character constant: {text}"));
+            return Err(Error::invalid(format!("malformed character constant: {text}")));
         };
         let code = i64::from(u32::from(c));
         return Ok(Number { text, int: Some(code), float: Some(code as f64), unsigned_only: false });
@@ -195,11 +196,11 @@ fn number(token: &Token) -> Result<Number> {
             let unsigned_only = text.parse::<u64>().is_ok();
             return match unsigned_only {
                 true => Ok(Number { text, int: None, float: Some(float), unsigned_only }),
-                false => Err(format!("integer overflow: {}", go::quote(&text))),
+                false => Err(Error::invalid(format!("integer overflow: {}", go::quote(&text)))),
             };
         }
         let int = (float as i64 as f64 == float).then_some(float as i64);
         return Ok(Number { text, int, float: Some(float), unsigned_only: false });
     }
-    Err(format!("illegal number syntax: {}", go::quote(&text)))
+    Err(Error::invalid(format!("illegal number syntax: {}", go::quote(&text))))
 }

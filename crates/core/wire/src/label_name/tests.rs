@@ -3,7 +3,8 @@ use proptest::prelude::*;
 
 #[test]
 fn names_become_identifiers() {
-    let normal = |name: &str| normalize(name.as_bytes()).map(Cow::into_owned);
+    let normal =
+        |name: &str| normalize(name.as_bytes()).map(Cow::into_owned).map_err(|error| error.to_string());
     for (name, expected) in [
         ("a_b", "a_b"),
         ("k8s.pod.name", "k8s_pod_name"),
@@ -30,7 +31,7 @@ proptest! {
         if let Ok(once) = normalize(&name) {
             prop_assert!(once.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'));
             prop_assert!(!once.as_bytes()[0].is_ascii_digit());
-            prop_assert_eq!(normalize(once.as_bytes()), Ok(once.clone()));
+            prop_assert_eq!(normalize(once.as_bytes()).map_err(|error| error.to_string()), Ok(once.clone()));
         }
     }
 }

@@ -4,6 +4,7 @@
 //! the same errors, such as `1:8: parse error: unexpected identifier "c" in label set, expected "," or "}"`.
 
 use crate::push::LabelPairs;
+use base::{Error, Result};
 use model::labels::GoQuoted;
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -15,7 +16,7 @@ const METRIC_NAME: &str = "__name__";
 ///
 /// # Errors
 /// The text of Prometheus: line, column, the unexpected token and the expected ones.
-pub fn parse(text: &[u8]) -> Result<LabelPairs<'_>, String> {
+pub fn parse(text: &[u8]) -> Result<LabelPairs<'_>> {
     let mut lexer = Lexer { text, at: 0, in_braces: false };
     let mut pairs = LabelPairs::new();
     let mut token = lexer.next()?;
@@ -35,7 +36,7 @@ pub fn parse(text: &[u8]) -> Result<LabelPairs<'_>, String> {
 }
 
 /// Parses the labels behind the opening brace.
-fn label_set<'a>(lexer: &mut Lexer<'a>, pairs: &mut LabelPairs<'a>) -> Result<(), String> {
+fn label_set<'a>(lexer: &mut Lexer<'a>, pairs: &mut LabelPairs<'a>) -> Result<()> {
     let mut token = lexer.next()?;
     while !matches!(token.kind, TokenKind::RightBrace) {
         let name = match token.kind {
@@ -91,7 +92,7 @@ struct Lexer<'a> {
 }
 
 impl<'a> Lexer<'a> {
-    fn next(&mut self) -> Result<Token, String> {
+    fn next(&mut self) -> Result<Token> {
         self.skip_space();
         let start = self.at;
         let Some(byte) = self.text.get(start) else {
@@ -154,7 +155,7 @@ impl<'a> Lexer<'a> {
     }
 
     /// Length of the string at the position, including its quotes.
-    fn string_len(&self, quote: u8) -> Result<usize, String> {
+    fn string_len(&self, quote: u8) -> Result<usize> {
         let start = self.at;
         let raw = quote == b'`';
         let mut at = start + 1;
@@ -179,7 +180,7 @@ impl<'a> Lexer<'a> {
     }
 
     /// Checks the escape sequence at `at` and returns its length, including the backslash.
-    fn escape_len(&self, at: usize, quote: u8) -> Result<usize, String> {
+    fn escape_len(&self, at: usize, quote: u8) -> Result<usize> {
         let start = self.at;
         let unterminated = || self.error(start, "escape sequence not terminated");
         let (first_digit, digits, base, max) = match self.text.get(at + 1) {
@@ -248,7 +249,7 @@ impl<'a> Lexer<'a> {
         String::from_utf8_lossy(self.bytes(token))
     }
 
-    fn unexpected(&self, token: &Token, context: &str) -> String {
+    fn unexpected(&self, token: &Token, context: &str) -> Error {
         let text = self.str(token);
         let what = match token.kind {
             TokenKind::End => "end of input".to_owned(),
@@ -264,12 +265,12 @@ impl<'a> Lexer<'a> {
         self.error(token.start, &format!("unexpected {what}{context}"))
     }
 
-    /// Makes the text of an error at the position `at`.
-    fn error(&self, at: usize, message: &str) -> String {
+    /// Makes an error at the position `at`.
+    fn error(&self, at: usize, message: &str) -> Error {
         let before = self.text.get(..at).unwrap_or(self.text);
         let line = 1 + memchr::memchr_iter(b'\n', before).count();
         let column = memchr::memrchr(b'\n', before).map_or(at + 1, |line_end| at - line_end);
-        format!("{line}:{column}: parse error: {message}")
+        Error::invalid(format!("{line}:{column}: parse error: {message}"))
     }
 }
 

@@ -8,6 +8,7 @@ use super::{Answer, PushError};
 use crate::decompress::Encoding;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
@@ -124,14 +125,8 @@ pub fn refusal(error: &PushError) -> Answer {
 
 /// `text` in the encoding of the header `grpc-message`.
 fn percent_encoded(text: &[u8]) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.iter().take(ERROR_BYTES_MAX) {
-        match byte {
-            b' '..=b'~' if *byte != b'%' => out.push(char::from(*byte)),
-            other => out.push_str(&format!("%{other:02X}")),
-        }
-    }
-    out
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b'%');
+    percent_encode(&text[..text.len().min(ERROR_BYTES_MAX)], ESCAPED).to_string()
 }
 
 #[cfg(test)]

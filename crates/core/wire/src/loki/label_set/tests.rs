@@ -3,7 +3,7 @@ use model::Labels;
 use proptest::prelude::*;
 
 fn parsed(text: &str) -> Result<String, String> {
-    let pairs = parse(text.as_bytes())?;
+    let pairs = parse(text.as_bytes()).map_err(|error| error.to_string())?;
     Ok(pairs.iter().map(|(name, value)| format!("{name}={value};")).collect())
 }
 
@@ -50,9 +50,12 @@ fn errors_are_those_of_prometheus() {
     ] {
         assert_eq!(parsed(text), Err(expected.to_owned()), "{text}");
     }
-    assert_eq!(parse(b"{a=\"\xff\"}"), Err("1:4: parse error: invalid UTF-8 rune".into()));
     assert_eq!(
-        parse(b"{\xff}").unwrap_err(),
+        parse(b"{a=\"\xff\"}").map_err(|error| error.to_string()),
+        Err("1:4: parse error: invalid UTF-8 rune".into())
+    );
+    assert_eq!(
+        parse(b"{\xff}").unwrap_err().to_string(),
         "1:2: parse error: unexpected character inside braces: '\u{fffd}'"
     );
 }

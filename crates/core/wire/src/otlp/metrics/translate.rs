@@ -96,7 +96,7 @@ struct Translator<'m, V> {
 
 /// Result for a data point. The outer error is one of the visitor and ends the translation; the inner error is the reason
 /// for which the data point alone is rejected.
-type PointResult = Result<Result<(), String>, WireError>;
+type PointResult = Result<base::Result<()>, WireError>;
 
 impl<V: SeriesVisitor> Translator<'_, V> {
     fn metric(&mut self, metric: &Metric<'_>) -> Result<(), WireError> {
@@ -145,7 +145,7 @@ impl<V: SeriesVisitor> Translator<'_, V> {
     ) -> Result<(), WireError> {
         for point in points {
             if let Err(reason) = translate(self, point)? {
-                self.rejected.add(1, metric, &reason);
+                self.rejected.add(1, metric, reason.message());
             }
         }
         Ok(())

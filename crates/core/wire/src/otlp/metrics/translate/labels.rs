@@ -6,6 +6,7 @@ use crate::otlp::metrics::{PointHeader, ResourceMetrics, ScopeMetrics};
 use crate::otlp::value::KeyValue;
 use crate::push::MetadataPair;
 use crate::series::{METRIC_NAME, Series};
+use base::{Error, Result};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -48,15 +49,16 @@ impl<'a> ResourceLabels<'a> {
 ///
 /// # Errors
 /// The reason for which the data point is rejected: an attribute has no usable name.
-pub(super) fn to_labels<'a>(
-    attributes: impl Iterator<Item = &'a KeyValue<'a>>,
-) -> Result<LabelMap<'a>, String> {
+pub(super) fn to_labels<'a>(attributes: impl Iterator<Item = &'a KeyValue<'a>>) -> Result<LabelMap<'a>> {
     let mut sorted: Vec<_> = attributes.collect();
     sorted.sort_by(|a, b| a.key.cmp(&b.key));
     let mut out = LabelMap::new();
     for attribute in sorted {
         let name = label_name(&attribute.key).ok_or_else(|| {
-            format!("attribute {:?} has no usable name", String::from_utf8_lossy(&attribute.key))
+            Error::invalid(format!(
+                "attribute {:?} has no usable name",
+                String::from_utf8_lossy(&attribute.key)
+            ))
         })?;
         let value = attribute.value.text();
         match out.get_mut(&name) {
@@ -101,7 +103,7 @@ impl<'a> ScopeContext<'a> {
     ///
     /// # Errors
     /// The errors of [`to_labels`].
-    pub(super) fn labels(self, header: &'a PointHeader<'_>) -> Result<LabelMap<'a>, String> {
+    pub(super) fn labels(self, header: &'a PointHeader<'_>) -> Result<LabelMap<'a>> {
         let mut out = to_labels(header.attributes.iter())?;
         for (name, value) in &self.resource_labels.promoted {
             out.entry(Cow::Borrowed(name)).or_insert(Cow::Borrowed(value));

@@ -3,6 +3,7 @@
 use crate::histogram::{SCHEMA_MAX, SCHEMA_MIN, reduce_resolution, to_spans};
 use crate::otlp::metrics::translate::stale_marker;
 use crate::otlp::metrics::{ExponentialBuckets, ExponentialHistogramDataPoint};
+use base::{Error, Result};
 use model::sample::{Buckets, Histogram, ResetHint};
 
 /// Width of the zero bucket when the data point does not tell it.
@@ -12,11 +13,14 @@ const DEFAULT_ZERO_THRESHOLD: f64 = 1e-128;
 ///
 /// # Errors
 /// The reason for which the data point is rejected.
-pub(super) fn native_histogram(point: &ExponentialHistogramDataPoint<'_>) -> Result<Histogram, String> {
+pub(super) fn native_histogram(point: &ExponentialHistogramDataPoint<'_>) -> Result<Histogram> {
     if point.scale < SCHEMA_MIN {
-        return Err(format!("scale {} is coarser than {SCHEMA_MIN}; send finer buckets", point.scale));
+        return Err(Error::invalid(format!(
+            "scale {} is coarser than {SCHEMA_MIN}; send finer buckets",
+            point.scale
+        )));
     }
-    let too_far = || "bucket indices are beyond 32 bits".to_owned();
+    let too_far = || Error::invalid("bucket indices are beyond 32 bits");
     // The end of a series is a histogram without observations whose sum is the stale marker.
     let is_stale = point.header.has_no_value();
     let mut out = Histogram {
