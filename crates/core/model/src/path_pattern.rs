@@ -45,7 +45,7 @@ pub fn entries(directory: &Path) -> Result<Vec<PathBuf>> {
         .map_err(|error| Error::invalid(format!("cannot read {}", directory.display())).with_source(error))?;
     let mut paths: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| !file_name(path).starts_with('.'));
-    paths.sort();
+    paths.sort_unstable();
     Ok(paths)
 }
 

@@ -80,19 +80,30 @@ impl Reply {
 }
 
 /// Replies to `bytes`, which came with `headers` if they came over HTTP.
-pub async fn reply(bytes: &[u8], headers: Option<Headers<'_>>, runner: &dyn Runner) -> Reply {
-    let batch = match serde_json::from_slice(bytes) {
-        Err(error) => {
-            return Reply::error(400, &Value::Null, PARSE_ERROR, &format!("the message is no JSON: {error}"));
+pub fn reply<'a>(
+    bytes: &'a [u8],
+    headers: Option<Headers<'a>>,
+    runner: &'a dyn Runner,
+) -> BoxFuture<'a, Reply> {
+    Box::pin(async move {
+        let batch = match serde_json::from_slice(bytes) {
+            Err(error) => {
+                return Reply::error(
+                    400,
+                    &Value::Null,
+                    PARSE_ERROR,
+                    &format!("the message is no JSON: {error}"),
+                );
+            }
+            Ok(Value::Array(batch)) if (1..=BATCH_MAX).contains(&batch.len()) => batch,
+            Ok(message) => return reply_to(&message, headers, runner).await,
+        };
+        let mut replies = Vec::new();
+        for message in &batch {
+            replies.extend(reply_to(message, headers, runner).await.message);
         }
-        Ok(Value::Array(batch)) if (1..=BATCH_MAX).contains(&batch.len()) => batch,
-        Ok(message) => return reply_to(&message, headers, runner).await,
-    };
-    let mut replies = Vec::new();
-    for message in &batch {
-        replies.extend(reply_to(message, headers, runner).await.message);
-    }
-    if replies.is_empty() { Reply::NONE } else { Reply { status: 200, message: Some(replies.into()) } }
+        if replies.is_empty() { Reply::NONE } else { Reply { status: 200, message: Some(replies.into()) } }
+    })
 }
 
 async fn reply_to(message: &Value, headers: Option<Headers<'_>>, runner: &dyn Runner) -> Reply {

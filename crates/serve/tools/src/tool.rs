@@ -57,10 +57,17 @@ impl Tool {
     ///
     /// # Errors
     /// 400 for invalid arguments, and the errors of `api`.
-    pub async fn call(&self, api: &dyn Api, arguments: &Value, now_ns: i64) -> Result<Value, ToolError> {
-        let call = Call::new(api, parameter::check(self.parameters, arguments)?, now_ns);
-        let answer = (self.run)(&call).await?;
-        Ok(answer::finish(answer, call.into_notes()))
+    pub fn call<'a>(
+        &'a self,
+        api: &'a dyn Api,
+        arguments: &'a Value,
+        now_ns: i64,
+    ) -> BoxFuture<'a, Result<Value, ToolError>> {
+        Box::pin(async move {
+            let call = Call::new(api, parameter::check(self.parameters, arguments)?, now_ns);
+            let answer = (self.run)(&call).await?;
+            Ok(answer::finish(answer, call.into_notes()))
+        })
     }
 
     pub(crate) fn input_schema(&self) -> Value {

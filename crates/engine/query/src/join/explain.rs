@@ -9,11 +9,11 @@ use crate::shared::join::{JoinScope, JoinedQuery, Language};
 use crate::traceql::parse::ast::Expr as TraceExpr;
 use crate::{promql, traceql};
 use base::{ByteBudget, Result};
-use model::{Estimate, Limits, ScanCounts, Selection, Signal, Tenant, TimeRange};
+use model::{BoxFuture, Estimate, Limits, ScanCounts, Selection, Signal, Tenant, TimeRange};
 use std::sync::Arc;
 
 /// A joined query, and what the query around it takes from it.
-enum Need {
+enum JoinedInput {
     /// Its values, for rows in a time range.
     Values(JoinedQuery, TimeRange),
     /// Its series.
@@ -25,68 +25,72 @@ impl Stores {
     ///
     /// # Errors
     /// Errors of these queries, except for errors that only rows can cause.
-    pub async fn explain_joins(
-        &self,
-        explanation: &mut Explanation,
-        tenants: &[Tenant],
-        limits: &Limits,
-    ) -> Result<()> {
-        check(Language::LogQl, &explanation.query)?;
-        let needs = values(Language::LogQl, &explanation.query, &explanation.leaves)?;
-        let leaves = self.joined_leaves(needs, &scope(tenants, limits)).await?;
-        explanation.leaves.extend(leaves);
-        Ok(())
+    pub fn explain_joins<'a>(
+        &'a self,
+        explanation: &'a mut Explanation,
+        tenants: &'a [Tenant],
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            check(Language::LogQl, &explanation.query)?;
+            let needs = values(Language::LogQl, &explanation.query, &explanation.leaves)?;
+            let leaves = self.joined_leaves(needs, &scope(tenants, limits)).await?;
+            explanation.leaves.extend(leaves);
+            Ok(())
+        })
     }
 
     /// Explains a query in PromQL or TraceQL that joins others, at `steps`. `None` if `text` is no such query.
     ///
     /// # Errors
     /// Errors of the queries, except for errors that only rows can cause.
-    pub async fn explain_other(
-        &self,
-        text: &str,
+    pub fn explain_other<'a>(
+        &'a self,
+        text: &'a str,
         steps: Steps,
-        tenants: &[Tenant],
-        limits: &Limits,
-    ) -> Result<Option<Explanation>> {
-        for language in [Language::PromQl, Language::TraceQl] {
-            if joined_queries(language, text).unwrap_or_default().is_empty() {
-                continue;
+        tenants: &'a [Tenant],
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<Option<Explanation>>> {
+        Box::pin(async move {
+            for language in [Language::PromQl, Language::TraceQl] {
+                if joined_queries(language, text).unwrap_or_default().is_empty() {
+                    continue;
+                }
+                check(language, text)?;
+                let scope = scope(tenants, limits);
+                let (mut leaves, needs) = self.leaves(language, text, steps, &scope).await?;
+                leaves.extend(self.joined_leaves(needs, &scope).await?);
+                let mut root = Vec::new();
+                if language == Language::PromQl {
+                    draw(&promql::parse(text)?, ("", ""), &mut root);
+                }
+                let cost = ScanCounts::from(&*scope.scan);
+                return Ok(Some(Explanation {
+                    query: text.to_owned(),
+                    language: language.text(),
+                    root,
+                    leaves,
+                    cost,
+                }));
             }
-            check(language, text)?;
-            let scope = scope(tenants, limits);
-            let (mut leaves, needs) = self.leaves(language, text, steps, &scope).await?;
-            leaves.extend(self.joined_leaves(needs, &scope).await?);
-            let mut root = Vec::new();
-            if language == Language::PromQl {
-                draw(&promql::parse(text)?, ("", ""), &mut root);
-            }
-            let cost = ScanCounts::from(&*scope.scan);
-            return Ok(Some(Explanation {
-                query: text.to_owned(),
-                language: language.text(),
-                root,
-                leaves,
-                cost,
-            }));
-        }
-        Ok(None)
+            Ok(None)
+        })
     }
 
     /// Leaves of joined queries and of those that they join.
     async fn joined_leaves(
         &self,
-        mut waiting: Vec<Need>,
+        mut waiting: Vec<JoinedInput>,
         scope: &JoinScope<'_>,
     ) -> Result<Vec<ExplainedLeaf>> {
         waiting.reverse();
         let (mut all, mut direct_count) = (Vec::new(), waiting.len());
         while let Some(need) = waiting.pop() {
             let (query, outer, steps, purpose) = match need {
-                Need::Series(query, steps) => {
+                JoinedInput::Series(query, steps) => {
                     (query, TimeRange::new(steps.start_ns, steps.end_ns), steps, "series")
                 }
-                Need::Values(query, outer) => {
+                JoinedInput::Values(query, outer) => {
                     let range = query.range(outer);
                     let purpose = if query.is_by_trace { "trace ids" } else { "values" };
                     (query, outer, Steps { start_ns: range.start_ns, ..key_steps(range) }, purpose)
@@ -116,7 +120,7 @@ impl Stores {
         text: &str,
         steps: Steps,
         scope: &JoinScope<'_>,
-    ) -> Result<(Vec<ExplainedLeaf>, Vec<Need>)> {
+    ) -> Result<(Vec<ExplainedLeaf>, Vec<JoinedInput>)> {
         let leaves = match language {
             Language::PromQl => return self.sample_leaves(text, steps, scope).await,
             Language::TraceQl => self.span_leaves(text, steps, scope).await?,
@@ -135,7 +139,7 @@ impl Stores {
         text: &str,
         steps: Steps,
         scope: &JoinScope<'_>,
-    ) -> Result<(Vec<ExplainedLeaf>, Vec<Need>)> {
+    ) -> Result<(Vec<ExplainedLeaf>, Vec<JoinedInput>)> {
         let (plan, mut leaves) = (promql::plan::plan(&metric_query(text, steps, scope)?)?, Vec::new());
         for scan in plan.scans {
             let mut estimate = Estimate::default();
@@ -148,7 +152,10 @@ impl Stores {
             let (selector, work) = (format!("{{{}}}", matchers.join(", ")), scope.tenants.len() as u64);
             leaves.push(leaf(selector, scan.range, "samples", (work, estimate)));
         }
-        Ok((leaves, plan.joined.into_iter().map(|scan| Need::Series(scan.query, scan.steps)).collect()))
+        Ok((
+            leaves,
+            plan.joined.into_iter().map(|scan| JoinedInput::Series(scan.query, scan.steps)).collect(),
+        ))
     }
 
     async fn span_leaves(
@@ -190,9 +197,9 @@ impl Stores {
 }
 
 /// The queries whose values a query with `leaves` compares with.
-fn values(language: Language, text: &str, leaves: &[ExplainedLeaf]) -> Result<Vec<Need>> {
+fn values(language: Language, text: &str, leaves: &[ExplainedLeaf]) -> Result<Vec<JoinedInput>> {
     let Some(range) = covered_range(leaves) else { return Ok(Vec::new()) };
-    Ok(joined_queries(language, text)?.into_iter().map(|query| Need::Values(query, range)).collect())
+    Ok(joined_queries(language, text)?.into_iter().map(|query| JoinedInput::Values(query, range)).collect())
 }
 
 /// Appends `expr` as a tree with one node per line. The prefixes stand before its first line and before the others.

@@ -29,7 +29,7 @@ use crate::shared::eval::series::{StepSeries, into_matrix, into_vector};
 use crate::shared::eval::window::Steps;
 use base::{Error, ErrorKind, Result};
 use context::QueryContext;
-use model::{Limits, QueryResult, Tenant, TimeRange};
+use model::{BoxFuture, Limits, QueryResult, Tenant, TimeRange};
 use root::RootEvaluator;
 use std::time::Instant;
 
@@ -41,93 +41,103 @@ impl Engine {
     /// [`base::ErrorKind::Invalid`] and [`base::ErrorKind::Limit`] with Loki's messages,
     /// [`base::ErrorKind::Bug`] for invalid queries that Loki answers with status 500, and errors of the
     /// store.
-    pub async fn range(&self, query: RangeQuery, limits: &Limits) -> Result<QueryOutcome> {
-        let started = Instant::now();
-        limits::check_steps(query.start_ns, query.end_ns, query.step_ns)?;
-        let plan = Plan::new(parse::parse(&query.query)?)?;
-        if matches!(plan, Plan::Log(_)) {
-            limits::check_line_limit(limits, query.limit)?;
-        }
-        limits::check_length(limits, query.start_ns, query.end_ns)?;
-        check_plan(limits, &query.query, &plan, false)?;
-        let context = QueryContext::new(self, limits, &query.tenants, query.partial);
-        let mut next_cursor = None;
-        let start_ns = limits::clip_to_lookback(limits, query.start_ns, query.end_ns, query.now_ns);
-        let answer = match (&plan, start_ns) {
-            (Plan::Log(_), None) => QueryResult::Streams(Vec::new()),
-            (Plan::Log(log), Some(start_ns)) => {
-                let (streams, cursor) = log_query::evaluate(&context, log, &query, start_ns).await?;
-                next_cursor = cursor;
-                QueryResult::Streams(streams)
+    pub fn range<'a>(&'a self, query: RangeQuery, limits: &'a Limits) -> BoxFuture<'a, Result<QueryOutcome>> {
+        Box::pin(async move {
+            let started = Instant::now();
+            limits::check_steps(query.start_ns, query.end_ns, query.step_ns)?;
+            let plan = Plan::new(parse::parse(&query.query)?)?;
+            if matches!(plan, Plan::Log(_)) {
+                limits::check_line_limit(limits, query.limit)?;
             }
-            (Plan::Table(_), None) => QueryResult::Vector(Vec::new()),
-            (Plan::Table(table), Some(start_ns)) => {
-                let range = limits::line_range(start_ns, query.end_ns);
-                let row_limit = table::row_limit(table, query.limit, limits)?;
-                QueryResult::Vector(table::evaluate(&context, table, range, row_limit).await?)
-            }
-            (Plan::Metric(_), None) => QueryResult::Matrix(Vec::new()),
-            (Plan::Metric(plan), Some(start_ns)) => {
-                let steps = Steps { start_ns, end_ns: query.end_ns, step_ns: query.step_ns };
-                let steps = if query.align { steps.aligned() } else { steps };
-                let series = match evaluate_metric(&context, plan, steps, false).await? {
-                    Operand::Vector(series) => series,
-                    Operand::Scalar(number) => vec![StepSeries::constant(number, steps.count())],
-                };
-                QueryResult::Matrix(into_matrix(series, &steps))
-            }
-        };
-        let columns = if let Plan::Table(table) = &plan { Some(table::columns(table)) } else { None };
-        Ok(QueryOutcome { next_cursor, columns, ..context.outcome(answer, started)? })
+            limits::check_length(limits, query.start_ns, query.end_ns)?;
+            check_plan(limits, &query.query, &plan, false)?;
+            let context = QueryContext::new(self, limits, &query.tenants, query.partial);
+            let mut next_cursor = None;
+            let start_ns = limits::clip_to_lookback(limits, query.start_ns, query.end_ns, query.now_ns);
+            let answer = match (&plan, start_ns) {
+                (Plan::Log(_), None) => QueryResult::Streams(Vec::new()),
+                (Plan::Log(log), Some(start_ns)) => {
+                    let (streams, cursor) = log_query::evaluate(&context, log, &query, start_ns).await?;
+                    next_cursor = cursor;
+                    QueryResult::Streams(streams)
+                }
+                (Plan::Table(_), None) => QueryResult::Vector(Vec::new()),
+                (Plan::Table(table), Some(start_ns)) => {
+                    let range = limits::line_range(start_ns, query.end_ns);
+                    let row_limit = table::row_limit(table, query.limit, limits)?;
+                    QueryResult::Vector(table::evaluate(&context, table, range, row_limit).await?)
+                }
+                (Plan::Metric(_), None) => QueryResult::Matrix(Vec::new()),
+                (Plan::Metric(plan), Some(start_ns)) => {
+                    let steps = Steps { start_ns, end_ns: query.end_ns, step_ns: query.step_ns };
+                    let steps = if query.align { steps.aligned() } else { steps };
+                    let series = match evaluate_metric(&context, plan, steps, false).await? {
+                        Operand::Vector(series) => series,
+                        Operand::Scalar(number) => vec![StepSeries::constant(number, steps.count())],
+                    };
+                    QueryResult::Matrix(into_matrix(series, &steps))
+                }
+            };
+            let columns = if let Plan::Table(table) = &plan { Some(table::columns(table)) } else { None };
+            Ok(QueryOutcome { next_cursor, columns, ..context.outcome(answer, started)? })
+        })
     }
 
     /// Checks the limits on the text of `query` and on the size of its streams, for a caller that reads them itself.
     ///
     /// # Errors
     /// Errors that [`Engine::range`] has before it reads a row.
-    pub async fn check(
-        &self,
-        query: &str,
+    pub fn check<'a>(
+        &'a self,
+        query: &'a str,
         range: TimeRange,
-        tenants: &[Tenant],
-        limits: &Limits,
-    ) -> Result<()> {
-        let plan = Plan::new(parse::parse(query)?)?;
-        check_plan(limits, query, &plan, false)?;
-        let context = QueryContext::new(self, limits, tenants, None);
-        for matchers in plan.selectors() {
-            context.check_bytes_to_read(matchers, range).await?;
-        }
-        Ok(())
+        tenants: &'a [Tenant],
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let plan = Plan::new(parse::parse(query)?)?;
+            check_plan(limits, query, &plan, false)?;
+            let context = QueryContext::new(self, limits, tenants, None);
+            for matchers in plan.selectors() {
+                context.check_bytes_to_read(matchers, range).await?;
+            }
+            Ok(())
+        })
     }
 
     /// Answers a metric query at one point in time.
     ///
     /// # Errors
     /// Errors of [`Engine::range`].
-    pub async fn instant(&self, query: InstantQuery, limits: &Limits) -> Result<QueryOutcome> {
-        let started = Instant::now();
-        let plan = Plan::new(parse::parse(&query.query)?)?;
-        check_plan(limits, &query.query, &plan, true)?;
-        let Plan::Metric(plan) = plan else {
-            return Err(Error::invalid(
-                "log queries are not supported as an instant query type, please change your query to a range \
+    pub fn instant<'a>(
+        &'a self,
+        query: InstantQuery,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<QueryOutcome>> {
+        Box::pin(async move {
+            let started = Instant::now();
+            let plan = Plan::new(parse::parse(&query.query)?)?;
+            check_plan(limits, &query.query, &plan, true)?;
+            let Plan::Metric(plan) = plan else {
+                return Err(Error::invalid(
+                    "log queries are not supported as an instant query type, please change your query to a range \
                  query type",
-            ));
-        };
-        let ts_ns = query.time_ns;
-        let context = QueryContext::new(self, limits, &query.tenants, query.partial);
-        let is_in_lookback = limits::clip_to_lookback(limits, ts_ns, ts_ns, query.now_ns).is_some();
-        let result = if is_in_lookback {
-            evaluate_metric(&context, &plan, Steps::instant(ts_ns), true).await?
-        } else {
-            Operand::Vector(vec![])
-        };
-        let answer = match result {
-            Operand::Scalar(value) => QueryResult::Scalar { ts_ns, value },
-            Operand::Vector(series) => QueryResult::Vector(into_vector(series, ts_ns, plan.is_sorted)),
-        };
-        context.outcome(answer, started)
+                ));
+            };
+            let ts_ns = query.time_ns;
+            let context = QueryContext::new(self, limits, &query.tenants, query.partial);
+            let is_in_lookback = limits::clip_to_lookback(limits, ts_ns, ts_ns, query.now_ns).is_some();
+            let result = if is_in_lookback {
+                evaluate_metric(&context, &plan, Steps::instant(ts_ns), true).await?
+            } else {
+                Operand::Vector(vec![])
+            };
+            let answer = match result {
+                Operand::Scalar(value) => QueryResult::Scalar { ts_ns, value },
+                Operand::Vector(series) => QueryResult::Vector(into_vector(series, ts_ns, plan.is_sorted)),
+            };
+            context.outcome(answer, started)
+        })
     }
 }
 

@@ -40,7 +40,7 @@ use crate::shared::join::JoinScope;
 use base::{Error, ErrorKind, Lease, Result};
 use evaluator::{Evaluator, Operand};
 use fetch::SeriesFetcher;
-use model::{Labels, Limits, ScanCounts};
+use model::{BoxFuture, Labels, Limits, ScanCounts};
 use sample::Value;
 use std::time::Instant;
 
@@ -89,58 +89,68 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] and [`base::ErrorKind::Limit`] with the texts of Prometheus; errors of the store.
-    pub async fn metrics(&self, query: MetricQuery, limits: &Limits) -> Result<MetricOutcome> {
-        let started = Instant::now();
-        let scan_stats = self.joins.scan_stats();
-        let budget = self.memory(limits);
-        let fetcher = SeriesFetcher {
-            select: &*self.select,
-            pool: &self.pool,
-            tenants: &query.tenants,
-            budget: budget.clone(),
-            scan_stats: scan_stats.clone(),
-            series_max: limits.cardinality_limit,
-            samples_max: query.samples_max,
-        };
-        let plan = plan::plan(&query)?;
-        let scope =
-            JoinScope { tenants: &query.tenants, limits, budget: budget.clone(), scan: scan_stats.clone() };
-        let joined = join::evaluate(&self.joins, plan.joined, scope).await?;
-        let mut data = fetcher.fetch(plan.scans).await?;
-        data.joined = joined;
-        let selections = data.selections;
-        let (memory, mut answer_memory) = (OperandMemory::new(budget.lease(0)?), budget.lease(0)?);
-        let is_short = is_simple(&query.expr)
-            && data.samples.saturating_mul(u64::from(query.steps.count())) <= SHORT_JOB_SAMPLE_STEPS;
-        let evaluation = self.pool.run_unless_short(is_short, move || {
+    pub fn metrics<'a>(
+        &'a self,
+        query: MetricQuery,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<MetricOutcome>> {
+        Box::pin(async move {
             let started = Instant::now();
-            let evaluator = Evaluator::new(&query, &data, memory);
-            let operand = evaluator.evaluate()?;
-            let answer = answer(operand, &query)?;
-            let (annotations, samples) = (evaluator.annotations(), evaluator.counts());
-            drop(evaluator);
-            drop(data);
-            answer_memory.grow(answer.held_bytes())?;
-            Ok::<_, base::Error>((answer, answer_memory, annotations, samples, started.elapsed()))
-        });
-        let (answer, memory, mut annotations, samples, compute_time) = evaluation.await??;
-        annotations.warnings.extend(scan_stats.warnings.texts());
-        let entries = match &answer {
-            MetricAnswer::Scalar(..) | MetricAnswer::String(..) => 1,
-            MetricAnswer::Vector(series) | MetricAnswer::Matrix(series) => {
-                series.iter().map(|series| series.points.len()).sum()
-            }
-        };
-        let stats = QueryStats {
-            exec_seconds: started.elapsed().as_secs_f64(),
-            compute_seconds: compute_time.as_secs_f64(),
-            selections,
-            entries_returned: entries as u64,
-            peak_memory_bytes: budget.peak_bytes(),
-            scan: ScanCounts::from(&*scan_stats),
-            ..QueryStats::default()
-        };
-        Ok(MetricOutcome { answer, annotations, stats, samples, memory })
+            let scan_stats = self.joins.scan_stats();
+            let budget = self.memory(limits);
+            let fetcher = SeriesFetcher {
+                select: &*self.select,
+                pool: &self.pool,
+                tenants: &query.tenants,
+                budget: budget.clone(),
+                scan_stats: scan_stats.clone(),
+                series_max: limits.cardinality_limit,
+                samples_max: query.samples_max,
+            };
+            let plan = plan::plan(&query)?;
+            let scope = JoinScope {
+                tenants: &query.tenants,
+                limits,
+                budget: budget.clone(),
+                scan: scan_stats.clone(),
+            };
+            let joined = join::evaluate(&self.joins, plan.joined, scope).await?;
+            let mut data = fetcher.fetch(plan.scans).await?;
+            data.joined = joined;
+            let selections = data.selections;
+            let (memory, mut answer_memory) = (OperandMemory::new(budget.lease(0)?), budget.lease(0)?);
+            let is_short = is_simple(&query.expr)
+                && data.samples.saturating_mul(u64::from(query.steps.count())) <= SHORT_JOB_SAMPLE_STEPS;
+            let evaluation = self.pool.run_unless_short(is_short, move || {
+                let started = Instant::now();
+                let evaluator = Evaluator::new(&query, &data, memory);
+                let operand = evaluator.evaluate()?;
+                let answer = answer(operand, &query)?;
+                let (annotations, samples) = (evaluator.annotations(), evaluator.counts());
+                drop(evaluator);
+                drop(data);
+                answer_memory.grow(answer.held_bytes())?;
+                Ok::<_, base::Error>((answer, answer_memory, annotations, samples, started.elapsed()))
+            });
+            let (answer, memory, mut annotations, samples, compute_time) = evaluation.await??;
+            annotations.warnings.extend(scan_stats.warnings.texts());
+            let entries = match &answer {
+                MetricAnswer::Scalar(..) | MetricAnswer::String(..) => 1,
+                MetricAnswer::Vector(series) | MetricAnswer::Matrix(series) => {
+                    series.iter().map(|series| series.points.len()).sum()
+                }
+            };
+            let stats = QueryStats {
+                exec_seconds: started.elapsed().as_secs_f64(),
+                compute_seconds: compute_time.as_secs_f64(),
+                selections,
+                entries_returned: entries as u64,
+                peak_memory_bytes: budget.peak_bytes(),
+                scan: ScanCounts::from(&*scan_stats),
+                ..QueryStats::default()
+            };
+            Ok(MetricOutcome { answer, annotations, stats, samples, memory })
+        })
     }
 }
 

@@ -4,6 +4,7 @@
 
 use super::run::sample::histogram::Histogram;
 use crate::shared::go;
+use base::{Error, Result};
 use model::Labels;
 use model::sample::{Buckets, Histogram as Stored, ResetHint, STALE_BITS, Sample};
 
@@ -14,7 +15,7 @@ const POINTS_MAX: usize = 10_000_000;
 ///
 /// # Errors
 /// A text about the malformed part.
-pub fn labels(line: &str) -> Result<(Labels, &str), String> {
+pub fn labels(line: &str) -> Result<(Labels, &str)> {
     let end = line.find(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == ':')).unwrap_or(line.len());
     let (name, rest) = line.split_at(end);
     let mut pairs: Vec<(String, String)> = Vec::new();
@@ -47,7 +48,7 @@ pub fn labels(line: &str) -> Result<(Labels, &str), String> {
         }
         rest = rest.strip_prefix(',').unwrap_or(rest).trim_start();
         if rest.is_empty() {
-            return Err("labels without closing brace".to_owned());
+            return Err(Error::invalid("labels without closing brace"));
         }
     }
 }
@@ -61,8 +62,12 @@ fn to_labels(pairs: &[(String, String)]) -> Labels {
 ///
 /// # Errors
 /// A missing quote.
-pub fn quoted(text: &str) -> Result<(String, &str), String> {
-    let quote = text.chars().next().filter(|c| "\"'`".contains(*c)).ok_or(format!("no quote: {text}"))?;
+pub fn quoted(text: &str) -> Result<(String, &str)> {
+    let quote = text
+        .chars()
+        .next()
+        .filter(|c| "\"'`".contains(*c))
+        .ok_or_else(|| Error::invalid(format!("no quote: {text}")))?;
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {
         if escaped {
@@ -78,7 +83,7 @@ pub fn quoted(text: &str) -> Result<(String, &str), String> {
             return Ok((plain, &text[at + 1..]));
         }
     }
-    Err(format!("missing closing quote: {text}"))
+    Err(Error::invalid(format!("missing closing quote: {text}")))
 }
 
 fn unescaped(text: &str) -> String {
@@ -99,17 +104,17 @@ fn unescaped(text: &str) -> String {
 ///
 /// # Errors
 /// A text about the malformed point, or too many points.
-pub fn points(text: &str) -> Result<Vec<Option<Sample>>, String> {
+pub fn points(text: &str) -> Result<Vec<Option<Sample>>> {
     let mut points = Vec::new();
     for token in tokens(text) {
         let (token, repeats) = match token.rsplit_once('x') {
             Some((before, repeats)) if repeats.chars().all(|c| c.is_ascii_digit()) && !repeats.is_empty() => {
-                (before.to_owned(), repeats.parse::<usize>().map_err(|e| e.to_string())?)
+                (before.to_owned(), repeats.parse::<usize>().map_err(|e| Error::invalid(e.to_string()))?)
             }
             _ => (token.clone(), 0),
         };
         if repeats >= POINTS_MAX - points.len().min(POINTS_MAX) {
-            return Err(format!("a series has more than {POINTS_MAX} points"));
+            return Err(Error::invalid(format!("a series has more than {POINTS_MAX} points")));
         }
         match token.as_str() {
             "_" => points.extend(std::iter::repeat_n(None, repeats.max(1))),
@@ -152,25 +157,25 @@ fn tokens(text: &str) -> Vec<String> {
     tokens
 }
 
-fn number(text: &str) -> Result<f64, String> {
-    go::parse_float(text).map_err(|_| format!("not a number: {text}"))
+fn number(text: &str) -> Result<f64> {
+    go::parse_float(text).map_err(|_| Error::invalid(format!("not a number: {text}")))
 }
 
-fn number_and_step(token: &str) -> Result<(f64, f64), String> {
+fn number_and_step(token: &str) -> Result<(f64, f64)> {
     if let Ok(value) = number(token) {
         return Ok((value, 0.0));
     }
     let bytes = token.as_bytes();
     let sign = (1..bytes.len())
         .find(|at| matches!(bytes[*at], b'+' | b'-') && !matches!(bytes[at - 1], b'e' | b'E' | b'+' | b'-'));
-    let sign = sign.ok_or(format!("not a point: {token}"))?;
+    let sign = sign.ok_or_else(|| Error::invalid(format!("not a point: {token}")))?;
     let step = token[sign..].strip_prefix('+').unwrap_or(&token[sign..]);
     let step = step.strip_prefix("--").unwrap_or(step);
     Ok((number(&token[..sign])?, number(step)?))
 }
 
-fn histograms(token: &str, repeats: usize) -> Result<Vec<Option<Sample>>, String> {
-    let end = token.find("}}").ok_or(format!("not a histogram: {token}"))? + 2;
+fn histograms(token: &str, repeats: usize) -> Result<Vec<Option<Sample>>> {
+    let end = token.find("}}").ok_or_else(|| Error::invalid(format!("not a histogram: {token}")))? + 2;
     let (first, rest) = token.split_at(end);
     let first = histogram(first)?;
     let step = match rest.chars().next() {
@@ -189,7 +194,7 @@ fn histograms(token: &str, repeats: usize) -> Result<Vec<Option<Sample>>, String
                 '+' => value.add(&step, &mut ignore),
                 _ => value.subtract(&step, &mut ignore),
             }
-            .map_err(|_| format!("histograms with incompatible schemas: {token}"))?;
+            .map_err(|_| Error::invalid(format!("histograms with incompatible schemas: {token}")))?;
             value.hint = hint;
         }
     }
@@ -197,16 +202,17 @@ fn histograms(token: &str, repeats: usize) -> Result<Vec<Option<Sample>>, String
 }
 
 /// Parses `{{schema:1 sum:5 count:4 buckets:[1 2 1] offset:0}}`.
-fn histogram(text: &str) -> Result<Stored, String> {
+fn histogram(text: &str) -> Result<Stored> {
     let inner = text.trim().strip_prefix("{{").and_then(|text| text.strip_suffix("}}"));
-    let mut rest = inner.ok_or(format!("not a histogram: {text}"))?.trim();
+    let mut rest = inner.ok_or_else(|| Error::invalid(format!("not a histogram: {text}")))?.trim();
     let mut value = Stored::default();
     let (mut offset, mut n_offset) = (0, 0);
     let (mut buckets, mut n_buckets) = (Vec::new(), Vec::new());
     while let Some((key, after)) = rest.split_once(':') {
         let (word, list, after) = match after.strip_prefix('[') {
             Some(after) => {
-                let (list, after) = after.split_once(']').ok_or("missing closing bracket")?;
+                let (list, after) =
+                    after.split_once(']').ok_or_else(|| Error::invalid("missing closing bracket"))?;
                 ("", list.split_whitespace().map(number).collect::<Result<Vec<_>, _>>()?, after)
             }
             None => {
@@ -233,7 +239,7 @@ fn histogram(text: &str) -> Result<Stored, String> {
                     _ => ResetHint::Unknown,
                 };
             }
-            other => return Err(format!("unknown field {other:?} of a histogram")),
+            other => return Err(Error::invalid(format!("unknown field {other:?} of a histogram"))),
         }
         rest = after.trim_start();
     }

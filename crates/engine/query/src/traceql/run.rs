@@ -43,7 +43,7 @@ use fetch::SpanFetcher;
 use indexmap::IndexMap;
 use model::span::{Origin, Span, TraceId};
 use model::trace::ScopeSpans;
-use model::{Limits, ScanStats, Select, Tenant, TimeRange};
+use model::{BoxFuture, Limits, ScanStats, Select, Tenant, TimeRange};
 use needed_columns::NeededColumns;
 use pipeline::{OriginSpan, Trace};
 use std::sync::Arc;
@@ -122,45 +122,47 @@ impl TraceEngine {
     ///
     /// # Errors
     /// Errors of the store. A trace that exceeds `max_query_memory` is returned partially, without an error.
-    pub async fn trace_by_id(
-        &self,
-        tenants: &[Tenant],
+    pub fn trace_by_id<'a>(
+        &'a self,
+        tenants: &'a [Tenant],
         id: TraceId,
         near: Option<TimeRange>,
-        limits: &Limits,
-    ) -> Result<TraceOutcome> {
-        self.trace_part_by_id(tenants, id, near, None, limits).await
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<TraceOutcome>> {
+        Box::pin(async move { self.trace_part_by_id(tenants, id, near, None, limits).await })
     }
 
     /// Reads the spans of a trace that belong to `part`, or all without one. See [`TraceEngine::trace_by_id`].
     ///
     /// # Errors
     /// Errors of the store.
-    pub async fn trace_part_by_id(
-        &self,
-        tenants: &[Tenant],
+    pub fn trace_part_by_id<'a>(
+        &'a self,
+        tenants: &'a [Tenant],
         id: TraceId,
         near: Option<TimeRange>,
         part: Option<TracePart>,
-        limits: &Limits,
-    ) -> Result<TraceOutcome> {
-        let fetcher = self.fetcher(tenants, limits);
-        let range = near.map_or(TimeRange::ALL, with_margin);
-        let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
-        let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
-        let evaluate = move |_, spans: &[OriginSpan<'_>]| match &part {
-            Some(part) => {
-                let kept = part.select(spans);
-                (groups(&kept), spans.len() - kept.len())
-            }
-            None => (groups(spans), 0),
-        };
-        let (groups, left_out) = batch.evaluate(&self.pool, evaluate).await?.pop().unwrap_or_default();
-        // Complete spans take about twice the memory of their columns.
-        let memory = fetcher.budget.lease(2 * held_bytes).or_else(|_| fetcher.budget.lease(0))?;
-        let is_found = !groups.is_empty() || left_out > 0;
-        let stats = TraceQueryStats { traces: u64::from(is_found), ..fetcher.stats() };
-        Ok(TraceOutcome { groups, left_out, partial, damage: fetcher.damage(), stats, memory })
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<TraceOutcome>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(tenants, limits);
+            let range = near.map_or(TimeRange::ALL, with_margin);
+            let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
+            let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
+            let evaluate = move |_, spans: &[OriginSpan<'_>]| match &part {
+                Some(part) => {
+                    let kept = part.select(spans);
+                    (groups(&kept), spans.len() - kept.len())
+                }
+                None => (groups(spans), 0),
+            };
+            let (groups, left_out) = batch.evaluate(&self.pool, evaluate).await?.pop().unwrap_or_default();
+            // Complete spans take about twice the memory of their columns.
+            let memory = fetcher.budget.lease(2 * held_bytes).or_else(|_| fetcher.budget.lease(0))?;
+            let is_found = !groups.is_empty() || left_out > 0;
+            let stats = TraceQueryStats { traces: u64::from(is_found), ..fetcher.stats() };
+            Ok(TraceOutcome { groups, left_out, partial, damage: fetcher.damage(), stats, memory })
+        })
     }
 
     fn fetcher<'a>(&'a self, tenants: &'a [Tenant], limits: &'a Limits) -> SpanFetcher<'a> {

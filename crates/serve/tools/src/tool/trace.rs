@@ -98,7 +98,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
         Reverse((span.has_failed(), span.end_ns.saturating_sub(span.start_ns)))
     });
     call.keep(&mut shown, call.limit(), "spans");
-    shown.sort_by_key(|(at, _)| *at);
+    shown.sort_unstable_by_key(|(at, _)| *at);
     let shown: Vec<_> = shown.iter().map(|(_, (depth, span))| span.short(*depth, start_ns)).collect();
     let around = TimeRange::new(start_ns.saturating_sub(MINUTE_NS), end_ns.saturating_add(MINUTE_NS));
     let lines = call.part("lines", lines_of(call, &id, around).await)?;

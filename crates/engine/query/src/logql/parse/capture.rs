@@ -1,5 +1,6 @@
 //! Captures of `| pattern` and `| regexp`, and checks of their expressions.
 
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 
 /// Piece of a pattern.
@@ -49,7 +50,7 @@ fn is_name(name: &str) -> bool {
 ///
 /// # Errors
 /// Loki's message.
-pub fn check_pattern(pattern: &str) -> Result<(), String> {
+pub fn check_pattern(pattern: &str) -> Result<()> {
     let pieces = checked_pieces(pattern)?;
     let mut names: Vec<&str> = Vec::new();
     let captures = pieces.iter().filter_map(|piece| match piece {
@@ -58,12 +59,12 @@ pub fn check_pattern(pattern: &str) -> Result<(), String> {
     });
     for name in captures.filter(|name| *name != "_") {
         if names.contains(&name) {
-            return Err(format!("duplicate capture name ({name}): invalid expression"));
+            return Err(Error::invalid(format!("duplicate capture name ({name}): invalid expression")));
         }
         names.push(name);
     }
     match names.is_empty() {
-        true => Err("at least one capture is required".to_owned()),
+        true => Err(Error::invalid("at least one capture is required")),
         false => Ok(()),
     }
 }
@@ -72,7 +73,7 @@ pub fn check_pattern(pattern: &str) -> Result<(), String> {
 ///
 /// # Errors
 /// Loki's message.
-pub fn check_pattern_filter(pattern: &str) -> Result<(), String> {
+pub fn check_pattern_filter(pattern: &str) -> Result<()> {
     if pattern.is_empty() {
         return Ok(());
     }
@@ -81,21 +82,23 @@ pub fn check_pattern_filter(pattern: &str) -> Result<(), String> {
         _ => None,
     });
     match named {
-        Some(name) => Err(format!("named captures are not allowed: found '<{name}>'")),
+        Some(name) => Err(Error::invalid(format!("named captures are not allowed: found '<{name}>'"))),
         None => Ok(()),
     }
 }
 
-fn checked_pieces(pattern: &str) -> Result<Vec<Piece<'_>>, String> {
+fn checked_pieces(pattern: &str) -> Result<Vec<Piece<'_>>> {
     let pieces = pieces(pattern);
     if pieces.is_empty() {
         let nothing =
             "parse error at line 1, col 1: syntax error: unexpected $end, expecting IDENTIFIER or LITERAL";
-        return Err(nothing.to_owned());
+        return Err(Error::invalid(nothing));
     }
     for pair in pieces.windows(2) {
         if let [Piece::Capture(first), Piece::Capture(second)] = pair {
-            return Err(format!("found consecutive capture '<{first}><{second}>': invalid expression"));
+            return Err(Error::invalid(format!(
+                "found consecutive capture '<{first}><{second}>': invalid expression"
+            )));
         }
     }
     Ok(pieces)
@@ -105,20 +108,20 @@ fn checked_pieces(pattern: &str) -> Result<Vec<Piece<'_>>, String> {
 ///
 /// # Errors
 /// The message of Loki or of Go's parser.
-pub fn check_regexp(regex: &str) -> Result<(), String> {
-    let regex = GoRegex::new(regex).map_err(|e| e.to_string())?;
+pub fn check_regexp(regex: &str) -> Result<()> {
+    let regex = GoRegex::new(regex)?;
     let mut names: Vec<&str> = Vec::new();
     for name in regex.group_names().iter().flatten() {
         if !is_name(name) {
-            return Err(format!("invalid extracted label name '{name}'"));
+            return Err(Error::invalid(format!("invalid extracted label name '{name}'")));
         }
         if names.contains(&name.as_str()) {
-            return Err(format!("duplicate extracted label name '{name}'"));
+            return Err(Error::invalid(format!("duplicate extracted label name '{name}'")));
         }
         names.push(name);
     }
     match names.is_empty() {
-        true => Err("at least one named capture must be supplied".to_owned()),
+        true => Err(Error::invalid("at least one named capture must be supplied")),
         false => Ok(()),
     }
 }

@@ -8,7 +8,7 @@ use super::token::{Flag, Token, Word};
 use crate::shared::go;
 use crate::shared::syntax::scanner::{Lexeme, Scanner};
 use crate::shared::syntax::{Position, byte_size, duration, parse_error};
-use base::Result;
+use base::{Error, Result};
 
 /// Reader of tokens.
 #[derive(Clone, Debug)]
@@ -130,9 +130,11 @@ impl<'t> Lexer<'t> {
         self.skip(end.map_or(rest.len(), |end| end + 1));
         let end = end.ok_or_else(|| parse_error(self.position, "missing closing ']' in duration"))?;
         if let Some((range, step)) = rest[..end].split_once(':').filter(|_| self.follows_parenthesis) {
-            return subquery_range(range, step).map_err(|reason| parse_error(self.position, &reason));
+            return subquery_range(range, step)
+                .map_err(|reason| parse_error(self.position, reason.message()));
         }
-        let range_ns = duration::parse(&rest[..end]).map_err(|reason| parse_error(self.position, &reason))?;
+        let range_ns =
+            duration::parse(&rest[..end]).map_err(|reason| parse_error(self.position, reason.message()))?;
         Ok(Token::Range(range_ns))
     }
 
@@ -156,11 +158,13 @@ impl<'t> Lexer<'t> {
 }
 
 /// The two parts of `[1h:1m]`. Without a step it is a minute, as in Prometheus by default.
-fn subquery_range(range: &str, step: &str) -> std::result::Result<Token<'static>, String> {
+fn subquery_range(range: &str, step: &str) -> Result<Token<'static>> {
     let step = if step.is_empty() { "1m" } else { step };
     match (duration::parse(range)?, duration::parse(step)?) {
         (range_ns @ 1.., step_ns @ 1..) => Ok(Token::SubqueryRange { range_ns, step_ns }),
-        _ => Err(format!("range and step of the subquery [{range}:{step}] must be longer than 0")),
+        _ => Err(Error::invalid(format!(
+            "range and step of the subquery [{range}:{step}] must be longer than 0"
+        ))),
     }
 }
 

@@ -93,7 +93,7 @@ impl Pushdown {
         Ok(pushdown)
     }
 
-    fn push_line_filter(&mut self, filter: &LineFilter) -> Result<Placement, String> {
+    fn push_line_filter(&mut self, filter: &LineFilter) -> Result<Placement> {
         if let Some(exact) = store_filter(filter)? {
             self.predicates.push(Predicate::Line(exact));
             return Ok(Placement::Store);
@@ -185,7 +185,7 @@ fn is_stored_label(name: &str) -> bool {
 }
 
 /// The same filter for the store, or `None` if the store cannot evaluate it: patterns and addresses.
-fn store_filter(filter: &LineFilter) -> Result<Option<model::LineFilter>, String> {
+fn store_filter(filter: &LineFilter) -> Result<Option<model::LineFilter>> {
     let negated = match filter.op {
         LineOp::Contains | LineOp::Regex => false,
         LineOp::NotContains | LineOp::NotRegex => true,
@@ -214,11 +214,11 @@ fn necessary_literal(filter: &LineFilter) -> Option<model::LineFilter> {
 ///
 /// # Errors
 /// The message of Go's parser for an invalid regular expression.
-pub fn needle(op: LineOp, text: &str) -> Result<Needle, String> {
+pub fn needle(op: LineOp, text: &str) -> Result<Needle> {
     if !matches!(op, LineOp::Regex | LineOp::NotRegex) {
         return Ok(Needle::text(text.as_bytes()));
     }
-    let regex = GoRegex::new(text).map_err(|error| error.to_string())?;
+    let regex = GoRegex::new(text)?;
     // Plain search is much faster than a regular expression that can only match one text.
     match regex.exact_literals() {
         Some([literal]) => Ok(Needle::text(literal)),

@@ -19,7 +19,7 @@ use crate::logql::plan::{Leaf, MetricPlan, Plan};
 use crate::shared::engine::Engine;
 use crate::shared::eval::window::{Steps, Windows};
 use base::{Error, Result};
-use model::{Direction, Estimate, Limits, Matcher, ScanCounts, Selection, TimeRange};
+use model::{BoxFuture, Direction, Estimate, Limits, Matcher, ScanCounts, Selection, TimeRange};
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -78,48 +78,60 @@ impl Engine {
     ///
     /// # Errors
     /// Errors of [`Engine::range`], except for errors that only rows can cause.
-    pub async fn explain_range(&self, query: &RangeQuery, limits: &Limits) -> Result<Explanation> {
-        limits::check_steps(query.start_ns, query.end_ns, query.step_ns)?;
-        let expr = logql::parse(&query.query)?;
-        let text = expr.to_string();
-        let plan = Plan::new(expr)?;
-        limits::check_length(limits, query.start_ns, query.end_ns)?;
-        check_plan(limits, &query.query, &plan, false)?;
-        let context = QueryContext::new(self, limits, &query.tenants, None);
-        let start_ns = limits::clip_to_lookback(limits, query.start_ns, query.end_ns, query.now_ns);
-        let start_ns = start_ns.unwrap_or(query.end_ns);
-        match &plan {
-            Plan::Log(log) => {
-                let leaf = explain_log_query(&context, log, query, start_ns).await?;
-                Ok(explanation(&context, text, Vec::new(), vec![leaf]))
+    pub fn explain_range<'a>(
+        &'a self,
+        query: &'a RangeQuery,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<Explanation>> {
+        Box::pin(async move {
+            limits::check_steps(query.start_ns, query.end_ns, query.step_ns)?;
+            let expr = logql::parse(&query.query)?;
+            let text = expr.to_string();
+            let plan = Plan::new(expr)?;
+            limits::check_length(limits, query.start_ns, query.end_ns)?;
+            check_plan(limits, &query.query, &plan, false)?;
+            let context = QueryContext::new(self, limits, &query.tenants, None);
+            let start_ns = limits::clip_to_lookback(limits, query.start_ns, query.end_ns, query.now_ns);
+            let start_ns = start_ns.unwrap_or(query.end_ns);
+            match &plan {
+                Plan::Log(log) => {
+                    let leaf = explain_log_query(&context, log, query, start_ns).await?;
+                    Ok(explanation(&context, text, Vec::new(), vec![leaf]))
+                }
+                Plan::Table(table) => {
+                    let leaf =
+                        table::explain(&context, table, limits::line_range(start_ns, query.end_ns)).await?;
+                    Ok(explanation(&context, text, Vec::new(), vec![leaf]))
+                }
+                Plan::Metric(plan) => {
+                    let steps = Steps { start_ns, end_ns: query.end_ns, step_ns: query.step_ns };
+                    let steps = if query.align { steps.aligned() } else { steps };
+                    explain_metric(&context, text, plan, &steps).await
+                }
             }
-            Plan::Table(table) => {
-                let leaf =
-                    table::explain(&context, table, limits::line_range(start_ns, query.end_ns)).await?;
-                Ok(explanation(&context, text, Vec::new(), vec![leaf]))
-            }
-            Plan::Metric(plan) => {
-                let steps = Steps { start_ns, end_ns: query.end_ns, step_ns: query.step_ns };
-                let steps = if query.align { steps.aligned() } else { steps };
-                explain_metric(&context, text, plan, &steps).await
-            }
-        }
+        })
     }
 
     /// Explains a query at one point in time.
     ///
     /// # Errors
     /// Errors of [`Engine::instant`], except for errors that only rows can cause.
-    pub async fn explain_instant(&self, query: &InstantQuery, limits: &Limits) -> Result<Explanation> {
-        let expr = logql::parse(&query.query)?;
-        let text = expr.to_string();
-        let plan = Plan::new(expr)?;
-        check_plan(limits, &query.query, &plan, true)?;
-        let Plan::Metric(plan) = plan else {
-            return Err(Error::invalid("a query for lines has no single time: explain it over a range"));
-        };
-        let context = QueryContext::new(self, limits, &query.tenants, None);
-        explain_metric(&context, text, &plan, &Steps::instant(query.time_ns)).await
+    pub fn explain_instant<'a>(
+        &'a self,
+        query: &'a InstantQuery,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<Explanation>> {
+        Box::pin(async move {
+            let expr = logql::parse(&query.query)?;
+            let text = expr.to_string();
+            let plan = Plan::new(expr)?;
+            check_plan(limits, &query.query, &plan, true)?;
+            let Plan::Metric(plan) = plan else {
+                return Err(Error::invalid("a query for lines has no single time: explain it over a range"));
+            };
+            let context = QueryContext::new(self, limits, &query.tenants, None);
+            explain_metric(&context, text, &plan, &Steps::instant(query.time_ns)).await
+        })
     }
 }
 

@@ -302,7 +302,7 @@ impl<'t> Lexer<'t> {
     }
 
     fn quoted(&mut self, quote: char) -> Result<Token<'t>> {
-        let len = text::scan(self.rest(), quote).map_err(|message| self.error(&message))?;
+        let len = text::scan(self.rest(), quote).map_err(|error| self.error(error.message()))?;
         Ok(self.token(TokenKind::String, len))
     }
 }

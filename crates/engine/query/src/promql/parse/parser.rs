@@ -213,9 +213,10 @@ impl<'t> Parser<'t> {
         let is_duration = token.kind == TokenKind::Duration;
         let value = match is_duration {
             true => durations::parse(token.text).map(go::seconds),
-            false => number(token.text).map_err(|message| format!("error parsing number: {message}")),
+            false => number(token.text)
+                .map_err(|message| Error::invalid(format!("error parsing number: {message}"))),
         };
-        let value = value.map_err(|message| self.error(token.span, &message))?;
+        let value = value.map_err(|error| self.error(token.span, error.message()))?;
         Ok(NumberLiteral { value, is_duration, span: token.span })
     }
 
@@ -261,6 +262,6 @@ impl<'t> Parser<'t> {
 }
 
 /// Parses a number as Prometheus does: as an integer with an optional base prefix, otherwise as a float.
-fn number(text: &str) -> Result<f64, String> {
+fn number(text: &str) -> Result<f64> {
     go::parse_int(text, 0).map(|span| span as f64).or_else(|_| go::parse_float(text))
 }

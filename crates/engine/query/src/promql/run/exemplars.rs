@@ -6,7 +6,7 @@ use crate::shared::engine::Engine;
 use base::{Lease, Result};
 use futures_util::StreamExt as _;
 use model::sample::Sample;
-use model::{Labels, Limits, Matcher, ScanStats, Selection, Signal, Tenant, TimeRange};
+use model::{BoxFuture, Labels, Limits, Matcher, ScanStats, Selection, Signal, Tenant, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -45,33 +45,39 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`] if they exceed the memory of a query; errors of the store.
-    pub async fn exemplars(&self, query: &ExemplarQuery, limits: &Limits) -> Result<ExemplarOutcome> {
-        let budget = self.memory(limits);
-        let scan_stats: Arc<ScanStats> = Arc::default();
-        let mut lease = budget.lease(0)?;
-        // Ordered sets, as several selectors may match the same series.
-        let mut by_series: BTreeMap<Labels, BTreeSet<(i64, u64, Labels)>> = BTreeMap::new();
-        for (tenant, matchers) in selections(&query.tenants, &query.expr) {
-            let mut runs = self.select.select(Selection {
-                matchers,
-                stats: scan_stats.clone(),
-                ..Selection::new(tenant.clone(), Signal::Sample, query.range, budget.clone())
-            });
-            while let Some(run) = runs.next().await {
-                let run = run?;
-                let labels = labels_with_tenant(&query.tenants, tenant, &run.stream.labels);
-                for row in run.rows.rows() {
-                    let Some(Sample::Exemplar(value)) = Sample::decode(row.body) else { continue };
-                    lease.grow((size_of::<Exemplar>() + row.metadata.bytes().len()) as u64)?;
-                    let exemplars = by_series.entry(labels.clone()).or_default();
-                    exemplars.insert((row.ts_ns, value.to_bits(), row.metadata.to_owned()));
+    pub fn exemplars<'a>(
+        &'a self,
+        query: &'a ExemplarQuery,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<ExemplarOutcome>> {
+        Box::pin(async move {
+            let budget = self.memory(limits);
+            let scan_stats: Arc<ScanStats> = Arc::default();
+            let mut lease = budget.lease(0)?;
+            // Ordered sets, as several selectors may match the same series.
+            let mut by_series: BTreeMap<Labels, BTreeSet<(i64, u64, Labels)>> = BTreeMap::new();
+            for (tenant, matchers) in selections(&query.tenants, &query.expr) {
+                let mut runs = self.select.select(Selection {
+                    matchers,
+                    stats: scan_stats.clone(),
+                    ..Selection::new(tenant.clone(), Signal::Sample, query.range, budget.clone())
+                });
+                while let Some(run) = runs.next().await {
+                    let run = run?;
+                    let labels = labels_with_tenant(&query.tenants, tenant, &run.stream.labels);
+                    for row in run.rows.rows() {
+                        let Some(Sample::Exemplar(value)) = Sample::decode(row.body) else { continue };
+                        lease.grow((size_of::<Exemplar>() + row.metadata.bytes().len()) as u64)?;
+                        let exemplars = by_series.entry(labels.clone()).or_default();
+                        exemplars.insert((row.ts_ns, value.to_bits(), row.metadata.to_owned()));
+                    }
                 }
             }
-        }
-        let exemplar = |(ts_ns, bits, labels)| Exemplar { labels, value: f64::from_bits(bits), ts_ns };
-        let by_series = by_series.into_iter();
-        let by_series = by_series.map(|(series, all)| (series, all.into_iter().map(exemplar).collect()));
-        Ok(ExemplarOutcome { by_series: by_series.collect(), memory: lease })
+            let exemplar = |(ts_ns, bits, labels)| Exemplar { labels, value: f64::from_bits(bits), ts_ns };
+            let by_series = by_series.into_iter();
+            let by_series = by_series.map(|(series, all)| (series, all.into_iter().map(exemplar).collect()));
+            Ok(ExemplarOutcome { by_series: by_series.collect(), memory: lease })
+        })
     }
 }
 

@@ -260,7 +260,7 @@ impl Join<'_> {
                     if let Some(first) = known.insert(*step, *at) {
                         let labels = |at: usize| series.get(at).map(|one| one.labels.clone());
                         let mut series = [labels(*at), labels(first)].map(Option::unwrap_or_default);
-                        series.sort();
+                        series.sort_unstable();
                         let group = group.clone();
                         return Err(MatchError::DuplicateSeries { right, group, series: Box::new(series) });
                     }

@@ -2,6 +2,7 @@
 //! around it cannot read it: it hands over the rest of its text, and skips what was read here.
 
 use super::{Join, JoinedQuery, Language};
+use base::{Error, Result};
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -22,12 +23,7 @@ impl JoinedQueries {
     ///
     /// # Errors
     /// The message for a syntax error.
-    pub fn read_join(
-        &mut self,
-        rest: &str,
-        label: &str,
-        is_by_trace: bool,
-    ) -> Result<Option<(Join, usize)>, String> {
+    pub fn read_join(&mut self, rest: &str, label: &str, is_by_trace: bool) -> Result<Option<(Join, usize)>> {
         // Nearly no query has a join, and need not wait for the expression to be compiled.
         if !["in", "not"].iter().any(|word| rest.trim_start().starts_with(word)) {
             return Ok(None);
@@ -51,11 +47,12 @@ impl JoinedQueries {
         rest: &str,
         language: Language,
         is_by_trace: bool,
-    ) -> Result<(JoinedQuery, usize), String> {
+    ) -> Result<(JoinedQuery, usize)> {
         let name = language.text();
-        let (text, len) = query_text(rest, language).ok_or_else(|| format!("{name}( is not closed"))?;
+        let (text, len) =
+            query_text(rest, language).ok_or_else(|| Error::invalid(format!("{name}( is not closed")))?;
         if text.is_empty() {
-            return Err(format!("{name}() needs a query between its parentheses"));
+            return Err(Error::invalid(format!("{name}() needs a query between its parentheses")));
         }
         let query = JoinedQuery { language, text: text.to_owned(), is_by_trace };
         self.add(&query)?;
@@ -66,11 +63,11 @@ impl JoinedQueries {
     ///
     /// # Errors
     /// The message for too many queries.
-    pub fn add(&mut self, query: &JoinedQuery) -> Result<(), String> {
+    pub fn add(&mut self, query: &JoinedQuery) -> Result<()> {
         if self.0.len() >= JOINED_QUERIES_MAX {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "the query joins more than {JOINED_QUERIES_MAX} queries; combine some of them"
-            ));
+            )));
         }
         self.0.push(query.clone());
         Ok(())

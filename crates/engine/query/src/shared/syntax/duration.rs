@@ -2,6 +2,7 @@
 
 use crate::shared::go;
 use base::unit::unit_ns;
+use base::{Error, Result};
 
 /// Units in descending order. Each can be used once.
 const UNITS: [&str; 7] = ["y", "w", "d", "h", "m", "s", "ms"];
@@ -10,11 +11,11 @@ const UNITS: [&str; 7] = ["y", "w", "d", "h", "m", "s", "ms"];
 ///
 /// # Errors
 /// Texts of Prometheus: `not a valid duration string: "5"`, `unknown unit "." in duration "1.5h"`.
-pub fn parse(text: &str) -> Result<i64, String> {
-    let invalid = || format!("not a valid duration string: {}", go::quote(text));
+pub fn parse(text: &str) -> Result<i64> {
+    let invalid = || Error::invalid(format!("not a valid duration string: {}", go::quote(text)));
     match text {
         "0" => return Ok(0),
-        "" => return Err("empty duration string".to_owned()),
+        "" => return Err(Error::invalid("empty duration string")),
         _ => {}
     }
     let (mut rest, mut total_ns, mut units_used) = (text, 0i64, 0);
@@ -28,7 +29,11 @@ pub fn parse(text: &str) -> Result<i64, String> {
         }
         let at = UNITS.iter().position(|known| *known == unit);
         let (Some(at), Some(unit_ns)) = (at, unit_ns(unit)) else {
-            return Err(format!("unknown unit {} in duration {}", go::quote(unit), go::quote(text)));
+            return Err(Error::invalid(format!(
+                "unknown unit {} in duration {}",
+                go::quote(unit),
+                go::quote(text)
+            )));
         };
         if at < units_used {
             return Err(invalid());
@@ -36,7 +41,7 @@ pub fn parse(text: &str) -> Result<i64, String> {
         units_used = at + 1;
         let part_ns = i64::try_from(number).ok().and_then(|number| number.checked_mul(unit_ns));
         let sum_ns = part_ns.and_then(|part_ns| total_ns.checked_add(part_ns));
-        total_ns = sum_ns.ok_or_else(|| "duration out of range".to_owned())?;
+        total_ns = sum_ns.ok_or_else(|| Error::invalid("duration out of range"))?;
         rest = tail;
     }
     Ok(total_ns)

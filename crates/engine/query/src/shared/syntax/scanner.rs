@@ -91,7 +91,7 @@ impl<'t> Scanner<'t> {
             '\'' => (Lexeme::Other, char_literal_len(rest)),
             c => (Lexeme::Other, Ok(c.len_utf8())),
         };
-        let len = len.map_err(|message| self.error(&message))?;
+        let len = len.map_err(|error| self.error(error.message()))?;
         if len == 0 {
             // The character is a letter in Rust, but not in Go.
             return self.take(first.len_utf8(), Lexeme::Other);
@@ -148,7 +148,7 @@ fn identifier_len(text: &str) -> usize {
 }
 
 /// Length of the literal at the start of `text` with its quotes, and the number of characters in it.
-fn quoted_len(text: &str, quote: char) -> Result<(usize, usize), String> {
+fn quoted_len(text: &str, quote: char) -> Result<(usize, usize)> {
     let mut chars = text.char_indices().skip(1);
     let mut count = 0;
     while let Some((at, c)) = chars.next() {
@@ -156,7 +156,8 @@ fn quoted_len(text: &str, quote: char) -> Result<(usize, usize), String> {
             c if c == quote => return Ok((at + 1, count)),
             '\n' => break,
             '\\' => {
-                let len = escape_len(&text[at + 1..], quote).ok_or("invalid char escape")?;
+                let len = escape_len(&text[at + 1..], quote)
+                    .ok_or_else(|| Error::invalid("invalid char escape"))?;
                 if len > 0 {
                     chars.nth(len - 1);
                 }
@@ -165,7 +166,7 @@ fn quoted_len(text: &str, quote: char) -> Result<(usize, usize), String> {
         }
         count += 1;
     }
-    Err("literal not terminated".to_owned())
+    Err(Error::invalid("literal not terminated"))
 }
 
 /// Length of an escape after its backslash; `None` if it is malformed.
@@ -184,14 +185,14 @@ fn escape_len(text: &str, quote: char) -> Option<usize> {
     (found == digits).then_some(before + digits)
 }
 
-fn raw_len(text: &str) -> Result<usize, String> {
-    text[1..].find('`').map(|end| end + 2).ok_or_else(|| "literal not terminated".to_owned())
+fn raw_len(text: &str) -> Result<usize> {
+    text[1..].find('`').map(|end| end + 2).ok_or_else(|| Error::invalid("literal not terminated"))
 }
 
-fn char_literal_len(text: &str) -> Result<usize, String> {
+fn char_literal_len(text: &str) -> Result<usize> {
     match quoted_len(text, '\'')? {
         (len, 1) => Ok(len),
-        _ => Err("invalid char literal".to_owned()),
+        _ => Err(Error::invalid("invalid char literal")),
     }
 }
 

@@ -83,8 +83,10 @@ impl<'t> Lexer<'t> {
         let integer = go::parse_int(number, 10).or_else(|_| go::parse_int(number, 0));
         Ok(Token::Literal(match integer {
             Ok(integer) => Literal::Int(integer),
-            Err(message) if number.bytes().all(|b| b.is_ascii_digit()) => return Err(self.error(&message)),
-            Err(_) => Literal::Float(go::parse_float(number).map_err(|message| self.error(&message))?),
+            Err(error) if number.bytes().all(|b| b.is_ascii_digit()) => {
+                return Err(self.error(error.message()));
+            }
+            Err(_) => Literal::Float(go::parse_float(number).map_err(|error| self.error(error.message()))?),
         }))
     }
 

@@ -7,6 +7,7 @@ use crate::traceql::plan::Prefilter;
 use base::{Lease, Result};
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
+use model::BoxFuture;
 use model::TimeRange;
 use model::span::TraceId;
 use std::cmp::Reverse;
@@ -55,19 +56,21 @@ impl<'a> Candidates<'a> {
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if its memory does not
     /// suffice for the candidates.
-    pub async fn next_batch(&mut self, count: usize) -> Result<Vec<TraceId>> {
-        let mut batch = Vec::new();
-        loop {
-            match (self.has_more_spans, self.runs.bound_ns()) {
-                (false, _) => self.queue.pop_into(&mut batch, None, count),
-                (true, Some(bound_ns)) => self.queue.pop_into(&mut batch, Some(bound_ns), count),
-                (true, None) => {}
+    pub fn next_batch(&mut self, count: usize) -> BoxFuture<'_, Result<Vec<TraceId>>> {
+        Box::pin(async move {
+            let mut batch = Vec::new();
+            loop {
+                match (self.has_more_spans, self.runs.bound_ns()) {
+                    (false, _) => self.queue.pop_into(&mut batch, None, count),
+                    (true, Some(bound_ns)) => self.queue.pop_into(&mut batch, Some(bound_ns), count),
+                    (true, None) => {}
+                }
+                if batch.len() >= count || !self.has_more_spans {
+                    return Ok(batch);
+                }
+                self.read_runs().await?;
             }
-            if batch.len() >= count || !self.has_more_spans {
-                return Ok(batch);
-            }
-            self.read_runs().await?;
-        }
+        })
     }
 
     async fn read_runs(&mut self) -> Result<()> {

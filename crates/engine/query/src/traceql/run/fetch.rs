@@ -13,8 +13,8 @@ use hashbrown::HashMap;
 use model::filter::KeySet;
 use model::span::{Origin, TraceId};
 use model::{
-    Direction, Limits, Predicate, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal, SpanColumns,
-    SpanRows, Stream, Tenant, TimeRange,
+    BoxFuture, Direction, Limits, Predicate, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal,
+    SpanColumns, SpanRows, Stream, Tenant, TimeRange,
 };
 use std::pin::Pin;
 use std::sync::Arc;
@@ -202,37 +202,39 @@ impl SpanFetcher<'_> {
     /// # Errors
     /// Errors of the store; [`ErrorKind::Limit`] if several traces exceed the memory of the query. A single trace that does
     /// is partial.
-    pub async fn traces(
-        &self,
-        ids: &[TraceId],
+    pub fn traces<'a>(
+        &'a self,
+        ids: &'a [TraceId],
         range: TimeRange,
-        columns: &NeededColumns,
-    ) -> Result<TraceBatch> {
-        let mut runs = FoundRuns::default();
-        self.read_traces(ids, range, columns, &mut runs).await?;
-        let mut batch = self.batch(ids, &runs).await?;
-        let (mut searched, mut margin_ns) = (range, LONG_TRACE_MARGIN_NS);
-        loop {
-            let longer = extended(range, margin_ns);
-            let incomplete = batch.incomplete_traces(searched);
-            let is_done = incomplete.is_empty() || incomplete.len() > LONG_TRACES_MAX;
-            if is_done || longer == searched || runs.partial.is_some() {
-                return Ok(batch);
+        columns: &'a NeededColumns,
+    ) -> BoxFuture<'a, Result<TraceBatch>> {
+        Box::pin(async move {
+            let mut runs = FoundRuns::default();
+            self.read_traces(ids, range, columns, &mut runs).await?;
+            let mut batch = self.batch(ids, &runs).await?;
+            let (mut searched, mut margin_ns) = (range, LONG_TRACE_MARGIN_NS);
+            loop {
+                let longer = extended(range, margin_ns);
+                let incomplete = batch.incomplete_traces(searched);
+                let is_done = incomplete.is_empty() || incomplete.len() > LONG_TRACES_MAX;
+                if is_done || longer == searched || runs.partial.is_some() {
+                    return Ok(batch);
+                }
+                let (known, blocks) = (runs.runs.len(), self.stats().blocks);
+                let before = TimeRange::new(longer.start_ns, searched.start_ns);
+                let after = TimeRange::new(searched.end_ns, longer.end_ns);
+                for part in [before, after].into_iter().filter(|part| part.start_ns < part.end_ns) {
+                    self.read_traces(&incomplete, part, columns, &mut runs).await?;
+                }
+                if runs.runs.len() > known {
+                    batch = self.batch(ids, &runs).await?;
+                } else if self.stats().blocks - blocks > FEW_BLOCKS || margin_ns > FAR_MARGIN_NS {
+                    // Parents that nobody sent are common.
+                    return Ok(batch);
+                }
+                (searched, margin_ns) = (longer, margin_ns.saturating_mul(8));
             }
-            let (known, blocks) = (runs.runs.len(), self.stats().blocks);
-            let before = TimeRange::new(longer.start_ns, searched.start_ns);
-            let after = TimeRange::new(searched.end_ns, longer.end_ns);
-            for part in [before, after].into_iter().filter(|part| part.start_ns < part.end_ns) {
-                self.read_traces(&incomplete, part, columns, &mut runs).await?;
-            }
-            if runs.runs.len() > known {
-                batch = self.batch(ids, &runs).await?;
-            } else if self.stats().blocks - blocks > FEW_BLOCKS || margin_ns > FAR_MARGIN_NS {
-                // Parents that nobody sent are common.
-                return Ok(batch);
-            }
-            (searched, margin_ns) = (longer, margin_ns.saturating_mul(8));
-        }
+        })
     }
 
     async fn batch(&self, ids: &[TraceId], found: &FoundRuns) -> Result<TraceBatch> {

@@ -30,7 +30,7 @@ use accumulate::{Aggregate, AggregateSeries};
 use base::{Error, Lease, Result};
 use model::attribute::TextType;
 use model::trace::SpanExemplar;
-use model::{Labels, LabelsBuilder, Limits, Series, Tenant};
+use model::{BoxFuture, Labels, LabelsBuilder, Limits, Series, Tenant};
 
 /// Label with the quantile of a series.
 pub const QUANTILE_LABEL: &str = "p";
@@ -74,47 +74,53 @@ impl TraceEngine {
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`, `max_querier_bytes_read` and
     /// `max_query_series`.
-    pub async fn metrics(&self, request: SpanMetricsRequest, limits: &Limits) -> Result<SpanMetricsOutcome> {
-        let SpanMetricsRequest { tenants, expr, steps, range_ns, exemplars: exemplar_count } = request;
-        let fetcher = self.fetcher(&tenants, limits);
-        let (mut operands, mut leases, mut partial) = (Vec::new(), Vec::new(), None);
-        let (mut traces, mut candidates, mut exemplars) = (0, 0, Vec::new());
-        let is_compare = expr.is_compare();
-        for aggregate in aggregates(&expr) {
-            let mut aggregate = aggregate.clone();
-            self.join_aggregate(&fetcher, &mut aggregate, Windows::new(&steps, range_ns, 0).time_range())
-                .await?;
-            let aggregate = Aggregate::new(&aggregate, &steps, range_ns);
-            let result = accumulate::accumulate(&fetcher, aggregate, exemplar_count).await?;
-            let AggregateSeries { series, lease, .. } = result;
-            operands.push(series);
-            leases.push(lease);
-            traces += result.traces;
-            candidates += result.candidates;
-            partial = partial.or(result.partial);
-            exemplars.extend(result.exemplars.into_sorted());
-        }
-        let mut memory = fetcher.budget.lease(0)?;
-        let job = self.pool.run(move || {
-            // Operators make results of about the size of their operands.
-            memory.grow(operands.iter().map(|series| operand_bytes(series)).sum())?;
-            let series = into_matrix(expression::evaluate(&expr, operands, steps.count())?, &steps);
-            drop(leases);
-            memory.resize(matrix_bytes(&series))?;
-            Ok::<_, base::Error>((series, memory))
-        });
-        let (series, memory) = job.await??;
-        let series_max = limits.max_query_series;
-        if series_max > 0 && series.len() > series_max && !is_compare {
-            return Err(Error::limit(format!(
-                "the query returns more than {series_max} series, the limit max_query_series; group by fewer values, \
+    pub fn metrics<'a>(
+        &'a self,
+        request: SpanMetricsRequest,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<SpanMetricsOutcome>> {
+        Box::pin(async move {
+            let SpanMetricsRequest { tenants, expr, steps, range_ns, exemplars: exemplar_count } = request;
+            let fetcher = self.fetcher(&tenants, limits);
+            let (mut operands, mut leases, mut partial) = (Vec::new(), Vec::new(), None);
+            let (mut traces, mut candidates, mut exemplars) = (0, 0, Vec::new());
+            let is_compare = expr.is_compare();
+            for aggregate in aggregates(&expr) {
+                let mut aggregate = aggregate.clone();
+                self.join_aggregate(&fetcher, &mut aggregate, Windows::new(&steps, range_ns, 0).time_range())
+                    .await?;
+                let aggregate = Aggregate::new(&aggregate, &steps, range_ns);
+                let result = accumulate::accumulate(&fetcher, aggregate, exemplar_count).await?;
+                let AggregateSeries { series, lease, .. } = result;
+                operands.push(series);
+                leases.push(lease);
+                traces += result.traces;
+                candidates += result.candidates;
+                partial = partial.or(result.partial);
+                exemplars.extend(result.exemplars.into_sorted());
+            }
+            let mut memory = fetcher.budget.lease(0)?;
+            let job = self.pool.run(move || {
+                // Operators make results of about the size of their operands.
+                memory.grow(operands.iter().map(|series| operand_bytes(series)).sum())?;
+                let series = into_matrix(expression::evaluate(&expr, operands, steps.count())?, &steps);
+                drop(leases);
+                memory.resize(matrix_bytes(&series))?;
+                Ok::<_, base::Error>((series, memory))
+            });
+            let (series, memory) = job.await??;
+            let series_max = limits.max_query_series;
+            if series_max > 0 && series.len() > series_max && !is_compare {
+                return Err(Error::limit(format!(
+                    "the query returns more than {series_max} series, the limit max_query_series; group by fewer values, \
                  select fewer spans, or keep the greatest with topk()"
-            )));
-        }
-        let exemplars = exemplars_by_series(&series, exemplars);
-        let stats = TraceQueryStats { traces, candidates, ..fetcher.stats() };
-        let partial = partial.or_else(|| fetcher.damage());
-        Ok(SpanMetricsOutcome { series, exemplars, partial, stats, memory })
+                )));
+            }
+            let exemplars = exemplars_by_series(&series, exemplars);
+            let stats = TraceQueryStats { traces, candidates, ..fetcher.stats() };
+            let partial = partial.or_else(|| fetcher.damage());
+            Ok(SpanMetricsOutcome { series, exemplars, partial, stats, memory })
+        })
     }
 }
 

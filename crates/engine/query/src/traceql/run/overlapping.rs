@@ -51,7 +51,7 @@ pub(super) async fn overlapping_traces(
     }
     let times = trace_times(fetcher, &ids, with_margin(range)).await?;
     ids.retain(|id| times.get(id).is_some_and(|(start_ns, end_ns)| range.overlaps(*start_ns, *end_ns)));
-    ids.sort_by_key(|id| std::cmp::Reverse((times.get(id).copied(), *id)));
+    ids.sort_unstable_by_key(|id| std::cmp::Reverse((times.get(id).copied(), *id)));
     Ok(ids)
 }
 

@@ -10,7 +10,7 @@ use base::{Lease, Result};
 use model::attribute;
 use model::span::{Attributes, TraceId};
 use model::trace::{ServiceCounts, SpanMatch, SpansetMatch, TraceMatch};
-use model::{Limits, Tenant, TimeRange};
+use model::{BoxFuture, Limits, Tenant, TimeRange};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -51,38 +51,45 @@ impl TraceEngine {
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_querier_bytes_read`.
-    pub async fn search(&self, request: &SearchRequest, limits: &Limits) -> Result<SearchOutcome> {
-        let fetcher = self.fetcher(&request.tenants, limits);
-        let mut request = request.clone();
-        self.join(&fetcher, &mut request.pipeline, request.range).await?;
-        let prefilters = plan::pipeline_prefilters(&request.pipeline);
-        let columns = NeededColumns::of(&request.pipeline.fields());
-        let mut reader = TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
-            .with_overlapping(prefilters.clone());
-        let request = Arc::new(request);
-        let (mut matches, mut memory, mut evaluated): (Vec<TraceMatch>, _, _) =
-            (Vec::new(), fetcher.budget.lease(0)?, 0);
-        while matches.len() < request.limit
-            && let Some(batch) =
-                reader.next_batch(probable_need(request.limit, matches.len(), evaluated)).await?
-        {
-            evaluated += batch.len();
-            let found = {
-                let request = request.clone();
-                batch.evaluate(fetcher.pool, move |id, spans| match_trace(id, spans, &request)).await?
-            };
-            let missing = request.limit - matches.len();
-            for found in found.into_iter().flatten().take(missing) {
-                memory.grow(match_bytes(&found))?;
-                matches.push(found);
+    pub fn search<'a>(
+        &'a self,
+        request: &'a SearchRequest,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<SearchOutcome>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(&request.tenants, limits);
+            let mut request = request.clone();
+            self.join(&fetcher, &mut request.pipeline, request.range).await?;
+            let prefilters = plan::pipeline_prefilters(&request.pipeline);
+            let columns = NeededColumns::of(&request.pipeline.fields());
+            let mut reader =
+                TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
+                    .with_overlapping(prefilters.clone());
+            let request = Arc::new(request);
+            let (mut matches, mut memory, mut evaluated): (Vec<TraceMatch>, _, _) =
+                (Vec::new(), fetcher.budget.lease(0)?, 0);
+            while matches.len() < request.limit
+                && let Some(batch) =
+                    reader.next_batch(probable_need(request.limit, matches.len(), evaluated)).await?
+            {
+                evaluated += batch.len();
+                let found = {
+                    let request = request.clone();
+                    batch.evaluate(fetcher.pool, move |id, spans| match_trace(id, spans, &request)).await?
+                };
+                let missing = request.limit - matches.len();
+                for found in found.into_iter().flatten().take(missing) {
+                    memory.grow(match_bytes(&found))?;
+                    matches.push(found);
+                }
             }
-        }
-        matches.sort_by_key(|trace| (Reverse(trace.start_ns), trace.id));
-        let evaluated = evaluated as u64;
-        let candidate_count =
-            if matches.len() >= request.limit { evaluated } else { reader.candidate_count() };
-        let stats = TraceQueryStats { traces: evaluated, candidates: candidate_count, ..fetcher.stats() };
-        Ok(SearchOutcome { traces: matches, stats, memory })
+            matches.sort_unstable_by_key(|trace| (Reverse(trace.start_ns), trace.id));
+            let evaluated = evaluated as u64;
+            let candidate_count =
+                if matches.len() >= request.limit { evaluated } else { reader.candidate_count() };
+            let stats = TraceQueryStats { traces: evaluated, candidates: candidate_count, ..fetcher.stats() };
+            Ok(SearchOutcome { traces: matches, stats, memory })
+        })
     }
 }
 

@@ -14,7 +14,7 @@ use crate::traceql::plan::{self, Prefilter};
 use base::{Lease, Result};
 use hashbrown::HashSet;
 use model::span::{Attributes, Origin};
-use model::{Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQuery, Tenant, TimeRange};
+use model::{BoxFuture, Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQuery, Tenant, TimeRange};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -82,84 +82,91 @@ impl TraceEngine {
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_querier_bytes_read`.
-    pub async fn tag_names(
-        &self,
-        request: &TagsRequest,
-        scopes: &[TagScope],
-        limits: &Limits,
-    ) -> Result<(Vec<(TagScope, Vec<String>)>, TraceQueryStats)> {
-        let fetcher = self.fetcher(&request.tenants, limits);
-        let mut names: Vec<_> = scopes.iter().map(|scope| (*scope, BTreeSet::new())).collect();
-        let condition = span_condition(&request.query);
-        if condition.is_none() && scopes.iter().any(|scope| scope.is_stored_in_streams()) {
-            let (origins, _lease) = origins(&fetcher, request.range).await?;
-            for origin in origins {
-                names.iter_mut().for_each(|(scope, names)| add_origin_names(*scope, &origin, names));
-            }
-        }
-        if condition.is_some() || !scopes.iter().all(|scope| scope.is_stored_in_streams()) {
-            let has_details = scopes.iter().any(|scope| matches!(scope, TagScope::Event | TagScope::Link));
-            let columns = match condition {
-                Some(_) => NeededColumns::all(),
-                None => NeededColumns::attribute_names(has_details),
-            };
-            let visit = |run: &SpanRun, rows: &[u32]| {
-                for (scope, names) in &mut names {
-                    add_origin_names(*scope, &run.origin, names);
-                    add_span_names(*scope, &run.spans, rows, names);
+    pub fn tag_names<'a>(
+        &'a self,
+        request: &'a TagsRequest,
+        scopes: &'a [TagScope],
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<(Vec<(TagScope, Vec<String>)>, TraceQueryStats)>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(&request.tenants, limits);
+            let mut names: Vec<_> = scopes.iter().map(|scope| (*scope, BTreeSet::new())).collect();
+            let condition = span_condition(&request.query);
+            if condition.is_none() && scopes.iter().any(|scope| scope.is_stored_in_streams()) {
+                let (origins, _lease) = origins(&fetcher, request.range).await?;
+                for origin in origins {
+                    names.iter_mut().for_each(|(scope, names)| add_origin_names(*scope, &origin, names));
                 }
-                true
-            };
-            visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
-        }
-        let limit = if request.limit == 0 { NAMES_MAX } else { request.limit.min(NAMES_MAX) };
-        let names = names.into_iter().map(|(scope, names)| (scope, names.into_iter().take(limit).collect()));
-        Ok((names.collect(), fetcher.stats()))
+            }
+            if condition.is_some() || !scopes.iter().all(|scope| scope.is_stored_in_streams()) {
+                let has_details =
+                    scopes.iter().any(|scope| matches!(scope, TagScope::Event | TagScope::Link));
+                let columns = match condition {
+                    Some(_) => NeededColumns::all(),
+                    None => NeededColumns::attribute_names(has_details),
+                };
+                let visit = |run: &SpanRun, rows: &[u32]| {
+                    for (scope, names) in &mut names {
+                        add_origin_names(*scope, &run.origin, names);
+                        add_span_names(*scope, &run.spans, rows, names);
+                    }
+                    true
+                };
+                visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
+            }
+            let limit = if request.limit == 0 { NAMES_MAX } else { request.limit.min(NAMES_MAX) };
+            let names =
+                names.into_iter().map(|(scope, names)| (scope, names.into_iter().take(limit).collect()));
+            Ok((names.collect(), fetcher.stats()))
+        })
     }
 
     /// Lists the values of `field`, at most `max_bytes_per_tag_values_query` bytes of text.
     ///
     /// # Errors
     /// See [`TraceEngine::tag_names`].
-    pub async fn tag_values(
-        &self,
-        request: &TagsRequest,
-        field: &Field,
-        limits: &Limits,
-    ) -> Result<(TagValues, TraceQueryStats)> {
-        let fetcher = self.fetcher(&request.tenants, limits);
-        if let Some(keywords) = keywords(field) {
-            let values = keywords.into_iter().map(|keyword| ("keyword", keyword.to_owned()));
-            return Ok((values.collect(), fetcher.stats()));
-        }
-        let max_bytes = usize::try_from(limits.max_bytes_per_tag_values_query.0).unwrap_or(usize::MAX);
-        let mut values = BoundedTagValues {
-            values: TagValues::new(),
-            free_bytes: if max_bytes == 0 { usize::MAX } else { max_bytes },
-            limit: if request.limit == 0 { usize::MAX } else { request.limit },
-        };
-        let condition = span_condition(&request.query);
-        if condition.is_none() && can_be_in_streams(field) {
-            let (origins, _lease) = origins(&fetcher, request.range).await?;
-            let any_span = SpanColumns { starts_ns: Arc::new(vec![0]), ..SpanColumns::default() };
-            for origin in origins {
-                if !values.add_field(field, &origin, &any_span, &[0]) {
-                    break;
+    pub fn tag_values<'a>(
+        &'a self,
+        request: &'a TagsRequest,
+        field: &'a Field,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<(TagValues, TraceQueryStats)>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(&request.tenants, limits);
+            if let Some(keywords) = keywords(field) {
+                let values = keywords.into_iter().map(|keyword| ("keyword", keyword.to_owned()));
+                return Ok((values.collect(), fetcher.stats()));
+            }
+            let max_bytes = usize::try_from(limits.max_bytes_per_tag_values_query.0).unwrap_or(usize::MAX);
+            let mut values = BoundedTagValues {
+                values: TagValues::new(),
+                free_bytes: if max_bytes == 0 { usize::MAX } else { max_bytes },
+                limit: if request.limit == 0 { usize::MAX } else { request.limit },
+            };
+            let condition = span_condition(&request.query);
+            if condition.is_none() && can_be_in_streams(field) {
+                let (origins, _lease) = origins(&fetcher, request.range).await?;
+                let any_span = SpanColumns { starts_ns: Arc::new(vec![0]), ..SpanColumns::default() };
+                for origin in origins {
+                    if !values.add_field(field, &origin, &any_span, &[0]) {
+                        break;
+                    }
                 }
             }
-        }
-        if condition.is_some() || !is_only_in_streams(field) {
-            let fields: Vec<Field> =
-                condition.iter().flat_map(FieldExpr::fields).chain([field.clone()]).collect();
-            let columns = match condition.is_none() && is_in_dictionaries(field) {
-                true => NeededColumns::of(&fields).with_distinct_values(),
-                false => NeededColumns::of(&fields).with_relations(),
-            };
-            let visit =
-                |run: &SpanRun, rows: &[u32]| values.add_field(field, &run.origin, &run.spans.columns, rows);
-            visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
-        }
-        Ok((values.values, fetcher.stats()))
+            if condition.is_some() || !is_only_in_streams(field) {
+                let fields: Vec<Field> =
+                    condition.iter().flat_map(FieldExpr::fields).chain([field.clone()]).collect();
+                let columns = match condition.is_none() && is_in_dictionaries(field) {
+                    true => NeededColumns::of(&fields).with_distinct_values(),
+                    false => NeededColumns::of(&fields).with_relations(),
+                };
+                let visit = |run: &SpanRun, rows: &[u32]| {
+                    values.add_field(field, &run.origin, &run.spans.columns, rows)
+                };
+                visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
+            }
+            Ok((values.values, fetcher.stats()))
+        })
     }
 }
 

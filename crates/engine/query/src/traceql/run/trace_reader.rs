@@ -13,6 +13,7 @@ use super::with_margin;
 use crate::shared::engine::check_scanned_bytes;
 use crate::traceql::plan::Prefilter;
 use base::{ErrorKind, Result};
+use model::BoxFuture;
 use model::TimeRange;
 use model::span::TraceId;
 use std::collections::VecDeque;
@@ -79,40 +80,42 @@ impl<'a> TraceReader<'a> {
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if there are too many
     /// candidates for its memory.
-    pub async fn next_batch(&mut self, count: usize) -> Result<Option<TraceBatch>> {
-        let count = count.max(BATCH_LEN_MIN).min(self.batch_len_max);
-        let mut ids: Vec<TraceId> = self.postponed.drain(..count.min(self.postponed.len())).collect();
-        if ids.is_empty() {
-            ids = self.candidates.next_batch(count).await?;
-        }
-        if ids.is_empty()
-            && let Some(prefilters) = self.overlapping.take()
-        {
-            match self.find_overlapping(&prefilters).await {
-                Ok(found) => self.postponed.extend(found),
-                // The traces so far are an answer.
-                Err(error) if error.kind() == ErrorKind::Limit => {}
-                Err(error) => return Err(error),
+    pub fn next_batch(&mut self, count: usize) -> BoxFuture<'_, Result<Option<TraceBatch>>> {
+        Box::pin(async move {
+            let count = count.max(BATCH_LEN_MIN).min(self.batch_len_max);
+            let mut ids: Vec<TraceId> = self.postponed.drain(..count.min(self.postponed.len())).collect();
+            if ids.is_empty() {
+                ids = self.candidates.next_batch(count).await?;
             }
-            ids = self.postponed.drain(..count.min(self.postponed.len())).collect();
-        }
-        if ids.is_empty() {
-            return Ok(None);
-        }
-        loop {
-            match self.fetcher.traces(&ids, with_margin(self.range), &self.columns).await {
-                Err(error) if error.kind() == ErrorKind::Limit && ids.len() > 1 => {
-                    check_scanned_bytes(&self.fetcher.scan_stats, self.fetcher.limits)?;
-                    let rest = ids.split_off(ids.len().div_ceil(DIVISION));
-                    self.batch_len_max = ids.len();
-                    rest.into_iter().rev().for_each(|id| self.postponed.push_front(id));
+            if ids.is_empty()
+                && let Some(prefilters) = self.overlapping.take()
+            {
+                match self.find_overlapping(&prefilters).await {
+                    Ok(found) => self.postponed.extend(found),
+                    // The traces so far are an answer.
+                    Err(error) if error.kind() == ErrorKind::Limit => {}
+                    Err(error) => return Err(error),
                 }
-                batch => {
-                    // One large trace must not make all later batches small.
-                    self.batch_len_max = self.batch_len_max.saturating_mul(2).min(BATCH_LEN_MAX);
-                    return batch.map(Some);
+                ids = self.postponed.drain(..count.min(self.postponed.len())).collect();
+            }
+            if ids.is_empty() {
+                return Ok(None);
+            }
+            loop {
+                match self.fetcher.traces(&ids, with_margin(self.range), &self.columns).await {
+                    Err(error) if error.kind() == ErrorKind::Limit && ids.len() > 1 => {
+                        check_scanned_bytes(&self.fetcher.scan_stats, self.fetcher.limits)?;
+                        let rest = ids.split_off(ids.len().div_ceil(DIVISION));
+                        self.batch_len_max = ids.len();
+                        rest.into_iter().rev().for_each(|id| self.postponed.push_front(id));
+                    }
+                    batch => {
+                        // One large trace must not make all later batches small.
+                        self.batch_len_max = self.batch_len_max.saturating_mul(2).min(BATCH_LEN_MAX);
+                        return batch.map(Some);
+                    }
                 }
             }
-        }
+        })
     }
 }

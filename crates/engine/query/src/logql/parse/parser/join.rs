@@ -5,7 +5,7 @@ use crate::logql::parse::ast::{LineJoin, Stage};
 use crate::logql::parse::token::{Token, Word};
 use crate::shared::join::{Join, JoinedQuery, Language, trace_id};
 use crate::shared::syntax::parse_error;
-use base::Result;
+use base::{Error, Result};
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -26,7 +26,7 @@ impl Parser<'_> {
                 read.map(|(join, len)| (LineJoin { join, shorthand: None, searches_text: false }, len))
             }),
         };
-        let Some((join, len)) = read.map_err(|message| parse_error(position, &message))? else {
+        let Some((join, len)) = read.map_err(|error| parse_error(position, error.message()))? else {
             return Ok(None);
         };
         self.next()?;
@@ -42,10 +42,11 @@ impl Parser<'_> {
     }
 
     /// Reads `.duration > 2s` as a join with the traces of which a span fulfils the condition.
-    fn trace_condition(&mut self, rest: &str) -> Result<(LineJoin, usize), String> {
+    fn trace_condition(&mut self, rest: &str) -> Result<(LineJoin, usize)> {
         let parts = TRACE_CONDITION.as_ref().and_then(|condition| condition.captures(rest));
-        let parts =
-            parts.ok_or("trace. needs a field, an operator and a value, as in trace.duration > 2s")?;
+        let parts = parts.ok_or_else(|| {
+            Error::invalid("trace. needs a field, an operator and a value, as in trace.duration > 2s")
+        })?;
         let (name, op, value) = (&parts[1], if &parts[2] == "==" { "=" } else { &parts[2] }, &parts[3]);
         let is_scoped = ["span.", "resource.", "event.", "link.", "instrumentation."];
         let field = match name {

@@ -97,9 +97,9 @@ impl<'s> CompiledStage<'s> {
 
 impl Operator {
     fn compile(stage: &Stage) -> Result<Self> {
-        let in_stage = |reason: String| Error::invalid(format!("parse error : stage '{stage}' : {reason}"));
+        let in_stage = |reason: Error| Error::invalid(format!("parse error : stage '{stage}' : {reason}"));
         let in_parser = |kind: &'static str| {
-            move |reason: String| Error::invalid(format!("parse error : invalid {kind} parser: {reason}"))
+            move |reason: Error| Error::invalid(format!("parse error : invalid {kind} parser: {reason}"))
         };
         Ok(match stage {
             Stage::LineFilter(filter) => Self::LineFilter(LineMatcher::compile(filter).map_err(in_stage)?),

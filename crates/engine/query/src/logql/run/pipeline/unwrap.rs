@@ -51,7 +51,7 @@ impl SampleExtractor {
             Conversion::Identity => Ok(identity(text)),
         };
         let value = value.unwrap_or_else(|details| {
-            row.labels.set_error(SAMPLE_ERROR, &details);
+            row.labels.set_error(SAMPLE_ERROR, details.message());
             0.0
         });
         // All filters are evaluated, as both sides of an `and` are, because they may set errors.

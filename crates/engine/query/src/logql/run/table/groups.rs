@@ -54,7 +54,7 @@ pub struct Layout {
 impl Layout {
     pub fn new(table: &TableExpr) -> Self {
         let mut layout = Self { by: table.by.clone(), summaries: Vec::new(), statistics: Vec::new() };
-        layout.by.sort();
+        layout.by.sort_unstable();
         for statistic in &table.statistics {
             let kind = match &statistic.function {
                 StatisticFunction::Count => SummaryKind::Count,

@@ -1,19 +1,23 @@
 //! Lexer for string literals.
 
 use crate::shared::go;
+use base::{Error, Result};
 
 /// Length in bytes of the string literal at the start of `text`, including its quotes.
 ///
 /// # Errors
 /// The text of Prometheus, if the literal is malformed.
-pub fn scan(text: &str, quote: char) -> Result<usize, String> {
+pub fn scan(text: &str, quote: char) -> Result<usize> {
     if quote == '`' {
-        return text[1..].find('`').map(|end| end + 2).ok_or_else(|| "unterminated raw string".to_owned());
+        return text[1..]
+            .find('`')
+            .map(|end| end + 2)
+            .ok_or_else(|| Error::invalid("unterminated raw string"));
     }
     let mut at = 1;
     loop {
         let Some(c) = text[at..].chars().next().filter(|c| *c != '\n') else {
-            return Err("unterminated quoted string".to_owned());
+            return Err(Error::invalid("unterminated quoted string"));
         };
         at += c.len_utf8();
         match c {
@@ -25,8 +29,8 @@ pub fn scan(text: &str, quote: char) -> Result<usize, String> {
 }
 
 /// Length in bytes of an escape sequence without its backslash.
-fn escape_len(text: &str, quote: char) -> Result<usize, String> {
-    let not_terminated = || "escape sequence not terminated".to_owned();
+fn escape_len(text: &str, quote: char) -> Result<usize> {
+    let not_terminated = || Error::invalid("escape sequence not terminated");
     let first = text.chars().next().ok_or_else(not_terminated)?;
     let (before, digits, radix, largest) = match first {
         'a' | 'b' | 'f' | 'n' | 'r' | 't' | 'v' | '\\' => return Ok(1),
@@ -35,16 +39,16 @@ fn escape_len(text: &str, quote: char) -> Result<usize, String> {
         'x' => (1, 2, 16, 255),
         'u' => (1, 4, 16, u32::from(char::MAX)),
         'U' => (1, 8, 16, u32::from(char::MAX)),
-        c => return Err(format!("unknown escape sequence {}", unicode(c))),
+        c => return Err(Error::invalid(format!("unknown escape sequence {}", unicode(c)))),
     };
     let mut value = 0u64;
     for at in 0..digits {
         let c = text.chars().nth(before + at).ok_or_else(not_terminated)?;
-        let illegal = || format!("illegal character {} in escape sequence", unicode(c));
+        let illegal = || Error::invalid(format!("illegal character {} in escape sequence", unicode(c)));
         value = value * u64::from(radix) + u64::from(c.to_digit(radix).ok_or_else(illegal)?);
     }
     if value > u64::from(largest) || (0xD800..0xE000).contains(&value) {
-        return Err("escape sequence is an invalid Unicode code point".to_owned());
+        return Err(Error::invalid("escape sequence is an invalid Unicode code point"));
     }
     Ok(before + digits)
 }

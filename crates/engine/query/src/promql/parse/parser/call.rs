@@ -31,7 +31,7 @@ impl Parser<'_> {
     fn joined_call(&mut self, function: Function, language: Language, name: Span) -> Result<ParsedExpr> {
         let open = self.expect(Word::OpenParen)?.span;
         let read = self.joined.read_query(self.lexer.rest(), language, false);
-        let (query, len) = read.map_err(|message| self.error(name, &message))?;
+        let (query, len) = read.map_err(|error| self.error(name, error.message()))?;
         self.lexer.skip(len - 1);
         let close = self.expect(Word::CloseParen)?.span;
         let args = vec![Expr::String(StringLiteral { value: query.text, span: open.to(close) })];

@@ -27,7 +27,7 @@ proptest! {
     #[test]
     fn parsing_and_formatting_again_changes_nothing(bytes in any::<u64>()) {
         let once = go::parse_size(&write(bytes)).unwrap();
-        prop_assert_eq!(go::parse_size(&write(once)), Ok(once));
+        prop_assert_eq!(go::parse_size(&write(once)).map_err(|error| error.to_string()), Ok(once));
         prop_assert!(once.abs_diff(bytes) <= bytes / 18 + 1);
     }
 }

@@ -10,7 +10,7 @@ fn durations_of_prometheus() {
         ("1y1w1d", (365 + 7 + 1) * 86_400_000_000_000),
         ("90s", 90_000_000_000),
     ] {
-        assert_eq!(parse(text), Ok(ns), "{text}");
+        assert_eq!(parse(text).map_err(|error| error.to_string()), Ok(ns), "{text}");
     }
     for (text, message) in [
         ("", "empty duration string"),
@@ -24,7 +24,7 @@ fn durations_of_prometheus() {
         ("300y", "duration out of range"),
         ("99999999999999999999s", "not a valid duration string: \"99999999999999999999s\""),
     ] {
-        assert_eq!(parse(text), Err(message.to_owned()), "{text}");
+        assert_eq!(parse(text).map_err(|error| error.to_string()), Err(message.to_owned()), "{text}");
     }
 }
 
@@ -40,7 +40,7 @@ fn years_and_weeks_are_not_combined_with_smaller_units() {
 proptest! {
     #[test]
     fn formatted_durations_parse_to_the_same_value(ms in 0i64..i64::MAX / 1_000_000) {
-        prop_assert_eq!(parse(&write(ms * 1_000_000)), Ok(ms * 1_000_000));
+        prop_assert_eq!(parse(&write(ms * 1_000_000)).map_err(|error| error.to_string()), Ok(ms * 1_000_000));
     }
 
     #[test]

@@ -2,15 +2,17 @@
 //!
 //! Like Loki, this does not support decimal numbers with a `p` exponent, as which Go would read a size of `1PB`.
 
+use base::{Error, Result};
+
 /// Length of the number at the start of `text`, which must begin with a digit, or a dot and a digit.
 ///
 /// # Errors
 /// Texts of the scanner of Go.
-pub fn scan(text: &str) -> Result<usize, String> {
+pub fn scan(text: &str) -> Result<usize> {
     let is_binary = text.starts_with("0b") || text.starts_with("0B");
     if is_binary && !text[2..].starts_with(['0', '1']) {
         // `0B` is neither a binary number, as in Go, nor a size of zero bytes.
-        return Err("decimal literal has no digits".to_owned());
+        return Err(Error::invalid("decimal literal has no digits"));
     }
     let mut number = Number { text, at: 0, base: Base::Decimal, digits: false, bad_digit: None };
     let mut fraction = text.starts_with('.');
@@ -21,24 +23,24 @@ pub fn scan(text: &str) -> Result<usize, String> {
     }
     if fraction {
         if matches!(number.base, Base::Octal | Base::Binary) {
-            return Err(format!("invalid radix point in {}", number.base.name()));
+            return Err(Error::invalid(format!("invalid radix point in {}", number.base.name())));
         }
         number.at += 1;
         number.read_digits();
     }
     if !number.digits {
-        return Err(format!("{} has no digits", number.base.name()));
+        return Err(Error::invalid(format!("{} has no digits", number.base.name())));
     }
     let exponent = number.read_exponent()?;
     if fraction && !exponent && number.base == Base::Hexadecimal {
-        return Err("hexadecimal mantissa requires a 'p' exponent".to_owned());
+        return Err(Error::invalid("hexadecimal mantissa requires a 'p' exponent"));
     }
     if let Some(digit) = number.bad_digit.filter(|_| !fraction && !exponent) {
-        return Err(format!("invalid digit {digit:?} in {}", number.base.name()));
+        return Err(Error::invalid(format!("invalid digit {digit:?} in {}", number.base.name())));
     }
     match do_underscores_separate_digits(&text[..number.at]) {
         true => Ok(number.at),
-        false => Err("'_' must separate successive digits".to_owned()),
+        false => Err(Error::invalid("'_' must separate successive digits")),
     }
 }
 
@@ -116,11 +118,13 @@ impl Number<'_> {
     }
 
     /// Reads an optional exponent. Returns whether there is one.
-    fn read_exponent(&mut self) -> Result<bool, String> {
+    fn read_exponent(&mut self) -> Result<bool> {
         let Some(letter) = self.text[self.at..].chars().next() else { return Ok(false) };
         let decimal = matches!(self.base, Base::Decimal | Base::LeadingZero);
         match letter {
-            'e' | 'E' if !decimal => return Err(format!("{letter:?} exponent requires decimal mantissa")),
+            'e' | 'E' if !decimal => {
+                return Err(Error::invalid(format!("{letter:?} exponent requires decimal mantissa")));
+            }
             'e' | 'E' => self.at += 1,
             'p' | 'P' if self.base == Base::Hexadecimal => self.at += 1,
             _ => return Ok(false),
@@ -132,7 +136,7 @@ impl Number<'_> {
         let (len, has_digits) =
             digits.fold((0, false), |(len, has_digits), b| (len + 1, has_digits || b != b'_'));
         self.at += len;
-        if has_digits { Ok(true) } else { Err("exponent has no digits".to_owned()) }
+        if has_digits { Ok(true) } else { Err(Error::invalid("exponent has no digits")) }
     }
 }
 

@@ -220,7 +220,8 @@ impl Parser<'_> {
         };
         let is_by_trace = matches!(field, Field::Intrinsic(Intrinsic::TraceId | Intrinsic::LinkTraceId));
         let read = self.joined.read_join(self.lexer.rest(), &label, is_by_trace);
-        let Some((join, len)) = read.map_err(|message| parse_error(self.lexer.position(), &message))? else {
+        let Some((join, len)) = read.map_err(|error| parse_error(self.lexer.position(), error.message()))?
+        else {
             return Ok(None);
         };
         self.lexer.skip(len);
@@ -238,7 +239,7 @@ impl Parser<'_> {
             _ => return Err(self.unexpected(&["STRING"])),
         };
         self.next()?;
-        let regex = GoRegex::anchored(&text).map_err(|message| parse_error(at, message.message()))?;
+        let regex = GoRegex::anchored(&text).map_err(|error| parse_error(at, error.message()))?;
         let depth = tree_depth(value.depth, 0)?;
         let expr = FieldExpr::Match(Box::new(Match { value: value.expr, negated, regex }));
         Ok(TypedExpr { expr, ty: Type::Bool, depth, has_field: value.has_field })

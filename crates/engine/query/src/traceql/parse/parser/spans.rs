@@ -115,7 +115,8 @@ impl Operators for PipelineExpressions<'_, '_> {
         self.is_bare_comparison =
             matches!((&left.expr, &right.expr), (AnyExpr::Scalar(_), AnyExpr::Scalar(_)))
                 && word.comparison().is_some();
-        let expr = combine(word, left.expr, right.expr).map_err(|message| parse_error(position, &message))?;
+        let expr =
+            combine(word, left.expr, right.expr).map_err(|error| parse_error(position, error.message()))?;
         Ok(ParsedExpr { expr, depth })
     }
 }
@@ -140,7 +141,7 @@ impl PipelineExpressions<'_, '_> {
 }
 
 /// Combines two expressions with an operator. Fails if the operator does not accept these kinds of expressions.
-fn combine(word: Word, left: AnyExpr, right: AnyExpr) -> Result<AnyExpr, String> {
+fn combine(word: Word, left: AnyExpr, right: AnyExpr) -> Result<AnyExpr> {
     let names = (left.name(), right.name());
     let combined = match (left, right) {
         (AnyExpr::Spans(left), AnyExpr::Spans(right)) => word.spanset_op().map(|op| {
@@ -161,7 +162,9 @@ fn combine(word: Word, left: AnyExpr, right: AnyExpr) -> Result<AnyExpr, String>
         ) => word.arithmetic().map(|op| combine_metrics(op, left, right)),
         _ => None,
     };
-    combined.unwrap_or_else(|| Err(format!("{} cannot join {} and {}", word.text(), names.0, names.1)))
+    combined.unwrap_or_else(|| {
+        Err(Error::invalid(format!("{} cannot join {} and {}", word.text(), names.0, names.1)))
+    })
 }
 
 /// Converts a pipeline to the operand of an operator between spansets.
@@ -173,7 +176,7 @@ fn operand(pipeline: Pipeline) -> SpansetExpr {
     }
 }
 
-fn combine_scalars(word: Word, left: ScalarExpr, right: ScalarExpr) -> Option<Result<AnyExpr, String>> {
+fn combine_scalars(word: Word, left: ScalarExpr, right: ScalarExpr) -> Option<Result<AnyExpr>> {
     if let Some(op) = word.arithmetic() {
         return Some(Ok(AnyExpr::Scalar(ScalarExpr::Binary(Box::new(ScalarBinary { op, left, right })))));
     }
@@ -181,9 +184,9 @@ fn combine_scalars(word: Word, left: ScalarExpr, right: ScalarExpr) -> Option<Re
     let filter = ScalarFilter { op, left, right };
     Some(match has_aggregate(&filter.left) || has_aggregate(&filter.right) {
         true => Ok(AnyExpr::Spans(Pipeline { stages: vec![Stage::Scalar(filter)] })),
-        false => {
-            Err(format!("{filter} says nothing about spans: one side needs count(), avg(…) or the like"))
-        }
+        false => Err(Error::invalid(format!(
+            "{filter} says nothing about spans: one side needs count(), avg(…) or the like"
+        ))),
     })
 }
 
@@ -197,30 +200,32 @@ fn has_aggregate(expr: &ScalarExpr) -> bool {
     }
 }
 
-fn combine_metrics(op: Arithmetic, left: AnyExpr, right: AnyExpr) -> Result<AnyExpr, String> {
+fn combine_metrics(op: Arithmetic, left: AnyExpr, right: AnyExpr) -> Result<AnyExpr> {
     if matches!(op, Arithmetic::Mod | Arithmetic::Pow) {
-        return Err(format!("{} cannot join series: only + - * / can", op.text()));
+        return Err(Error::invalid(format!("{} cannot join series: only + - * / can", op.text())));
     }
     let (left, right) = (metrics_operand(op, left)?, metrics_operand(op, right)?);
     Ok(AnyExpr::Metrics(MetricsExpr::Binary(Box::new(MetricsBinary { op, left, right }))))
 }
 
 /// Converts an expression to the operand of an operator between series.
-fn metrics_operand(op: Arithmetic, value: AnyExpr) -> Result<MetricsExpr, String> {
+fn metrics_operand(op: Arithmetic, value: AnyExpr) -> Result<MetricsExpr> {
     let op = op.text();
     match value {
         AnyExpr::Metrics(metrics) if metrics.is_compare() => {
-            Err(format!("{op} cannot join what compare() gives"))
+            Err(Error::invalid(format!("{op} cannot join what compare() gives")))
         }
         AnyExpr::Metrics(metrics) => Ok(metrics),
         AnyExpr::Scalar(scalar) if !has_aggregate(&scalar) => match constant::value(&scalar) {
             Some(number @ (Literal::Int(_) | Literal::Float(_))) => Ok(MetricsExpr::Number(number)),
-            Some(duration) => {
-                Err(format!("{op} cannot join series and a duration: write {duration} as a number"))
-            }
-            None => Err(format!("{op} cannot join series and {scalar}: its value is not a finite number")),
+            Some(duration) => Err(Error::invalid(format!(
+                "{op} cannot join series and a duration: write {duration} as a number"
+            ))),
+            None => Err(Error::invalid(format!(
+                "{op} cannot join series and {scalar}: its value is not a finite number"
+            ))),
         },
-        other => Err(format!("{op} cannot join series and {}", other.name())),
+        other => Err(Error::invalid(format!("{op} cannot join series and {}", other.name()))),
     }
 }
 

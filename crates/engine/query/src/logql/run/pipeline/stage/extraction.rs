@@ -10,6 +10,7 @@ use crate::logql::parse::ast::Extraction;
 use crate::logql::reserved_labels::EXTRACTED_SUFFIX;
 use crate::logql::run::pipeline::labels::{Category, Name, OwnedName};
 use crate::logql::run::pipeline::row::Row;
+use base::Result;
 use model::fields::append_key;
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -45,7 +46,7 @@ struct JsonPath {
 }
 
 impl JsonPath {
-    fn parse(expression: &str) -> Result<Self, String> {
+    fn parse(expression: &str) -> Result<Self> {
         let mut head = parse_json_path(expression)?;
         let first = head.iter().position(|segment| *segment == Segment::Every).unwrap_or(head.len());
         let tail = head.split_off(first);
@@ -76,9 +77,9 @@ impl JsonExtractor {
     ///
     /// # Errors
     /// Loki's message for an invalid path.
-    pub fn compile(extractions: &[Extraction]) -> Result<Self, String> {
+    pub fn compile(extractions: &[Extraction]) -> Result<Self> {
         let label = |e: &Extraction| Ok(ExtractedLabel::new(&e.label, JsonPath::parse(&e.expression)?));
-        Ok(Self(extractions.iter().map(label).collect::<Result<_, String>>()?))
+        Ok(Self(extractions.iter().map(label).collect::<Result<_>>()?))
     }
 
     /// Names of the extracted fields, as in [`model::FieldProjection`]. `None` if a path has more than keys.
@@ -138,7 +139,7 @@ impl LogfmtExtractor {
     ///
     /// # Errors
     /// Loki's message for an invalid key.
-    pub fn compile(extractions: &[Extraction]) -> Result<Self, String> {
+    pub fn compile(extractions: &[Extraction]) -> Result<Self> {
         let mut labels: Vec<ExtractedLabel<String>> = Vec::new();
         for Extraction { label, expression } in extractions {
             let new = ExtractedLabel::new(label, parse_logfmt_key(expression)?);

@@ -6,6 +6,7 @@ use crate::logql::run::pipeline::labels::{Category, OwnedName};
 use crate::logql::run::pipeline::row::Row;
 use crate::logql::run::pipeline::scratch::Buffers;
 use crate::shared::go;
+use base::{Error, Result};
 use smallvec::SmallVec;
 use template::{Input, LOKI_FUNCTIONS, Template};
 
@@ -21,9 +22,9 @@ impl LineTemplate {
     ///
     /// # Errors
     /// `invalid line template: template: line:1: …`
-    pub fn compile(text: &str) -> Result<Self, String> {
+    pub fn compile(text: &str) -> Result<Self> {
         let template = Template::parse("line", text, LOKI_FUNCTIONS)
-            .map_err(|reason| format!("invalid line template: {reason}"))?;
+            .map_err(|reason| Error::invalid(format!("invalid line template: {reason}")))?;
         Ok(Self(template))
     }
 
@@ -67,7 +68,7 @@ fn execute_on(
     text: &[u8],
     ts_ns: i64,
     buffers: &mut Buffers,
-) -> Result<(), String> {
+) -> Result<()> {
     let line = go::decode_utf8(text);
     let input = Input { fields: labels, line: &line, ts_ns, clock: &buffers.clock };
     buffers.formatted.clear();
@@ -75,11 +76,11 @@ fn execute_on(
 }
 
 /// Sets the error of a template. Returns false if there is one.
-fn record_error(result: Result<(), String>, row: &mut Row<'_>) -> bool {
+fn record_error(result: Result<()>, row: &mut Row<'_>) -> bool {
     match result {
         Ok(()) => true,
         Err(details) => {
-            row.labels.set_error(TEMPLATE_ERROR, &details);
+            row.labels.set_error(TEMPLATE_ERROR, details.message());
             false
         }
     }
@@ -132,16 +133,18 @@ impl LabelTemplates {
     ///
     /// # Errors
     /// Loki's message for a repeated name, a reserved name, or an invalid template.
-    pub fn compile(formats: &[LabelFormat]) -> Result<Self, String> {
+    pub fn compile(formats: &[LabelFormat]) -> Result<Self> {
         let mut assignments = Vec::with_capacity(formats.len());
         let mut names: Vec<&str> = Vec::new();
         for format in formats {
             let (LabelFormat::Rename { to, .. } | LabelFormat::Template { to, .. }) = format;
             if to == ERROR_LABEL {
-                return Err(format!("{to} cannot be formatted"));
+                return Err(Error::invalid(format!("{to} cannot be formatted")));
             }
             if names.contains(&to.as_str()) {
-                return Err(format!("multiple label name '{to}' not allowed in a single format operation"));
+                return Err(Error::invalid(format!(
+                    "multiple label name '{to}' not allowed in a single format operation"
+                )));
             }
             names.push(to);
             assignments.push(match format {
@@ -149,8 +152,9 @@ impl LabelTemplates {
                     Assignment::Rename { to: OwnedName::new(to), from: OwnedName::new(from) }
                 }
                 LabelFormat::Template { to, template } => {
-                    let template = Template::parse("label", template, LOKI_FUNCTIONS)
-                        .map_err(|reason| format!("invalid template for label '{to}': {reason}"))?;
+                    let template = Template::parse("label", template, LOKI_FUNCTIONS).map_err(|reason| {
+                        Error::invalid(format!("invalid template for label '{to}': {reason}"))
+                    })?;
                     Assignment::Template { to: OwnedName::new(to), template }
                 }
             });

@@ -1,5 +1,6 @@
 //! Address filters such as `ip("10.0.0.0/8")`, which search a text for an address.
 
+use base::{Error, Result};
 use std::net::IpAddr;
 
 /// An address, a range of addresses or a network.
@@ -16,9 +17,10 @@ impl IpMatcher {
     ///
     /// # Errors
     /// Loki's message.
-    pub fn compile(text: &str) -> Result<Self, String> {
+    pub fn compile(text: &str) -> Result<Self> {
         let matcher = Self::single(text).or_else(|| Self::network(text)).or_else(|| Self::range(text));
-        matcher.ok_or_else(|| format!("ip: invalid pattern: {}", crate::shared::go::quote(text)))
+        matcher
+            .ok_or_else(|| Error::invalid(format!("ip: invalid pattern: {}", crate::shared::go::quote(text))))
     }
 
     fn single(text: &str) -> Option<Self> {

@@ -5,6 +5,7 @@ use crate::logql::parse::ast::{CompareOp, LabelFilter};
 use crate::logql::run::pipeline::labels::OwnedName;
 use crate::logql::run::pipeline::row::Row;
 use crate::shared::go;
+use base::Result;
 use model::{MatchOp, Matcher};
 
 /// Value of `__error__` for a label that is not the number, duration or byte size that a filter compares.
@@ -33,7 +34,7 @@ impl Condition {
     ///
     /// # Errors
     /// Loki's message for an invalid address pattern.
-    pub fn compile(filter: &LabelFilter) -> Result<Self, String> {
+    pub fn compile(filter: &LabelFilter) -> Result<Self> {
         let quantity = |name: &str, op, quantity| Self::Quantity(OwnedName::new(name), op, quantity);
         Ok(match filter {
             LabelFilter::And(left, right) => {
@@ -130,14 +131,14 @@ fn compare(row: &mut Row<'_>, name: &OwnedName, op: CompareOp, quantity: Quantit
     let Some(text) = row.get(name.get()) else { return false };
     compare_text(text, op, quantity).unwrap_or_else(|details| {
         if row.labels.error().is_none() {
-            row.labels.set_error(LABEL_FILTER_ERROR, &details);
+            row.labels.set_error(LABEL_FILTER_ERROR, details.message());
         }
         true
     })
 }
 
 /// Compares a text with a quantity. The error says why the text is none of that kind.
-fn compare_text(text: &str, op: CompareOp, quantity: Quantity) -> Result<bool, String> {
+fn compare_text(text: &str, op: CompareOp, quantity: Quantity) -> Result<bool> {
     match quantity {
         Quantity::Number(right) => go::parse_float(text).map(|left| compare_values(op, left, right)),
         Quantity::DurationNs(right) => go::parse_duration(text).map(|left| compare_values(op, left, right)),

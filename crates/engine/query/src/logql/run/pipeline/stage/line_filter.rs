@@ -4,6 +4,7 @@ use super::ip::IpMatcher;
 use super::pattern::PatternMatcher;
 use crate::logql::parse::ast::{LineFilter, LineOp, LineOperand};
 use crate::logql::plan::pushdown::needle;
+use base::{Error, Result};
 use model::Needle;
 
 /// A compiled line filter.
@@ -26,7 +27,7 @@ impl LineMatcher {
     ///
     /// # Errors
     /// Loki's message.
-    pub fn compile(filter: &LineFilter) -> Result<Self, String> {
+    pub fn compile(filter: &LineFilter) -> Result<Self> {
         let negated = matches!(filter.op, LineOp::NotContains | LineOp::NotRegex | LineOp::NotPattern);
         let any = filter.any.iter().map(|operand| compile_operand(filter.op, operand));
         Ok(Self { negated, any: any.collect::<Result<_, _>>()? })
@@ -43,12 +44,12 @@ impl LineMatcher {
     }
 }
 
-fn compile_operand(op: LineOp, operand: &LineOperand) -> Result<OperandMatcher, String> {
+fn compile_operand(op: LineOp, operand: &LineOperand) -> Result<OperandMatcher> {
     Ok(match (op, operand) {
         (LineOp::Contains | LineOp::NotContains, LineOperand::Ip(pattern)) => {
             OperandMatcher::Ip(IpMatcher::compile(pattern)?)
         }
-        (_, LineOperand::Ip(_)) => return Err("ip: invalid operation".to_owned()),
+        (_, LineOperand::Ip(_)) => return Err(Error::invalid("ip: invalid operation")),
         (LineOp::Pattern | LineOp::NotPattern, LineOperand::Text(text)) => {
             OperandMatcher::Pattern(PatternMatcher::compile(text)?)
         }

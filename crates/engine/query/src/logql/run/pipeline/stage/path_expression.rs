@@ -1,5 +1,7 @@
 //! Expressions in `| json a="x.y[0]"` and `| logfmt a="x"`, with Loki's error messages.
 
+use base::{Error, Result};
+
 /// Segment of a path in JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Segment {
@@ -27,14 +29,14 @@ enum Token {
 ///
 /// # Errors
 /// `cannot parse expression [a..b]: syntax error: unexpected DOT, expecting FIELD`.
-pub fn parse_json_path(expression: &str) -> Result<Vec<Segment>, String> {
+pub fn parse_json_path(expression: &str) -> Result<Vec<Segment>> {
     let mut tokenizer = Tokenizer::new(expression, Language::Json);
     let mut path = Vec::new();
     let result = parse_segments(&mut tokenizer, &mut path);
     finish(expression, result, tokenizer.error).map(|()| path)
 }
 
-fn parse_segments(tokenizer: &mut Tokenizer<'_>, path: &mut Vec<Segment>) -> Result<(), String> {
+fn parse_segments(tokenizer: &mut Tokenizer<'_>, path: &mut Vec<Segment>) -> Result<()> {
     loop {
         match tokenizer.next_token() {
             Token::Word(name) if path.is_empty() => path.push(Segment::Field(name.into())),
@@ -65,7 +67,7 @@ fn parse_segments(tokenizer: &mut Tokenizer<'_>, path: &mut Vec<Segment>) -> Res
 ///
 /// # Errors
 /// `cannot parse expression [a.b]: unexpected char .`
-pub fn parse_logfmt_key(expression: &str) -> Result<String, String> {
+pub fn parse_logfmt_key(expression: &str) -> Result<String> {
     let mut tokenizer = Tokenizer::new(expression, Language::Logfmt);
     let result = match tokenizer.next_token() {
         Token::Word(key) | Token::Quoted(key) => match tokenizer.next_token() {
@@ -78,13 +80,9 @@ pub fn parse_logfmt_key(expression: &str) -> Result<String, String> {
 }
 
 /// Completes the message of an error. Loki reports an error of the grammar rather than one of a character.
-fn finish<T>(
-    expression: &str,
-    result: Result<T, String>,
-    tokenizer_error: Option<String>,
-) -> Result<T, String> {
-    let result = result.and_then(|value| tokenizer_error.map_or(Ok(value), Err));
-    result.map_err(|reason| format!("cannot parse expression [{expression}]: {reason}"))
+fn finish<T>(expression: &str, result: Result<T>, tokenizer_error: Option<String>) -> Result<T> {
+    let result = result.and_then(|value| tokenizer_error.map_or(Ok(value), |text| Err(Error::invalid(text))));
+    result.map_err(|reason| Error::invalid(format!("cannot parse expression [{expression}]: {reason}")))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -94,7 +92,7 @@ enum Language {
 }
 
 impl Token {
-    fn syntax_error(&self, language: Language, expected: &str) -> String {
+    fn syntax_error(&self, language: Language, expected: &str) -> Error {
         let name = match self {
             Self::Dot => "DOT",
             Self::Star => "STAR",
@@ -107,8 +105,8 @@ impl Token {
             Self::End => "$end",
         };
         match expected {
-            "" => format!("syntax error: unexpected {name}"),
-            _ => format!("syntax error: unexpected {name}, expecting {expected}"),
+            "" => Error::invalid(format!("syntax error: unexpected {name}")),
+            _ => Error::invalid(format!("syntax error: unexpected {name}, expecting {expected}")),
         }
     }
 }

@@ -5,6 +5,7 @@ use crate::logql::parse::capture;
 use crate::logql::parse::capture::{check_pattern, check_pattern_filter};
 use crate::logql::run::pipeline::labels::Name;
 use crate::logql::run::pipeline::row::{ParserAction, Row};
+use base::Result;
 use memchr::memmem::Finder;
 use model::fields::PatternPiece;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ impl PatternParser {
     ///
     /// # Errors
     /// Loki's message.
-    pub fn compile(pattern: &str) -> Result<Self, String> {
+    pub fn compile(pattern: &str) -> Result<Self> {
         check_pattern(pattern)?;
         Ok(Self { pieces: compile(pattern) })
     }
@@ -99,7 +100,7 @@ impl PatternMatcher {
     ///
     /// # Errors
     /// Loki's message.
-    pub fn compile(pattern: &str) -> Result<Self, String> {
+    pub fn compile(pattern: &str) -> Result<Self> {
         check_pattern_filter(pattern)?;
         Ok(Self { pieces: compile(pattern) })
     }

@@ -3,6 +3,7 @@
 use super::sanitize::sanitize_name;
 use crate::logql::parse::capture::check_regexp;
 use crate::logql::run::pipeline::row::{ParserAction, Row};
+use base::Result;
 use model::fields::RegexpPiece;
 use model::go_regex::GoRegex;
 use std::sync::Arc;
@@ -20,9 +21,9 @@ impl RegexpParser {
     ///
     /// # Errors
     /// Loki's message.
-    pub fn compile(expression: &str) -> Result<Self, String> {
+    pub fn compile(expression: &str) -> Result<Self> {
         check_regexp(expression)?;
-        let regex = GoRegex::new(expression).map_err(|error| error.to_string())?;
+        let regex = GoRegex::new(expression)?;
         let named =
             regex.group_names().iter().enumerate().filter_map(|(at, name)| Some((at, name.as_deref()?)));
         let groups = named.map(|(at, name)| (at, sanitize_name(name, &mut String::new()).into())).collect();
