@@ -45,7 +45,7 @@ pub use rows::{
     BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, filter_rows, filter_spans,
     is_well_formed, merge, sort, sort_rows, span_columns,
 };
-pub use sample::thin_out;
+pub use sample::downsample;
 pub use scan_request::ScanRequest;
 pub use sealed::{SealedPage, seal, seal_as};
 pub use section::{Section, Tag};

@@ -5,6 +5,7 @@
 //! heads of the runs before it, which take a few bytes each.
 
 mod clocks;
+mod downsample;
 mod encode;
 mod float_runs;
 mod floats;
@@ -12,12 +13,11 @@ mod integers;
 mod kinds;
 mod read;
 mod scale;
-mod thin;
 
+pub use downsample::downsample;
 pub use encode::encode;
 pub use float_runs::read_floats;
 pub use read::{Reader, decode_times};
-pub use thin::thin_out;
 
 use crate::section::Tag;
 

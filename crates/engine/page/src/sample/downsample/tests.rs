@@ -20,7 +20,7 @@ fn thinned(name: &str, samples: &[(i64, f64)]) -> Vec<(i64, f64)> {
         metadata: LabelsRef::EMPTY,
     });
     let labels = Labels::from_pairs([("__name__", name)]);
-    match thin_out(labels.as_ref(), &RowColumns::from_rows(rows), INTERVAL_NS) {
+    match downsample(labels.as_ref(), &RowColumns::from_rows(rows), INTERVAL_NS) {
         None => samples.to_vec(),
         Some(rows) => {
             rows.rows().map(|row| (row.ts_ns / SECOND_NS, decode_float(row.body).unwrap())).collect()
