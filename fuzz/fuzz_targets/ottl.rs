@@ -2,7 +2,7 @@
 #![no_main]
 
 use processor::data::{EVENT, Kind, LOG, METRIC, POINTS, RESOURCE, Record, SCOPE, SPAN};
-use processor::ottl::{Condition, Context, Scene, Statement, named_contexts};
+use processor::ottl::{Condition, Context, EvalContext, Statement, named_contexts};
 use wire::otlp::value::{AnyValue, KeyValue};
 
 const CONTEXTS: [(Context, Option<&Kind>, Option<&Kind>); 7] = [
@@ -37,17 +37,17 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
         let condition = Condition::parse(text, context);
         let (mut resource, mut scope) = (record(&RESOURCE), record(&SCOPE));
         let (mut item, mut inner) = (item.map(record), inner.map(record));
-        let mut scene = Scene {
+        let mut ctx = EvalContext {
             scope: Some(&mut scope),
             item: item.as_mut(),
             inner: inner.as_mut(),
-            ..Scene::new(&mut resource, 1_741_640_402_317_558_270)
+            ..EvalContext::new(&mut resource, 1_741_640_402_317_558_270)
         };
         if let Ok(statement) = &statement {
-            let _ = statement.run(&mut scene);
+            let _ = statement.run(&mut ctx);
         }
         if let Ok(condition) = &condition {
-            let _ = condition.holds(&mut scene);
+            let _ = condition.holds(&mut ctx);
         }
     }
 });

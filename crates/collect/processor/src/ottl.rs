@@ -6,17 +6,17 @@
 
 mod call;
 mod compare;
+mod eval_context;
 mod functions;
 mod lex;
 mod parse;
 mod path;
-mod scene;
 mod value;
 
+pub use eval_context::{EvalContext, body};
 pub use functions::{md5, sha1, sha256};
 pub use parse::{Condition, Statement, named_contexts};
 pub use path::{Context, constant};
-pub use scene::{Scene, body};
 pub use value::Value;
 
 use crate::data::Record;

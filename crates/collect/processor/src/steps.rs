@@ -16,6 +16,7 @@ mod transform;
 mod walk;
 
 use crate::data::Telemetry;
+use base::{Error, Result};
 pub use group::grouped;
 use serde_json::Value;
 use settings::Settings;
@@ -26,7 +27,7 @@ pub trait Processor: Send + Sync + std::fmt::Debug {
     ///
     /// # Errors
     /// The reason for which all of it goes no further.
-    fn process<'a>(&'a self, data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>, String>;
+    fn process<'a>(&'a self, data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>>;
 }
 
 /// Names of the processors that work on single requests. [`tail`] needs whole traces.
@@ -46,7 +47,7 @@ pub const NAMES: &[&str] = &[
 ///
 /// # Errors
 /// An unknown name, and settings that it does not have.
-pub fn parse(name: &str, settings: &Value, pods: &pods::PodTable) -> Result<Box<dyn Processor>, String> {
+pub fn parse(name: &str, settings: &Value, pods: &pods::PodTable) -> Result<Box<dyn Processor>> {
     let settings = &mut Settings::new(settings)?;
     let processor: Box<dyn Processor> = match name {
         "attributes" => Box::new(attributes::Attributes::of_items(settings)?),
@@ -58,7 +59,12 @@ pub fn parse(name: &str, settings: &Value, pods: &pods::PodTable) -> Result<Box<
         "redaction" => Box::new(redaction::Redaction::new(settings)?),
         "resourcedetection" => Box::new(detection::Detection::new(settings)?),
         "transform" => Box::new(transform::Transform::new(settings)?),
-        other => return Err(format!("there is no processor {other:?}; there are {}", NAMES.join(", "))),
+        other => {
+            return Err(Error::invalid(format!(
+                "there is no processor {other:?}; there are {}",
+                NAMES.join(", ")
+            )));
+        }
     };
     settings.finish()?;
     Ok(processor)

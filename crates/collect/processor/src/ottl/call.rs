@@ -1,10 +1,11 @@
 //! Expressions, and calls of functions with their arguments.
 
 use super::compare::{self, Operator};
+use super::eval_context::{EvalContext, in_value};
 use super::functions::Grok;
 use super::path::{Access, Path};
-use super::scene::{Scene, in_value};
 use super::value::{NIL, Value, lossy};
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::borrow::Cow;
 use wire::otlp::value::{AnyValue, KeyValue};
@@ -38,7 +39,7 @@ pub struct Function {
     pub run: Run,
 }
 
-pub type Run = for<'c, 'a> fn(&'a Call, &mut Scene<'c, 'a>) -> Result<Value<'a>, String>;
+pub type Run = for<'c, 'a> fn(&'a Call, &mut EvalContext<'c, 'a>) -> Result<Value<'a>>;
 
 /// A call of a function.
 #[derive(Clone, Debug)]
@@ -66,37 +67,37 @@ impl Expression {
     ///
     /// # Errors
     /// A wrong type somewhere, or a text that cannot be read.
-    pub fn run<'a>(&'a self, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
+    pub fn run<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
         Ok(match self {
             Self::Literal(value) => Value::Any(borrowed(value)),
-            Self::Path(path) => scene.get(path)?,
-            Self::Call(call) => (call.function.run)(call, scene)?,
+            Self::Path(path) => ctx.get(path)?,
+            Self::Call(call) => (call.function.run)(call, ctx)?,
             Self::List(items) => {
                 let items: Result<Vec<_>, _> =
-                    items.iter().map(|item| item.run(scene).map(Value::into_any)).collect();
+                    items.iter().map(|item| item.run(ctx).map(Value::into_any)).collect();
                 Value::Any(AnyValue::Array(items?))
             }
             Self::Map(entries) => {
-                let entries: Result<Vec<_>, String> = entries
+                let entries: Result<Vec<_>> = entries
                     .iter()
                     .map(|(key, value)| {
-                        Ok(KeyValue { key: key.as_bytes().into(), value: value.run(scene)?.into_any() })
+                        Ok(KeyValue { key: key.as_bytes().into(), value: value.run(ctx)?.into_any() })
                     })
                     .collect();
                 Value::Any(AnyValue::Map(entries?))
             }
             Self::Operation(operator, sides) => {
-                compare::apply(*operator, &sides.0.run(scene)?, &sides.1.run(scene)?)?
+                compare::apply(*operator, &sides.0.run(ctx)?, &sides.1.run(ctx)?)?
             }
-            Self::And(parts) => Value::bool(!any(parts, false, scene)?),
-            Self::Or(parts) => Value::bool(any(parts, true, scene)?),
-            Self::Not(inner) => Value::bool(!inner.is_true(scene)?),
+            Self::And(parts) => Value::bool(!any(parts, false, ctx)?),
+            Self::Or(parts) => Value::bool(any(parts, true, ctx)?),
+            Self::Not(inner) => Value::bool(!inner.is_true(ctx)?),
             Self::Part(value, keys) => {
-                let value = value.run(scene)?.into_any();
-                let keys: Result<Vec<_>, _> = keys.iter().map(|key| key.run(scene)).collect();
+                let value = value.run(ctx)?.into_any();
+                let keys: Result<Vec<_>, _> = keys.iter().map(|key| key.run(ctx)).collect();
                 Value::Any(in_value(&value, &keys?)?)
             }
-            Self::Variable(at) => scene.variables.get(*at).cloned().unwrap_or(NIL),
+            Self::Variable(at) => ctx.variables.get(*at).cloned().unwrap_or(NIL),
         })
     }
 
@@ -104,18 +105,18 @@ impl Expression {
     ///
     /// # Errors
     /// The errors of [`Expression::run`], and a value that is no truth value.
-    pub fn is_true<'a>(&'a self, scene: &mut Scene<'_, 'a>) -> Result<bool, String> {
-        match self.run(scene)? {
+    pub fn is_true<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
+        match self.run(ctx)? {
             Value::Any(AnyValue::Bool(value)) => Ok(value),
-            other => Err(format!("a condition is {}", other.type_name())),
+            other => Err(Error::invalid(format!("a condition is {}", other.type_name()))),
         }
     }
 }
 
 /// Whether one of `parts` has the truth value `wanted`. Those behind it are not evaluated.
-fn any<'a>(parts: &'a [Expression], wanted: bool, scene: &mut Scene<'_, 'a>) -> Result<bool, String> {
+fn any<'a>(parts: &'a [Expression], wanted: bool, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
     for part in parts {
-        if part.is_true(scene)? == wanted {
+        if part.is_true(ctx)? == wanted {
             return Ok(true);
         }
     }
@@ -133,18 +134,22 @@ fn borrowed<'a>(value: &'a AnyValue<'static>) -> AnyValue<'a> {
 
 impl Call {
     /// The value of the argument at `at`; nil if it is missing.
-    pub fn value<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
+    pub fn value<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
         match self.arguments.get(at) {
-            Some(Argument::Value(value)) => value.run(scene),
+            Some(Argument::Value(value)) => value.run(ctx),
             _ => Ok(NIL),
         }
     }
 
     /// The argument at `at`, which must be a text.
-    pub fn text<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<Cow<'a, str>, String> {
-        match self.value(at, scene)? {
+    pub fn text<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<Cow<'a, str>> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::String(text)) => Ok(lossy(text)),
-            other => Err(format!("{}: a text is needed, not {}", self.function.name, other.type_name())),
+            other => Err(Error::invalid(format!(
+                "{}: a text is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
@@ -153,54 +158,70 @@ impl Call {
         &'a self,
         at: usize,
         default: &'static str,
-        scene: &mut Scene<'_, 'a>,
-    ) -> Result<Cow<'a, str>, String> {
-        if self.has(at) { self.text(at, scene) } else { Ok(Cow::Borrowed(default)) }
+        ctx: &mut EvalContext<'_, 'a>,
+    ) -> Result<Cow<'a, str>> {
+        if self.has(at) { self.text(at, ctx) } else { Ok(Cow::Borrowed(default)) }
     }
 
     /// The argument at `at`, which must be a whole number.
-    pub fn int<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<i64, String> {
-        match self.value(at, scene)? {
+    pub fn int<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<i64> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::Int(number)) => Ok(number),
-            other => {
-                Err(format!("{}: a whole number is needed, not {}", self.function.name, other.type_name()))
-            }
+            other => Err(Error::invalid(format!(
+                "{}: a whole number is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
     /// The argument at `at`, which must be a number.
-    pub fn float<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<f64, String> {
-        match self.value(at, scene)? {
+    pub fn float<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<f64> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::Int(number)) => Ok(number as f64),
             Value::Any(AnyValue::Double(number)) => Ok(number),
-            other => Err(format!("{}: a number is needed, not {}", self.function.name, other.type_name())),
+            other => Err(Error::invalid(format!(
+                "{}: a number is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
     /// The argument at `at`, which is false if it is missing.
-    pub fn flag<'a>(&'a self, at: usize, default: bool, scene: &mut Scene<'_, 'a>) -> Result<bool, String> {
-        match self.value(at, scene)? {
+    pub fn flag<'a>(&'a self, at: usize, default: bool, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::Bool(value)) => Ok(value),
             Value::Any(AnyValue::Empty) => Ok(default),
-            other => {
-                Err(format!("{}: true or false is needed, not {}", self.function.name, other.type_name()))
-            }
+            other => Err(Error::invalid(format!(
+                "{}: true or false is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
     /// The argument at `at`, which must be a list.
-    pub fn list<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<Vec<AnyValue<'a>>, String> {
-        match self.value(at, scene)? {
+    pub fn list<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<Vec<AnyValue<'a>>> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::Array(items)) => Ok(items),
-            other => Err(format!("{}: a list is needed, not {}", self.function.name, other.type_name())),
+            other => Err(Error::invalid(format!(
+                "{}: a list is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
     /// The argument at `at`, which must be a map.
-    pub fn map<'a>(&'a self, at: usize, scene: &mut Scene<'_, 'a>) -> Result<Vec<KeyValue<'a>>, String> {
-        match self.value(at, scene)? {
+    pub fn map<'a>(&'a self, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<Vec<KeyValue<'a>>> {
+        match self.value(at, ctx)? {
             Value::Any(AnyValue::Map(pairs)) => Ok(pairs),
-            other => Err(format!("{}: a map is needed, not {}", self.function.name, other.type_name())),
+            other => Err(Error::invalid(format!(
+                "{}: a map is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         }
     }
 
@@ -210,25 +231,25 @@ impl Call {
     }
 
     /// The regular expression at `at`. Arguments of this kind are checked when the statement is read.
-    pub fn regex(&self, at: usize) -> Result<&GoRegex, String> {
+    pub fn regex(&self, at: usize) -> Result<&GoRegex> {
         match self.arguments.get(at) {
             Some(Argument::Regex(regex)) => Ok(regex),
-            _ => Err(format!("{}: a regular expression is missing", self.function.name)),
+            _ => Err(Error::invalid(format!("{}: a regular expression is missing", self.function.name))),
         }
     }
 
     /// Changes the field that the first argument names.
     pub fn change<'a>(
         &'a self,
-        scene: &mut Scene<'_, 'a>,
-        change: impl FnOnce(Value<'a>, &mut Scene<'_, 'a>) -> Result<Option<Value<'a>>, String>,
-    ) -> Result<Value<'a>, String> {
+        ctx: &mut EvalContext<'_, 'a>,
+        change: impl FnOnce(Value<'a>, &mut EvalContext<'_, 'a>) -> Result<Option<Value<'a>>>,
+    ) -> Result<Value<'a>> {
         let Some(Argument::Value(Expression::Path(path))) = self.arguments.first() else {
-            return Err(format!("{}: the first argument is no field", self.function.name));
+            return Err(Error::invalid(format!("{}: the first argument is no field", self.function.name)));
         };
-        let old = scene.get(path)?;
-        if let Some(new) = change(old, scene)? {
-            scene.set(path, new)?;
+        let old = ctx.get(path)?;
+        if let Some(new) = change(old, ctx)? {
+            ctx.set(path, new)?;
         }
         Ok(NIL)
     }
@@ -236,20 +257,20 @@ impl Call {
     /// Removes the keys for which `is_kept` is false from the map that the first argument names. Attributes are not copied for it.
     pub fn retain_keys<'a>(
         &'a self,
-        scene: &mut Scene<'_, 'a>,
+        ctx: &mut EvalContext<'_, 'a>,
         is_kept: impl Fn(&[u8]) -> bool,
-    ) -> Result<Value<'a>, String> {
+    ) -> Result<Value<'a>> {
         if let Some(Argument::Value(Expression::Path(path))) = self.arguments.first()
             && path.access == Access::Attributes
             && path.keys.is_empty()
         {
-            let record = scene.record(path.place)?;
+            let record = ctx.record(path.place)?;
             if !record.attributes().iter().all(|pair| is_kept(&pair.key)) {
                 record.attributes_mut().retain(|pair| is_kept(&pair.key));
             }
             return Ok(NIL);
         }
-        self.change_map(scene, |map, _| {
+        self.change_map(ctx, |map, _| {
             let before = map.len();
             map.retain(|pair| is_kept(&pair.key));
             Ok(map.len() < before)
@@ -259,15 +280,19 @@ impl Call {
     /// Changes the map that the first argument names. Nothing happens if there is none. Returns whether `change` has changed it.
     pub fn change_map<'a>(
         &'a self,
-        scene: &mut Scene<'_, 'a>,
-        change: impl FnOnce(&mut Vec<KeyValue<'a>>, &mut Scene<'_, 'a>) -> Result<bool, String>,
-    ) -> Result<Value<'a>, String> {
-        self.change(scene, |old, scene| match old {
+        ctx: &mut EvalContext<'_, 'a>,
+        change: impl FnOnce(&mut Vec<KeyValue<'a>>, &mut EvalContext<'_, 'a>) -> Result<bool>,
+    ) -> Result<Value<'a>> {
+        self.change(ctx, |old, ctx| match old {
             Value::Any(AnyValue::Map(mut pairs)) => {
-                let has_changed = change(&mut pairs, scene)?;
+                let has_changed = change(&mut pairs, ctx)?;
                 Ok(has_changed.then_some(Value::Any(AnyValue::Map(pairs))))
             }
-            other => Err(format!("{}: a map is needed, not {}", self.function.name, other.type_name())),
+            other => Err(Error::invalid(format!(
+                "{}: a map is needed, not {}",
+                self.function.name,
+                other.type_name()
+            ))),
         })
     }
 
@@ -276,14 +301,14 @@ impl Call {
         &'a self,
         at: usize,
         parameters: impl IntoIterator<Item = Value<'a>>,
-        scene: &mut Scene<'_, 'a>,
-    ) -> Result<Value<'a>, String> {
+        ctx: &mut EvalContext<'_, 'a>,
+    ) -> Result<Value<'a>> {
         let Some(Argument::Lambda(first, body)) = self.arguments.get(at) else {
-            return Err(format!("{}: a function is missing", self.function.name));
+            return Err(Error::invalid(format!("{}: a function is missing", self.function.name)));
         };
-        scene.variables.truncate(*first);
-        scene.variables.resize(*first, NIL);
-        scene.variables.extend(parameters);
-        body.run(scene)
+        ctx.variables.truncate(*first);
+        ctx.variables.resize(*first, NIL);
+        ctx.variables.extend(parameters);
+        body.run(ctx)
     }
 }

@@ -1,6 +1,7 @@
 //! Comparisons and arithmetic.
 
 use super::value::Value;
+use base::{Error, Result};
 use std::cmp::Ordering;
 use wire::otlp::value::AnyValue;
 
@@ -37,7 +38,7 @@ pub const OPERATORS: &[(&str, Operator)] = &[
 ///
 /// # Errors
 /// Arithmetic with types that it does not have.
-pub fn apply<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Result<Value<'a>, String> {
+pub fn apply<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Result<Value<'a>> {
     let order = || order(left, right);
     Ok(Value::bool(match operator {
         Operator::Equal => is_equal(left, right),
@@ -75,7 +76,7 @@ pub fn order(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
     }
 }
 
-fn calculate<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Result<Value<'a>, String> {
+fn calculate<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Result<Value<'a>> {
     use AnyValue::{Double, Int};
     let is_sum = operator == Operator::Add;
     let add =
@@ -84,13 +85,13 @@ fn calculate<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Res
     Ok(match (left, right) {
         (Value::Any(Int(left)), Value::Any(Int(right))) => Value::int(match operator {
             Operator::Multiply => left.wrapping_mul(*right),
-            Operator::Divide if *right == 0 => return Err("division by zero".to_owned()),
+            Operator::Divide if *right == 0 => return Err(Error::invalid("division by zero")),
             Operator::Divide => left.wrapping_div(*right),
             _ => add(*left, *right),
         }),
         (Value::Any(Double(left)), Value::Any(Double(right))) => Value::float(match operator {
             Operator::Multiply => left * right,
-            Operator::Divide if *right == 0.0 => return Err("division by zero".to_owned()),
+            Operator::Divide if *right == 0.0 => return Err(Error::invalid("division by zero")),
             Operator::Divide => left / right,
             Operator::Add => left + right,
             _ => left - right,
@@ -102,7 +103,11 @@ fn calculate<'a>(operator: Operator, left: &Value<'a>, right: &Value<'a>) -> Res
         (Value::Duration(duration), Value::Time(time)) if is_sum => Value::Time(time.wrapping_add(*duration)),
         (Value::Duration(left), Value::Duration(right)) if is_addition => Value::Duration(add(*left, *right)),
         _ => {
-            return Err(format!("cannot calculate with {} and {}", left.type_name(), right.type_name()));
+            return Err(Error::invalid(format!(
+                "cannot calculate with {} and {}",
+                left.type_name(),
+                right.type_name()
+            )));
         }
     })
 }

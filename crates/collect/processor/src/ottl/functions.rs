@@ -20,6 +20,7 @@ pub use texts::glob_as_regex;
 
 use super::call::{Function, Run};
 use super::path::Context;
+use base::{Error, Result};
 
 const fn function(name: &'static str, parameters: &'static str, run: Run) -> Function {
     Function { name, parameters, run }
@@ -29,7 +30,7 @@ const fn function(name: &'static str, parameters: &'static str, run: Run) -> Fun
 ///
 /// # Errors
 /// A function that does not exist, or not for these records.
-pub fn editor(name: &str, context: Context) -> Result<&'static Function, String> {
+pub fn editor(name: &str, context: Context) -> Result<&'static Function> {
     let own: &[Function] = match context {
         Context::Metric => metrics::FUNCTIONS,
         Context::DataPoint => metrics::OF_POINTS,
@@ -38,9 +39,9 @@ pub fn editor(name: &str, context: Context) -> Result<&'static Function, String>
     };
     find(&[editors::FUNCTIONS, own], name).ok_or_else(|| {
         match find(&[metrics::FUNCTIONS, spans::EDITORS], name) {
-            Some(_) => {
-                format!("{name} does not exist in the context {context:?}; put it into a group of its own")
-            }
+            Some(_) => Error::invalid(format!(
+                "{name} does not exist in the context {context:?}; put it into a group of its own"
+            )),
             None => missing(name),
         }
     })
@@ -70,6 +71,6 @@ fn find(tables: &[&'static [Function]], name: &str) -> Option<&'static Function>
 }
 
 /// The error for a function that does not exist, or not here.
-pub fn missing(name: &str) -> String {
-    format!("the agent does not have the function {name:?}")
+pub fn missing(name: &str) -> Error {
+    Error::invalid(format!("the agent does not have the function {name:?}"))
 }

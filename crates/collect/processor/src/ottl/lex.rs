@@ -1,5 +1,6 @@
 //! Words and marks of a statement.
 
+use base::{Error, Result};
 use template::go;
 
 /// A word or mark.
@@ -26,7 +27,7 @@ const MARKS: &[&str] = &[
 ///
 /// # Errors
 /// The place that cannot be read.
-pub fn tokens(text: &str) -> Result<Vec<Token>, String> {
+pub fn tokens(text: &str) -> Result<Vec<Token>> {
     let (mut found, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let (token, length) = token(rest)?;
@@ -37,7 +38,7 @@ pub fn tokens(text: &str) -> Result<Vec<Token>, String> {
     Ok(found)
 }
 
-fn token(text: &str) -> Result<(Token, usize), String> {
+fn token(text: &str) -> Result<(Token, usize)> {
     let first = text.as_bytes()[0];
     if first == b'"' {
         let mut escaped = false;
@@ -46,7 +47,7 @@ fn token(text: &str) -> Result<(Token, usize), String> {
             escaped = byte == b'\\' && !escaped;
             is_end
         });
-        let end = end.ok_or_else(|| format!("a text has no end: {text}"))?;
+        let end = end.ok_or_else(|| Error::invalid(format!("a text has no end: {text}")))?;
         let body = &text[1..=end];
         // A sequence that is no escape, such as `\w`, is meant for a regular expression.
         let plain = go::unescape(body, '"').unwrap_or_else(|| body.replace("\\\"", "\""));
@@ -55,7 +56,8 @@ fn token(text: &str) -> Result<(Token, usize), String> {
     if let Some(digits) = text.strip_prefix("0x") {
         let length = digits.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(digits.len());
         let bytes = base::hex::decode(&digits.as_bytes()[..length]);
-        let bytes = bytes.ok_or_else(|| format!("{:?} is no list of bytes", &text[..length + 2]))?;
+        let bytes =
+            bytes.ok_or_else(|| Error::invalid(format!("{:?} is no list of bytes", &text[..length + 2])))?;
         return Ok((Token::Bytes(bytes), length + 2));
     }
     let is_fraction = first == b'.' && text.as_bytes().get(1).is_some_and(u8::is_ascii_digit);
@@ -66,12 +68,13 @@ fn token(text: &str) -> Result<(Token, usize), String> {
             true => number.parse().ok().map(Token::Float),
             false => number.parse().ok().map(Token::Int),
         };
-        return Ok((token.ok_or_else(|| format!("{number:?} is no number"))?, length));
+        return Ok((token.ok_or_else(|| Error::invalid(format!("{number:?} is no number")))?, length));
     }
     if first.is_ascii_alphabetic() || first == b'_' {
         let length = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
         return Ok((Token::Name(text[..length].to_owned()), length));
     }
     let mark = MARKS.iter().find(|mark| text.starts_with(**mark));
-    mark.map(|mark| (Token::Mark(mark), mark.len())).ok_or_else(|| format!("unexpected {text:?}"))
+    mark.map(|mark| (Token::Mark(mark), mark.len()))
+        .ok_or_else(|| Error::invalid(format!("unexpected {text:?}")))
 }

@@ -2,10 +2,11 @@
 
 use super::call::{Argument, Call, Expression, Function};
 use super::compare::OPERATORS;
+use super::eval_context::EvalContext;
 use super::functions;
 use super::lex::{Token, tokens};
 use super::path::{Context, Path, constant};
-use super::scene::Scene;
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use wire::otlp::value::AnyValue;
 
@@ -34,10 +35,12 @@ impl Statement {
     ///
     /// # Errors
     /// The statement and its fault: a function or field that does not exist, or that this program does not have.
-    pub fn parse(text: &str, context: Context) -> Result<Self, String> {
+    pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;
-            let Token::Name(name) = parser.next() else { return Err("a function is expected".to_owned()) };
+            let Token::Name(name) = parser.next() else {
+                return Err(Error::invalid("a function is expected"));
+            };
             let function = functions::editor(&name, context)?;
             parser.expect("(")?;
             let call = parser.call(function)?;
@@ -45,23 +48,23 @@ impl Statement {
             parser.end()?;
             Ok(Self { text: text.to_owned(), call, condition })
         };
-        parse().map_err(|error: String| format!("{text:?}: {error}"))
+        parse().map_err(|error: Error| Error::invalid(format!("{text:?}: {error}")))
     }
 
     /// Runs the statement on a record.
     ///
     /// # Errors
     /// The statement and the reason for which it has no effect.
-    pub fn run<'a>(&'a self, scene: &mut Scene<'_, 'a>) -> Result<(), String> {
+    pub fn run<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<()> {
         let mut run = || {
             if let Some(condition) = &self.condition
-                && !condition.is_true(scene)?
+                && !condition.is_true(ctx)?
             {
                 return Ok(());
             }
-            (self.call.function.run)(&self.call, scene).map(drop)
+            (self.call.function.run)(&self.call, ctx).map(drop)
         };
-        run().map_err(|error: String| format!("{:?}: {error}", self.text))
+        run().map_err(|error: Error| Error::invalid(format!("{:?}: {error}", self.text)))
     }
 
     /// Name of the function.
@@ -75,22 +78,22 @@ impl Condition {
     ///
     /// # Errors
     /// The condition and its fault.
-    pub fn parse(text: &str, context: Context) -> Result<Self, String> {
+    pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;
             let expression = parser.expression()?;
             parser.end()?;
             Ok(Self { text: text.to_owned(), expression })
         };
-        parse().map_err(|error: String| format!("{text:?}: {error}"))
+        parse().map_err(|error: Error| Error::invalid(format!("{text:?}: {error}")))
     }
 
     /// Whether the condition holds for a record.
     ///
     /// # Errors
     /// The condition and the reason for which it has no result.
-    pub fn holds<'a>(&'a self, scene: &mut Scene<'_, 'a>) -> Result<bool, String> {
-        self.expression.is_true(scene).map_err(|error| format!("{:?}: {error}", self.text))
+    pub fn holds<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
+        self.expression.is_true(ctx).map_err(|error| Error::invalid(format!("{:?}: {error}", self.text)))
     }
 }
 
@@ -118,7 +121,7 @@ struct Parser {
 }
 
 impl Parser {
-    fn new(text: &str, context: Context) -> Result<Self, String> {
+    fn new(text: &str, context: Context) -> Result<Self> {
         Ok(Self { tokens: tokens(text)?, at: 0, context, depth: 0, variables: Vec::new() })
     }
 
@@ -144,18 +147,22 @@ impl Parser {
         is_next
     }
 
-    fn expect(&mut self, mark: &str) -> Result<(), String> {
-        if self.take(mark) { Ok(()) } else { Err(format!("{mark:?} is expected, not {:?}", self.peek())) }
-    }
-
-    fn end(&self) -> Result<(), String> {
-        match self.peek() {
-            Token::End => Ok(()),
-            other => Err(format!("unexpected {other:?}")),
+    fn expect(&mut self, mark: &str) -> Result<()> {
+        if self.take(mark) {
+            Ok(())
+        } else {
+            Err(Error::invalid(format!("{mark:?} is expected, not {:?}", self.peek())))
         }
     }
 
-    fn expression(&mut self) -> Result<Expression, String> {
+    fn end(&self) -> Result<()> {
+        match self.peek() {
+            Token::End => Ok(()),
+            other => Err(Error::invalid(format!("unexpected {other:?}"))),
+        }
+    }
+
+    fn expression(&mut self) -> Result<Expression> {
         let mut parts = vec![self.conjunction()?];
         while self.take_name("or") {
             parts.push(self.conjunction()?);
@@ -163,7 +170,7 @@ impl Parser {
         Ok(if parts.len() == 1 { parts.remove(0) } else { Expression::Or(parts) })
     }
 
-    fn conjunction(&mut self) -> Result<Expression, String> {
+    fn conjunction(&mut self) -> Result<Expression> {
         let mut parts = vec![self.negation()?];
         while self.take_name("and") {
             parts.push(self.negation()?);
@@ -172,17 +179,17 @@ impl Parser {
     }
 
     /// Everything that can be nested goes through this.
-    fn negation(&mut self) -> Result<Expression, String> {
+    fn negation(&mut self) -> Result<Expression> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(format!("more than {DEPTH_MAX} expressions are nested"));
+            return Err(Error::invalid(format!("more than {DEPTH_MAX} expressions are nested")));
         }
         let negation = self.comparison();
         self.depth -= 1;
         negation
     }
 
-    fn comparison(&mut self) -> Result<Expression, String> {
+    fn comparison(&mut self) -> Result<Expression> {
         if self.take_name("not") {
             return Ok(Expression::Not(Box::new(self.negation()?)));
         }
@@ -197,7 +204,7 @@ impl Parser {
     }
 
     /// Sums, or products within them.
-    fn operation(&mut self, marks: &[&str]) -> Result<Expression, String> {
+    fn operation(&mut self, marks: &[&str]) -> Result<Expression> {
         let is_sum = marks.contains(&"+");
         let operand = |parser: &mut Self| if is_sum { parser.operation(&["*", "/"]) } else { parser.value() };
         let (mut left, mut count) = (operand(self)?, 0);
@@ -205,7 +212,9 @@ impl Parser {
             // Each of them makes the tree deeper.
             count += 1;
             if count > OPERATIONS_MAX {
-                return Err(format!("more than {OPERATIONS_MAX} operations stand one after the other"));
+                return Err(Error::invalid(format!(
+                    "more than {OPERATIONS_MAX} operations stand one after the other"
+                )));
             }
             let operator = OPERATORS.iter().find(|(other, _)| other == mark).map(|(_, operator)| *operator);
             let Some(operator) = operator else { break };
@@ -214,7 +223,7 @@ impl Parser {
         Ok(left)
     }
 
-    fn value(&mut self) -> Result<Expression, String> {
+    fn value(&mut self) -> Result<Expression> {
         let literal = |value| Ok(Expression::Literal(value));
         match self.next() {
             Token::Text(text) => literal(AnyValue::String(text.into_bytes().into())),
@@ -226,7 +235,7 @@ impl Parser {
                 (Token::Float(number), "-") => literal(AnyValue::Double(-number)),
                 (Token::Int(number), _) => literal(AnyValue::Int(number)),
                 (Token::Float(number), _) => literal(AnyValue::Double(number)),
-                (other, _) => Err(format!("a number is expected, not {other:?}")),
+                (other, _) => Err(Error::invalid(format!("a number is expected, not {other:?}"))),
             },
             Token::Mark("(") => {
                 let inner = self.expression()?;
@@ -249,16 +258,16 @@ impl Parser {
                     None => self.path(name),
                 },
             },
-            other => Err(format!("a value is expected, not {other:?}")),
+            other => Err(Error::invalid(format!("a value is expected, not {other:?}"))),
         }
     }
 
-    fn part(&mut self, value: Expression) -> Result<Expression, String> {
+    fn part(&mut self, value: Expression) -> Result<Expression> {
         let keys = self.keys()?;
         Ok(if keys.is_empty() { value } else { Expression::Part(Box::new(value), keys) })
     }
 
-    fn keys(&mut self) -> Result<Vec<Expression>, String> {
+    fn keys(&mut self) -> Result<Vec<Expression>> {
         let mut keys = Vec::new();
         while self.take("[") {
             keys.push(self.expression()?);
@@ -267,20 +276,20 @@ impl Parser {
         Ok(keys)
     }
 
-    fn path(&mut self, first: String) -> Result<Expression, String> {
+    fn path(&mut self, first: String) -> Result<Expression> {
         if let Some(number) = constant(&first) {
             return Ok(Expression::Literal(number));
         }
         let mut names = vec![first];
         while self.take(".") {
-            let Token::Name(name) = self.next() else { return Err("a field is expected".to_owned()) };
+            let Token::Name(name) = self.next() else { return Err(Error::invalid("a field is expected")) };
             names.push(name);
         }
         let (place, access) = self.context.resolve(&names)?;
         Ok(Expression::Path(Path { place, access, keys: self.keys()? }))
     }
 
-    fn list(&mut self, end: &str) -> Result<Vec<Expression>, String> {
+    fn list(&mut self, end: &str) -> Result<Vec<Expression>> {
         let mut items = Vec::new();
         while !self.take(end) {
             items.push(self.expression()?);
@@ -292,10 +301,10 @@ impl Parser {
         Ok(items)
     }
 
-    fn map(&mut self) -> Result<Expression, String> {
+    fn map(&mut self) -> Result<Expression> {
         let mut entries = Vec::new();
         while !self.take("}") {
-            let Token::Text(key) = self.next() else { return Err("a key is expected".to_owned()) };
+            let Token::Text(key) = self.next() else { return Err(Error::invalid("a key is expected")) };
             self.expect(":")?;
             entries.push((key, self.expression()?));
             if !self.take(",") {
@@ -307,7 +316,7 @@ impl Parser {
     }
 
     /// The arguments of a call, behind its opening parenthesis.
-    fn call(&mut self, function: &'static Function) -> Result<Call, String> {
+    fn call(&mut self, function: &'static Function) -> Result<Call> {
         let parameters: Vec<&str> = function.parameters.split_ascii_whitespace().collect();
         let name_of =
             |parameter: &str| parameter.trim_matches(['=', '~', '%', '*', '@', '>', '?']).replace('_', "");
@@ -325,13 +334,15 @@ impl Parser {
                 None => (next < parameters.len()).then_some(next),
             };
             let at = at.ok_or_else(|| match named.as_ref() {
-                Some(name) => format!("{} has no argument {name:?}", function.name),
-                None => format!("{} has at most {} arguments", function.name, parameters.len()),
+                Some(name) => Error::invalid(format!("{} has no argument {name:?}", function.name)),
+                None => {
+                    Error::invalid(format!("{} has at most {} arguments", function.name, parameters.len()))
+                }
             })?;
             self.at += 2 * usize::from(named.is_some());
-            arguments[at] = self
-                .argument(parameters[at])
-                .map_err(|error| format!("{}, argument {}: {error}", function.name, at + 1))?;
+            arguments[at] = self.argument(parameters[at]).map_err(|error| {
+                Error::invalid(format!("{}, argument {}: {error}", function.name, at + 1))
+            })?;
             next = at + 1;
             if !self.take(",") {
                 self.expect(")")?;
@@ -344,52 +355,50 @@ impl Parser {
             .find(|(parameter, argument)| !parameter.ends_with('?') && matches!(argument, Argument::Missing));
         match missing {
             Some((parameter, _)) => {
-                Err(format!("{} needs the argument {:?}", function.name, name_of(parameter)))
+                Err(Error::invalid(format!("{} needs the argument {:?}", function.name, name_of(parameter))))
             }
             None => {
                 if function.parameters.contains('%') {
                     functions::prepare(&mut arguments)
-                        .map_err(|error| format!("{}: {error}", function.name))?;
+                        .map_err(|error| Error::invalid(format!("{}: {error}", function.name)))?;
                 }
                 Ok(Call { function, arguments })
             }
         }
     }
 
-    fn argument(&mut self, parameter: &str) -> Result<Argument, String> {
-        let regex = |text: &str| {
-            GoRegex::new(text)
-                .map(|regex| Argument::Regex(Box::new(regex)))
-                .map_err(|error| error.to_string())
-        };
+    fn argument(&mut self, parameter: &str) -> Result<Argument> {
+        let regex = |text: &str| GoRegex::new(text).map(|regex| Argument::Regex(Box::new(regex)));
         match parameter.as_bytes()[0] {
             b'~' | b'*' => match self.next() {
                 Token::Text(text) if parameter.starts_with('~') => regex(&text),
                 Token::Text(text) => regex(&functions::glob_as_regex(&text)),
-                _ => Err("the agent needs the pattern itself, in quotes".to_owned()),
+                _ => Err(Error::invalid("the agent needs the pattern itself, in quotes")),
             },
             b'@' => match self.next() {
                 Token::Name(name) => {
                     let function = functions::of_text(&name);
                     function.map(Argument::Function).ok_or_else(|| functions::missing(&name))
                 }
-                other => Err(format!("a function is expected, not {other:?}")),
+                other => Err(Error::invalid(format!("a function is expected, not {other:?}"))),
             },
             b'>' => self.lambda(),
             b'=' => match self.value()? {
                 path @ Expression::Path(_) => Ok(Argument::Value(path)),
-                _ => Err("a field is expected".to_owned()),
+                _ => Err(Error::invalid("a field is expected")),
             },
             _ => Ok(Argument::Value(self.expression()?)),
         }
     }
 
     /// An expression such as `(k, v) => v > 1`.
-    fn lambda(&mut self) -> Result<Argument, String> {
+    fn lambda(&mut self) -> Result<Argument> {
         let first = self.variables.len();
         self.expect("(")?;
         while !self.take(")") {
-            let Token::Name(name) = self.next() else { return Err("a parameter is expected".to_owned()) };
+            let Token::Name(name) = self.next() else {
+                return Err(Error::invalid("a parameter is expected"));
+            };
             self.variables.push(name);
             self.take(",");
         }

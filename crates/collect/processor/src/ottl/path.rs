@@ -1,6 +1,7 @@
 //! Paths such as `resource.attributes["host.name"]`, resolved to the fields of records.
 
 use super::call::Expression;
+use base::{Error, Result};
 use wire::otlp::value::AnyValue;
 
 /// Kind of the records on which statements run.
@@ -17,7 +18,7 @@ pub enum Context {
 
 /// The record that a path leads to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum RecordLevel {
     Resource,
     Scope,
     /// The log record, span or metric.
@@ -33,7 +34,7 @@ pub enum Access {
     /// A map that lives as long as the statements run on one record.
     Cache,
     Text(u32),
-    Int([u32; 4], Wire),
+    Int([u32; 4], IntegerEncoding),
     Float([u32; 4]),
     Time([u32; 4]),
     /// An id with its length, and the same in hexadecimal digits.
@@ -53,7 +54,7 @@ pub enum Access {
 
 /// Wire type of an integer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wire {
+pub enum IntegerEncoding {
     Varint,
     ZigZag,
     Fixed64,
@@ -63,46 +64,46 @@ pub enum Wire {
 /// A resolved path.
 #[derive(Clone, Debug)]
 pub struct Path {
-    pub place: Place,
+    pub place: RecordLevel,
     pub access: Access,
     /// Keys and indexes behind the field.
     pub keys: Vec<Expression>,
 }
 
-const fn int(number: u32, wire: Wire) -> Access {
+const fn int(number: u32, wire: IntegerEncoding) -> Access {
     Access::Int([number; 4], wire)
 }
 
 const RESOURCE: &[(&str, Access)] =
-    &[("attributes", Access::Attributes), ("dropped_attributes_count", int(2, Wire::Varint))];
+    &[("attributes", Access::Attributes), ("dropped_attributes_count", int(2, IntegerEncoding::Varint))];
 const SCOPE: &[(&str, Access)] = &[
     ("name", Access::Text(1)),
     ("version", Access::Text(2)),
     ("attributes", Access::Attributes),
-    ("dropped_attributes_count", int(4, Wire::Varint)),
+    ("dropped_attributes_count", int(4, IntegerEncoding::Varint)),
 ];
 const LOG: &[(&str, Access)] = &[
     ("attributes", Access::Attributes),
     ("body", Access::Body),
     ("body.string", Access::BodyText),
-    ("severity_number", int(2, Wire::Varint)),
+    ("severity_number", int(2, IntegerEncoding::Varint)),
     ("severity_text", Access::Text(3)),
     ("event_name", Access::Text(12)),
     ("trace_id", Access::Id(9, 16)),
     ("trace_id.string", Access::IdText(9, 16)),
     ("span_id", Access::Id(10, 8)),
     ("span_id.string", Access::IdText(10, 8)),
-    ("time_unix_nano", int(1, Wire::Fixed64)),
-    ("observed_time_unix_nano", int(11, Wire::Fixed64)),
+    ("time_unix_nano", int(1, IntegerEncoding::Fixed64)),
+    ("observed_time_unix_nano", int(11, IntegerEncoding::Fixed64)),
     ("time", Access::Time([1; 4])),
     ("observed_time", Access::Time([11; 4])),
-    ("dropped_attributes_count", int(7, Wire::Varint)),
-    ("flags", int(8, Wire::Fixed32)),
+    ("dropped_attributes_count", int(7, IntegerEncoding::Varint)),
+    ("flags", int(8, IntegerEncoding::Fixed32)),
 ];
 const SPAN: &[(&str, Access)] = &[
     ("attributes", Access::Attributes),
     ("name", Access::Text(5)),
-    ("kind", int(6, Wire::Varint)),
+    ("kind", int(6, IntegerEncoding::Varint)),
     ("trace_id", Access::Id(1, 16)),
     ("trace_id.string", Access::IdText(1, 16)),
     ("span_id", Access::Id(2, 8)),
@@ -112,21 +113,21 @@ const SPAN: &[(&str, Access)] = &[
     ("trace_state", Access::TraceState),
     ("status.code", Access::StatusCode),
     ("status.message", Access::StatusMessage),
-    ("start_time_unix_nano", int(7, Wire::Fixed64)),
-    ("end_time_unix_nano", int(8, Wire::Fixed64)),
+    ("start_time_unix_nano", int(7, IntegerEncoding::Fixed64)),
+    ("end_time_unix_nano", int(8, IntegerEncoding::Fixed64)),
     ("start_time", Access::Time([7; 4])),
     ("end_time", Access::Time([8; 4])),
-    ("dropped_attributes_count", int(10, Wire::Varint)),
-    ("dropped_events_count", int(12, Wire::Varint)),
-    ("dropped_links_count", int(14, Wire::Varint)),
-    ("flags", int(16, Wire::Fixed32)),
+    ("dropped_attributes_count", int(10, IntegerEncoding::Varint)),
+    ("dropped_events_count", int(12, IntegerEncoding::Varint)),
+    ("dropped_links_count", int(14, IntegerEncoding::Varint)),
+    ("flags", int(16, IntegerEncoding::Fixed32)),
 ];
 const EVENT: &[(&str, Access)] = &[
     ("attributes", Access::Attributes),
     ("name", Access::Text(2)),
-    ("time_unix_nano", int(1, Wire::Fixed64)),
+    ("time_unix_nano", int(1, IntegerEncoding::Fixed64)),
     ("time", Access::Time([1; 4])),
-    ("dropped_attributes_count", int(4, Wire::Varint)),
+    ("dropped_attributes_count", int(4, IntegerEncoding::Varint)),
 ];
 const METRIC: &[(&str, Access)] = &[
     ("name", Access::Text(1)),
@@ -139,18 +140,18 @@ const METRIC: &[(&str, Access)] = &[
 ];
 const POINT: &[(&str, Access)] = &[
     ("attributes", Access::Attributes),
-    ("start_time_unix_nano", int(2, Wire::Fixed64)),
+    ("start_time_unix_nano", int(2, IntegerEncoding::Fixed64)),
     // An exponential point has its start in field 2 and its time in field 3, too.
-    ("time_unix_nano", int(3, Wire::Fixed64)),
+    ("time_unix_nano", int(3, IntegerEncoding::Fixed64)),
     ("start_time", Access::Time([2; 4])),
     ("time", Access::Time([3; 4])),
     ("value_double", Access::Float([4, 0, 0, 0])),
-    ("value_int", Access::Int([6, 0, 0, 0], Wire::Fixed64)),
-    ("flags", Access::Int([8, 10, 10, 8], Wire::Varint)),
-    ("count", Access::Int([0, 4, 4, 4], Wire::Fixed64)),
+    ("value_int", Access::Int([6, 0, 0, 0], IntegerEncoding::Fixed64)),
+    ("flags", Access::Int([8, 10, 10, 8], IntegerEncoding::Varint)),
+    ("count", Access::Int([0, 4, 4, 4], IntegerEncoding::Fixed64)),
     ("sum", Access::Float([0, 5, 5, 5])),
-    ("scale", Access::Int([0, 0, 6, 0], Wire::ZigZag)),
-    ("zero_count", Access::Int([0, 0, 7, 0], Wire::Fixed64)),
+    ("scale", Access::Int([0, 0, 6, 0], IntegerEncoding::ZigZag)),
+    ("zero_count", Access::Int([0, 0, 7, 0], IntegerEncoding::Fixed64)),
 ];
 
 /// Names of constants, and their numbers.
@@ -210,7 +211,7 @@ impl Context {
     }
 
     /// The record that `name` stands for at the beginning of a path.
-    fn place(self, name: &str) -> Option<(Place, &'static [(&'static str, Access)])> {
+    fn place(self, name: &str) -> Option<(RecordLevel, &'static [(&'static str, Access)])> {
         let named = Self::parse(name)?;
         let is_visible = match named {
             Self::Resource => true,
@@ -222,15 +223,15 @@ impl Context {
         is_visible.then(|| named.own_place())
     }
 
-    fn own_place(self) -> (Place, &'static [(&'static str, Access)]) {
+    fn own_place(self) -> (RecordLevel, &'static [(&'static str, Access)]) {
         match self {
-            Self::Resource => (Place::Resource, RESOURCE),
-            Self::Scope => (Place::Scope, SCOPE),
-            Self::Log => (Place::Item, LOG),
-            Self::Span => (Place::Item, SPAN),
-            Self::SpanEvent => (Place::Inner, EVENT),
-            Self::Metric => (Place::Item, METRIC),
-            Self::DataPoint => (Place::Inner, POINT),
+            Self::Resource => (RecordLevel::Resource, RESOURCE),
+            Self::Scope => (RecordLevel::Scope, SCOPE),
+            Self::Log => (RecordLevel::Item, LOG),
+            Self::Span => (RecordLevel::Item, SPAN),
+            Self::SpanEvent => (RecordLevel::Inner, EVENT),
+            Self::Metric => (RecordLevel::Item, METRIC),
+            Self::DataPoint => (RecordLevel::Inner, POINT),
         }
     }
 
@@ -238,8 +239,8 @@ impl Context {
     ///
     /// # Errors
     /// An unknown field.
-    pub fn resolve(self, names: &[String]) -> Result<(Place, Access), String> {
-        let of = |(place, fields): (Place, &'static [(&'static str, Access)]), names: &[String]| {
+    pub fn resolve(self, names: &[String]) -> Result<(RecordLevel, Access)> {
+        let of = |(place, fields): (RecordLevel, &'static [(&'static str, Access)]), names: &[String]| {
             let name = names.join(".");
             if name == "cache" {
                 return Some((place, Access::Cache));
@@ -249,10 +250,10 @@ impl Context {
         let named = names.split_first().and_then(|(first, rest)| of(self.place(first)?, rest));
         let found = named.or_else(|| of(self.own_place(), names));
         found.ok_or_else(|| {
-            format!(
+            Error::invalid(format!(
                 "there is no field {:?} in the context {self:?}, or the agent does not have it",
                 names.join(".")
-            )
+            ))
         })
     }
 }

@@ -17,7 +17,7 @@ fn map(pairs: &[(&str, AnyValue<'static>)]) -> AnyValue<'static> {
 }
 
 /// The value of an expression as text, with its type where that could be another one. The log record has some attributes.
-fn value(expression: &str) -> Result<String, String> {
+fn value(expression: &str) -> base::Result<String> {
     let statement = Statement::parse(&format!("set(attributes[\"out\"], {expression})"), Context::Log)?;
     let (mut resource, mut scope, mut log) = (Record::new(&RESOURCE), Record::new(&SCOPE), Record::new(&LOG));
     let things = [
@@ -38,9 +38,12 @@ fn value(expression: &str) -> Result<String, String> {
     crate::data::put_value(&mut body, &text("the body"));
     log.set_field(5, Some(FieldContent::Bytes(body.into())));
     log.set_field(1, Some(FieldContent::Fixed64(90_500_000_000)));
-    let mut scene =
-        Scene { scope: Some(&mut scope), item: Some(&mut log), ..Scene::new(&mut resource, NOW_NS) };
-    statement.run(&mut scene)?;
+    let mut ctx = EvalContext {
+        scope: Some(&mut scope),
+        item: Some(&mut log),
+        ..EvalContext::new(&mut resource, NOW_NS)
+    };
+    statement.run(&mut ctx)?;
     Ok(match attribute(log.attributes(), b"out") {
         None => "nil".to_owned(),
         Some(AnyValue::String(text)) => String::from_utf8_lossy(text).into_owned(),
@@ -235,7 +238,11 @@ fn the_examples_of_converters_have_their_values() {
         ("attributes[attributes[\"nested\"][\"key\"]]", "found"),
         ("SEVERITY_NUMBER_WARN2", "14"),
     ] {
-        assert_eq!(value(expression).as_deref(), Ok(expected), "{expression}");
+        assert_eq!(
+            value(expression).map_err(|error| error.to_string()).as_deref(),
+            Ok(expected),
+            "{expression}"
+        );
     }
     for wrong in [
         "ParseJSON(body)",
@@ -263,9 +270,12 @@ fn after(statement: &str) -> String {
         unreachable!()
     };
     *span.attributes_mut() = pairs;
-    let mut scene =
-        Scene { scope: Some(&mut scope), item: Some(&mut span), ..Scene::new(&mut resource, NOW_NS) };
-    statement.run(&mut scene).unwrap();
+    let mut ctx = EvalContext {
+        scope: Some(&mut scope),
+        item: Some(&mut span),
+        ..EvalContext::new(&mut resource, NOW_NS)
+    };
+    statement.run(&mut ctx).unwrap();
     String::from_utf8(AnyValue::Map(span.attributes().clone()).text().into_owned()).unwrap()
 }
 
@@ -361,19 +371,25 @@ fn fields_of_spans_and_points_can_be_set() {
         Context::Span,
     );
     let condition = condition.unwrap();
-    let mut scene =
-        Scene { scope: Some(&mut scope), item: Some(&mut span), ..Scene::new(&mut resource, NOW_NS) };
-    statements.iter().for_each(|statement| statement.run(&mut scene).unwrap());
-    assert!(condition.holds(&mut scene).unwrap());
+    let mut ctx = EvalContext {
+        scope: Some(&mut scope),
+        item: Some(&mut span),
+        ..EvalContext::new(&mut resource, NOW_NS)
+    };
+    statements.iter().for_each(|statement| statement.run(&mut ctx).unwrap());
+    assert!(condition.holds(&mut ctx).unwrap());
 
     let mut point = Record::new(&POINTS[0]);
     point.set_field(6, Some(FieldContent::Fixed64(7)));
     let statement =
         Statement::parse("set(value_double, Double(value_int) * 2.5)", Context::DataPoint).unwrap();
     let (mut resource, mut scope) = (Record::new(&RESOURCE), Record::new(&SCOPE));
-    let mut scene =
-        Scene { scope: Some(&mut scope), inner: Some(&mut point), ..Scene::new(&mut resource, NOW_NS) };
-    statement.run(&mut scene).unwrap();
+    let mut ctx = EvalContext {
+        scope: Some(&mut scope),
+        inner: Some(&mut point),
+        ..EvalContext::new(&mut resource, NOW_NS)
+    };
+    statement.run(&mut ctx).unwrap();
     assert_eq!((point.number(4), point.number(6)), (17.5f64.to_bits(), 0));
 }
 
@@ -393,7 +409,7 @@ fn wrong_statements_are_refused_with_their_text() {
         ("set(attributes[\"a\"], 1) when true", Context::Log, "unexpected"),
         ("set(data_points, 1)", Context::Metric, "data_points"),
     ] {
-        let error = Statement::parse(text, context).unwrap_err();
+        let error = Statement::parse(text, context).unwrap_err().to_string();
         assert!(error.contains(reason), "{text}: {error}");
     }
     let deep = format!("set(attributes[\"a\"], 1) where {} true", "not ".repeat(1000));

@@ -4,6 +4,7 @@ use super::Processor;
 use super::matching::{Match, Properties};
 use super::settings::Settings;
 use crate::data::{Attributes as Pairs, METRIC, Telemetry, attribute, set_attribute};
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -48,13 +49,13 @@ enum Type {
 
 impl Attributes {
     /// The processor `attributes`, which changes log records, spans, and points of metrics.
-    pub fn of_items(settings: &mut Settings) -> Result<Self, String> {
+    pub fn of_items(settings: &mut Settings) -> Result<Self> {
         let actions = actions(settings.sections("actions")?)?;
         Ok(Self { actions, chosen: Match::read(settings, Properties::Items)?, is_of_resources: false })
     }
 
     /// The processor `resource`.
-    pub fn of_resources(settings: &mut Settings) -> Result<Self, String> {
+    pub fn of_resources(settings: &mut Settings) -> Result<Self> {
         let actions = actions(settings.sections("attributes")?)?;
         Ok(Self { actions, chosen: None, is_of_resources: true })
     }
@@ -64,16 +65,15 @@ impl Attributes {
     }
 }
 
-fn actions(sections: Vec<Settings>) -> Result<Vec<Action>, String> {
+fn actions(sections: Vec<Settings>) -> Result<Vec<Action>> {
     sections.into_iter().map(Action::new).collect()
 }
 
 impl Action {
-    fn new(mut keys: Settings) -> Result<Self, String> {
+    fn new(mut keys: Settings) -> Result<Self> {
         let (key, name): (String, String) = (keys.take("key")?, keys.take("action")?);
         let pattern = keys.optional::<String>("pattern")?.filter(|pattern| !pattern.is_empty());
-        let pattern = pattern.map(|pattern| GoRegex::new(&pattern)).transpose();
-        let pattern = pattern.map_err(|error| error.to_string())?;
+        let pattern = pattern.map(|pattern| GoRegex::new(&pattern)).transpose()?;
         let kind = match name.to_lowercase().as_str() {
             name @ ("insert" | "update" | "upsert") => {
                 let value: Option<Value> = keys.optional("value")?;
@@ -92,16 +92,20 @@ impl Action {
             }
             "delete" => Kind::Delete(pattern),
             "hash" => Kind::Hash(pattern),
-            "extract" => {
-                Kind::Extract(pattern.ok_or_else(|| format!("the action for {key:?} has no pattern"))?)
-            }
+            "extract" => Kind::Extract(
+                pattern.ok_or_else(|| Error::invalid(format!("the action for {key:?} has no pattern")))?,
+            ),
             "convert" => Kind::Convert(match keys.take::<String>("converted_type")?.as_str() {
                 "int" => Type::Int,
                 "double" => Type::Double,
                 "string" => Type::Text,
-                other => return Err(format!("converted_type must be int, double or string, not {other:?}")),
+                other => {
+                    return Err(Error::invalid(format!(
+                        "converted_type must be int, double or string, not {other:?}"
+                    )));
+                }
             }),
-            other => return Err(format!("the agent does not have the action {other:?}")),
+            other => return Err(Error::invalid(format!("the agent does not have the action {other:?}"))),
         };
         keys.finish()?;
         Ok(Self { key, kind })
@@ -198,7 +202,7 @@ fn borrowed<'a>(value: &'a AnyValue<'static>) -> AnyValue<'a> {
 }
 
 impl Processor for Attributes {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         if self.actions.is_empty() {
             return Ok(data);
         }

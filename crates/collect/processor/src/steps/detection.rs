@@ -3,6 +3,7 @@
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Telemetry, attribute, set_attribute};
+use base::{Error, Result};
 use serde_json::Value;
 use std::borrow::Cow;
 use wire::otlp::value::AnyValue;
@@ -20,7 +21,7 @@ pub struct Detection {
 }
 
 impl Detection {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
         let detectors: Vec<String> =
             settings.optional("detectors")?.unwrap_or_else(|| vec!["env".to_owned()]);
         let mut facts: Vec<(String, String)> = Vec::new();
@@ -30,10 +31,10 @@ impl Detection {
                 "env" => of_environment(&std::env::var("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default()),
                 "system" => of_system(&mut system)?,
                 other => {
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "the agent has the detectors env and system, not {other:?}; write what it finds to \
                          OTEL_RESOURCE_ATTRIBUTES"
-                    ));
+                    )));
                 }
             };
             // The first detector that knows a fact wins.
@@ -58,24 +59,10 @@ fn of_environment(text: &str) -> Vec<(String, String)> {
 }
 
 fn percent_decoded(text: &str) -> String {
-    let (mut out, mut rest) = (Vec::new(), text.as_bytes());
-    while let Some((first, tail)) = rest.split_first() {
-        let byte = (*first == b'%').then(|| base::hex::decode(tail.get(..2)?)).flatten();
-        match byte {
-            Some(byte) => {
-                out.extend(byte);
-                rest = &tail[2..];
-            }
-            None => {
-                out.push(*first);
-                rest = tail;
-            }
-        }
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
-fn of_system(settings: &mut Settings) -> Result<Vec<(String, String)>, String> {
+fn of_system(settings: &mut Settings) -> Result<Vec<(String, String)>> {
     settings.skip(&["hostname_sources"]);
     let mut toggles = settings.section("resource_attributes")?;
     let mut facts = Vec::new();
@@ -102,7 +89,7 @@ fn of_system(settings: &mut Settings) -> Result<Vec<(String, String)>, String> {
 }
 
 impl Processor for Detection {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         for group in &mut data.resources {
             for (name, value) in &self.facts {
                 if self.overrides || attribute(group.resource.attributes(), name.as_bytes()).is_none() {

@@ -7,6 +7,7 @@ use super::transform::{ErrorMode, context_of};
 use super::walk;
 use crate::data::Telemetry;
 use crate::ottl::{Condition, Context};
+use base::Result;
 use model::Signal;
 use serde_json::Value;
 
@@ -36,7 +37,7 @@ const SECTIONS: &[Section] = &[
 ];
 
 impl Filter {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
         let errors = ErrorMode::read(settings, ErrorMode::Propagate)?;
         let (mut conditions, mut matches) = (Vec::new(), Vec::new());
         for (section, signal, lists) in SECTIONS {
@@ -76,7 +77,7 @@ fn add(
     signal: Signal,
     context: Option<&str>,
     texts: Vec<String>,
-) -> Result<(), String> {
+) -> Result<()> {
     if texts.is_empty() {
         return Ok(());
     }
@@ -87,12 +88,12 @@ fn add(
 }
 
 impl Processor for Filter {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>> {
         let own = data.signal;
         for (_, context, conditions) in self.conditions.iter().filter(|(signal, ..)| *signal == own) {
-            walk::retain(&mut data, *context, now_ns, &mut |scene| {
+            walk::retain(&mut data, *context, now_ns, &mut |ctx| {
                 for condition in conditions {
-                    if self.errors.filter(condition.holds(scene), false)? {
+                    if self.errors.filter(condition.holds(ctx), false)? {
                         return Ok(false);
                     }
                 }

@@ -5,6 +5,7 @@ use super::settings::Settings;
 use crate::data::{
     Attributes, METRIC, RESOURCE, Record, ResourceGroup, ScopeGroup, Telemetry, set_attribute,
 };
+use base::Result;
 use indexmap::IndexMap;
 use std::collections::HashMap;
 use wire::otlp::value::KeyValue;
@@ -16,7 +17,7 @@ pub struct GroupByAttributes {
 }
 
 impl GroupByAttributes {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
         Ok(Self { keys: settings.take("keys")? })
     }
 
@@ -84,7 +85,7 @@ pub fn grouped(data: Telemetry<'_>) -> Telemetry<'_> {
 }
 
 impl Processor for GroupByAttributes {
-    fn process<'a>(&'a self, data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         Ok(self.group(data))
     }
 }

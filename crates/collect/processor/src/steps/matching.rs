@@ -3,6 +3,7 @@
 use super::settings::Settings;
 use crate::data::{LOG, METRIC, Record, SPAN, attribute};
 use crate::ottl::value_text;
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use serde_json::Value;
 use wire::otlp::value::{AnyValue, KeyValue};
@@ -55,11 +56,9 @@ enum Text {
 }
 
 impl Text {
-    fn new(text: String, is_regex: bool) -> Result<Self, String> {
+    fn new(text: String, is_regex: bool) -> Result<Self> {
         match is_regex {
-            true => GoRegex::new(&text)
-                .map(|regex| Self::Regex(Box::new(regex)))
-                .map_err(|error| error.to_string()),
+            true => GoRegex::new(&text).map(|regex| Self::Regex(Box::new(regex))),
             false => Ok(Self::Exact(text)),
         }
     }
@@ -74,7 +73,7 @@ impl Text {
 
 impl Match {
     /// Reads `include` and `exclude`; `None` if there are neither.
-    pub fn read(settings: &mut Settings, properties: Properties) -> Result<Option<Self>, String> {
+    pub fn read(settings: &mut Settings, properties: Properties) -> Result<Option<Self>> {
         let mut side = |key: &str| {
             let mut section = settings.section(key)?;
             if section.is_empty() {
@@ -82,7 +81,7 @@ impl Match {
             }
             let conditions = Conditions::read(&mut section, properties)?;
             section.finish()?;
-            Ok::<_, String>(Some(conditions))
+            Ok::<_, Error>(Some(conditions))
         };
         let (include, exclude) = (side("include")?, side("exclude")?);
         Ok((include.is_some() || exclude.is_some()).then_some(Self { include, exclude }))
@@ -97,17 +96,21 @@ impl Match {
 }
 
 impl Conditions {
-    fn read(keys: &mut Settings, properties: Properties) -> Result<Self, String> {
+    fn read(keys: &mut Settings, properties: Properties) -> Result<Self> {
         let is_regex = match keys.take::<String>("match_type")?.as_str() {
             "strict" => false,
             "regexp" => true,
-            other => return Err(format!("the agent has the match_type strict and regexp, not {other:?}")),
+            other => {
+                return Err(Error::invalid(format!(
+                    "the agent has the match_type strict and regexp, not {other:?}"
+                )));
+            }
         };
         keys.skip(&["regexp"]);
-        let texts = |texts: Vec<String>| -> Result<Vec<Text>, String> {
+        let texts = |texts: Vec<String>| -> Result<Vec<Text>> {
             texts.into_iter().map(|text| Text::new(text, is_regex)).collect()
         };
-        let pairs = |sections: Vec<Settings>| -> Result<Vec<(String, Option<Text>)>, String> {
+        let pairs = |sections: Vec<Settings>| -> Result<Vec<(String, Option<Text>)>> {
             let pair = |mut section: Settings| {
                 let (key, upper): (String, String) = (section.take("key")?, section.take("Key")?);
                 let value: Option<Value> = section.optional("value")?.or(section.optional("Value")?);
@@ -135,7 +138,7 @@ impl Conditions {
                 library.optional("version")?.map(|version| Text::new(version, is_regex)).transpose()?,
             );
             library.finish()?;
-            Ok::<_, String>(found)
+            Ok::<_, Error>(found)
         });
         let libraries = libraries.collect::<Result<_, _>>()?;
         let mut severity = keys.section(name("log_severity_number", "severity_number"))?;
@@ -211,10 +214,10 @@ impl Conditions {
 }
 
 /// A severity number, or the name of one such as `INFO2`.
-fn severity_number(text: String) -> Result<u64, String> {
+fn severity_number(text: String) -> Result<u64> {
     match (text.parse(), crate::ottl::constant(&format!("SEVERITY_NUMBER_{}", text.to_uppercase()))) {
         (Ok(number), _) => Ok(number),
         (_, Some(AnyValue::Int(number))) => Ok(number as u64),
-        _ => Err(format!("{text:?} is no severity; use a number or a name such as INFO")),
+        _ => Err(Error::invalid(format!("{text:?} is no severity; use a number or a name such as INFO"))),
     }
 }

@@ -3,6 +3,7 @@
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Attributes, Record, Telemetry, attribute, set_attribute};
+use base::{Error, Result};
 use model::Labels;
 use model::go_regex::GoRegex;
 use parking_lot::RwLock;
@@ -163,8 +164,9 @@ struct NamePattern {
 }
 
 impl NamePattern {
-    fn new(from: &str, key: &str, pattern: &str, tag: String) -> Result<Self, String> {
-        let regex = GoRegex::anchored(pattern).map_err(|error| format!("extract.{key}: {error}"))?;
+    fn new(from: &str, key: &str, pattern: &str, tag: String) -> Result<Self> {
+        let regex =
+            GoRegex::anchored(pattern).map_err(|error| Error::invalid(format!("extract.{key}: {error}")))?;
         let tag = if tag.is_empty() { format!("k8s.{from}.{key}.${{0}}") } else { tag };
         Ok(Self { place: format!("/{from}/{key}"), regex, tag })
     }
@@ -192,12 +194,12 @@ enum Source {
 }
 
 impl PodAttributes {
-    pub fn new(settings: &mut Settings, pods: PodTable) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings, pods: PodTable) -> Result<Self> {
         let mut extract = settings.section("extract")?;
         let facts: Option<Vec<String>> = extract.optional("metadata")?;
         let facts = facts.unwrap_or_else(|| DEFAULT_FACTS.iter().map(|name| (*name).to_owned()).collect());
         if let Some(unknown) = facts.iter().find(|name| !is_known(name)) {
-            return Err(format!("extract.metadata: the agent does not know {unknown:?}"));
+            return Err(Error::invalid(format!("extract.metadata: the agent does not know {unknown:?}")));
         }
         let mut patterns = Vec::new();
         let (mut extracted, mut has_annotated) = (Vec::new(), extract.take("otel_annotations")?);
@@ -208,7 +210,9 @@ impl PodAttributes {
                 item.finish()?;
                 let from = if from.is_empty() { "pod" } else { from.as_str() };
                 if !["pod", "namespace", "node"].contains(&from) {
-                    return Err(format!("extract.{key}: `from` is pod, namespace or node, not {from:?}"));
+                    return Err(Error::invalid(format!(
+                        "extract.{key}: `from` is pod, namespace or node, not {from:?}"
+                    )));
                 }
                 if (kind, from) == ("annotation", "pod")
                     && pattern == ANNOTATED
@@ -218,7 +222,9 @@ impl PodAttributes {
                     continue;
                 }
                 if name.is_empty() == pattern.is_empty() {
-                    return Err(format!("extract.{key}: each needs either `key` or `key_regex`"));
+                    return Err(Error::invalid(format!(
+                        "extract.{key}: each needs either `key` or `key_regex`"
+                    )));
                 }
                 if name.is_empty() {
                     patterns.push(NamePattern::new(from, key, &pattern, tag)?);
@@ -280,7 +286,7 @@ impl PodAttributes {
 }
 
 /// The ways to find a pod that the settings name, or the usual ones.
-fn associations(settings: &mut Settings) -> Result<Vec<Vec<Source>>, String> {
+fn associations(settings: &mut Settings) -> Result<Vec<Vec<Source>>> {
     let mut associations = Vec::new();
     for mut association in settings.sections("pod_association")? {
         let sources = association.sections("sources")?.into_iter().map(|mut source| {
@@ -289,10 +295,12 @@ fn associations(settings: &mut Settings) -> Result<Vec<Vec<Source>>, String> {
             match from.as_str() {
                 "connection" => Ok(Source::Connection),
                 "resource_attribute" => Ok(Source::Attribute(name)),
-                other => Err(format!("pod_association: the agent does not have the source {other:?}")),
+                other => Err(Error::invalid(format!(
+                    "pod_association: the agent does not have the source {other:?}"
+                ))),
             }
         });
-        associations.push(sources.collect::<Result<Vec<_>, String>>()?);
+        associations.push(sources.collect::<Result<Vec<_>>>()?);
         association.finish()?;
     }
     if associations.is_empty() {
@@ -409,7 +417,7 @@ fn split_image(image: &str) -> (String, Option<String>) {
 }
 
 impl Processor for PodAttributes {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         let peer = data.peer;
         for group in &mut data.resources {
             let resource = &mut group.resource;

@@ -5,6 +5,7 @@ use super::settings::Settings;
 use crate::data::{Attributes, FieldContent, LOG, Telemetry, attribute, put_value, set_attribute};
 use crate::ottl::{body, md5, sha1};
 use aws_lc_rs::digest;
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use wire::otlp::value::AnyValue;
 
@@ -38,7 +39,7 @@ enum Summary {
 
 /// Treatment of a key.
 #[derive(Clone, Copy, PartialEq)]
-enum Fate {
+enum KeyAction {
     Ignored,
     Removed,
     Masked,
@@ -75,10 +76,10 @@ fn is_of_summary(key: &[u8]) -> bool {
 }
 
 impl Redaction {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
-        let mut patterns = |key: &str| -> Result<Vec<GoRegex>, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
+        let mut patterns = |key: &str| -> Result<Vec<GoRegex>> {
             let texts: Vec<String> = settings.take(key)?;
-            texts.iter().map(|text| GoRegex::new(text).map_err(|error| error.to_string())).collect()
+            texts.iter().map(|text| GoRegex::new(text)).collect()
         };
         let ignored_patterns = patterns("ignored_key_patterns")?;
         let blocked_patterns = patterns("blocked_key_patterns")?;
@@ -100,14 +101,20 @@ impl Redaction {
                     base::hex::encode(digest::digest(&digest::SHA3_256, text.as_bytes()).as_ref())
                 }),
                 other => {
-                    return Err(format!("the agent has the hash_function md5, sha1 and sha3, not {other:?}"));
+                    return Err(Error::invalid(format!(
+                        "the agent has the hash_function md5, sha1 and sha3, not {other:?}"
+                    )));
                 }
             },
             summary: match settings.take::<String>("summary")?.as_str() {
                 "" | "silent" => Summary::None,
                 "info" => Summary::Counts,
                 "debug" => Summary::Names,
-                other => return Err(format!("summary must be silent, info or debug, not {other:?}")),
+                other => {
+                    return Err(Error::invalid(format!(
+                        "summary must be silent, info or debug, not {other:?}"
+                    )));
+                }
             },
         })
     }
@@ -116,16 +123,16 @@ impl Redaction {
         self.hash.map_or_else(|| MASK.to_owned(), |hash| hash(text))
     }
 
-    fn fate(&self, key: &[u8]) -> Fate {
+    fn action(&self, key: &[u8]) -> KeyAction {
         let is_one_of = |names: &[String]| names.iter().any(|name| name.as_bytes() == key);
         if is_one_of(&self.ignored_keys) || matches(&self.ignored_patterns, key) {
-            Fate::Ignored
+            KeyAction::Ignored
         } else if !self.allows_all_keys && !is_one_of(&self.allowed_keys) && !is_of_summary(key) {
-            Fate::Removed
+            KeyAction::Removed
         } else if matches(&self.blocked_patterns, key) {
-            Fate::Masked
+            KeyAction::Masked
         } else {
-            Fate::Open
+            KeyAction::Open
         }
     }
 
@@ -183,20 +190,20 @@ impl Redaction {
     fn redact(&self, pairs: &mut Attributes<'_>) {
         let mut findings = Findings::default();
         pairs.retain_mut(|pair| {
-            let fate = self.fate(&pair.key);
-            let list = match fate {
-                Fate::Ignored => &mut findings.ignored,
-                Fate::Removed => &mut findings.removed,
+            let action = self.action(&pair.key);
+            let list = match action {
+                KeyAction::Ignored => &mut findings.ignored,
+                KeyAction::Removed => &mut findings.removed,
                 _ if self.allows(&pair.value) => &mut findings.allowed,
-                Fate::Masked => {
+                KeyAction::Masked => {
                     self.mask_all(&mut pair.value);
                     &mut findings.masked
                 }
-                Fate::Open if self.mask_value(&mut pair.value) => &mut findings.masked,
-                Fate::Open => return true,
+                KeyAction::Open if self.mask_value(&mut pair.value) => &mut findings.masked,
+                KeyAction::Open => return true,
             };
             list.push(String::from_utf8_lossy(&pair.key).into_owned());
-            fate != Fate::Removed
+            action != KeyAction::Removed
         });
         self.note(findings, OF_ATTRIBUTES, pairs);
     }
@@ -219,19 +226,19 @@ impl Redaction {
                 let mut has_changed = false;
                 pairs.retain_mut(|pair| {
                     let name = below(&String::from_utf8_lossy(&pair.key));
-                    match self.fate(&pair.key) {
-                        Fate::Ignored => findings.ignored.push(name),
-                        Fate::Removed => {
+                    match self.action(&pair.key) {
+                        KeyAction::Ignored => findings.ignored.push(name),
+                        KeyAction::Removed => {
                             findings.removed.push(name);
                             has_changed = true;
                             return false;
                         }
-                        Fate::Masked => {
+                        KeyAction::Masked => {
                             self.mask_all(&mut pair.value);
                             findings.masked.push(name);
                             has_changed = true;
                         }
-                        Fate::Open => has_changed |= self.redact_body(&mut pair.value, &name, findings),
+                        KeyAction::Open => has_changed |= self.redact_body(&mut pair.value, &name, findings),
                     }
                     true
                 });
@@ -279,7 +286,7 @@ impl Redaction {
 }
 
 impl Processor for Redaction {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         for group in &mut data.resources {
             self.redact(group.resource.attributes_mut());
             for scope in &mut group.scopes {

@@ -3,6 +3,7 @@
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Record, Telemetry, attribute};
+use base::{Error, Result};
 use model::Signal;
 use wire::otlp::value::AnyValue;
 
@@ -25,21 +26,27 @@ pub struct Sampler {
 }
 
 impl Sampler {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
         let mode: String = settings.take("mode")?;
         if !["", "hash_seed", "proportional"].contains(&mode.as_str()) {
-            return Err(format!("the agent does not have the mode {mode:?}"));
+            return Err(Error::invalid(format!("the agent does not have the mode {mode:?}")));
         }
         settings.skip(&["sampling_precision"]);
         let source: String = settings.take("attribute_source")?;
         Ok(Self {
-            percent: settings.optional("sampling_percentage")?.ok_or("sampling_percentage is missing")?,
+            percent: settings
+                .optional("sampling_percentage")?
+                .ok_or_else(|| Error::invalid("sampling_percentage is missing"))?,
             hash_seed: settings.take("hash_seed")?,
             fails_closed: settings.optional("fail_closed")?.unwrap_or(true),
             prefers_attribute: match source.as_str() {
                 "" | "traceID" => false,
                 "record" => true,
-                other => return Err(format!("attribute_source must be traceID or record, not {other:?}")),
+                other => {
+                    return Err(Error::invalid(format!(
+                        "attribute_source must be traceID or record, not {other:?}"
+                    )));
+                }
             },
             from_attribute: settings.take("from_attribute")?,
             priority: settings.take("sampling_priority")?,
@@ -93,7 +100,7 @@ fn number(value: &AnyValue<'_>) -> Option<f64> {
 }
 
 impl Processor for Sampler {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         if data.signal == Signal::Sample {
             return Ok(data);
         }

@@ -1,5 +1,6 @@
 //! Reads settings key by key, and names those that nobody has read.
 
+use base::{Error, Result};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -13,42 +14,45 @@ pub struct Settings {
 
 impl Settings {
     /// The keys of `value`, which is an object or null.
-    pub fn new(value: &Value) -> Result<Self, String> {
+    pub fn new(value: &Value) -> Result<Self> {
         Self::at(value, String::new())
     }
 
-    fn at(value: &Value, path: String) -> Result<Self, String> {
+    fn at(value: &Value, path: String) -> Result<Self> {
         match value {
             Value::Null => Ok(Self { path, ..Self::default() }),
             Value::Object(keys) => Ok(Self { keys: keys.clone(), path }),
-            other => Err(format!("{}: a section is expected, not {other}", path.trim_end_matches('.'))),
+            other => Err(Error::invalid(format!(
+                "{}: a section is expected, not {other}",
+                path.trim_end_matches('.')
+            ))),
         }
     }
 
     /// The value of a key, or its default.
-    pub fn take<T: DeserializeOwned + Default>(&mut self, key: &str) -> Result<T, String> {
+    pub fn take<T: DeserializeOwned + Default>(&mut self, key: &str) -> Result<T> {
         Ok(self.optional(key)?.unwrap_or_default())
     }
 
     /// The value of a key; `None` if it is not there.
-    pub fn optional<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>, String> {
+    pub fn optional<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>> {
         match self.keys.remove(key) {
             None | Some(Value::Null) => Ok(None),
             Some(value) => match config::yaml::read(value) {
                 Ok(value) => Ok(Some(value)),
-                Err(error) => Err(format!("{}{key}: {error}", self.path)),
+                Err(error) => Err(Error::invalid(format!("{}{key}: {error}", self.path))),
             },
         }
     }
 
     /// A section below this one; one without keys if it is not there.
-    pub fn section(&mut self, key: &str) -> Result<Self, String> {
+    pub fn section(&mut self, key: &str) -> Result<Self> {
         let value = self.keys.remove(key).unwrap_or_default();
         Self::at(&value, format!("{}{key}.", self.path))
     }
 
     /// The sections in the list `key`.
-    pub fn sections(&mut self, key: &str) -> Result<Vec<Self>, String> {
+    pub fn sections(&mut self, key: &str) -> Result<Vec<Self>> {
         let items: Vec<Value> = match self.keys.remove(key) {
             None | Some(Value::Null) => Vec::new(),
             Some(Value::Array(items)) => items,
@@ -69,7 +73,7 @@ impl Settings {
     }
 
     /// Refuses keys that were not read.
-    pub fn finish(&self) -> Result<(), String> {
+    pub fn finish(&self) -> Result<()> {
         let is_on = |value: &Value| match value {
             Value::Null | Value::Bool(false) => false,
             Value::Array(items) => !items.is_empty(),
@@ -77,7 +81,9 @@ impl Settings {
             _ => true,
         };
         match self.keys.iter().find(|(_, value)| is_on(value)) {
-            Some((key, _)) => Err(format!("the agent does not have the key {}{key}", self.path)),
+            Some((key, _)) => {
+                Err(Error::invalid(format!("the agent does not have the key {}{key}", self.path)))
+            }
             None => Ok(()),
         }
     }

@@ -9,6 +9,7 @@ mod span_test;
 use super::settings::Settings;
 use crate::data::Telemetry;
 use base::unit::{ByteSize, Period};
+use base::{Error, Result};
 use policy::{Decision, Policy};
 use serde_json::Value;
 use span_test::SpanTest;
@@ -60,7 +61,7 @@ impl TailSampler {
     ///
     /// # Errors
     /// Settings that it does not have, or cannot use.
-    pub fn new(settings: &Value) -> Result<Self, String> {
+    pub fn new(settings: &Value) -> Result<Self> {
         let settings = &mut Settings::new(settings)?;
         let mut tests = Vec::new();
         let policies = settings.sections("policies")?.into_iter();
@@ -73,7 +74,9 @@ impl TailSampler {
         cache.finish()?;
         let strategy: String = settings.take("sampling_strategy")?;
         if !["", "trace-complete"].contains(&strategy.as_str()) {
-            return Err(format!("the agent has only the sampling_strategy trace-complete, not {strategy:?}"));
+            return Err(Error::invalid(format!(
+                "the agent has only the sampling_strategy trace-complete, not {strategy:?}"
+            )));
         }
         // These say where spans wait, and let decisions be made earlier, with fewer spans.
         settings.skip(&[

@@ -282,7 +282,7 @@ fn unknown_settings_are_refused() {
         ("redaction", json!({"blocked": ["a"]}), "blocked"),
         ("span", json!({}), "there is no processor \"span\""),
     ] {
-        let error = parse(name, &settings, &pods::PodTable::default()).unwrap_err();
+        let error = parse(name, &settings, &pods::PodTable::default()).unwrap_err().to_string();
         assert!(error.contains(reason), "{name}: {error}");
     }
 }

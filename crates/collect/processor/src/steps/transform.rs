@@ -5,6 +5,7 @@ use super::settings::Settings;
 use super::walk;
 use crate::data::Telemetry;
 use crate::ottl::{Condition, Context, Statement, named_contexts};
+use base::{Error, Result};
 use model::Signal;
 use serde_json::Value;
 
@@ -35,17 +36,19 @@ pub enum ErrorMode {
 
 impl ErrorMode {
     /// The mode in `settings`, or `default`.
-    pub fn read(settings: &mut Settings, default: Self) -> Result<Self, String> {
+    pub fn read(settings: &mut Settings, default: Self) -> Result<Self> {
         match settings.optional::<String>("error_mode")?.as_deref() {
             None | Some("") => Ok(default),
             Some("ignore" | "silent") => Ok(Self::Ignore),
             Some("propagate") => Ok(Self::Propagate),
-            Some(other) => Err(format!("error_mode must be ignore, silent or propagate, not {other:?}")),
+            Some(other) => {
+                Err(Error::invalid(format!("error_mode must be ignore, silent or propagate, not {other:?}")))
+            }
         }
     }
 
     /// A result in which only errors that end the request are left. Others are logged.
-    pub fn filter<T>(self, result: Result<T, String>, default: T) -> Result<T, String> {
+    pub fn filter<T>(self, result: Result<T>, default: T) -> Result<T> {
         match (result, self) {
             (Err(error), Self::Ignore) => {
                 tracing::debug!(%error, "a rule has no effect on a record");
@@ -57,7 +60,7 @@ impl ErrorMode {
 }
 
 impl Transform {
-    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+    pub fn new(settings: &mut Settings) -> Result<Self> {
         let errors = ErrorMode::read(settings, ErrorMode::Ignore)?;
         let mut groups = Vec::new();
         for (key, signal) in [
@@ -88,7 +91,7 @@ impl Transform {
 }
 
 /// The context for `texts`: the one named, or the innermost whose records they name.
-pub fn context_of(signal: Signal, name: Option<&str>, texts: &[String]) -> Result<Context, String> {
+pub fn context_of(signal: Signal, name: Option<&str>, texts: &[String]) -> Result<Context> {
     let own: &[Context] = match signal {
         Signal::Line => &[Context::Log],
         Signal::Sample => &[Context::Metric, Context::DataPoint],
@@ -114,7 +117,11 @@ pub fn context_of(signal: Signal, name: Option<&str>, texts: &[String]) -> Resul
     };
     let context = context.filter(|context| *context <= Context::Scope || own.contains(context));
     context.ok_or_else(|| {
-        format!("the agent has no context {:?} for {}", name.unwrap_or_default(), signal.name())
+        Error::invalid(format!(
+            "the agent has no context {:?} for {}",
+            name.unwrap_or_default(),
+            signal.name()
+        ))
     })
 }
 
@@ -125,7 +132,7 @@ impl Group {
         conditions: &[String],
         statements: &[String],
         errors: ErrorMode,
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let all = [conditions, statements].concat();
         let context = context_of(signal, context, &all)?;
         let conditions = conditions.iter().map(|text| Condition::parse(text, context));
@@ -140,17 +147,17 @@ impl Group {
 }
 
 impl Processor for Transform {
-    fn process<'a>(&'a self, mut data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>, String> {
+    fn process<'a>(&'a self, mut data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>> {
         let own = data.signal;
         for (_, group) in self.groups.iter().filter(|(signal, _)| *signal == own) {
-            walk::retain(&mut data, group.context, now_ns, &mut |scene| {
+            walk::retain(&mut data, group.context, now_ns, &mut |ctx| {
                 let mut is_chosen = group.conditions.is_empty();
                 for condition in &group.conditions {
-                    is_chosen = is_chosen || group.errors.filter(condition.holds(scene), false)?;
+                    is_chosen = is_chosen || group.errors.filter(condition.holds(ctx), false)?;
                 }
                 if is_chosen {
                     for statement in &group.statements {
-                        group.errors.filter(statement.run(scene), ())?;
+                        group.errors.filter(statement.run(ctx), ())?;
                     }
                 }
                 Ok(true)

@@ -1,7 +1,8 @@
 //! Walks over the records of a request.
 
 use crate::data::{Record, Telemetry};
-use crate::ottl::{Context, Scene};
+use crate::ottl::{Context, EvalContext};
+use base::{Error, Result};
 use std::collections::VecDeque;
 
 /// Metrics that functions may make of those in one request.
@@ -16,13 +17,13 @@ pub fn retain<'a>(
     data: &mut Telemetry<'a>,
     context: Context,
     now_ns: i64,
-    visit: &mut dyn FnMut(&mut Scene<'_, 'a>) -> Result<bool, String>,
-) -> Result<(), String> {
+    visit: &mut dyn FnMut(&mut EvalContext<'_, 'a>) -> Result<bool>,
+) -> Result<()> {
     let mut walk = Walk { visit, failure: None, added: 0 };
     for group in &mut data.resources {
         let resource = &mut group.resource;
         if context == Context::Resource {
-            if !walk.keeps(&mut Scene::new(resource, now_ns)) {
+            if !walk.keeps(&mut EvalContext::new(resource, now_ns)) {
                 group.scopes.clear();
             }
             continue;
@@ -31,7 +32,9 @@ pub fn retain<'a>(
             let (scope, items) = (&mut scope_group.scope, &mut scope_group.items);
             match context {
                 Context::Scope => {
-                    if !walk.keeps(&mut Scene { scope: Some(scope), ..Scene::new(resource, now_ns) }) {
+                    if !walk
+                        .keeps(&mut EvalContext { scope: Some(scope), ..EvalContext::new(resource, now_ns) })
+                    {
                         items.clear();
                     }
                 }
@@ -40,8 +43,8 @@ pub fn retain<'a>(
                     while let Some(mut item) = open.pop_front() {
                         let (is_kept, added) = {
                             let (scope, item) = (Some(&mut *scope), Some(&mut item));
-                            let mut scene = Scene { scope, item, ..Scene::new(resource, now_ns) };
-                            (walk.keeps(&mut scene), std::mem::take(&mut scene.added))
+                            let mut ctx = EvalContext { scope, item, ..EvalContext::new(resource, now_ns) };
+                            (walk.keeps(&mut ctx), std::mem::take(&mut ctx.added))
                         };
                         open.extend(walk.added(added));
                         items.extend(is_kept.then_some(item));
@@ -51,11 +54,11 @@ pub fn retain<'a>(
                     let mut records = item.take_inner();
                     let count = records.len();
                     records.retain_mut(|inner| {
-                        walk.keeps(&mut Scene {
+                        walk.keeps(&mut EvalContext {
                             scope: Some(scope),
                             item: Some(item),
                             inner: Some(inner),
-                            ..Scene::new(resource, now_ns)
+                            ..EvalContext::new(resource, now_ns)
                         })
                     });
                     let (is_empty, has_changed) = (records.is_empty(), records.len() < count);
@@ -64,10 +67,10 @@ pub fn retain<'a>(
                     !(has_changed && is_empty && context == Context::DataPoint)
                 }),
                 _ => items.retain_mut(|item| {
-                    walk.keeps(&mut Scene {
+                    walk.keeps(&mut EvalContext {
                         scope: Some(scope),
                         item: Some(item),
-                        ..Scene::new(resource, now_ns)
+                        ..EvalContext::new(resource, now_ns)
                     })
                 }),
             }
@@ -79,18 +82,18 @@ pub fn retain<'a>(
 }
 
 struct Walk<'v, 'a> {
-    visit: &'v mut dyn FnMut(&mut Scene<'_, 'a>) -> Result<bool, String>,
-    failure: Option<String>,
+    visit: &'v mut dyn FnMut(&mut EvalContext<'_, 'a>) -> Result<bool>,
+    failure: Option<Error>,
     added: usize,
 }
 
 impl<'a> Walk<'_, 'a> {
     /// Whether a record stays. After a failure, all do.
-    fn keeps(&mut self, scene: &mut Scene<'_, 'a>) -> bool {
+    fn keeps(&mut self, ctx: &mut EvalContext<'_, 'a>) -> bool {
         if self.failure.is_some() {
             return true;
         }
-        (self.visit)(scene).unwrap_or_else(|error| {
+        (self.visit)(ctx).unwrap_or_else(|error| {
             self.failure = Some(error);
             true
         })
@@ -103,7 +106,7 @@ impl<'a> Walk<'_, 'a> {
             return added;
         }
         self.failure.get_or_insert_with(|| {
-            format!("more than {ADDED_MAX} metrics are made of others; add a `where` that does not hold for the new ones")
+            Error::invalid(format!("more than {ADDED_MAX} metrics are made of others; add a `where` that does not hold for the new ones"))
         });
         Vec::new()
     }

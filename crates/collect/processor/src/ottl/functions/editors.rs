@@ -3,46 +3,47 @@
 use super::function;
 use crate::data::UniquePairs;
 use crate::ottl::call::{Argument, Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{NIL, Value, lossy};
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use wire::otlp::value::{AnyValue, KeyValue};
 
 pub const FUNCTIONS: &[Function] = &[
-    function("set", "=target value", |call, scene| {
-        let value = call.value(1, scene)?;
+    function("set", "=target value", |call, ctx| {
+        let value = call.value(1, ctx)?;
         if value.is_nil() {
             return Ok(NIL);
         }
-        call.change(scene, |_, _| Ok(Some(value)))
+        call.change(ctx, |_, _| Ok(Some(value)))
     }),
     function("append", "=target value? values?", append),
     function("delete_index", "=target start_index end_index?", delete_index),
-    function("delete_key", "=target key", |call, scene| {
-        let key = call.text(1, scene)?;
-        call.retain_keys(scene, |name| name != key.as_bytes())
+    function("delete_key", "=target key", |call, ctx| {
+        let key = call.text(1, ctx)?;
+        call.retain_keys(ctx, |name| name != key.as_bytes())
     }),
-    function("keep_keys", "=target keys", |call, scene| {
-        let keys = call.list(1, scene)?;
+    function("keep_keys", "=target keys", |call, ctx| {
+        let keys = call.list(1, ctx)?;
         let is_kept =
             |name: &[u8]| keys.iter().any(|key| matches!(key, AnyValue::String(key) if **key == *name));
-        call.retain_keys(scene, is_kept)
+        call.retain_keys(ctx, is_kept)
     }),
-    function("delete_matching_keys", "=target ~pattern", |call, scene| {
+    function("delete_matching_keys", "=target ~pattern", |call, ctx| {
         let regex = call.regex(1)?;
-        call.retain_keys(scene, |name| !regex.is_match(name))
+        call.retain_keys(ctx, |name| !regex.is_match(name))
     }),
-    function("keep_matching_keys", "=target ~pattern", |call, scene| {
+    function("keep_matching_keys", "=target ~pattern", |call, ctx| {
         let regex = call.regex(1)?;
-        call.retain_keys(scene, |name| regex.is_match(name))
+        call.retain_keys(ctx, |name| regex.is_match(name))
     }),
     function("limit", "=target limit priority_keys", limit),
     function("merge_maps", "=target source strategy", merge_maps),
     function("flatten", "=target prefix? depth? resolve_conflicts?", flatten),
-    function("stringify_all", "=target", |call, scene| {
-        call.change_map(scene, |map, _| {
+    function("stringify_all", "=target", |call, ctx| {
+        call.change_map(ctx, |map, _| {
             for pair in map.iter_mut().filter(|pair| !matches!(pair.value, AnyValue::String(_))) {
                 pair.value = AnyValue::String(pair.value.text().into_owned().into());
             }
@@ -50,22 +51,14 @@ pub const FUNCTIONS: &[Function] = &[
         })
     }),
     function("truncate_all", "=target limit utf8_safe? truncation_marker?", truncate_all),
-    function(
-        "replace_pattern",
-        "=target ~regex replacement @function? replacement_format?",
-        |call, scene| {
-            let replacement = Replacement::new(call, 2, scene)?;
-            call.change(scene, |old, _| Ok(replacement.in_value(call.regex(1)?, old)))
-        },
-    ),
-    function(
-        "replace_match",
-        "=target *pattern replacement @function? replacement_format?",
-        |call, scene| {
-            let replacement = Replacement::new(call, 2, scene)?;
-            call.change(scene, |old, _| Ok(replacement.of_value(call.regex(1)?, old)))
-        },
-    ),
+    function("replace_pattern", "=target ~regex replacement @function? replacement_format?", |call, ctx| {
+        let replacement = Replacement::new(call, 2, ctx)?;
+        call.change(ctx, |old, _| Ok(replacement.in_value(call.regex(1)?, old)))
+    }),
+    function("replace_match", "=target *pattern replacement @function? replacement_format?", |call, ctx| {
+        let replacement = Replacement::new(call, 2, ctx)?;
+        call.change(ctx, |old, _| Ok(replacement.of_value(call.regex(1)?, old)))
+    }),
     function(
         "replace_all_patterns",
         "=target mode ~regex replacement @function? replacement_format?",
@@ -74,9 +67,9 @@ pub const FUNCTIONS: &[Function] = &[
     function(
         "replace_all_matches",
         "=target *pattern replacement @function? replacement_format?",
-        |call, scene| {
-            let (regex, replacement) = (call.regex(1)?, Replacement::new(call, 2, scene)?);
-            call.change_map(scene, |map, _| {
+        |call, ctx| {
+            let (regex, replacement) = (call.regex(1)?, Replacement::new(call, 2, ctx)?);
+            call.change_map(ctx, |map, _| {
                 let mut has_changed = false;
                 for pair in map {
                     let old = Value::Any(std::mem::take(&mut pair.value));
@@ -90,18 +83,18 @@ pub const FUNCTIONS: &[Function] = &[
     ),
 ];
 
-fn append<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
+fn append<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let mut new = Vec::new();
     if call.has(1) {
-        match call.value(1, scene)?.into_any() {
+        match call.value(1, ctx)?.into_any() {
             AnyValue::Array(items) => new.extend(items),
             value => new.push(value),
         }
     }
     if call.has(2) {
-        new.extend(call.list(2, scene)?);
+        new.extend(call.list(2, ctx)?);
     }
-    call.change(scene, |old, _| {
+    call.change(ctx, |old, _| {
         let mut items = match old.into_any() {
             AnyValue::Array(items) => items,
             AnyValue::Empty => Vec::new(),
@@ -112,25 +105,27 @@ fn append<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, St
     })
 }
 
-fn delete_index<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let start = call.int(1, scene)?;
-    let end = if call.has(2) { call.int(2, scene)? } else { start.saturating_add(1) };
-    call.change(scene, |old, _| {
+fn delete_index<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let start = call.int(1, ctx)?;
+    let end = if call.has(2) { call.int(2, ctx)? } else { start.saturating_add(1) };
+    call.change(ctx, |old, _| {
         let Value::Any(AnyValue::Array(mut items)) = old else {
-            return Err(format!("delete_index: a list is needed, not {}", old.type_name()));
+            return Err(Error::invalid(format!("delete_index: a list is needed, not {}", old.type_name())));
         };
         let range = usize::try_from(start).ok().zip(usize::try_from(end).ok());
         let range = range.filter(|(start, end)| start <= end && *end <= items.len());
-        let (start, end) = range.ok_or_else(|| format!("the list has no items {start} to {end}"))?;
+        let (start, end) =
+            range.ok_or_else(|| Error::invalid(format!("the list has no items {start} to {end}")))?;
         items.drain(start..end);
         Ok(Some(Value::Any(AnyValue::Array(items))))
     })
 }
 
-fn limit<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let most = usize::try_from(call.int(1, scene)?).map_err(|_| "limit: the limit is negative")?;
-    let first = call.list(2, scene)?;
-    call.change_map(scene, |map, _| {
+fn limit<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let most =
+        usize::try_from(call.int(1, ctx)?).map_err(|_| Error::invalid("limit: the limit is negative"))?;
+    let first = call.list(2, ctx)?;
+    call.change_map(ctx, |map, _| {
         if map.len() <= most {
             return Ok(false);
         }
@@ -148,20 +143,27 @@ fn limit<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, Str
     })
 }
 
-fn merge_maps<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (source, strategy) = (call.map(1, scene)?, call.text(2, scene)?);
+fn merge_maps<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (source, strategy) = (call.map(1, ctx)?, call.text(2, ctx)?);
     let (inserts, updates) = match &*strategy {
         "insert" => (true, false),
         "update" => (false, true),
         "upsert" => (true, true),
-        other => return Err(format!("merge_maps: the strategy is insert, update or upsert, not {other:?}")),
+        other => {
+            return Err(Error::invalid(format!(
+                "merge_maps: the strategy is insert, update or upsert, not {other:?}"
+            )));
+        }
     };
-    call.change(scene, |old, _| {
+    call.change(ctx, |old, _| {
         let map = match old.into_any() {
             AnyValue::Map(map) => map,
             AnyValue::Empty => Vec::new(),
             other => {
-                return Err(format!("merge_maps: a map is needed, not {}", Value::Any(other).type_name()));
+                return Err(Error::invalid(format!(
+                    "merge_maps: a map is needed, not {}",
+                    Value::Any(other).type_name()
+                )));
             }
         };
         let mut map = UniquePairs::new(map);
@@ -174,15 +176,15 @@ fn merge_maps<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>
     })
 }
 
-fn flatten<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let prefix = call.text_or(1, "", scene)?;
-    let depth = if call.has(2) { call.int(2, scene)? } else { i64::MAX };
+fn flatten<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let prefix = call.text_or(1, "", ctx)?;
+    let depth = if call.has(2) { call.int(2, ctx)? } else { i64::MAX };
     if depth < 0 {
-        return Err("flatten: the depth is negative".to_owned());
+        return Err(Error::invalid("flatten: the depth is negative"));
     }
-    let resolves_conflicts = call.flag(3, false, scene)?;
-    call.change_map(scene, |map, _| {
-        let mut flat = Flat { resolves_conflicts, ..Flat::default() };
+    let resolves_conflicts = call.flag(3, false, ctx)?;
+    call.change_map(ctx, |map, _| {
+        let mut flat = Flattener { resolves_conflicts, ..Flattener::default() };
         for pair in std::mem::take(map) {
             let key = lossy(pair.key);
             let key = if prefix.is_empty() { key.into_owned() } else { format!("{prefix}.{key}") };
@@ -195,14 +197,14 @@ fn flatten<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, S
 
 /// A map whose values are moved from nested maps to its own keys.
 #[derive(Default)]
-struct Flat<'a> {
+struct Flattener<'a> {
     pairs: UniquePairs<'a>,
     resolves_conflicts: bool,
     /// Next numbers for keys that several values have.
     numbers: HashMap<String, usize>,
 }
 
-impl<'a> Flat<'a> {
+impl<'a> Flattener<'a> {
     fn add(&mut self, key: String, value: AnyValue<'a>, depth: i64) {
         match value {
             AnyValue::Map(pairs) if depth > 0 => {
@@ -230,13 +232,14 @@ impl<'a> Flat<'a> {
     }
 }
 
-fn truncate_all<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let most = usize::try_from(call.int(1, scene)?).map_err(|_| "truncate_all: the limit is negative")?;
-    let (is_safe, marker) = (call.flag(2, true, scene)?, call.text_or(3, "", scene)?);
+fn truncate_all<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let most = usize::try_from(call.int(1, ctx)?)
+        .map_err(|_| Error::invalid("truncate_all: the limit is negative"))?;
+    let (is_safe, marker) = (call.flag(2, true, ctx)?, call.text_or(3, "", ctx)?);
     if marker.len() > most {
-        return Err("truncate_all: the marker is longer than the limit".to_owned());
+        return Err(Error::invalid("truncate_all: the marker is longer than the limit"));
     }
-    call.change_map(scene, |map, _| {
+    call.change_map(ctx, |map, _| {
         let mut has_changed = false;
         for pair in map {
             let AnyValue::String(text) = &mut pair.value else { continue };
@@ -265,12 +268,12 @@ struct Replacement<'a> {
 
 impl<'a> Replacement<'a> {
     /// Reads the arguments from `at` on: the text, the function and its format.
-    fn new(call: &'a Call, at: usize, scene: &mut Scene<'_, 'a>) -> Result<Self, String> {
+    fn new(call: &'a Call, at: usize, ctx: &mut EvalContext<'_, 'a>) -> Result<Self> {
         let function = match call.arguments.get(at + 1) {
             Some(Argument::Function(function)) => Some(*function),
             _ => None,
         };
-        Ok(Self { text: call.text(at, scene)?, function, format: call.text_or(at + 2, "%s", scene)? })
+        Ok(Self { text: call.text(at, ctx)?, function, format: call.text_or(at + 2, "%s", ctx)? })
     }
 
     fn finish(&self, text: Vec<u8>) -> Vec<u8> {
@@ -326,15 +329,19 @@ impl<'a> Replacement<'a> {
     }
 }
 
-fn replace_all_patterns<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (mode, regex) = (call.text(1, scene)?, call.regex(2)?);
-    let replacement = Replacement::new(call, 3, scene)?;
+fn replace_all_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (mode, regex) = (call.text(1, ctx)?, call.regex(2)?);
+    let replacement = Replacement::new(call, 3, ctx)?;
     let of_keys = match &*mode {
         "key" => true,
         "value" => false,
-        other => return Err(format!("replace_all_patterns: the mode is key or value, not {other:?}")),
+        other => {
+            return Err(Error::invalid(format!(
+                "replace_all_patterns: the mode is key or value, not {other:?}"
+            )));
+        }
     };
-    call.change_map(scene, |map, _| {
+    call.change_map(ctx, |map, _| {
         let (mut has_changed, mut new_map) = (false, UniquePairs::default());
         for pair in std::mem::take(map) {
             let KeyValue { mut key, mut value } = pair;

@@ -3,18 +3,19 @@
 use super::function;
 use crate::data::UniquePairs;
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use base::{Error, Result};
 use wire::otlp::value::AnyValue;
 
 pub const FUNCTIONS: &[Function] = &[
-    function("ParseCEF", "target", |call, scene| parsed(call, scene, cef)),
-    function("ParseLEEF", "target", |call, scene| parsed(call, scene, leef)),
-    function("ParseELF", "target", |call, scene| parsed(call, scene, elf)),
-    function("ParseCLF", "target format?", |call, scene| match &*call.text_or(1, "clf", scene)? {
-        "clf" => parsed(call, scene, |text| clf(text, false)),
-        "combined" => parsed(call, scene, |text| clf(text, true)),
-        other => Err(format!("ParseCLF: the format is clf or combined, not {other:?}")),
+    function("ParseCEF", "target", |call, ctx| parsed(call, ctx, cef)),
+    function("ParseLEEF", "target", |call, ctx| parsed(call, ctx, leef)),
+    function("ParseELF", "target", |call, ctx| parsed(call, ctx, elf)),
+    function("ParseCLF", "target format?", |call, ctx| match &*call.text_or(1, "clf", ctx)? {
+        "clf" => parsed(call, ctx, |text| clf(text, false)),
+        "combined" => parsed(call, ctx, |text| clf(text, true)),
+        other => Err(Error::invalid(format!("ParseCLF: the format is clf or combined, not {other:?}"))),
     }),
 ];
 
@@ -22,11 +23,11 @@ type Pairs = UniquePairs<'static>;
 
 fn parsed<'a>(
     call: &'a Call,
-    scene: &mut Scene<'_, 'a>,
-    parse: impl Fn(&str) -> Result<Pairs, String>,
-) -> Result<Value<'a>, String> {
-    let text = call.text(0, scene)?;
-    let pairs = parse(&text).map_err(|error| format!("{}: {error}", call.function.name))?;
+    ctx: &mut EvalContext<'_, 'a>,
+    parse: impl Fn(&str) -> Result<Pairs>,
+) -> Result<Value<'a>> {
+    let text = call.text(0, ctx)?;
+    let pairs = parse(&text).map_err(|error| Error::invalid(format!("{}: {error}", call.function.name)))?;
     Ok(Value::Any(AnyValue::Map(pairs.build())))
 }
 
@@ -73,7 +74,7 @@ fn header(text: &str, count: usize) -> Option<(Vec<&str>, &str)> {
     Some((parts, rest))
 }
 
-fn cef(line: &str) -> Result<Pairs, String> {
+fn cef(line: &str) -> Result<Pairs> {
     const FIELDS: [&str; 7] = [
         "cef.version",
         "cef.device_vendor",
@@ -83,14 +84,15 @@ fn cef(line: &str) -> Result<Pairs, String> {
         "cef.name",
         "cef.severity",
     ];
-    let start = line.find("CEF:").ok_or("the text has no \"CEF:\"")?;
+    let start = line.find("CEF:").ok_or_else(|| Error::invalid("the text has no \"CEF:\""))?;
     let line = &line[start + 4..];
     // Without extensions, the last bar can be missing.
     let with_end = format!("{line}|");
-    let (parts, rest) =
-        header(line, 7).or_else(|| header(&with_end, 7)).ok_or("the header has fewer than seven fields")?;
+    let (parts, rest) = header(line, 7)
+        .or_else(|| header(&with_end, 7))
+        .ok_or_else(|| Error::invalid("the header has fewer than seven fields"))?;
     if parts[0].trim().parse::<u32>().is_err() {
-        return Err(format!("{:?} is no version", parts[0]));
+        return Err(Error::invalid(format!("{:?} is no version", parts[0])));
     }
     let mut pairs = Pairs::default();
     for (name, part) in FIELDS.iter().zip(parts) {
@@ -124,15 +126,15 @@ fn extensions(line: &str) -> Pairs {
     pairs
 }
 
-fn leef(line: &str) -> Result<Pairs, String> {
+fn leef(line: &str) -> Result<Pairs> {
     const FIELDS: [&str; 5] =
         ["leef.version", "leef.vendor", "leef.product.name", "leef.product.version", "leef.event.id"];
-    let start = line.find("LEEF:").ok_or("the text has no \"LEEF:\"")?;
+    let start = line.find("LEEF:").ok_or_else(|| Error::invalid("the text has no \"LEEF:\""))?;
     let mut parts = line[start + 5..].splitn(6, '|');
     let mut pairs = Pairs::default();
     let mut version = "";
     for name in FIELDS {
-        let part = parts.next().ok_or("the header has fewer than five fields")?;
+        let part = parts.next().ok_or_else(|| Error::invalid("the header has fewer than five fields"))?;
         version = if name == FIELDS[0] { part } else { version };
         set(&mut pairs, name, text(part));
     }
@@ -148,7 +150,7 @@ fn leef(line: &str) -> Result<Pairs, String> {
                 delimiter = delimiter_of(mark)?;
             }
         }
-        other => return Err(format!("the version is 1.0 or 2.0, not {other:?}")),
+        other => return Err(Error::invalid(format!("the version is 1.0 or 2.0, not {other:?}"))),
     }
     let mut attributes = Pairs::default();
     for (key, value) in rest.split(delimiter).filter_map(|pair| pair.split_once('=')) {
@@ -160,7 +162,7 @@ fn leef(line: &str) -> Result<Pairs, String> {
     Ok(pairs)
 }
 
-fn delimiter_of(mark: &str) -> Result<char, String> {
+fn delimiter_of(mark: &str) -> Result<char> {
     let mut letters = mark.chars();
     match (letters.next(), letters.next()) {
         (None, _) => Ok('\t'),
@@ -168,12 +170,12 @@ fn delimiter_of(mark: &str) -> Result<char, String> {
         _ => {
             let digits = mark.strip_prefix("0x").or(mark.strip_prefix("0X"));
             let byte = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-            byte.map(char::from).ok_or_else(|| format!("{mark:?} is no delimiter"))
+            byte.map(char::from).ok_or_else(|| Error::invalid(format!("{mark:?} is no delimiter")))
         }
     }
 }
 
-fn elf(block: &str) -> Result<Pairs, String> {
+fn elf(block: &str) -> Result<Pairs> {
     const DIRECTIVES: [(&str, &str); 6] = [
         ("version", "elf.version"),
         ("software", "elf.software"),
@@ -204,7 +206,7 @@ fn elf(block: &str) -> Result<Pairs, String> {
         }
     }
     if !pairs.contains(b"elf.version") {
-        return Err("the text has no #Version".to_owned());
+        return Err(Error::invalid("the text has no #Version"));
     }
     set(&mut pairs, "elf.fields", AnyValue::Array(names.iter().map(|name| text(name)).collect()));
     set(&mut pairs, "elf.entries", AnyValue::Array(entries));
@@ -225,8 +227,8 @@ fn quoted_fields(line: &str) -> Vec<&str> {
     fields
 }
 
-fn clf(line: &str, is_combined: bool) -> Result<Pairs, String> {
-    let wrong = || "the text has not this format".to_owned();
+fn clf(line: &str, is_combined: bool) -> Result<Pairs> {
+    let wrong = || Error::invalid("the text has not this format");
     let mut rest = line.trim();
     let mut word = || -> Option<&str> {
         let (word, behind) = rest.split_once(' ').unwrap_or((rest, ""));

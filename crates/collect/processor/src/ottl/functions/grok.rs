@@ -3,8 +3,9 @@
 use super::function;
 use crate::data::UniquePairs;
 use crate::ottl::call::{Argument, Call, Expression, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::collections::HashMap;
 use wire::otlp::value::AnyValue;
@@ -102,41 +103,43 @@ struct Reader<'p> {
 }
 
 impl Grok {
-    fn new(pattern: &str, names_all: bool, definitions: &[String]) -> Result<Self, String> {
+    fn new(pattern: &str, names_all: bool, definitions: &[String]) -> Result<Self> {
         let known = PATTERNS.lines().filter_map(|line| line.split_once(' '));
         let mut patterns: HashMap<&str, &str> = known.collect();
         for definition in definitions {
-            let (name, expression) = definition
-                .split_once('=')
-                .ok_or_else(|| format!("{definition:?} defines no pattern; write NAME=PATTERN"))?;
+            let (name, expression) = definition.split_once('=').ok_or_else(|| {
+                Error::invalid(format!("{definition:?} defines no pattern; write NAME=PATTERN"))
+            })?;
             if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-                return Err(format!("{name:?} is no name of a pattern"));
+                return Err(Error::invalid(format!("{name:?} is no name of a pattern")));
             }
             patterns.insert(name, expression);
         }
         let mut reader = Reader { patterns, groups: Vec::new(), names_all, bytes: 0 };
         let expression = reader.expand(pattern, 0)?;
-        let regex = GoRegex::new(&expression).map_err(|error| error.to_string())?;
+        let regex = GoRegex::new(&expression)?;
         Ok(Self { regex, groups: reader.groups })
     }
 }
 
 impl Reader<'_> {
-    fn expand(&mut self, pattern: &str, depth: usize) -> Result<String, String> {
+    fn expand(&mut self, pattern: &str, depth: usize) -> Result<String> {
         self.bytes += pattern.len();
         if depth > DEPTH_MAX || self.bytes > EXPRESSION_BYTES_MAX {
-            return Err("the patterns refer to each other, or are too long".to_owned());
+            return Err(Error::invalid("the patterns refer to each other, or are too long"));
         }
         let (mut out, mut rest) = (String::new(), pattern);
         while let Some((before, inner)) = rest.split_once("%{") {
-            let (reference, behind) = inner.split_once('}').ok_or("a \"%{\" has no end")?;
+            let (reference, behind) =
+                inner.split_once('}').ok_or_else(|| Error::invalid("a \"%{\" has no end"))?;
             rest = behind;
             out.push_str(before);
             let mut parts = reference.split(':');
             let (name, id, kind) = (parts.next().unwrap_or_default(), parts.next(), parts.next());
             let expression = self.patterns.get(name).copied();
-            let expression = expression
-                .ok_or_else(|| format!("the agent does not have the pattern {name:?}; define it"))?;
+            let expression = expression.ok_or_else(|| {
+                Error::invalid(format!("the agent does not have the pattern {name:?}; define it"))
+            })?;
             let expression = expression.to_owned();
             let id = id.or(self.names_all.then_some(name));
             match id {
@@ -154,15 +157,15 @@ impl Reader<'_> {
 }
 
 /// Compiles the pattern of a call, for which all arguments that matter must stand in the statement itself.
-pub fn prepare(arguments: &mut [Argument]) -> Result<(), String> {
+pub fn prepare(arguments: &mut [Argument]) -> Result<()> {
     let literal = |at: usize| match arguments.get(at) {
         Some(Argument::Value(value)) => value.literal().map(Some),
         _ => Some(None),
     };
     let needed = "the agent needs the patterns themselves, in quotes";
-    let Some(Some(AnyValue::String(pattern))) = literal(1) else { return Err(needed.to_owned()) };
-    let named_only = literal(2).ok_or(needed)? == Some(AnyValue::Bool(true));
-    let definitions = match literal(3).ok_or(needed)? {
+    let Some(Some(AnyValue::String(pattern))) = literal(1) else { return Err(Error::invalid(needed)) };
+    let named_only = literal(2).ok_or_else(|| Error::invalid(needed))? == Some(AnyValue::Bool(true));
+    let definitions = match literal(3).ok_or_else(|| Error::invalid(needed))? {
         Some(AnyValue::Array(items)) => items,
         _ => Vec::new(),
     };
@@ -173,10 +176,10 @@ pub fn prepare(arguments: &mut [Argument]) -> Result<(), String> {
     Ok(())
 }
 
-fn extract<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let text = call.text(0, scene)?;
+fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let text = call.text(0, ctx)?;
     let Some(Argument::Grok(grok)) = call.arguments.get(1) else {
-        return Err("ExtractGrokPatterns: the pattern is missing".to_owned());
+        return Err(Error::invalid("ExtractGrokPatterns: the pattern is missing"));
     };
     let mut pairs = UniquePairs::default();
     if let Some(captures) = grok.regex.compiled().captures(text.as_bytes()) {

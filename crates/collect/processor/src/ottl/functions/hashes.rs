@@ -3,57 +3,63 @@
 use super::function;
 use super::texts::{camel_case, snake_case};
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
 use aws_lc_rs::digest;
+use base::{Error, Result};
 use md5::{Digest as _, Md5};
+use murmur3::{murmur3_32, murmur3_x64_128};
 use std::net::IpAddr;
 use wire::otlp::value::{AnyValue, put_base64};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 pub const FUNCTIONS: &[Function] = &[
-    function("MD5", "value", |call, scene| Ok(Value::text(md5(&call.text(0, scene)?)))),
-    function("SHA1", "value", |call, scene| Ok(Value::text(sha1(&call.text(0, scene)?)))),
-    function("SHA256", "value", |call, scene| Ok(Value::text(sha256(&call.text(0, scene)?)))),
-    function("SHA512", "value", |call, scene| Ok(Value::text(sha512(&call.text(0, scene)?)))),
-    function("XXH3", "value", |call, scene| {
-        Ok(Value::text(format!("{:016x}", xxh3_64(call.text(0, scene)?.as_bytes()))))
+    function("MD5", "value", |call, ctx| Ok(Value::text(md5(&call.text(0, ctx)?)))),
+    function("SHA1", "value", |call, ctx| Ok(Value::text(sha1(&call.text(0, ctx)?)))),
+    function("SHA256", "value", |call, ctx| Ok(Value::text(sha256(&call.text(0, ctx)?)))),
+    function("SHA512", "value", |call, ctx| Ok(Value::text(sha512(&call.text(0, ctx)?)))),
+    function("XXH3", "value", |call, ctx| {
+        Ok(Value::text(format!("{:016x}", xxh3_64(call.text(0, ctx)?.as_bytes()))))
     }),
-    function("XXH128", "value", |call, scene| {
-        Ok(Value::text(format!("{:032x}", xxh3_128(call.text(0, scene)?.as_bytes()))))
+    function("XXH128", "value", |call, ctx| {
+        Ok(Value::text(format!("{:032x}", xxh3_128(call.text(0, ctx)?.as_bytes()))))
     }),
-    function("FNV", "value", |call, scene| Ok(Value::int(fnv_1a(call.text(0, scene)?.as_bytes()) as i64))),
-    function("Murmur3Hash", "target", |call, scene| {
-        Ok(Value::text(base::hex::encode(&murmur3(call.text(0, scene)?.as_bytes()).to_le_bytes())))
+    function("FNV", "value", |call, ctx| Ok(Value::int(fnv_1a(call.text(0, ctx)?.as_bytes()) as i64))),
+    function("Murmur3Hash", "target", |call, ctx| {
+        let hash = murmur3_32(&mut call.text(0, ctx)?.as_bytes(), 0).map_err(read_error)?;
+        Ok(Value::text(base::hex::encode(&hash.to_le_bytes())))
     }),
-    function("Murmur3Hash128", "target", |call, scene| {
-        Ok(Value::text(base::hex::encode(&murmur3_128(call.text(0, scene)?.as_bytes()))))
+    function("Murmur3Hash128", "target", |call, ctx| {
+        let hash = murmur3_x64_128(&mut call.text(0, ctx)?.as_bytes(), 0).map_err(read_error)?;
+        Ok(Value::text(base::hex::encode(&hash.to_le_bytes())))
     }),
     function(
         "CommunityID",
         "source_ip source_port destination_ip destination_port protocol? seed?",
         community_id,
     ),
-    function("Hex", "value", |call, scene| {
-        Ok(match call.value(0, scene)?.into_any() {
+    function("Hex", "value", |call, ctx| {
+        Ok(match call.value(0, ctx)?.into_any() {
             AnyValue::Empty => Value::text(""),
             AnyValue::String(bytes) | AnyValue::Bytes(bytes) => Value::text(base::hex::encode(&bytes)),
             AnyValue::Int(number) => Value::text(base::hex::encode(&number.to_be_bytes())),
             AnyValue::Double(number) => Value::text(base::hex::encode(&number.to_be_bytes())),
             AnyValue::Bool(value) => Value::text(if value { "01" } else { "00" }),
-            other => return Err(format!("Hex: {} has no digits", Value::Any(other).type_name())),
+            other => {
+                return Err(Error::invalid(format!("Hex: {} has no digits", Value::Any(other).type_name())));
+            }
         })
     }),
-    function("TraceID", "value", |call, scene| id(call, scene, 16)),
-    function("SpanID", "value", |call, scene| id(call, scene, 8)),
-    function("ProfileID", "value", |call, scene| id(call, scene, 16)),
+    function("TraceID", "value", |call, ctx| id(call, ctx, 16)),
+    function("SpanID", "value", |call, ctx| id(call, ctx, 8)),
+    function("ProfileID", "value", |call, ctx| id(call, ctx, 16)),
     function("UUID", "", |_, _| {
         let random: u128 = rand::random();
         Ok(Value::text(uuid(random, 4)))
     }),
-    function("UUIDv7", "", |_, scene| {
+    function("UUIDv7", "", |_, ctx| {
         let random: u128 = rand::random();
-        let ms = (scene.now_ns / 1_000_000) as u128;
+        let ms = (ctx.now_ns / 1_000_000) as u128;
         Ok(Value::text(uuid(ms << 80 | random >> 48, 7)))
     }),
 ];
@@ -101,75 +107,34 @@ fn fnv_1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, step)
 }
 
-/// MurmurHash3 for 32 bits, with the seed 0.
-fn murmur3(bytes: &[u8]) -> u32 {
-    let mix = |word: u32| word.wrapping_mul(0xcc9e_2d51).rotate_left(15).wrapping_mul(0x1b87_3593);
-    let mut chunks = bytes.chunks_exact(4);
-    let mut hash = chunks.by_ref().fold(0u32, |hash, chunk| {
-        let word = chunk.iter().rev().fold(0, |word, byte| word << 8 | u32::from(*byte));
-        (hash ^ mix(word)).rotate_left(13).wrapping_mul(5).wrapping_add(0xe654_6b64)
-    });
-    let rest = chunks.remainder().iter().rev().fold(0, |word, byte| word << 8 | u32::from(*byte));
-    hash ^= mix(rest) ^ bytes.len() as u32;
-    hash = (hash ^ hash >> 16).wrapping_mul(0x85eb_ca6b);
-    hash = (hash ^ hash >> 13).wrapping_mul(0xc2b2_ae35);
-    hash ^ hash >> 16
-}
-
-/// MurmurHash3 for 128 bits on machines with words of 64 bits, with the seed 0.
-fn murmur3_128(bytes: &[u8]) -> [u8; 16] {
-    const FIRST: u64 = 0x87c3_7b91_1142_53d5;
-    const SECOND: u64 = 0x4cf5_ad43_2745_937f;
-    let word = |bytes: &[u8]| bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));
-    let mix_first = |word: u64| word.wrapping_mul(FIRST).rotate_left(31).wrapping_mul(SECOND);
-    let mix_second = |word: u64| word.wrapping_mul(SECOND).rotate_left(33).wrapping_mul(FIRST);
-    let (mut one, mut two) = (0u64, 0u64);
-    let mut chunks = bytes.chunks_exact(16);
-    for chunk in chunks.by_ref() {
-        one = (one ^ mix_first(word(&chunk[..8]))).rotate_left(27).wrapping_add(two);
-        one = one.wrapping_mul(5).wrapping_add(0x52dc_e729);
-        two = (two ^ mix_second(word(&chunk[8..]))).rotate_left(31).wrapping_add(one);
-        two = two.wrapping_mul(5).wrapping_add(0x3849_5ab5);
-    }
-    let (first, second) = chunks.remainder().split_at(chunks.remainder().len().min(8));
-    two ^= mix_second(word(second)) ^ bytes.len() as u64;
-    one ^= mix_first(word(first)) ^ bytes.len() as u64;
-    let finish = |hash: u64| {
-        let hash = (hash ^ hash >> 33).wrapping_mul(0xff51_afd7_ed55_8ccd);
-        let hash = (hash ^ hash >> 33).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
-        hash ^ hash >> 33
-    };
-    one = one.wrapping_add(two);
-    two = two.wrapping_add(one);
-    (one, two) = (finish(one), finish(two));
-    one = one.wrapping_add(two);
-    two = two.wrapping_add(one);
-    let mut out = [0; 16];
-    out[..8].copy_from_slice(&one.to_le_bytes());
-    out[8..].copy_from_slice(&two.to_le_bytes());
-    out
+/// The Murmur3 functions take a reader. Reading a slice does not fail.
+fn read_error(error: std::io::Error) -> Error {
+    Error::bug("a text in memory cannot be read").with_source(error)
 }
 
 /// The Community ID of a connection, which is the same for both directions.
-fn community_id<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
+fn community_id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     const PROTOCOLS: [(&str, u8); 7] =
         [("ICMP", 1), ("TCP", 6), ("UDP", 17), ("RSVP", 46), ("ICMP6", 58), ("ICMPV6", 58), ("SCTP", 132)];
-    let mut side = |at: usize| -> Result<(Vec<u8>, u16), String> {
-        let (text, port) = (call.text(at, scene)?, call.int(at + 1, scene)?);
-        let address = text.parse().map_err(|_| format!("CommunityID: {text:?} is no address"))?;
+    let mut side = |at: usize| -> Result<(Vec<u8>, u16)> {
+        let (text, port) = (call.text(at, ctx)?, call.int(at + 1, ctx)?);
+        let address =
+            text.parse().map_err(|_| Error::invalid(format!("CommunityID: {text:?} is no address")))?;
         let bytes = match address {
             IpAddr::V4(address) => address.octets().to_vec(),
             IpAddr::V6(address) => address.octets().to_vec(),
         };
-        let port = u16::try_from(port).map_err(|_| format!("CommunityID: {port} is no port"))?;
+        let port =
+            u16::try_from(port).map_err(|_| Error::invalid(format!("CommunityID: {port} is no port")))?;
         Ok((bytes, port))
     };
     let (source, destination) = (side(0)?, side(2)?);
-    let name = call.text_or(4, "TCP", scene)?.to_uppercase();
+    let name = call.text_or(4, "TCP", ctx)?.to_uppercase();
     let protocol = PROTOCOLS.into_iter().find(|(known, _)| *known == name);
-    let (_, protocol) = protocol.ok_or_else(|| format!("CommunityID: there is no protocol {name:?}"))?;
-    let seed = if call.has(5) { call.int(5, scene)? } else { 0 };
-    let seed = u16::try_from(seed).map_err(|_| format!("CommunityID: {seed} is no seed"))?;
+    let (_, protocol) =
+        protocol.ok_or_else(|| Error::invalid(format!("CommunityID: there is no protocol {name:?}")))?;
+    let seed = if call.has(5) { call.int(5, ctx)? } else { 0 };
+    let seed = u16::try_from(seed).map_err(|_| Error::invalid(format!("CommunityID: {seed} is no seed")))?;
     let order = |(address, port): &(Vec<u8>, u16)| (address.len(), address.clone(), *port);
     let (first, second) =
         if order(&source) <= order(&destination) { (source, destination) } else { (destination, source) };
@@ -181,14 +146,16 @@ fn community_id<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'
     Ok(Value::Any(AnyValue::String(text.into())))
 }
 
-fn id<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>, length: usize) -> Result<Value<'a>, String> {
-    let bytes = match call.value(0, scene)?.into_any() {
+fn id<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>, length: usize) -> Result<Value<'a>> {
+    let bytes = match call.value(0, ctx)?.into_any() {
         AnyValue::Bytes(bytes) => Some(bytes.into_owned()),
         AnyValue::String(digits) => base::hex::decode(&digits),
         _ => None,
     };
     let bytes = bytes.filter(|bytes| bytes.len() == length);
-    let bytes = bytes.ok_or_else(|| format!("{}: an id of {length} bytes is needed", call.function.name))?;
+    let bytes = bytes.ok_or_else(|| {
+        Error::invalid(format!("{}: an id of {length} bytes is needed", call.function.name))
+    })?;
     Ok(Value::Any(AnyValue::Bytes(bytes.into())))
 }
 

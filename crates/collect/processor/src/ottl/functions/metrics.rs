@@ -8,9 +8,10 @@ mod points;
 use super::function;
 use crate::data::{FieldContent, Record};
 use crate::ottl::call::{Call, Function};
-use crate::ottl::path::Place;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
+use crate::ottl::path::RecordLevel;
 use crate::ottl::value::{NIL, Value};
+use base::{Error, Result};
 use points::{
     GAUGE, HISTOGRAM, Number, SUM, SUMMARY, change_messages, fixed_values, float, set_fixed_values, set_float,
 };
@@ -23,8 +24,8 @@ const UNIT: u32 = 3;
 const CUMULATIVE: u64 = 2;
 
 pub const FUNCTIONS: &[Function] = &[
-    function("convert_sum_to_gauge", "", |_, scene| {
-        let metric = scene.record(Place::Item)?;
+    function("convert_sum_to_gauge", "", |_, ctx| {
+        let metric = ctx.record(RecordLevel::Item)?;
         if metric.inner_number() == SUM {
             metric.set_inner_field(2, 0);
             metric.set_inner_field(3, 0);
@@ -35,19 +36,17 @@ pub const FUNCTIONS: &[Function] = &[
     function("convert_gauge_to_sum", "aggregation_temporality is_monotonic", gauge_to_sum),
     function("copy_metric", "name? description/desc? unit?", copy),
     function("scale_metric", "factor unit?", scale),
-    function("extract_count_metric", "is_monotonic suffix?", |call, scene| {
-        derive::extract(call, scene, true)
-    }),
-    function("extract_sum_metric", "is_monotonic suffix?", |call, scene| derive::extract(call, scene, false)),
+    function("extract_count_metric", "is_monotonic suffix?", |call, ctx| derive::extract(call, ctx, true)),
+    function("extract_sum_metric", "is_monotonic suffix?", |call, ctx| derive::extract(call, ctx, false)),
     function(
         "convert_summary_count_val_to_sum",
         "aggregation_temporality is_monotonic suffix?",
-        |call, scene| derive::of_summary(call, scene, true),
+        |call, ctx| derive::of_summary(call, ctx, true),
     ),
     function(
         "convert_summary_sum_val_to_sum",
         "aggregation_temporality is_monotonic suffix?",
-        |call, scene| derive::of_summary(call, scene, false),
+        |call, ctx| derive::of_summary(call, ctx, false),
     ),
     function("convert_summary_quantile_val_to_gauge", "attribute_key? suffix?", derive::quantiles),
     function("extract_percentile_metric", "percentile suffix?", buckets::percentile),
@@ -71,18 +70,18 @@ pub const OF_POINTS: &[Function] = &[MERGE_BUCKETS];
 const MERGE_BUCKETS: Function = function("merge_histogram_buckets", "target_value method?", buckets::merge);
 
 /// The number of a temporality.
-fn temporality(name: &str) -> Result<u64, String> {
+fn temporality(name: &str) -> Result<u64> {
     match name {
         "delta" => Ok(1),
         "cumulative" => Ok(CUMULATIVE),
-        other => Err(format!("the temporality is delta or cumulative, not {other:?}")),
+        other => Err(Error::invalid(format!("the temporality is delta or cumulative, not {other:?}"))),
     }
 }
 
-fn gauge_to_sum<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let temporality = temporality(&call.text(0, scene)?)?;
-    let is_monotonic = call.flag(1, false, scene)?;
-    let metric = scene.record(Place::Item)?;
+fn gauge_to_sum<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let temporality = temporality(&call.text(0, ctx)?)?;
+    let is_monotonic = call.flag(1, false, ctx)?;
+    let metric = ctx.record(RecordLevel::Item)?;
     if metric.inner_number() == GAUGE {
         metric.set_inner_number(SUM);
         metric.set_inner_field(2, temporality);
@@ -91,25 +90,25 @@ fn gauge_to_sum<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'
     Ok(NIL)
 }
 
-fn copy<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let mut new = scene.record(Place::Item)?.clone();
+fn copy<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let mut new = ctx.record(RecordLevel::Item)?.clone();
     for (at, field) in [(0, NAME), (1, DESCRIPTION), (2, UNIT)] {
         if call.has(at) {
-            let text = call.text(at, scene)?.into_owned().into_bytes();
+            let text = call.text(at, ctx)?.into_owned().into_bytes();
             new.set_field(field, Some(FieldContent::Bytes(text.into())));
         }
     }
-    scene.added.push(new);
+    ctx.added.push(new);
     Ok(NIL)
 }
 
-fn scale<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let factor = call.float(0, scene)?;
-    let unit = if call.has(1) { Some(call.text(1, scene)?.into_owned()) } else { None };
-    let metric = scene.record(Place::Item)?;
+fn scale<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let factor = call.float(0, ctx)?;
+    let unit = if call.has(1) { Some(call.text(1, ctx)?.into_owned()) } else { None };
+    let metric = ctx.record(RecordLevel::Item)?;
     let kind = metric.inner_number();
     if ![GAUGE, SUM, HISTOGRAM, SUMMARY].contains(&kind) {
-        return Err("scale_metric: the metric is no gauge, sum, histogram or summary".to_owned());
+        return Err(Error::invalid("scale_metric: the metric is no gauge, sum, histogram or summary"));
     }
     let mut points = metric.take_inner();
     for point in &mut points {
@@ -156,11 +155,8 @@ fn scaled(bits: u64, factor: f64) -> u64 {
 }
 
 /// The metric on which a function runs. Others than `kinds` have no points for it.
-fn metric_of<'s, 'a>(
-    scene: &'s mut Scene<'_, 'a>,
-    kinds: &[u32],
-) -> Result<Option<&'s mut Record<'a>>, String> {
-    let metric = scene.record(Place::Item)?;
+fn metric_of<'s, 'a>(ctx: &'s mut EvalContext<'_, 'a>, kinds: &[u32]) -> Result<Option<&'s mut Record<'a>>> {
+    let metric = ctx.record(RecordLevel::Item)?;
     let is_one_of = kinds.contains(&metric.inner_number());
     Ok(is_one_of.then_some(metric))
 }
@@ -171,10 +167,10 @@ pub const CONVERTERS: &[Function] = &[
 ];
 
 /// Whether a point of the metric has an attribute, with the value if one is named.
-fn has_attribute<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let key = call.text(0, scene)?;
-    let wanted = if call.has(1) { Some(call.text(1, scene)?) } else { None };
-    let metric = scene.record(Place::Item)?;
+fn has_attribute<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let key = call.text(0, ctx)?;
+    let wanted = if call.has(1) { Some(call.text(1, ctx)?) } else { None };
+    let metric = ctx.record(RecordLevel::Item)?;
     let mut points = metric.take_inner();
     let has = points.iter_mut().any(|point| {
         let value = crate::data::attribute(point.attributes(), key.as_bytes());

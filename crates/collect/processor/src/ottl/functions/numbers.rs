@@ -2,15 +2,16 @@
 
 use super::function;
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{NIL, Value, lossy};
+use base::{Error, Result};
 use std::net::IpAddr;
 use template::go;
 use wire::otlp::value::AnyValue;
 
 pub const FUNCTIONS: &[Function] = &[
-    function("Bool", "value", |call, scene| {
-        Ok(match call.value(0, scene)?.into_any() {
+    function("Bool", "value", |call, ctx| {
+        Ok(match call.value(0, ctx)?.into_any() {
             AnyValue::Bool(value) => Value::bool(value),
             AnyValue::Int(number) => Value::bool(number != 0),
             AnyValue::Double(number) => Value::bool(number != 0.0),
@@ -22,8 +23,8 @@ pub const FUNCTIONS: &[Function] = &[
             _ => NIL,
         })
     }),
-    function("Int", "value", |call, scene| {
-        Ok(match call.value(0, scene)?.into_any() {
+    function("Int", "value", |call, ctx| {
+        Ok(match call.value(0, ctx)?.into_any() {
             AnyValue::Int(number) => Value::int(number),
             AnyValue::Double(number) => Value::int(number as i64),
             AnyValue::Bool(value) => Value::int(i64::from(value)),
@@ -31,31 +32,27 @@ pub const FUNCTIONS: &[Function] = &[
             _ => NIL,
         })
     }),
-    function("Double", "value", |call, scene| Ok(float(call.value(0, scene)?).map_or(NIL, Value::float))),
-    function("Log", "value", |call, scene| {
-        let number = float(call.value(0, scene)?).filter(|number| *number > 0.0);
+    function("Double", "value", |call, ctx| Ok(float(call.value(0, ctx)?).map_or(NIL, Value::float))),
+    function("Log", "value", |call, ctx| {
+        let number = float(call.value(0, ctx)?).filter(|number| *number > 0.0);
         number
             .map(|number| Value::float(number.ln()))
-            .ok_or_else(|| "Log: a positive number is needed".to_owned())
+            .ok_or_else(|| Error::invalid("Log: a positive number is needed"))
     }),
-    function("ParseInt", "target base", |call, scene| {
-        let (text, base) = (call.text(0, scene)?, call.int(1, scene)?);
+    function("ParseInt", "target base", |call, ctx| {
+        let (text, base) = (call.text(0, ctx)?, call.int(1, ctx)?);
         let base = u32::try_from(base).ok().filter(|base| matches!(base, 0 | 2..=36));
-        let base = base.ok_or("ParseInt: the base must be 0, or 2 to 36")?;
+        let base = base.ok_or_else(|| Error::invalid("ParseInt: the base must be 0, or 2 to 36"))?;
         go::parse_int(&text, base).map(Value::int)
     }),
-    function("IsBool", "value", |call, scene| is(call, scene, |value| matches!(value, AnyValue::Bool(_)))),
-    function("IsInt", "value", |call, scene| is(call, scene, |value| matches!(value, AnyValue::Int(_)))),
-    function("IsDouble", "value", |call, scene| {
-        is(call, scene, |value| matches!(value, AnyValue::Double(_)))
-    }),
-    function("IsString", "value", |call, scene| {
-        is(call, scene, |value| matches!(value, AnyValue::String(_)))
-    }),
-    function("IsMap", "value", |call, scene| is(call, scene, |value| matches!(value, AnyValue::Map(_)))),
-    function("IsList", "value", |call, scene| is(call, scene, |value| matches!(value, AnyValue::Array(_)))),
-    function("IsEmpty", "value", |call, scene| {
-        is(call, scene, |value| match value {
+    function("IsBool", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::Bool(_)))),
+    function("IsInt", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::Int(_)))),
+    function("IsDouble", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::Double(_)))),
+    function("IsString", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::String(_)))),
+    function("IsMap", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::Map(_)))),
+    function("IsList", "value", |call, ctx| is(call, ctx, |value| matches!(value, AnyValue::Array(_)))),
+    function("IsEmpty", "value", |call, ctx| {
+        is(call, ctx, |value| match value {
             AnyValue::Empty => true,
             AnyValue::String(text) => text.is_empty(),
             AnyValue::Bytes(bytes) => bytes.iter().all(|byte| *byte == 0),
@@ -66,15 +63,18 @@ pub const FUNCTIONS: &[Function] = &[
             AnyValue::Bool(value) => !value,
         })
     }),
-    function("IsValidLuhn", "value", |call, scene| {
-        let text = match call.value(0, scene)?.into_any() {
+    function("IsValidLuhn", "value", |call, ctx| {
+        let text = match call.value(0, ctx)?.into_any() {
             value @ (AnyValue::Int(_) | AnyValue::String(_)) => value.into_text(),
             other => {
-                return Err(format!("IsValidLuhn: digits are needed, not {}", Value::Any(other).type_name()));
+                return Err(Error::invalid(format!(
+                    "IsValidLuhn: digits are needed, not {}",
+                    Value::Any(other).type_name()
+                )));
             }
         };
         if !text.iter().all(u8::is_ascii_digit) {
-            return Err("IsValidLuhn: the text is no number".to_owned());
+            return Err(Error::invalid("IsValidLuhn: the text is no number"));
         }
         let digits = text.iter().rev().enumerate().map(|(at, digit)| {
             let digit = u32::from(digit - b'0') * if at % 2 == 1 { 2 } else { 1 };
@@ -87,10 +87,10 @@ pub const FUNCTIONS: &[Function] = &[
 
 fn is<'a>(
     call: &'a Call,
-    scene: &mut Scene<'_, 'a>,
+    ctx: &mut EvalContext<'_, 'a>,
     test: impl Fn(&AnyValue<'_>) -> bool,
-) -> Result<Value<'a>, String> {
-    match call.value(0, scene)? {
+) -> Result<Value<'a>> {
+    match call.value(0, ctx)? {
         Value::Any(value) => Ok(Value::bool(test(&value))),
         Value::Time(_) | Value::Duration(_) => Ok(Value::bool(false)),
     }
@@ -106,8 +106,8 @@ fn float(value: Value<'_>) -> Option<f64> {
     }
 }
 
-fn is_in_network<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (target, networks) = (call.text(0, scene)?, call.list(1, scene)?);
+fn is_in_network<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (target, networks) = (call.text(0, ctx)?, call.list(1, ctx)?);
     let Ok(address) = target.parse::<IpAddr>() else { return Ok(Value::bool(false)) };
     let bits = |address: IpAddr| match address {
         IpAddr::V4(address) => (u128::from(address.to_bits()) << 96, 32),
@@ -118,7 +118,8 @@ fn is_in_network<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<
         let parsed = text
             .split_once('/')
             .and_then(|(start, length)| Some((start.parse::<IpAddr>().ok()?, length.parse::<u32>().ok()?)));
-        let (start, length) = parsed.ok_or_else(|| format!("IsInCIDR: {text:?} is no network"))?;
+        let (start, length) =
+            parsed.ok_or_else(|| Error::invalid(format!("IsInCIDR: {text:?} is no network")))?;
         let ((address_bits, size), (start_bits, _)) = (bits(address), bits(start));
         let mask = if length == 0 { 0 } else { u128::MAX << (128 - length.min(size)) };
         if start.is_ipv4() == address.is_ipv4() && address_bits & mask == start_bits & mask {

@@ -3,18 +3,19 @@
 use super::function;
 use crate::data::{Attributes, UniquePairs, attribute, set_attribute};
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{Value, lossy};
+use base::{Error, Result};
 use wire::otlp::value::{AnyValue, KeyValue};
 
 pub const FUNCTIONS: &[Function] = &[
-    function("ParseJSON", "target", |call, scene| {
-        let text = call.text(0, scene)?;
+    function("ParseJSON", "target", |call, ctx| {
+        let text = call.text(0, ctx)?;
         let value: serde_json::Value = serde_json::from_str(&text)
-            .map_err(|error| format!("ParseJSON: the text is no JSON: {error}"))?;
+            .map_err(|error| Error::invalid(format!("ParseJSON: the text is no JSON: {error}")))?;
         match of_json(value) {
             value @ (AnyValue::Map(_) | AnyValue::Array(_)) => Ok(Value::Any(value)),
-            _ => Err("ParseJSON: the text has neither an object nor a list".to_owned()),
+            _ => Err(Error::invalid("ParseJSON: the text has neither an object nor a list")),
         }
     }),
     function("ParseKeyValue", "target delimiter? pair_delimiter?", parse_pairs),
@@ -73,27 +74,27 @@ fn unquoted(text: &str) -> &str {
     inner('"').or_else(|| inner('\'')).unwrap_or(text)
 }
 
-fn parse_pairs<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let input = call.text(0, scene)?;
-    let (delimiter, between) = (call.text_or(1, "=", scene)?, call.text_or(2, " ", scene)?);
+fn parse_pairs<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let input = call.text(0, ctx)?;
+    let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
     if input.is_empty() || delimiter.is_empty() || between.is_empty() || delimiter == between {
-        return Err("ParseKeyValue: a text and two different delimiters are needed".to_owned());
+        return Err(Error::invalid("ParseKeyValue: a text and two different delimiters are needed"));
     }
     let mut map = UniquePairs::default();
     for pair in split_outside_quotes(&input, &between).into_iter().filter(|pair| !pair.trim().is_empty()) {
         let (key, value) = pair
             .split_once(&*delimiter)
-            .ok_or_else(|| format!("ParseKeyValue: {pair:?} has no {delimiter:?}"))?;
+            .ok_or_else(|| Error::invalid(format!("ParseKeyValue: {pair:?} has no {delimiter:?}")))?;
         let key = unquoted(key.trim()).as_bytes().to_vec();
         map.set(key.into(), text(unquoted(value.trim())));
     }
     Ok(Value::Any(AnyValue::Map(map.build())))
 }
 
-fn pairs_as_text<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let mut map = call.map(0, scene)?;
-    let (delimiter, between) = (call.text_or(1, "=", scene)?, call.text_or(2, " ", scene)?);
-    if call.flag(3, false, scene)? {
+fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let mut map = call.map(0, ctx)?;
+    let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
+    if call.flag(3, false, ctx)? {
         map.sort_by(|left, right| left.key.cmp(&right.key));
     }
     let escape =
@@ -108,7 +109,7 @@ fn pairs_as_text<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<
 }
 
 /// Fields of a row. A field in quotes can contain the delimiter, and two quotes for one.
-fn csv_fields(row: &str, delimiter: char, mode: &str) -> Result<Vec<String>, String> {
+fn csv_fields(row: &str, delimiter: char, mode: &str) -> Result<Vec<String>> {
     if mode == "ignoreQuotes" {
         return Ok(row.split(delimiter).map(str::to_owned).collect());
     }
@@ -121,16 +122,16 @@ fn csv_fields(row: &str, delimiter: char, mode: &str) -> Result<Vec<String>, Str
                     Some('"') if letters.next_if_eq(&'"').is_some() => field.push('"'),
                     Some('"') => break,
                     Some(letter) => field.push(letter),
-                    None => return Err("ParseCSV: a quoted field has no end".to_owned()),
+                    None => return Err(Error::invalid("ParseCSV: a quoted field has no end")),
                 }
             }
             if letters.peek().is_some_and(|next| *next != delimiter) {
-                return Err("ParseCSV: text stands behind a quoted field".to_owned());
+                return Err(Error::invalid("ParseCSV: text stands behind a quoted field"));
             }
         }
         while let Some(letter) = letters.next_if(|letter| *letter != delimiter) {
             if letter == '"' && mode != "lazyQuotes" {
-                return Err("ParseCSV: a quote stands in an unquoted field".to_owned());
+                return Err(Error::invalid("ParseCSV: a quote stands in an unquoted field"));
             }
             field.push(letter);
         }
@@ -141,22 +142,31 @@ fn csv_fields(row: &str, delimiter: char, mode: &str) -> Result<Vec<String>, Str
     }
 }
 
-fn parse_csv<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (row, headers) = (call.text(0, scene)?, call.text(1, scene)?);
-    let delimiter = call.text_or(2, ",", scene)?;
-    let header_delimiter = if call.has(3) { call.text(3, scene)? } else { delimiter.clone() };
-    let mode = call.text_or(4, "strict", scene)?;
+fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (row, headers) = (call.text(0, ctx)?, call.text(1, ctx)?);
+    let delimiter = call.text_or(2, ",", ctx)?;
+    let header_delimiter = if call.has(3) { call.text(3, ctx)? } else { delimiter.clone() };
+    let mode = call.text_or(4, "strict", ctx)?;
     if !["strict", "lazyQuotes", "ignoreQuotes"].contains(&&*mode) {
-        return Err(format!("ParseCSV: the mode is strict, lazyQuotes or ignoreQuotes, not {mode:?}"));
+        return Err(Error::invalid(format!(
+            "ParseCSV: the mode is strict, lazyQuotes or ignoreQuotes, not {mode:?}"
+        )));
     }
     let single = |text: &str| {
         let mut letters = text.chars();
-        letters.next().filter(|_| letters.next().is_none()).ok_or("ParseCSV: a delimiter is one character")
+        letters
+            .next()
+            .filter(|_| letters.next().is_none())
+            .ok_or_else(|| Error::invalid("ParseCSV: a delimiter is one character"))
     };
     let fields = csv_fields(row.trim_matches(['\r', '\n']), single(&delimiter)?, &mode)?;
     let names: Vec<&str> = headers.split(single(&header_delimiter)?).collect();
     if names.len() != fields.len() {
-        return Err(format!("ParseCSV: the row has {} fields, not {}", fields.len(), names.len()));
+        return Err(Error::invalid(format!(
+            "ParseCSV: the row has {} fields, not {}",
+            fields.len(),
+            names.len()
+        )));
     }
     let mut map = UniquePairs::default();
     for (name, field) in names.into_iter().zip(fields) {
@@ -165,14 +175,17 @@ fn parse_csv<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>,
     Ok(Value::Any(AnyValue::Map(map.build())))
 }
 
-fn parse_severity<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (target, mapping) = (call.value(0, scene)?.into_any(), call.map(1, scene)?);
+fn parse_severity<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (target, mapping) = (call.value(0, ctx)?.into_any(), call.map(1, ctx)?);
     let number = match &target {
         AnyValue::Int(number) => Some(*number),
         AnyValue::String(_) => None,
         other => {
             let other = Value::Any(other.clone());
-            return Err(format!("ParseSeverity: a text or number is needed, not {}", other.type_name()));
+            return Err(Error::invalid(format!(
+                "ParseSeverity: a text or number is needed, not {}",
+                other.type_name()
+            )));
         }
     };
     let is_in_range = |range: &AnyValue<'_>| match (range, number) {
@@ -200,13 +213,15 @@ fn parse_severity<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value
         AnyValue::Array(criteria) => criteria.iter().any(matches),
         _ => false,
     });
-    let level = level.ok_or_else(|| format!("ParseSeverity: no level for {:?}", lossy(target.text())))?;
+    let level = level
+        .ok_or_else(|| Error::invalid(format!("ParseSeverity: no level for {:?}", lossy(target.text()))))?;
     Ok(Value::Any(AnyValue::String(level.key)))
 }
 
-fn parse_url<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let url = call.text(0, scene)?;
-    let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("URL: {url:?} has no scheme"))?;
+fn parse_url<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let url = call.text(0, ctx)?;
+    let (scheme, rest) =
+        url.split_once("://").ok_or_else(|| Error::invalid(format!("URL: {url:?} has no scheme")))?;
     let (rest, fragment) = rest.split_once('#').map_or((rest, ""), |(rest, fragment)| (rest, fragment));
     let (rest, query) = rest.split_once('?').map_or((rest, ""), |(rest, query)| (rest, query));
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));

@@ -4,9 +4,10 @@ use super::function;
 use crate::data::FieldContent;
 use crate::data::{Record, attribute, set_attribute};
 use crate::ottl::call::{Call, Function};
-use crate::ottl::path::Place;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
+use crate::ottl::path::RecordLevel;
 use crate::ottl::value::{NIL, Value};
+use base::Result;
 use wire::otlp::value::AnyValue;
 
 const NAME: u32 = 5;
@@ -14,8 +15,8 @@ const KIND: u32 = 6;
 const PARENT: u32 = 4;
 const SERVER: u64 = 2;
 
-pub const CONVERTERS: &[Function] = &[function("IsRootSpan", "", |_, scene| {
-    let parent = scene.record(Place::Item)?.text(PARENT);
+pub const CONVERTERS: &[Function] = &[function("IsRootSpan", "", |_, ctx| {
+    let parent = ctx.record(RecordLevel::Item)?.text(PARENT);
     Ok(Value::bool(parent.iter().all(|byte| *byte == 0)))
 })];
 
@@ -23,9 +24,9 @@ pub const EDITORS: &[Function] =
     &[function("set_semconv_span_name", "semconv_version original_span_name_attribute?", semconv_name)];
 
 /// Names a span by the conventions for HTTP, calls of procedures, messages and databases, which leave ids out.
-fn semconv_name<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let original = if call.has(1) { Some(call.text(1, scene)?) } else { None };
-    let span = scene.record(Place::Item)?;
+fn semconv_name<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let original = if call.has(1) { Some(call.text(1, ctx)?) } else { None };
+    let span = ctx.record(RecordLevel::Item)?;
     let old = span.text(NAME);
     let Some(new) = name_by_conventions(span).filter(|new| new.as_bytes() != &*old) else { return Ok(NIL) };
     if let Some(original) = original {

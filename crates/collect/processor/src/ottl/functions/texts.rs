@@ -3,47 +3,52 @@
 use super::function;
 use crate::ottl::call::{Call, Function};
 use crate::ottl::compare::is_equal;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{Value, lossy};
+use base::{Error, Result};
 use template::{Context as TemplateContext, PRINT_FUNCTIONS, Regexes};
 use wire::otlp::value::{AnyValue, KeyValue, from_base64, put_base64};
 
 pub const FUNCTIONS: &[Function] = &[
     function("Concat", "values delimiter", concat),
-    function("ConvertCase", "target to_case", |call, scene| {
-        let text = call.text(0, scene)?;
-        Ok(Value::text(match &*call.text(1, scene)? {
+    function("ConvertCase", "target to_case", |call, ctx| {
+        let text = call.text(0, ctx)?;
+        Ok(Value::text(match &*call.text(1, ctx)? {
             "lower" => text.to_lowercase(),
             "upper" => text.to_uppercase(),
             "snake" => snake_case(&text),
             "camel" => camel_case(&text),
-            other => return Err(format!("the case is lower, upper, snake or camel, not {other:?}")),
+            other => {
+                return Err(Error::invalid(format!(
+                    "the case is lower, upper, snake or camel, not {other:?}"
+                )));
+            }
         }))
     }),
-    function("ToLowerCase", "target", |call, scene| Ok(Value::text(call.text(0, scene)?.to_lowercase()))),
-    function("ToUpperCase", "target", |call, scene| Ok(Value::text(call.text(0, scene)?.to_uppercase()))),
-    function("ToSnakeCase", "target", |call, scene| Ok(Value::text(snake_case(&call.text(0, scene)?)))),
-    function("ToCamelCase", "target", |call, scene| Ok(Value::text(camel_case(&call.text(0, scene)?)))),
-    function("HasPrefix", "value prefix", |call, scene| {
-        Ok(Value::bool(call.text(0, scene)?.starts_with(&*call.text(1, scene)?)))
+    function("ToLowerCase", "target", |call, ctx| Ok(Value::text(call.text(0, ctx)?.to_lowercase()))),
+    function("ToUpperCase", "target", |call, ctx| Ok(Value::text(call.text(0, ctx)?.to_uppercase()))),
+    function("ToSnakeCase", "target", |call, ctx| Ok(Value::text(snake_case(&call.text(0, ctx)?)))),
+    function("ToCamelCase", "target", |call, ctx| Ok(Value::text(camel_case(&call.text(0, ctx)?)))),
+    function("HasPrefix", "value prefix", |call, ctx| {
+        Ok(Value::bool(call.text(0, ctx)?.starts_with(&*call.text(1, ctx)?)))
     }),
-    function("HasSuffix", "value suffix", |call, scene| {
-        Ok(Value::bool(call.text(0, scene)?.ends_with(&*call.text(1, scene)?)))
+    function("HasSuffix", "value suffix", |call, ctx| {
+        Ok(Value::bool(call.text(0, ctx)?.ends_with(&*call.text(1, ctx)?)))
     }),
-    function("TrimPrefix", "value prefix", |call, scene| {
-        let (text, prefix) = (call.text(0, scene)?, call.text(1, scene)?);
+    function("TrimPrefix", "value prefix", |call, ctx| {
+        let (text, prefix) = (call.text(0, ctx)?, call.text(1, ctx)?);
         Ok(Value::text(text.strip_prefix(&*prefix).unwrap_or(&text).to_owned()))
     }),
-    function("TrimSuffix", "value suffix", |call, scene| {
-        let (text, suffix) = (call.text(0, scene)?, call.text(1, scene)?);
+    function("TrimSuffix", "value suffix", |call, ctx| {
+        let (text, suffix) = (call.text(0, ctx)?, call.text(1, ctx)?);
         Ok(Value::text(text.strip_suffix(&*suffix).unwrap_or(&text).to_owned()))
     }),
-    function("Trim", "target replacement?", |call, scene| {
-        let (text, cut) = (call.text(0, scene)?, call.text_or(1, " ", scene)?);
+    function("Trim", "target replacement?", |call, ctx| {
+        let (text, cut) = (call.text(0, ctx)?, call.text_or(1, " ", ctx)?);
         Ok(Value::text(text.trim_matches(|letter| cut.contains(letter)).to_owned()))
     }),
-    function("Split", "target delimiter", |call, scene| {
-        let (text, delimiter) = (call.text(0, scene)?, call.text(1, scene)?);
+    function("Split", "target delimiter", |call, ctx| {
+        let (text, delimiter) = (call.text(0, ctx)?, call.text(1, ctx)?);
         let part = |part: &str| AnyValue::String(part.as_bytes().to_vec().into());
         let parts = match delimiter.is_empty() {
             true => text.chars().map(|letter| part(&letter.to_string())).collect(),
@@ -52,8 +57,8 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(Value::Any(AnyValue::Array(parts)))
     }),
     function("Substring", "target start length utf8_safe?", substring),
-    function("IsMatch", "target ~pattern", |call, scene| {
-        let target = call.value(0, scene)?;
+    function("IsMatch", "target ~pattern", |call, ctx| {
+        let target = call.value(0, ctx)?;
         if target.is_nil() {
             return Ok(Value::bool(false));
         }
@@ -61,15 +66,15 @@ pub const FUNCTIONS: &[Function] = &[
     }),
     function("ExtractPatterns", "target ~pattern", extract_patterns),
     function("Format", "format_string format_arguments", format_text),
-    function("String", "value", |call, scene| {
-        Ok(match call.value(0, scene)?.into_any() {
+    function("String", "value", |call, ctx| {
+        Ok(match call.value(0, ctx)?.into_any() {
             AnyValue::Empty => crate::ottl::value::NIL,
             AnyValue::Bytes(bytes) => Value::text(base::hex::encode(&bytes)),
             value => Value::Any(AnyValue::String(value.into_text())),
         })
     }),
-    function("Index", "target value", |call, scene| {
-        let (target, wanted) = (call.value(0, scene)?, call.value(1, scene)?);
+    function("Index", "target value", |call, ctx| {
+        let (target, wanted) = (call.value(0, ctx)?, call.value(1, ctx)?);
         let at = match (&target, &wanted) {
             (Value::Any(AnyValue::Array(items)), wanted) => {
                 items.iter().position(|item| is_equal(&Value::Any(item.clone()), wanted))
@@ -77,12 +82,12 @@ pub const FUNCTIONS: &[Function] = &[
             (Value::Any(AnyValue::String(text)), Value::Any(AnyValue::String(part))) => {
                 String::from_utf8_lossy(text).find(&*String::from_utf8_lossy(part))
             }
-            _ => return Err(format!("Index: {} has no places", target.type_name())),
+            _ => return Err(Error::invalid(format!("Index: {} has no places", target.type_name()))),
         };
         Ok(Value::int(at.map_or(-1, |at| at as i64)))
     }),
-    function("Base64Encode", "value variant?", |call, scene| {
-        let (text, variant) = (call.text(0, scene)?, call.text_or(1, "base64", scene)?);
+    function("Base64Encode", "value variant?", |call, ctx| {
+        let (text, variant) = (call.text(0, ctx)?, call.text_or(1, "base64", ctx)?);
         let mut out = Vec::new();
         put_base64(&mut out, text.as_bytes());
         let mut out = String::from_utf8_lossy(&out).into_owned();
@@ -94,9 +99,10 @@ pub const FUNCTIONS: &[Function] = &[
         }
         Ok(Value::text(out))
     }),
-    function("Base64Decode", "value", |call, scene| {
-        let text = call.text(0, scene)?;
-        let bytes = from_base64(text.as_bytes()).ok_or("Base64Decode: the text is no base64")?;
+    function("Base64Decode", "value", |call, ctx| {
+        let text = call.text(0, ctx)?;
+        let bytes = from_base64(text.as_bytes())
+            .ok_or_else(|| Error::invalid("Base64Decode: the text is no base64"))?;
         Ok(Value::text(String::from_utf8_lossy(&bytes).into_owned()))
     }),
     function("Decode", "value encoding", decode),
@@ -149,8 +155,8 @@ fn push_literal(regex: &mut String, letter: char) {
     regex.push(letter);
 }
 
-fn concat<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (values, delimiter) = (call.list(0, scene)?, call.text(1, scene)?);
+fn concat<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (values, delimiter) = (call.list(0, ctx)?, call.text(1, ctx)?);
     let text = |value: &AnyValue<'_>| match value {
         AnyValue::Empty => "<nil>".to_owned(),
         AnyValue::Bytes(bytes) => base::hex::encode(bytes),
@@ -202,25 +208,25 @@ pub fn camel_case(text: &str) -> String {
     out
 }
 
-fn substring<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let text = call.text(0, scene)?;
-    let (start, length) = (call.int(1, scene)?, call.int(2, scene)?);
-    let start = usize::try_from(start).map_err(|_| "Substring: the start is negative")?;
-    let length = usize::try_from(length).map_err(|_| "Substring: the length is negative")?;
+fn substring<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let text = call.text(0, ctx)?;
+    let (start, length) = (call.int(1, ctx)?, call.int(2, ctx)?);
+    let start = usize::try_from(start).map_err(|_| Error::invalid("Substring: the start is negative"))?;
+    let length = usize::try_from(length).map_err(|_| Error::invalid("Substring: the length is negative"))?;
     let mut end = start.saturating_add(length);
     if end > text.len() {
-        return Err(format!("Substring: the text has only {} bytes", text.len()));
+        return Err(Error::invalid(format!("Substring: the text has only {} bytes", text.len())));
     }
     let mut start = start;
-    if call.flag(3, false, scene)? {
+    if call.flag(3, false, ctx)? {
         start = text.ceil_char_boundary(start);
         end = text.floor_char_boundary(end).max(start);
     }
     Ok(Value::text(String::from_utf8_lossy(&text.as_bytes()[start..end]).into_owned()))
 }
 
-fn extract_patterns<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (text, regex) = (call.text(0, scene)?, call.regex(1)?);
+fn extract_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (text, regex) = (call.text(0, ctx)?, call.regex(1)?);
     let mut pairs = Vec::new();
     if let Some(captures) = regex.compiled().captures(text.as_bytes()) {
         for (at, name) in regex.group_names().iter().enumerate() {
@@ -232,8 +238,8 @@ fn extract_patterns<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Val
     Ok(Value::Any(AnyValue::Map(pairs)))
 }
 
-fn format_text<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (format, values) = (call.text(0, scene)?, call.list(1, scene)?);
+fn format_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (format, values) = (call.text(0, ctx)?, call.list(1, ctx)?);
     let texts: Vec<String> = values.iter().map(|value| lossy(value.text()).into_owned()).collect();
     let mut arguments = vec![template::Value::Text(format)];
     arguments.extend(values.iter().zip(&texts).map(|(value, text)| match value {
@@ -243,23 +249,28 @@ fn format_text<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a
         _ => template::Value::Text(text.as_str().into()),
     }));
     let printf = PRINT_FUNCTIONS.iter().find(|function| function.name == "printf");
-    let printf = printf.ok_or("Format: the function is missing")?;
+    let printf = printf.ok_or_else(|| Error::invalid("Format: the function is missing"))?;
     let (clock, mut regexes) = (base::Clock::System, Regexes::default());
     let mut context =
         TemplateContext { line: "", ts_ns: 0, clock: &clock, regexes: &mut regexes, host: None };
     let printed = (printf.call)(&mut context, &arguments)?;
     match printed {
         template::Value::Text(text) => Ok(Value::text(text.into_owned())),
-        _ => Err("Format: the result is no text".to_owned()),
+        _ => Err(Error::invalid("Format: the result is no text")),
     }
 }
 
-fn decode<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let bytes = match call.value(0, scene)?.into_any() {
+fn decode<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let bytes = match call.value(0, ctx)?.into_any() {
         AnyValue::String(bytes) | AnyValue::Bytes(bytes) => bytes,
-        other => return Err(format!("Decode: a text is needed, not {}", Value::Any(other).type_name())),
+        other => {
+            return Err(Error::invalid(format!(
+                "Decode: a text is needed, not {}",
+                Value::Any(other).type_name()
+            )));
+        }
     };
-    let encoding = call.text(1, scene)?;
+    let encoding = call.text(1, ctx)?;
     if let Some(variant) = encoding.strip_prefix("base64") {
         let plain: Vec<u8> = match variant.contains("url") {
             true => bytes
@@ -272,10 +283,11 @@ fn decode<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, St
                 .collect(),
             false => bytes.into_owned(),
         };
-        let decoded = from_base64(&plain).ok_or_else(|| format!("Decode: the text is no {encoding}"))?;
+        let decoded = from_base64(&plain)
+            .ok_or_else(|| Error::invalid(format!("Decode: the text is no {encoding}")))?;
         return Ok(Value::text(String::from_utf8_lossy(&decoded).into_owned()));
     }
     let known = encoding_rs::Encoding::for_label(encoding.as_bytes());
-    let known = known.ok_or_else(|| format!("Decode: there is no encoding {encoding:?}"))?;
+    let known = known.ok_or_else(|| Error::invalid(format!("Decode: there is no encoding {encoding:?}")))?;
     Ok(Value::text(known.decode(&bytes).0.into_owned()))
 }

@@ -2,8 +2,9 @@
 
 use super::function;
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use base::{Error, Result};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use template::go;
@@ -55,70 +56,80 @@ const DIRECTIVES: &[(char, &str)] = &[
 ];
 
 pub const FUNCTIONS: &[Function] = &[
-    function("Now", "", |_, scene| Ok(Value::Time(scene.now_ns))),
+    function("Now", "", |_, ctx| Ok(Value::Time(ctx.now_ns))),
     function("Time", "target format location? locale?", parse_time),
-    function("FormatTime", "time format", |call, scene| {
-        let time = zoned(call, scene)?;
-        Ok(Value::text(template::format_time(&time, &layout(&call.text(1, scene)?)?)))
+    function("FormatTime", "time format", |call, ctx| {
+        let time = zoned(call, ctx)?;
+        Ok(Value::text(template::format_time(&time, &layout(&call.text(1, ctx)?)?)))
     }),
-    function("TruncateTime", "time duration", |call, scene| {
-        let (time, unit) = (time(call, scene)?, call.value(1, scene)?);
+    function("TruncateTime", "time duration", |call, ctx| {
+        let (time, unit) = (time(call, ctx)?, call.value(1, ctx)?);
         match unit {
             Value::Duration(unit) if unit > 0 => Ok(Value::Time(time - time.rem_euclid(unit))),
-            other => Err(format!("TruncateTime: a duration is needed, not {}", other.type_name())),
+            other => {
+                Err(Error::invalid(format!("TruncateTime: a duration is needed, not {}", other.type_name())))
+            }
         }
     }),
-    function("Unix", "seconds nanoseconds?", |call, scene| {
-        let rest = if call.has(1) { call.int(1, scene)? } else { 0 };
-        Ok(Value::Time(call.int(0, scene)?.wrapping_mul(SECOND_NS).wrapping_add(rest)))
+    function("Unix", "seconds nanoseconds?", |call, ctx| {
+        let rest = if call.has(1) { call.int(1, ctx)? } else { 0 };
+        Ok(Value::Time(call.int(0, ctx)?.wrapping_mul(SECOND_NS).wrapping_add(rest)))
     }),
-    function("UnixNano", "value", |call, scene| Ok(Value::int(time(call, scene)?))),
-    function("UnixMicro", "value", |call, scene| Ok(Value::int(time(call, scene)?.div_euclid(1_000)))),
-    function("UnixMilli", "value", |call, scene| Ok(Value::int(time(call, scene)?.div_euclid(1_000_000)))),
-    function("UnixSeconds", "value", |call, scene| Ok(Value::int(time(call, scene)?.div_euclid(SECOND_NS)))),
-    function("Year", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.year().into()))),
-    function("Month", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.month().into()))),
-    function("Day", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.day().into()))),
-    function("Hour", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.hour().into()))),
-    function("Minute", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.minute().into()))),
-    function("Second", "value", |call, scene| Ok(Value::int(zoned(call, scene)?.second().into()))),
-    function("Nanosecond", "value", |call, scene| Ok(Value::int(time(call, scene)?.rem_euclid(SECOND_NS)))),
-    function("Weekday", "value", |call, scene| {
-        Ok(Value::int(zoned(call, scene)?.weekday().to_sunday_zero_offset().into()))
+    function("UnixNano", "value", |call, ctx| Ok(Value::int(time(call, ctx)?))),
+    function("UnixMicro", "value", |call, ctx| Ok(Value::int(time(call, ctx)?.div_euclid(1_000)))),
+    function("UnixMilli", "value", |call, ctx| Ok(Value::int(time(call, ctx)?.div_euclid(1_000_000)))),
+    function("UnixSeconds", "value", |call, ctx| Ok(Value::int(time(call, ctx)?.div_euclid(SECOND_NS)))),
+    function("Year", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.year().into()))),
+    function("Month", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.month().into()))),
+    function("Day", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.day().into()))),
+    function("Hour", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.hour().into()))),
+    function("Minute", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.minute().into()))),
+    function("Second", "value", |call, ctx| Ok(Value::int(zoned(call, ctx)?.second().into()))),
+    function("Nanosecond", "value", |call, ctx| Ok(Value::int(time(call, ctx)?.rem_euclid(SECOND_NS)))),
+    function("Weekday", "value", |call, ctx| {
+        Ok(Value::int(zoned(call, ctx)?.weekday().to_sunday_zero_offset().into()))
     }),
-    function("Duration", "duration", |call, scene| {
-        let text = call.text(0, scene)?.replace(' ', "");
+    function("Duration", "duration", |call, ctx| {
+        let text = call.text(0, ctx)?.replace(' ', "");
         go::parse_duration(&text).map(Value::Duration)
     }),
-    function("Nanoseconds", "value", |call, scene| Ok(Value::int(duration(call, scene)?))),
-    function("Microseconds", "value", |call, scene| Ok(Value::int(duration(call, scene)? / 1_000))),
-    function("Milliseconds", "value", |call, scene| Ok(Value::int(duration(call, scene)? / 1_000_000))),
-    function("Seconds", "value", |call, scene| Ok(Value::float(go::seconds(duration(call, scene)?)))),
-    function("Minutes", "value", |call, scene| Ok(Value::float(go::seconds(duration(call, scene)?) / 60.0))),
-    function("Hours", "value", |call, scene| Ok(Value::float(go::seconds(duration(call, scene)?) / 3600.0))),
+    function("Nanoseconds", "value", |call, ctx| Ok(Value::int(duration(call, ctx)?))),
+    function("Microseconds", "value", |call, ctx| Ok(Value::int(duration(call, ctx)? / 1_000))),
+    function("Milliseconds", "value", |call, ctx| Ok(Value::int(duration(call, ctx)? / 1_000_000))),
+    function("Seconds", "value", |call, ctx| Ok(Value::float(go::seconds(duration(call, ctx)?)))),
+    function("Minutes", "value", |call, ctx| Ok(Value::float(go::seconds(duration(call, ctx)?) / 60.0))),
+    function("Hours", "value", |call, ctx| Ok(Value::float(go::seconds(duration(call, ctx)?) / 3600.0))),
 ];
 
-fn time<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<i64, String> {
-    match call.value(0, scene)? {
+fn time<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<i64> {
+    match call.value(0, ctx)? {
         Value::Time(ns) => Ok(ns),
-        other => Err(format!("{}: a time is needed, not {}", call.function.name, other.type_name())),
+        other => Err(Error::invalid(format!(
+            "{}: a time is needed, not {}",
+            call.function.name,
+            other.type_name()
+        ))),
     }
 }
 
-fn zoned<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Zoned, String> {
-    let time = Timestamp::from_nanosecond(time(call, scene)?.into());
-    time.map(|time| time.to_zoned(TimeZone::UTC)).map_err(|error| error.to_string())
+fn zoned<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Zoned> {
+    let time = Timestamp::from_nanosecond(time(call, ctx)?.into());
+    time.map(|time| time.to_zoned(TimeZone::UTC)).map_err(|error| Error::invalid(error.to_string()))
 }
 
-fn duration<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<i64, String> {
-    match call.value(0, scene)? {
+fn duration<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<i64> {
+    match call.value(0, ctx)? {
         Value::Duration(ns) => Ok(ns),
-        other => Err(format!("{}: a duration is needed, not {}", call.function.name, other.type_name())),
+        other => Err(Error::invalid(format!(
+            "{}: a duration is needed, not {}",
+            call.function.name,
+            other.type_name()
+        ))),
     }
 }
 
 /// The layout of Go for one with directives such as `%Y`.
-fn layout(format: &str) -> Result<String, String> {
+fn layout(format: &str) -> Result<String> {
     let (mut out, mut letters) = (String::new(), format.chars());
     while let Some(letter) = letters.next() {
         if letter != '%' {
@@ -127,22 +138,26 @@ fn layout(format: &str) -> Result<String, String> {
         }
         let directive = letters.next().unwrap_or('%');
         let known = DIRECTIVES.iter().find(|(name, _)| *name == directive);
-        out.push_str(known.ok_or_else(|| format!("there is no directive %{directive}"))?.1);
+        out.push_str(known.ok_or_else(|| Error::invalid(format!("there is no directive %{directive}")))?.1);
     }
     Ok(out)
 }
 
-fn parse_time<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (text, format) = (call.text(0, scene)?, call.text(1, scene)?);
-    let zone = match &*call.text_or(2, "", scene)? {
+fn parse_time<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (text, format) = (call.text(0, ctx)?, call.text(1, ctx)?);
+    let zone = match &*call.text_or(2, "", ctx)? {
         "" => TimeZone::UTC,
-        name => TimeZone::get(name).map_err(|error| error.to_string())?,
+        name => TimeZone::get(name).map_err(|error| Error::invalid(error.to_string()))?,
     };
-    let locale = call.text_or(3, "en", scene)?;
+    let locale = call.text_or(3, "en", ctx)?;
     if !locale.is_empty() && !locale.starts_with("en") {
-        return Err(format!("Time: the agent reads only English names of months and days, not {locale:?}"));
+        return Err(Error::invalid(format!(
+            "Time: the agent reads only English names of months and days, not {locale:?}"
+        )));
     }
     let time = template::parse_time(&layout(&format)?, &text, &zone);
-    let time = time.ok_or_else(|| format!("Time: {text:?} has not the form {format:?}"))?;
-    i64::try_from(time.timestamp().as_nanosecond()).map(Value::Time).map_err(|error| error.to_string())
+    let time = time.ok_or_else(|| Error::invalid(format!("Time: {text:?} has not the form {format:?}")))?;
+    i64::try_from(time.timestamp().as_nanosecond())
+        .map(Value::Time)
+        .map_err(|error| Error::invalid(error.to_string()))
 }

@@ -1,106 +1,79 @@
-//! `UserAgent`: the common browsers, tools and systems, under the names that the Collector gives them. Others are `Other`.
+//! `UserAgent`: the name and version of a client and of its operating system. The patterns are those of uap-core, which the
+//! Collector uses too; `user_agent/README.md` has their licence and says how to update them.
 
 use super::function;
 use crate::data::UniquePairs;
 use crate::ottl::call::Function;
 use crate::ottl::value::Value;
+use base::{Error, Result};
+use serde::Deserialize;
+use std::sync::LazyLock;
+use ua_parser::{os, user_agent};
 use wire::otlp::value::AnyValue;
 
-pub const FUNCTIONS: &[Function] = &[function("UserAgent", "value", |call, scene| {
-    let text = call.text(0, scene)?;
-    let ((name, version), (system, system_version)) = (program(&text), system(&text));
+pub const FUNCTIONS: &[Function] = &[function("UserAgent", "value", |call, ctx| {
     let mut pairs = UniquePairs::default();
-    let mut set = |key: &'static str, value: &str| {
-        pairs.set(key.as_bytes().into(), AnyValue::String(value.as_bytes().to_vec().into()));
-    };
-    set("user_agent.name", name);
-    set("user_agent.original", &text);
-    set("user_agent.version", &version);
-    set("os.name", system);
-    if !system_version.is_empty() {
-        set("os.version", &system_version);
+    for (key, value) in attributes(&call.text(0, ctx)?)? {
+        pairs.set(key.as_bytes().into(), AnyValue::String(value.into_bytes().into()));
     }
     Ok(Value::Any(AnyValue::Map(pairs.build())))
 })];
 
+/// Name of a client or system that no pattern matches.
 const OTHER: &str = "Other";
 
-/// The text before the version, a further one that must occur, and the name. Browsers name those that they resemble, so the first counts.
-const PROGRAMS: &[(&str, &str, &str)] = &[
-    ("Googlebot/", "", "Googlebot"),
-    ("bingbot/", "", "bingbot"),
-    ("YandexBot/", "", "YandexBot"),
-    ("EdgA/", "", "Edge Mobile"),
-    ("EdgiOS/", "", "Edge Mobile"),
-    ("Edg/", "", "Edge"),
-    ("Edge/", "", "Edge"),
-    ("OPR/", "Mobile", "Opera Mobile"),
-    ("OPR/", "", "Opera"),
-    ("Vivaldi/", "", "Vivaldi"),
-    ("YaBrowser/", "", "Yandex Browser"),
-    ("SamsungBrowser/", "", "Samsung Internet"),
-    ("Electron/", "", "Electron"),
-    ("HeadlessChrome/", "", "HeadlessChrome"),
-    ("CriOS/", "", "Chrome Mobile iOS"),
-    ("FxiOS/", "", "Firefox iOS"),
-    ("Chromium/", "", "Chromium"),
-    ("Chrome/", "; wv)", "Chrome Mobile WebView"),
-    ("Chrome/", "Mobile", "Chrome Mobile"),
-    ("Chrome/", "", "Chrome"),
-    ("Firefox/", "Mobile", "Firefox Mobile"),
-    ("Firefox/", "", "Firefox"),
-    ("Version/", "Mobile/", "Mobile Safari"),
-    ("Version/", "Safari/", "Safari"),
-    ("MSIE ", "", "IE"),
-    ("rv:", "Trident/", "IE"),
-    ("curl/", "", "curl"),
-    ("Wget/", "", "Wget"),
-    ("python-requests/", "", "Python Requests"),
-    ("Python-urllib/", "", "Python-urllib"),
-    ("Go-http-client/", "", "Go-http-client"),
-    ("okhttp/", "", "okhttp"),
-    ("axios/", "", "axios"),
-    ("Apache-HttpClient/", "", "Apache-HttpClient"),
-    ("PostmanRuntime/", "", "PostmanRuntime"),
-];
+/// Compiled at the first call, so that programs without `UserAgent` spend neither time nor memory on hundreds of patterns.
+static EXTRACTORS: LazyLock<Result<Extractors>> = LazyLock::new(|| {
+    Extractors::compile().map_err(|error| Error::bug("the built-in patterns are invalid").with_source(error))
+});
 
-/// A text that names a system, the text before its version, and its name.
-const SYSTEMS: &[(&str, &str, &str)] = &[
-    ("Android", "Android ", "Android"),
-    ("iPhone", " OS ", "iOS"),
-    ("iPad", " OS ", "iOS"),
-    ("Mac OS X", "Mac OS X ", "Mac OS X"),
-    ("CrOS", "CrOS x86_64 ", "Chrome OS"),
-    ("Ubuntu", "Ubuntu/", "Ubuntu"),
-    ("Fedora", "Fedora/", "Fedora"),
-    ("FreeBSD", "FreeBSD/", "FreeBSD"),
-    ("Linux", "Linux/", "Linux"),
-    ("linux", "linux/", "Linux"),
-];
-
-/// Versions of Windows by those of its kernel.
-const WINDOWS: &[(&str, &str)] =
-    &[("10.0", "10"), ("6.3", "8.1"), ("6.2", "8"), ("6.1", "7"), ("6.0", "Vista"), ("5.1", "XP")];
-
-/// The first three numbers of the version behind `before`.
-fn version(text: &str, before: &str) -> String {
-    let rest = text.split_once(before).map_or("", |(_, rest)| rest);
-    let end = rest.find(|letter: char| !letter.is_ascii_digit() && !"._".contains(letter));
-    let numbers = rest[..end.unwrap_or(rest.len())].split(['.', '_']).filter(|number| !number.is_empty());
-    numbers.take(3).collect::<Vec<_>>().join(".")
+#[derive(Deserialize)]
+struct Patterns {
+    user_agent_parsers: Vec<user_agent::Parser<'static>>,
+    os_parsers: Vec<os::Parser<'static>>,
 }
 
-fn program(text: &str) -> (&'static str, String) {
-    let found = PROGRAMS.iter().find(|(before, other, _)| text.contains(before) && text.contains(other));
-    found.map_or((OTHER, String::new()), |(before, _, name)| (name, version(text, before)))
+struct Extractors {
+    client: user_agent::Extractor<'static>,
+    system: os::Extractor<'static>,
 }
 
-fn system(text: &str) -> (&'static str, String) {
-    if text.contains("Windows") {
-        let kernel = version(text, "Windows NT ");
-        let known = WINDOWS.iter().find(|(known, _)| *known == kernel);
-        return ("Windows", known.map(|(_, name)| (*name).to_owned()).unwrap_or_default());
+impl Extractors {
+    fn compile() -> Result<Self, Box<dyn std::error::Error + Send + Sync>> {
+        let patterns: Patterns = serde_json::from_slice(include_bytes!("user_agent/regexes.json"))?;
+        Ok(Self {
+            client: user_agent::Builder::new().push_all(patterns.user_agent_parsers)?.build()?,
+            system: os::Builder::new().push_all(patterns.os_parsers)?.build()?,
+        })
     }
-    let found = SYSTEMS.iter().find(|(sign, ..)| text.contains(sign));
-    found.map_or((OTHER, String::new()), |(_, before, name)| (name, version(text, before)))
 }
+
+/// The attributes that the Collector returns for the header `text`.
+fn attributes(text: &str) -> Result<Vec<(&'static str, String)>> {
+    let extractors = EXTRACTORS.as_ref().map_err(|error| Error::bug(format!("UserAgent: {error}")))?;
+    let client = extractors.client.extract(text);
+    let client =
+        client.unwrap_or_else(|| user_agent::ValueRef { family: OTHER.into(), ..Default::default() });
+    let system = extractors.system.extract(text);
+    let system = system.unwrap_or_else(|| os::ValueRef { os: OTHER.into(), ..Default::default() });
+    // The Collector reports three parts of a client's version, and four of a system's.
+    let system_parts = [&system.major, &system.minor, &system.patch, &system.patch_minor];
+    let system_version = version(&system_parts.map(|part| part.as_deref()));
+    let mut attributes = vec![
+        ("user_agent.name", client.family.into_owned()),
+        ("user_agent.original", text.to_owned()),
+        ("user_agent.version", version(&[client.major, client.minor, client.patch])),
+        ("os.name", system.os.into_owned()),
+    ];
+    if !system_version.is_empty() {
+        attributes.push(("os.version", system_version));
+    }
+    Ok(attributes)
+}
+
+fn version(parts: &[Option<&str>]) -> String {
+    parts.iter().flatten().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(".")
+}
+
+#[cfg(test)]
+mod tests;

@@ -6,8 +6,9 @@ mod tree;
 use super::function;
 use crate::data::UniquePairs;
 use crate::ottl::call::{Call, Function};
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use base::{Error, Result};
 use path::{Match, Path};
 use std::collections::HashMap;
 use tree::{Content, ROOT, Tree};
@@ -17,44 +18,46 @@ use wire::otlp::value::AnyValue;
 const INSERTED_BYTES_MAX: usize = 16 << 20;
 
 pub const FUNCTIONS: &[Function] = &[
-    function("ParseXML", "target", |call, scene| {
-        let tree = Tree::parse(&call.text(0, scene)?)?;
+    function("ParseXML", "target", |call, ctx| {
+        let tree = Tree::parse(&call.text(0, ctx)?)?;
         Ok(Value::Any(described(&tree, tree.top()?)))
     }),
-    function("ParseSimplifiedXML", "target", |call, scene| {
-        let tree = Tree::parse(&call.text(0, scene)?)?;
+    function("ParseSimplifiedXML", "target", |call, ctx| {
+        let tree = Tree::parse(&call.text(0, ctx)?)?;
         tree.top()?;
         Ok(Value::Any(AnyValue::Map(match simplified(&tree, ROOT) {
             Some(AnyValue::Map(pairs)) => pairs,
             _ => Vec::new(),
         })))
     }),
-    function("GetXML", "target xpath", |call, scene| {
-        let (tree, found) = select(call, scene, "/")?;
+    function("GetXML", "target xpath", |call, ctx| {
+        let (tree, found) = select(call, ctx, "/")?;
         Ok(Value::text(found.into_iter().map(|found| tree.text_of(&found)).collect::<String>()))
     }),
-    function("RemoveXML", "target xpath", |call, scene| {
-        let (mut tree, found) = select(call, scene, "/")?;
+    function("RemoveXML", "target xpath", |call, ctx| {
+        let (mut tree, found) = select(call, ctx, "/")?;
         found.into_iter().for_each(|found| tree.remove(found));
         Ok(Value::text(tree.to_string()))
     }),
-    function("InsertXML", "target xpath value", |call, scene| {
-        let (mut tree, found) = select(call, scene, "/")?;
-        let value = call.text(2, scene)?;
+    function("InsertXML", "target xpath value", |call, ctx| {
+        let (mut tree, found) = select(call, ctx, "/")?;
+        let value = call.text(2, ctx)?;
         let new = Tree::parse(&value)?;
         if found.len().saturating_mul(value.len()) > INSERTED_BYTES_MAX {
-            return Err(format!("InsertXML: more than {INSERTED_BYTES_MAX} bytes would be inserted"));
+            return Err(Error::invalid(format!(
+                "InsertXML: more than {INSERTED_BYTES_MAX} bytes would be inserted"
+            )));
         }
         for found in found {
             match found {
                 Match::Node(node) if tree.can_have_children(node) => tree.insert(node, &new),
-                _ => return Err("InsertXML: only elements can get others".to_owned()),
+                _ => return Err(Error::invalid("InsertXML: only elements can get others")),
             }
         }
         Ok(Value::text(tree.to_string()))
     }),
-    function("ConvertAttributesToElementsXML", "target xpath?", |call, scene| {
-        let (mut tree, found) = select(call, scene, "/")?;
+    function("ConvertAttributesToElementsXML", "target xpath?", |call, ctx| {
+        let (mut tree, found) = select(call, ctx, "/")?;
         for element in elements_within(&tree, found) {
             for (name, value) in tree.take_attributes(element) {
                 let new = tree.add(element, Content::Element(name, Vec::new()));
@@ -63,9 +66,9 @@ pub const FUNCTIONS: &[Function] = &[
         }
         Ok(Value::text(tree.to_string()))
     }),
-    function("ConvertTextToElementsXML", "target xpath? element_name?", |call, scene| {
-        let name = call.text_or(2, "value", scene)?.into_owned();
-        let (mut tree, found) = select(call, scene, "/")?;
+    function("ConvertTextToElementsXML", "target xpath? element_name?", |call, ctx| {
+        let name = call.text_or(2, "value", ctx)?.into_owned();
+        let (mut tree, found) = select(call, ctx, "/")?;
         for element in elements_within(&tree, found) {
             if tree.has_elements(element) {
                 tree.wrap_texts(element, &name);
@@ -78,11 +81,11 @@ pub const FUNCTIONS: &[Function] = &[
 /// The tree in the first argument, and what the path in the second one names.
 fn select<'a>(
     call: &'a Call,
-    scene: &mut Scene<'_, 'a>,
+    ctx: &mut EvalContext<'_, 'a>,
     default: &'static str,
-) -> Result<(Tree, Vec<Match>), String> {
-    let (text, path) = (call.text(0, scene)?, call.text_or(1, default, scene)?);
-    let wrong = |error: String| format!("{}: {error}", call.function.name);
+) -> Result<(Tree, Vec<Match>)> {
+    let (text, path) = (call.text(0, ctx)?, call.text_or(1, default, ctx)?);
+    let wrong = |error: Error| Error::invalid(format!("{}: {error}", call.function.name));
     let tree = Tree::parse(&text).map_err(wrong)?;
     let found = Path::parse(&path).map_err(wrong)?.select(&tree);
     Ok((tree, found))

@@ -3,8 +3,8 @@
 use super::span_test::SpanTest;
 use super::{TraceFacts, TraceId};
 use crate::steps::settings::Settings;
-use base::TokenBucket;
 use base::unit::SECOND_NS;
+use base::{Error, Result, TokenBucket};
 
 /// Deepest nesting of policies.
 const DEPTH_MAX: usize = 16;
@@ -45,14 +45,14 @@ pub enum Policy {
     Drop(Vec<Policy>),
     /// The first part that wants a trace decides, within its spans for the current second.
     Composite {
-        parts: Vec<Allowance>,
+        parts: Vec<RateLimit>,
         second: i64,
     },
 }
 
 /// A part of a composite policy.
 #[derive(Debug)]
-pub struct Allowance {
+pub struct RateLimit {
     policy: Policy,
     spans_max: u64,
     spans: u64,
@@ -60,32 +60,25 @@ pub struct Allowance {
 
 impl Policy {
     /// Reads a policy with its name. Its tests of spans are added to `tests`.
-    pub fn read(
-        mut keys: Settings,
-        tests: &mut Vec<SpanTest>,
-        depth: usize,
-    ) -> Result<(String, Self), String> {
+    pub fn read(mut keys: Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<(String, Self)> {
         if depth > DEPTH_MAX {
-            return Err(format!("more than {DEPTH_MAX} policies are nested"));
+            return Err(Error::invalid(format!("more than {DEPTH_MAX} policies are nested")));
         }
         let (name, kind): (String, String) = (keys.take("name")?, keys.take("type")?);
         // Sections of other types have no effect in the Collector either.
         let own = &mut keys.section(&kind)?;
         let policy = Self::of_kind(&kind, own, tests, depth).and_then(|policy| own.finish().map(|()| policy));
-        policy.map_err(|error| format!("policy {name:?}: {error}")).map(|policy| (name, policy))
+        policy
+            .map_err(|error| Error::invalid(format!("policy {name:?}: {error}")))
+            .map(|policy| (name, policy))
     }
 
-    fn of_kind(
-        kind: &str,
-        keys: &mut Settings,
-        tests: &mut Vec<SpanTest>,
-        depth: usize,
-    ) -> Result<Self, String> {
-        let mut parts = |keys: &mut Settings| -> Result<Vec<(String, Self)>, String> {
+    fn of_kind(kind: &str, keys: &mut Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<Self> {
+        let mut parts = |keys: &mut Settings| -> Result<Vec<(String, Self)>> {
             let key = format!("{kind}_sub_policy");
             let parts = keys.sections(&key)?.into_iter().map(|part| Self::read(part, tests, depth + 1));
             let parts = parts.collect::<Result<Vec<_>, _>>()?;
-            if parts.is_empty() { Err(format!("{key} is missing")) } else { Ok(parts) }
+            if parts.is_empty() { Err(Error::invalid(format!("{key} is missing"))) } else { Ok(parts) }
         };
         let unnamed = |parts: Vec<(String, Self)>| parts.into_iter().map(|(_, policy)| policy).collect();
         let or_all = |limit: u64| if limit == 0 { u64::MAX } else { limit };
@@ -122,7 +115,7 @@ impl Policy {
         })
     }
 
-    fn composite(parts: Vec<(String, Self)>, keys: &mut Settings) -> Result<Self, String> {
+    fn composite(parts: Vec<(String, Self)>, keys: &mut Settings) -> Result<Self> {
         let total: u64 = keys.take("max_total_spans_per_second")?;
         // The Collector goes by the order of the policies themselves, too.
         keys.skip(&["policy_order"]);
@@ -135,7 +128,7 @@ impl Policy {
         let allowance = |(name, policy): (String, Self)| {
             let percent = percents.iter().find(|(other, percent)| *other == name && *percent > 0.0);
             let spans_max = percent.map_or(even, |(_, percent)| (total as f64 * percent / 100.0) as u64);
-            Allowance { policy, spans_max: spans_max.min(total), spans: 0 }
+            RateLimit { policy, spans_max: spans_max.min(total), spans: 0 }
         };
         Ok(Self::Composite { parts: parts.into_iter().map(allowance).collect(), second: 0 })
     }

@@ -1,9 +1,10 @@
 //! Questions that policies ask about single spans.
 
 use crate::data::{Record, attribute};
-use crate::ottl::{Condition, Context, Scene};
+use crate::ottl::{Condition, Context, EvalContext};
 use crate::steps::settings::Settings;
 use crate::steps::transform::ErrorMode;
+use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::ops::RangeInclusive;
 use wire::otlp::value::AnyValue;
@@ -40,16 +41,17 @@ pub enum ValueSet {
 
 impl SpanTest {
     /// Reads the section of a policy of the type `kind`.
-    pub fn read(kind: &str, keys: &mut Settings) -> Result<Self, String> {
-        let key = |keys: &mut Settings| keys.optional::<String>("key")?.ok_or("key is missing".to_owned());
+    pub fn read(kind: &str, keys: &mut Settings) -> Result<Self> {
+        let key = |keys: &mut Settings| {
+            keys.optional::<String>("key")?.ok_or_else(|| Error::invalid("key is missing"))
+        };
         Ok(match kind {
             "string_attribute" => {
                 keys.skip(&["cache_max_size"]);
                 let values: Vec<String> = keys.take("values")?;
                 let wanted = match keys.take("enabled_regex_matching")? {
                     true => {
-                        let patterns =
-                            values.iter().map(|value| GoRegex::new(value).map_err(|error| error.to_string()));
+                        let patterns = values.iter().map(|value| GoRegex::new(value));
                         ValueSet::Patterns(patterns.collect::<Result<_, _>>()?)
                     }
                     false => ValueSet::Texts(values),
@@ -59,7 +61,7 @@ impl SpanTest {
             "numeric_attribute" => {
                 // The Collector takes a bound of 0 for none.
                 let mut bound =
-                    |key: &str| Ok::<_, String>(keys.optional::<i64>(key)?.filter(|bound| *bound != 0));
+                    |key: &str| Ok::<_, Error>(keys.optional::<i64>(key)?.filter(|bound| *bound != 0));
                 let range = bound("min_value")?.unwrap_or(i64::MIN)..=bound("max_value")?.unwrap_or(i64::MAX);
                 Self::Attribute(key(keys)?, ValueSet::Numbers(range))
             }
@@ -67,7 +69,9 @@ impl SpanTest {
             "status_code" => {
                 let number = |name: &String| match STATUS_CODES.iter().position(|known| known == name) {
                     Some(number) => Ok(number as u64),
-                    None => Err(format!("status codes are OK, ERROR and UNSET, not {name:?}")),
+                    None => {
+                        Err(Error::invalid(format!("status codes are OK, ERROR and UNSET, not {name:?}")))
+                    }
                 };
                 Self::Status(
                     keys.take::<Vec<String>>("status_codes")?.iter().map(number).collect::<Result<_, _>>()?,
@@ -78,7 +82,7 @@ impl SpanTest {
             "ottl_condition" => {
                 // A condition that fails keeps no trace, whatever the mode is.
                 ErrorMode::read(keys, ErrorMode::Ignore)?;
-                let mut conditions = |key: &str, context: Context| -> Result<Vec<Condition>, String> {
+                let mut conditions = |key: &str, context: Context| -> Result<Vec<Condition>> {
                     keys.take::<Vec<String>>(key)?
                         .iter()
                         .map(|text| Condition::parse(text, context))
@@ -89,7 +93,7 @@ impl SpanTest {
                     conditions("spanevent", Context::SpanEvent)?,
                 )
             }
-            other => return Err(format!("there is no type {other:?}; there are {TYPES}")),
+            other => return Err(Error::invalid(format!("there is no type {other:?}; there are {TYPES}"))),
         })
     }
 
@@ -113,12 +117,14 @@ impl SpanTest {
             }
             Self::Flags => span.number(16) & 1 == 1,
             Self::Conditions(of_span, of_events) => {
-                let mut any =
-                    |conditions: &'a [Condition], span: &mut Record<'a>, event: Option<&mut Record<'a>>| {
-                        let (scope, item) = (Some(&mut *scope), Some(span));
-                        let scene = &mut Scene { scope, item, inner: event, ..Scene::new(resource, now_ns) };
-                        conditions.iter().any(|condition| condition.holds(scene).unwrap_or(false))
-                    };
+                let mut any = |conditions: &'a [Condition],
+                               span: &mut Record<'a>,
+                               event: Option<&mut Record<'a>>| {
+                    let (scope, item) = (Some(&mut *scope), Some(span));
+                    let ctx =
+                        &mut EvalContext { scope, item, inner: event, ..EvalContext::new(resource, now_ns) };
+                    conditions.iter().any(|condition| condition.holds(ctx).unwrap_or(false))
+                };
                 if any(of_span, span, None) {
                     return true;
                 }

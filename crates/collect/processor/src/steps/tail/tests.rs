@@ -137,7 +137,7 @@ fn unknown_policies_and_keys_are_named() {
         (json!({"type": "and"}), "and_sub_policy is missing"),
         (json!({"type": "status_code", "status_code": {"status_codes": ["BAD"]}}), "not \"BAD\""),
     ] {
-        let error = TailSampler::new(&json!({"policies": [policy]})).unwrap_err();
+        let error = TailSampler::new(&json!({"policies": [policy]})).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

@@ -7,8 +7,9 @@ use super::points::{
 };
 use crate::data::{FieldContent, RESOURCE, Record};
 use crate::ottl::call::Call;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{NIL, Value};
+use base::{Error, Result};
 use indexmap::IndexMap;
 use wire::otlp::value::{AnyValue, KeyValue};
 
@@ -17,10 +18,10 @@ const FUNCTIONS: [&str; 6] = ["sum", "max", "min", "mean", "median", "count"];
 const DELTA: u64 = 1;
 
 /// `aggregate_on_attributes`.
-pub fn on_attributes<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let function = function(call, scene)?;
-    let kept = if call.has(1) { Some(call.list(1, scene)?) } else { None };
-    aggregate(call, scene, function, |point| {
+pub fn on_attributes<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let function = function(call, ctx)?;
+    let kept = if call.has(1) { Some(call.list(1, ctx)?) } else { None };
+    aggregate(call, ctx, function, |point| {
         let is_kept = |pair: &KeyValue<'_>| {
             kept.as_ref().is_none_or(|kept| {
                 kept.iter().any(|key| matches!(key, AnyValue::String(key) if *key == pair.key))
@@ -31,11 +32,11 @@ pub fn on_attributes<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Va
 }
 
 /// `aggregate_on_attribute_value`.
-pub fn on_attribute_value<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let function = function(call, scene)?;
-    let (key, values) = (call.text(1, scene)?.into_owned(), call.list(2, scene)?);
-    let new = AnyValue::String(call.text(3, scene)?.into_owned().into_bytes().into());
-    aggregate(call, scene, function, |point| {
+pub fn on_attribute_value<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let function = function(call, ctx)?;
+    let (key, values) = (call.text(1, ctx)?.into_owned(), call.list(2, ctx)?);
+    let new = AnyValue::String(call.text(3, ctx)?.into_owned().into_bytes().into());
+    aggregate(call, ctx, function, |point| {
         for pair in point.attributes_mut() {
             if *pair.key == *key.as_bytes() && values.contains(&pair.value) {
                 pair.value = new.clone();
@@ -44,24 +45,29 @@ pub fn on_attribute_value<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Resu
     })
 }
 
-fn function<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<&'static str, String> {
-    let name = call.text(0, scene)?;
+fn function<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<&'static str> {
+    let name = call.text(0, ctx)?;
     let known = FUNCTIONS.into_iter().find(|known| *known == name);
-    known.ok_or_else(|| format!("the function is one of {}, not {name:?}", FUNCTIONS.join(", ")))
+    known.ok_or_else(|| {
+        Error::invalid(format!("the function is one of {}, not {name:?}", FUNCTIONS.join(", ")))
+    })
 }
 
 fn aggregate<'a>(
     call: &Call,
-    scene: &mut Scene<'_, 'a>,
+    ctx: &mut EvalContext<'_, 'a>,
     function: &str,
     change: impl Fn(&mut Record<'a>),
-) -> Result<Value<'a>, String> {
-    let Some(metric) = metric_of(scene, &KINDS)? else {
-        return Err(format!("{}: the metric is no gauge, sum or histogram", call.function.name));
+) -> Result<Value<'a>> {
+    let Some(metric) = metric_of(ctx, &KINDS)? else {
+        return Err(Error::invalid(format!(
+            "{}: the metric is no gauge, sum or histogram",
+            call.function.name
+        )));
     };
     let kind = metric.inner_number();
     if [HISTOGRAM, EXPONENTIAL].contains(&kind) && function != "sum" {
-        return Err(format!("{}: histograms can only be added", call.function.name));
+        return Err(Error::invalid(format!("{}: histograms can only be added", call.function.name)));
     }
     let is_delta = kind != GAUGE && metric.inner_field(2) == DELTA;
     let mut groups: IndexMap<Vec<u8>, Vec<Record<'a>>> = IndexMap::new();

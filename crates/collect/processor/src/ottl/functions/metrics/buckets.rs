@@ -8,9 +8,10 @@ use super::points::{
 use super::{DESCRIPTION, metric_of};
 use crate::data::{FieldContent, POINTS, Record};
 use crate::ottl::call::Call;
-use crate::ottl::path::Place;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
+use crate::ottl::path::RecordLevel;
 use crate::ottl::value::{NIL, Value};
+use base::{Error, Result};
 use template::go;
 use wire::otlp::value::AnyValue;
 
@@ -28,25 +29,26 @@ fn scale_of(point: &mut Record<'_>) -> i64 {
 }
 
 /// `extract_percentile_metric`.
-pub fn percentile<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let percentile = call.float(0, scene)?;
+pub fn percentile<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let percentile = call.float(0, ctx)?;
     if !(percentile > 0.0 && percentile < 100.0) {
-        return Err(format!("the percentile must be between 0 and 100, not {percentile}"));
+        return Err(Error::invalid(format!("the percentile must be between 0 and 100, not {percentile}")));
     }
     let short = go::format_g(percentile);
-    let suffix = if call.has(1) { call.text(1, scene)?.into_owned() } else { format!("_p{short}") };
-    let Some(metric) = metric_of(scene, &[HISTOGRAM, EXPONENTIAL])? else { return Ok(NIL) };
+    let suffix = if call.has(1) { call.text(1, ctx)?.into_owned() } else { format!("_p{short}") };
+    let Some(metric) = metric_of(ctx, &[HISTOGRAM, EXPONENTIAL])? else { return Ok(NIL) };
     let is_exponential = metric.inner_number() == EXPONENTIAL;
     let mut histograms = metric.take_inner();
-    let points: Result<Vec<_>, String> = histograms
+    let points: Result<Vec<_>> = histograms
         .iter_mut()
         .map(|point| {
             let value = match is_exponential {
                 true => of_exponential(point, percentile),
                 false => of_bounds(point, percentile),
             };
-            let value =
-                value.ok_or("extract_percentile_metric: the buckets count less than the histogram")?;
+            let value = value.ok_or_else(|| {
+                Error::invalid("extract_percentile_metric: the buckets count less than the histogram")
+            })?;
             Ok(number_point(point, Number::Float(value)))
         })
         .collect();
@@ -56,7 +58,7 @@ pub fn percentile<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value
         let mut new = beside(metric, &suffix, GAUGE, points);
         let description = [&*metric.text(DESCRIPTION), format!(" (p{short})").as_bytes()].concat();
         new.set_field(DESCRIPTION, Some(FieldContent::Bytes(description.into())));
-        scene.added.push(new);
+        ctx.added.push(new);
     }
     Ok(NIL)
 }
@@ -134,19 +136,25 @@ fn of_exponential(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
 }
 
 /// `merge_histogram_buckets`, for one point or for all of a metric.
-pub fn merge<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let (target, method) = (call.float(0, scene)?, call.text_or(1, "remove_explicit_bound", scene)?);
+pub fn merge<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let (target, method) = (call.float(0, ctx)?, call.text_or(1, "remove_explicit_bound", ctx)?);
     let merge = match &*method {
         "remove_explicit_bound" => remove_bound,
         "limit_buckets" if target >= 1.0 && target.fract() == 0.0 => limit_buckets,
-        "limit_buckets" => return Err(format!("limit_buckets needs a positive whole number, not {target}")),
-        other => return Err(format!("the method is remove_explicit_bound or limit_buckets, not {other:?}")),
+        "limit_buckets" => {
+            return Err(Error::invalid(format!("limit_buckets needs a positive whole number, not {target}")));
+        }
+        other => {
+            return Err(Error::invalid(format!(
+                "the method is remove_explicit_bound or limit_buckets, not {other:?}"
+            )));
+        }
     };
-    if let Ok(point) = scene.record(Place::Inner) {
+    if let Ok(point) = ctx.record(RecordLevel::Inner) {
         if std::ptr::eq(point.kind(), &POINTS[1]) {
             change_buckets(point, target, merge);
         }
-    } else if let Some(metric) = metric_of(scene, &[HISTOGRAM])? {
+    } else if let Some(metric) = metric_of(ctx, &[HISTOGRAM])? {
         let mut points = metric.take_inner();
         points.iter_mut().for_each(|point| change_buckets(point, target, merge));
         metric.put_inner(points, false);
@@ -193,13 +201,15 @@ fn limit_buckets(bounds: &mut Vec<f64>, counts: &mut Vec<u64>, target: f64) {
 }
 
 /// `convert_exponential_histogram_to_histogram`.
-pub fn with_bounds<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let distribution = call.text(0, scene)?.into_owned();
+pub fn with_bounds<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let distribution = call.text(0, ctx)?.into_owned();
     if !["upper", "midpoint", "uniform", "random"].contains(&&*distribution) {
-        return Err(format!("the distribution is upper, midpoint, uniform or random, not {distribution:?}"));
+        return Err(Error::invalid(format!(
+            "the distribution is upper, midpoint, uniform or random, not {distribution:?}"
+        )));
     }
     let bounds: Option<Vec<f64>> = call
-        .list(1, scene)?
+        .list(1, ctx)?
         .iter()
         .map(|bound| match bound {
             AnyValue::Double(bound) => Some(*bound),
@@ -207,8 +217,10 @@ pub fn with_bounds<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Valu
             _ => None,
         })
         .collect();
-    let bounds = bounds.filter(|bounds| !bounds.is_empty()).ok_or("the bounds must be numbers")?;
-    let Some(metric) = metric_of(scene, &[EXPONENTIAL])? else { return Ok(NIL) };
+    let bounds = bounds
+        .filter(|bounds| !bounds.is_empty())
+        .ok_or_else(|| Error::invalid("the bounds must be numbers"))?;
+    let Some(metric) = metric_of(ctx, &[EXPONENTIAL])? else { return Ok(NIL) };
     let points = metric.take_inner().into_iter();
     let points = points.map(|mut point| with_own_bounds(&mut point, &distribution, &bounds)).collect();
     metric.set_inner_number(HISTOGRAM);

@@ -4,8 +4,9 @@ use super::points::{EXPONENTIAL, GAUGE, HISTOGRAM, Number, SUM, SUMMARY, float, 
 use super::{CUMULATIVE, DESCRIPTION, NAME, UNIT, metric_of, temporality};
 use crate::data::{FieldContent, METRIC, Record, set_attribute};
 use crate::ottl::call::Call;
-use crate::ottl::scene::Scene;
+use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{NIL, Value};
+use base::{Error, Result};
 use template::go;
 use wire::otlp::value::AnyValue;
 use wire::protobuf::{FieldReader, FieldValue};
@@ -41,11 +42,11 @@ fn values<'a>(metric: &mut Record<'a>, is_count: bool) -> Vec<Record<'a>> {
 }
 
 /// `extract_count_metric` and `extract_sum_metric`.
-pub fn extract<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>, is_count: bool) -> Result<Value<'a>, String> {
-    let is_monotonic = call.flag(0, false, scene)?;
-    let suffix = call.text_or(1, if is_count { "_count" } else { "_sum" }, scene)?.into_owned();
-    let Some(metric) = metric_of(scene, &[HISTOGRAM, EXPONENTIAL, SUMMARY])? else {
-        return Err(format!("{}: the metric is no histogram or summary", call.function.name));
+pub fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>, is_count: bool) -> Result<Value<'a>> {
+    let is_monotonic = call.flag(0, false, ctx)?;
+    let suffix = call.text_or(1, if is_count { "_count" } else { "_sum" }, ctx)?.into_owned();
+    let Some(metric) = metric_of(ctx, &[HISTOGRAM, EXPONENTIAL, SUMMARY])? else {
+        return Err(Error::invalid(format!("{}: the metric is no histogram or summary", call.function.name)));
     };
     let temporality = if metric.inner_number() == SUMMARY { CUMULATIVE } else { metric.inner_field(2) };
     let points = values(metric, is_count);
@@ -53,42 +54,38 @@ pub fn extract<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>, is_count: bool) ->
     if is_count {
         new.set_field(UNIT, Some(FieldContent::Bytes(b"1".into())));
     }
-    add_sum(scene, new, temporality, is_monotonic);
+    add_sum(ctx, new, temporality, is_monotonic);
     Ok(NIL)
 }
 
-fn add_sum<'a>(scene: &mut Scene<'_, 'a>, mut new: Record<'a>, temporality: u64, is_monotonic: bool) {
+fn add_sum<'a>(ctx: &mut EvalContext<'_, 'a>, mut new: Record<'a>, temporality: u64, is_monotonic: bool) {
     new.set_inner_field(2, temporality);
     new.set_inner_field(3, u64::from(is_monotonic));
     let points = new.take_inner();
     let is_empty = points.is_empty();
     new.put_inner(points, true);
     if !is_empty {
-        scene.added.push(new);
+        ctx.added.push(new);
     }
 }
 
 /// `convert_summary_count_val_to_sum` and `convert_summary_sum_val_to_sum`.
-pub fn of_summary<'a>(
-    call: &'a Call,
-    scene: &mut Scene<'_, 'a>,
-    is_count: bool,
-) -> Result<Value<'a>, String> {
-    let (temporality, is_monotonic) = (temporality(&call.text(0, scene)?)?, call.flag(1, false, scene)?);
-    let suffix = call.text_or(2, if is_count { "_count" } else { "_sum" }, scene)?.into_owned();
-    if let Some(metric) = metric_of(scene, &[SUMMARY])? {
+pub fn of_summary<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>, is_count: bool) -> Result<Value<'a>> {
+    let (temporality, is_monotonic) = (temporality(&call.text(0, ctx)?)?, call.flag(1, false, ctx)?);
+    let suffix = call.text_or(2, if is_count { "_count" } else { "_sum" }, ctx)?.into_owned();
+    if let Some(metric) = metric_of(ctx, &[SUMMARY])? {
         let points = values(metric, is_count);
         let new = beside(metric, &suffix, SUM, points);
-        add_sum(scene, new, temporality, is_monotonic);
+        add_sum(ctx, new, temporality, is_monotonic);
     }
     Ok(NIL)
 }
 
 /// `convert_summary_quantile_val_to_gauge`.
-pub fn quantiles<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<'a>, String> {
-    let key = call.text_or(0, "quantile", scene)?.into_owned();
-    let suffix = call.text_or(1, ".quantiles", scene)?.into_owned();
-    let Some(metric) = metric_of(scene, &[SUMMARY])? else { return Ok(NIL) };
+pub fn quantiles<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
+    let key = call.text_or(0, "quantile", ctx)?.into_owned();
+    let suffix = call.text_or(1, ".quantiles", ctx)?.into_owned();
+    let Some(metric) = metric_of(ctx, &[SUMMARY])? else { return Ok(NIL) };
     let mut summaries = metric.take_inner();
     let mut points = Vec::new();
     for summary in &mut summaries {
@@ -108,7 +105,7 @@ pub fn quantiles<'a>(call: &'a Call, scene: &mut Scene<'_, 'a>) -> Result<Value<
     }
     metric.put_inner(summaries, false);
     let new = beside(metric, &suffix, GAUGE, points);
-    scene.added.push(new);
+    ctx.added.push(new);
     Ok(NIL)
 }
 

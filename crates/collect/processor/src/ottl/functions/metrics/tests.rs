@@ -112,7 +112,7 @@ fn copies_of_copies_end() {
     let scope = ScopeGroup { scope: Record::new(&SCOPE), items, others: Vec::new() };
     let group = ResourceGroup { resource: Record::new(&RESOURCE), scopes: vec![scope], others: Vec::new() };
     let data = Telemetry { signal: Signal::Sample, peer: None, resources: vec![group] };
-    assert!(transform.process(data, 0).unwrap_err().contains("where"));
+    assert!(transform.process(data, 0).unwrap_err().to_string().contains("where"));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! values and parts of texts.
 
 use super::tree::{Content, ROOT, Tree, local};
+use base::{Error, Result};
 
 /// Steps of a path and of the conditions in it.
 const STEPS_MAX: usize = 100;
@@ -25,12 +26,12 @@ pub struct Path {
 struct Step {
     /// Whether the step begins at all nodes within the present one.
     is_deep: bool,
-    test: Test,
+    test: NodeTest,
     conditions: Vec<Condition>,
 }
 
 #[derive(Debug)]
-enum Test {
+enum NodeTest {
     This,
     Element(String),
     AnyElement,
@@ -54,12 +55,14 @@ impl Path {
     ///
     /// # Errors
     /// A part that the agent does not have.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self> {
         let mut parser = Parser { rest: text.trim(), steps: 0 };
         let path = parser.path()?;
         match parser.rest {
             "" => Ok(path),
-            rest => Err(format!("the agent does not understand {rest:?} in the path {text:?}")),
+            rest => {
+                Err(Error::invalid(format!("the agent does not understand {rest:?} in the path {text:?}")))
+            }
         }
     }
 
@@ -111,13 +114,13 @@ impl Step {
             children.map(|child| Match::Node(*child)).collect()
         };
         let mut found = match &self.test {
-            Test::This => vec![Match::Node(node)],
-            Test::Attribute(wanted) => attributes(&|name| name == wanted || local(name) == wanted),
-            Test::AnyAttribute => attributes(&|_| true),
-            Test::Text => children(&|content| matches!(content, Content::Text(_))),
-            Test::Comment => children(&|content| matches!(content, Content::Comment(_))),
-            Test::AnyElement => children(&|content| matches!(content, Content::Element(..))),
-            Test::Element(wanted) => children(
+            NodeTest::This => vec![Match::Node(node)],
+            NodeTest::Attribute(wanted) => attributes(&|name| name == wanted || local(name) == wanted),
+            NodeTest::AnyAttribute => attributes(&|_| true),
+            NodeTest::Text => children(&|content| matches!(content, Content::Text(_))),
+            NodeTest::Comment => children(&|content| matches!(content, Content::Comment(_))),
+            NodeTest::AnyElement => children(&|content| matches!(content, Content::Element(..))),
+            NodeTest::Element(wanted) => children(
                 &|content| matches!(content, Content::Element(name, _) if name == wanted || local(name) == wanted),
             ),
         };
@@ -151,8 +154,12 @@ impl<'t> Parser<'t> {
         rest.is_some()
     }
 
-    fn expect(&mut self, mark: &str) -> Result<(), String> {
-        if self.take(mark) { Ok(()) } else { Err(format!("{mark:?} is expected before {:?}", self.rest)) }
+    fn expect(&mut self, mark: &str) -> Result<()> {
+        if self.take(mark) {
+            Ok(())
+        } else {
+            Err(Error::invalid(format!("{mark:?} is expected before {:?}", self.rest)))
+        }
     }
 
     fn name(&mut self) -> &'t str {
@@ -163,7 +170,7 @@ impl<'t> Parser<'t> {
         name
     }
 
-    fn path(&mut self) -> Result<Path, String> {
+    fn path(&mut self) -> Result<Path> {
         let mut is_deep = self.take("//");
         let is_absolute = is_deep || self.take("/");
         let mut steps = Vec::new();
@@ -175,32 +182,34 @@ impl<'t> Parser<'t> {
             }
         }
         if steps.is_empty() && !is_absolute {
-            return Err(format!("a path is expected before {:?}", self.rest));
+            return Err(Error::invalid(format!("a path is expected before {:?}", self.rest)));
         }
         Ok(Path { is_absolute, steps })
     }
 
-    fn step(&mut self, is_deep: bool) -> Result<Option<Step>, String> {
+    fn step(&mut self, is_deep: bool) -> Result<Option<Step>> {
         self.steps += 1;
         if self.steps > STEPS_MAX {
-            return Err(format!("the path has more than {STEPS_MAX} steps"));
+            return Err(Error::invalid(format!("the path has more than {STEPS_MAX} steps")));
         }
         let test = if self.take("text()") {
-            Test::Text
+            NodeTest::Text
         } else if self.take("comment()") {
-            Test::Comment
+            NodeTest::Comment
         } else if self.take("*") {
-            Test::AnyElement
+            NodeTest::AnyElement
         } else if self.take("@") {
-            if self.take("*") { Test::AnyAttribute } else { Test::Attribute(self.name().to_owned()) }
+            if self.take("*") { NodeTest::AnyAttribute } else { NodeTest::Attribute(self.name().to_owned()) }
         } else {
             match self.name() {
                 "" => return Ok(None),
-                "." => Test::This,
+                "." => NodeTest::This,
                 other if other.starts_with("..") || other.contains("::") => {
-                    return Err(format!("the agent does not have the step {other:?} of paths"));
+                    return Err(Error::invalid(format!(
+                        "the agent does not have the step {other:?} of paths"
+                    )));
                 }
-                name => Test::Element(name.to_owned()),
+                name => NodeTest::Element(name.to_owned()),
             }
         };
         let mut conditions = Vec::new();
@@ -211,16 +220,19 @@ impl<'t> Parser<'t> {
         Ok(Some(Step { is_deep, test, conditions }))
     }
 
-    fn condition(&mut self) -> Result<Condition, String> {
+    fn condition(&mut self) -> Result<Condition> {
         self.rest = self.rest.trim_start();
         let digits = self.rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(self.rest.len());
         if digits > 0 {
             let (number, rest) = self.rest.split_at(digits);
             self.rest = rest;
-            return number.parse().map(Condition::Position).map_err(|_| format!("{number} is no position"));
+            return number
+                .parse()
+                .map(Condition::Position)
+                .map_err(|_| Error::invalid(format!("{number} is no position")));
         }
         if self.rest.starts_with('/') {
-            return Err("a condition must begin at its element, as in [./name]".to_owned());
+            return Err(Error::invalid("a condition must begin at its element, as in [./name]"));
         }
         if self.take("contains(") {
             let path = self.path()?;
@@ -233,12 +245,12 @@ impl<'t> Parser<'t> {
         Ok(if self.take("=") { Condition::Equals(path, self.literal()?) } else { Condition::Exists(path) })
     }
 
-    fn literal(&mut self) -> Result<String, String> {
+    fn literal(&mut self) -> Result<String> {
         self.rest = self.rest.trim_start();
         let quote = self.rest.chars().next().filter(|quote| matches!(quote, '\'' | '"'));
         let parts = quote.and_then(|quote| self.rest[1..].split_once(quote));
-        let (text, rest) =
-            parts.ok_or_else(|| format!("a text in quotes is expected before {:?}", self.rest))?;
+        let (text, rest) = parts
+            .ok_or_else(|| Error::invalid(format!("a text in quotes is expected before {:?}", self.rest)))?;
         self.rest = rest;
         Ok(text.to_owned())
     }

@@ -3,14 +3,14 @@ use crate::data::{LOG, RESOURCE, Record};
 use crate::ottl::{Context, Statement};
 
 /// The value of a function of the document `xml`, whose further arguments are `rest`.
-fn value(function: &str, xml: &str, rest: &str) -> Result<String, String> {
+fn value(function: &str, xml: &str, rest: &str) -> base::Result<String> {
     let quoted =
         |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"));
     let statement = format!("set(attributes[\"out\"], {function}({}{rest}))", quoted(xml));
     let statement = Statement::parse(&statement, Context::Log)?;
     let (mut resource, mut log) = (Record::new(&RESOURCE), Record::new(&LOG));
-    let mut scene = Scene { item: Some(&mut log), ..Scene::new(&mut resource, 0) };
-    statement.run(&mut scene)?;
+    let mut ctx = EvalContext { item: Some(&mut log), ..EvalContext::new(&mut resource, 0) };
+    statement.run(&mut ctx)?;
     let out = log.attributes().first().map(|pair| pair.value.text().into_owned());
     Ok(String::from_utf8(out.unwrap_or_default()).unwrap())
 }
@@ -37,12 +37,16 @@ fn documents_become_maps() {
         ("<a> <b>1</b> <b/> </a>", r#"{"a":{"b":["1"]}}"#),
         ("<foo>bar &amp; &#65;</foo>", r#"{"foo":"bar & A"}"#),
     ] {
-        assert_eq!(value("ParseSimplifiedXML", xml, "").as_deref(), Ok(expected), "{xml}");
+        assert_eq!(
+            value("ParseSimplifiedXML", xml, "").map_err(|error| error.to_string()).as_deref(),
+            Ok(expected),
+            "{xml}"
+        );
     }
     for wrong in ["", "text", "<a>", "<a></b>", "<a>&other;</a>"] {
         assert!(value("ParseXML", wrong, "").is_err(), "{wrong}");
     }
-    assert!(value("ParseXML", &"<a>".repeat(300), "").unwrap_err().contains("nested"));
+    assert!(value("ParseXML", &"<a>".repeat(300), "").unwrap_err().to_string().contains("nested"));
 }
 
 #[test]
@@ -93,7 +97,11 @@ fn parts_are_found_removed_and_added() {
             "<a><b>foo</b><custom>bar</custom></a>",
         ),
     ] {
-        assert_eq!(value(function, xml, rest).as_deref(), Ok(expected), "{function} {xml} {rest}");
+        assert_eq!(
+            value(function, xml, rest).map_err(|error| error.to_string()).as_deref(),
+            Ok(expected),
+            "{function} {xml} {rest}"
+        );
     }
     for path in ["/a[last()]", "/child::a", "/a/..", "/a[//b]"] {
         assert!(value("GetXML", "<a/>", &format!(", \"{path}\"")).is_err(), "{path}");

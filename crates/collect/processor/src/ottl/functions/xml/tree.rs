@@ -1,6 +1,7 @@
 //! A document of XML as a tree that can be changed.
 
 use super::path::Match;
+use base::{Error, Result};
 use quick_xml::XmlVersion;
 use quick_xml::escape::escape;
 use quick_xml::events::{BytesStart, Event};
@@ -48,8 +49,8 @@ impl Tree {
     ///
     /// # Errors
     /// A text that is no XML, or nested too deep.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let wrong = |error: &dyn fmt::Display| format!("the text is no XML: {error}");
+    pub fn parse(text: &str) -> Result<Self> {
+        let wrong = |error: &dyn fmt::Display| Error::invalid(format!("the text is no XML: {error}"));
         let mut tree = Self { nodes: vec![Node { content: Content::Document, children: Vec::new() }] };
         let mut reader = Reader::from_str(text);
         let (mut open, mut has_element) = (vec![ROOT], false);
@@ -58,7 +59,9 @@ impl Tree {
             match reader.read_event().map_err(|error| wrong(&error))? {
                 Event::Start(start) => {
                     if open.len() > DEPTH_MAX {
-                        return Err(format!("the elements are nested deeper than {DEPTH_MAX}"));
+                        return Err(Error::invalid(format!(
+                            "the elements are nested deeper than {DEPTH_MAX}"
+                        )));
                     }
                     open.push(tree.add(parent, element(&start).map_err(|error| wrong(&error))?));
                     has_element = true;
@@ -84,9 +87,7 @@ impl Tree {
                         (_, "amp") => "&".to_owned(),
                         (_, "apos") => "'".to_owned(),
                         (_, "quot") => "\"".to_owned(),
-                        (_, other) => {
-                            return Err(format!("the text is no XML: there is no entity {other:?}"));
-                        }
+                        (_, other) => return Err(wrong(&format!("there is no entity {other:?}"))),
                     };
                     tree.add_text(parent, &text);
                 }
@@ -106,18 +107,16 @@ impl Tree {
                         Content::Other(format!("<!DOCTYPE {}>", String::from_utf8_lossy(&text))),
                     );
                 }
-                Event::Eof if open.len() > 1 => {
-                    return Err("the text is no XML: an element has no end".to_owned());
-                }
-                Event::Eof if !has_element => return Err("the text is no XML: it has no element".to_owned()),
+                Event::Eof if open.len() > 1 => return Err(wrong(&"an element has no end")),
+                Event::Eof if !has_element => return Err(wrong(&"it has no element")),
                 Event::Eof => return Ok(tree),
             }
         }
     }
 
     /// The first element.
-    pub fn top(&self) -> Result<usize, String> {
-        self.elements(ROOT).next().ok_or_else(|| "the text is no XML: it has no element".to_owned())
+    pub fn top(&self) -> Result<usize> {
+        self.elements(ROOT).next().ok_or_else(|| Error::invalid("the text is no XML: it has no element"))
     }
 
     pub fn content(&self, node: usize) -> &Content {

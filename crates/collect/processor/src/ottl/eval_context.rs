@@ -1,9 +1,10 @@
 //! The record on which a statement runs, with those around it.
 
 use super::call::Expression;
-use super::path::{Access, Path, Place, Wire};
+use super::path::{Access, IntegerEncoding, Path, RecordLevel};
 use super::value::{NIL, Value};
 use crate::data::{Attributes, FieldContent, Record, attribute, checked, put_value, set_attribute};
+use base::{Error, Result};
 use model::varint::{unzigzag, zigzag};
 use std::borrow::Cow;
 use wire::otlp::proto::any_value;
@@ -21,7 +22,7 @@ const METRIC_TYPES: [u32; 5] = [5, 7, 9, 10, 11];
 
 /// The record on which a statement runs, with those around it.
 #[derive(Debug)]
-pub struct Scene<'c, 'a> {
+pub struct EvalContext<'c, 'a> {
     /// The resource.
     pub resource: &'c mut Record<'a>,
     /// The scope, unless the statement runs on the resource.
@@ -40,25 +41,25 @@ pub struct Scene<'c, 'a> {
     pub now_ns: i64,
 }
 
-impl<'c, 'a> Scene<'c, 'a> {
-    /// A scene with the resource alone.
+impl<'c, 'a> EvalContext<'c, 'a> {
+    /// A context with the resource alone.
     pub fn new(resource: &'c mut Record<'a>, now_ns: i64) -> Self {
         let (added, cache, variables) = (Vec::new(), Vec::new(), Vec::new());
         Self { resource, scope: None, item: None, inner: None, added, cache, variables, now_ns }
     }
 
-    pub(super) fn record(&mut self, place: Place) -> Result<&mut Record<'a>, String> {
+    pub(super) fn record(&mut self, place: RecordLevel) -> Result<&mut Record<'a>> {
         let record = match place {
-            Place::Resource => Some(&mut *self.resource),
-            Place::Scope => self.scope.as_deref_mut(),
-            Place::Item => self.item.as_deref_mut(),
-            Place::Inner => self.inner.as_deref_mut(),
+            RecordLevel::Resource => Some(&mut *self.resource),
+            RecordLevel::Scope => self.scope.as_deref_mut(),
+            RecordLevel::Item => self.item.as_deref_mut(),
+            RecordLevel::Inner => self.inner.as_deref_mut(),
         };
-        record.ok_or_else(|| "there is no such record here".to_owned())
+        record.ok_or_else(|| Error::invalid("there is no such record here"))
     }
 
     /// The value at a path.
-    pub(super) fn get(&mut self, path: &'a Path) -> Result<Value<'a>, String> {
+    pub(super) fn get(&mut self, path: &'a Path) -> Result<Value<'a>> {
         if let Some(key) = attribute_key(path) {
             let value = attribute(self.record(path.place)?.attributes(), key);
             return Ok(Value::Any(value.cloned().unwrap_or_default()));
@@ -84,12 +85,12 @@ impl<'c, 'a> Scene<'c, 'a> {
         }
     }
 
-    fn keys(&mut self, path: &'a Path) -> Result<Vec<Value<'a>>, String> {
+    fn keys(&mut self, path: &'a Path) -> Result<Vec<Value<'a>>> {
         path.keys.iter().map(|key| key.run(self)).collect()
     }
 
     /// Sets the value at a path.
-    pub(super) fn set(&mut self, path: &'a Path, value: Value<'a>) -> Result<(), String> {
+    pub(super) fn set(&mut self, path: &'a Path, value: Value<'a>) -> Result<()> {
         if let Some(key) = attribute_key(path) {
             set_attribute(self.record(path.place)?.attributes_mut(), key.into(), value.into_any());
             return Ok(());
@@ -117,7 +118,7 @@ impl<'c, 'a> Scene<'c, 'a> {
                 set_in_value(&mut body, keys, value.into_any())?;
                 set_field(record, Access::Body, Value::Any(body))
             }
-            _ => Err("this field has no keys".to_owned()),
+            _ => Err(Error::invalid("this field has no keys")),
         }
     }
 }
@@ -142,7 +143,7 @@ fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
         Access::TraceState => Value::Any(AnyValue::String(record.text(TRACE_STATE))),
         Access::Int(numbers, wire) => match (numbers[form], wire) {
             (0, _) => NIL,
-            (number, Wire::ZigZag) => Value::int(unzigzag(record.number(number))),
+            (number, IntegerEncoding::ZigZag) => Value::int(unzigzag(record.number(number))),
             // Either of the values of a point is missing.
             (6, _) if record.kind().attributes == 7 && record.field(6).is_none() => NIL,
             (number, _) => Value::int(record.number(number) as i64),
@@ -239,17 +240,17 @@ fn with_status(code: u64, message: &[u8]) -> FieldContent<'static> {
     FieldContent::Bytes(out.into())
 }
 
-fn integer<'a>(wire: Wire, value: i64) -> FieldContent<'a> {
+fn integer<'a>(wire: IntegerEncoding, value: i64) -> FieldContent<'a> {
     match wire {
-        Wire::Varint => FieldContent::Varint(value as u64),
-        Wire::ZigZag => FieldContent::Varint(zigzag(value)),
-        Wire::Fixed64 => FieldContent::Fixed64(value as u64),
-        Wire::Fixed32 => FieldContent::Fixed32(value as u32),
+        IntegerEncoding::Varint => FieldContent::Varint(value as u64),
+        IntegerEncoding::ZigZag => FieldContent::Varint(zigzag(value)),
+        IntegerEncoding::Fixed64 => FieldContent::Fixed64(value as u64),
+        IntegerEncoding::Fixed32 => FieldContent::Fixed32(value as u32),
     }
 }
 
-fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> Result<(), String> {
-    let wrong = |value: &Value<'_>| format!("the field cannot hold {}", value.type_name());
+fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> Result<()> {
+    let wrong = |value: &Value<'_>| Error::invalid(format!("the field cannot hold {}", value.type_name()));
     let form = record.kind().form;
     let int = |value: &Value<'a>| match value {
         Value::Any(AnyValue::Int(number)) | Value::Time(number) => Ok(*number),
@@ -304,49 +305,49 @@ fn set_field<'a>(record: &mut Record<'a>, access: Access, value: Value<'a>) -> R
             return Ok(());
         }
         Access::MetricType | Access::Attributes | Access::Cache => {
-            return Err("the field cannot be set".to_owned());
+            return Err(Error::invalid("the field cannot be set"));
         }
     };
     if number == 0 {
-        return Err("points of this type do not have the field".to_owned());
+        return Err(Error::invalid("points of this type do not have the field"));
     }
     record.set_field(number, Some(content));
     Ok(())
 }
 
 /// The value behind `keys` in a map; the map itself without any.
-fn in_map<'a>(map: &Attributes<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>, String> {
+fn in_map<'a>(map: &Attributes<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>> {
     match keys.split_first() {
         None => Ok(AnyValue::Map(map.clone())),
         Some((Value::Any(AnyValue::String(key)), rest)) => match attribute(map, key) {
             Some(value) => in_value(value, rest),
             None => Ok(AnyValue::Empty),
         },
-        Some((other, _)) => Err(format!("a map has no key that is {}", other.type_name())),
+        Some((other, _)) => Err(Error::invalid(format!("a map has no key that is {}", other.type_name()))),
     }
 }
 
 /// The value behind `keys` in another one.
-pub(super) fn in_value<'a>(value: &AnyValue<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>, String> {
+pub(super) fn in_value<'a>(value: &AnyValue<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>> {
     let Some((first, rest)) = keys.split_first() else { return Ok(value.clone()) };
     match (value, first) {
         (AnyValue::Map(map), _) => in_map(map, keys),
         (AnyValue::Array(items), Value::Any(AnyValue::Int(at))) => {
             let item = usize::try_from(*at).ok().and_then(|at| items.get(at));
-            in_value(item.ok_or_else(|| format!("the list has no item {at}"))?, rest)
+            in_value(item.ok_or_else(|| Error::invalid(format!("the list has no item {at}")))?, rest)
         }
         (AnyValue::Empty, _) => Ok(AnyValue::Empty),
-        (other, _) => Err(format!("{} has no keys", Value::Any(other.clone()).type_name())),
+        (other, _) => Err(Error::invalid(format!("{} has no keys", Value::Any(other.clone()).type_name()))),
     }
 }
 
-fn set_in_map<'a>(map: &mut Attributes<'a>, keys: &[Value<'a>], value: AnyValue<'a>) -> Result<(), String> {
+fn set_in_map<'a>(map: &mut Attributes<'a>, keys: &[Value<'a>], value: AnyValue<'a>) -> Result<()> {
     match (keys.split_first(), value) {
         (None, AnyValue::Map(pairs)) => {
             *map = pairs;
             Ok(())
         }
-        (None, other) => Err(format!("a map cannot be {}", Value::Any(other).type_name())),
+        (None, other) => Err(Error::invalid(format!("a map cannot be {}", Value::Any(other).type_name()))),
         (Some((Value::Any(AnyValue::String(key)), [])), value) => {
             set_attribute(map, key.clone(), value);
             Ok(())
@@ -358,15 +359,13 @@ fn set_in_map<'a>(map: &mut Attributes<'a>, keys: &[Value<'a>], value: AnyValue<
             let inner = map.iter_mut().find(|pair| pair.key == *key);
             inner.map_or(Ok(()), |pair| set_in_value(&mut pair.value, rest, value))
         }
-        (Some((other, _)), _) => Err(format!("a map has no key that is {}", other.type_name())),
+        (Some((other, _)), _) => {
+            Err(Error::invalid(format!("a map has no key that is {}", other.type_name())))
+        }
     }
 }
 
-fn set_in_value<'a>(
-    target: &mut AnyValue<'a>,
-    keys: &[Value<'a>],
-    value: AnyValue<'a>,
-) -> Result<(), String> {
+fn set_in_value<'a>(target: &mut AnyValue<'a>, keys: &[Value<'a>], value: AnyValue<'a>) -> Result<()> {
     let Some((first, rest)) = keys.split_first() else {
         *target = value;
         return Ok(());
@@ -378,8 +377,12 @@ fn set_in_value<'a>(
         (AnyValue::Map(map), _) => set_in_map(map, keys, value),
         (AnyValue::Array(items), Value::Any(AnyValue::Int(at))) => {
             let item = usize::try_from(*at).ok().and_then(|at| items.get_mut(at));
-            set_in_value(item.ok_or_else(|| format!("the list has no item {at}"))?, rest, value)
+            set_in_value(
+                item.ok_or_else(|| Error::invalid(format!("the list has no item {at}")))?,
+                rest,
+                value,
+            )
         }
-        (other, _) => Err(format!("{} has no keys", Value::Any(other.clone()).type_name())),
+        (other, _) => Err(Error::invalid(format!("{} has no keys", Value::Any(other.clone()).type_name()))),
     }
 }
