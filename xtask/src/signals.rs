@@ -3,7 +3,7 @@
 use crate::source::{self, Source};
 use std::collections::BTreeMap;
 
-/// Paths below `crates` with code for one signal. The first match applies; all other code is shared.
+/// Paths below the layers in `crates` with code for one signal. The first match applies; all other code is shared.
 const SIGNAL_PATHS: &[(&str, Kind)] = &[
     ("model/src/sample", Kind::Sample),
     ("model/src/span", Kind::Span),
@@ -25,9 +25,9 @@ const SIGNAL_PATHS: &[(&str, Kind)] = &[
     ("wire/src/response/prometheus", Kind::Sample),
     ("wire/src/response/tempo", Kind::Span),
     ("wire/src/response/", Kind::Line),
-    ("api/src/admission/lines", Kind::Line),
-    ("api/src/admission/samples", Kind::Sample),
-    ("api/src/admission/spans", Kind::Span),
+    ("ingest/src/lines", Kind::Line),
+    ("ingest/src/samples", Kind::Sample),
+    ("ingest/src/spans", Kind::Span),
     ("api/src/push/lines", Kind::Line),
     ("api/src/push/samples", Kind::Sample),
     ("api/src/push/spans", Kind::Span),
@@ -51,6 +51,7 @@ pub fn run() -> Result<(), String> {
     let mut lines: BTreeMap<String, [usize; 4]> = BTreeMap::new();
     for source in source::all().iter().filter(|source| !source.is_test()) {
         let Ok(path) = source.path.strip_prefix("crates") else { continue };
+        let path: std::path::PathBuf = path.iter().skip(1).collect();
         let crate_name = source.crate_name().to_owned();
         lines.entry(crate_name).or_default()[kind(&path.to_string_lossy()) as usize] += code_lines(source);
     }

@@ -22,11 +22,13 @@ impl Source {
 
     /// Name of the crate.
     pub fn crate_name(&self) -> &str {
-        let mut parts = self.path.iter().filter_map(|part| part.to_str());
-        match parts.next() {
-            Some("crates") => parts.next().unwrap_or_default(),
-            other => other.unwrap_or_default(),
-        }
+        let parts = self.path.iter().filter_map(|part| part.to_str());
+        parts.take_while(|part| !["src", "tests", "build.rs"].contains(part)).last().unwrap_or_default()
+    }
+
+    /// The text before the tests that stand at the end of the file.
+    pub fn product_text(&self) -> &str {
+        self.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default()
     }
 
     /// Top-level module of the crate that contains the file. `lib` or `main` for the root of the crate.

@@ -1,6 +1,7 @@
 //! `cargo x tidy`: checks rules of the project that the compiler does not know. Each check returns one line per
 //! finding.
 
+mod banned;
 mod cycles;
 mod dependencies;
 mod layers;
@@ -25,6 +26,7 @@ pub fn run() -> Result<(), String> {
 fn findings() -> Vec<String> {
     let sources = source::all();
     let mut findings = layers::check(&source::root());
+    findings.extend(banned::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
     findings.extend(names::check(&sources));

@@ -17,7 +17,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     for (name, modules) in &crates {
         for module in modules.keys() {
             if let Some(path) = find_cycle(modules, module) {
-                findings.push(format!("crates/{name}: modules import each other: {}", path.join(" -> ")));
+                findings.push(format!("crate {name}: modules import each other: {}", path.join(" -> ")));
                 break;
             }
         }

@@ -7,14 +7,13 @@ use std::path::Path;
 
 pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
     let mut findings = Vec::new();
-    for (name, _) in layers::ALLOWED_IMPORTS {
-        let manifest = root.join("crates").join(name).join("Cargo.toml");
-        let manifest = fs::read_to_string(manifest).unwrap_or_default();
-        let own: Vec<&Source> = sources.iter().filter(|source| source.crate_name() == *name).collect();
+    for layers::Crate { name, folder, .. } in layers::crates() {
+        let manifest = fs::read_to_string(root.join(&folder).join("Cargo.toml")).unwrap_or_default();
+        let own: Vec<&Source> = sources.iter().filter(|source| source.crate_name() == name).collect();
         for dependency in layers::imports(&manifest) {
             let path = format!("{}::", dependency.replace('-', "_"));
             if !own.iter().any(|source| has_path(&source.text, &path)) {
-                findings.push(format!("crates/{name}: nothing uses the dependency {dependency}; remove it"));
+                findings.push(format!("{folder}: nothing uses the dependency {dependency}; remove it"));
             }
         }
     }

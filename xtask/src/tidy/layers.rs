@@ -1,148 +1,75 @@
-//! Checks imports between crates. A new import changes the architecture, so this table and ARCHITECTURE.md are
-//! changed together.
+//! Checks imports between crates. A new import changes the architecture, so the table in ARCHITECTURE.md is the one list of them.
 
+use crate::source;
 use std::fs;
 use std::path::Path;
 
-/// Crates with their allowed imports, from bottom to top.
-pub const ALLOWED_IMPORTS: &[(&str, &[&str])] = &[
-    ("base", &[]),
-    ("config", &["base"]),
-    ("model", &["config", "base"]),
-    ("wal", &["base"]),
-    ("outbox", &["wal", "base"]),
-    ("connect", &["config", "base"]),
-    ("bucket", &["connect", "config", "base"]),
-    ("wire", &["model", "base"]),
-    ("template", &["model", "base"]),
-    ("query", &["template", "model", "base"]),
-    ("page", &["model", "base"]),
-    ("index", &["model", "base"]),
-    ("store", &["page", "index", "wal", "bucket", "model", "config", "base"]),
-    ("cluster", &["bucket", "connect", "model", "config", "base"]),
-    ("discovery", &["connect", "model", "config", "base"]),
-    ("scrape", &["discovery", "connect", "wire", "model", "config", "base"]),
-    ("probe", &["connect", "model", "config", "base"]),
-    ("forward", &["outbox", "discovery", "connect", "wire", "model", "config", "base"]),
-    ("kafka", &["connect", "wire", "model", "config", "base"]),
-    ("rules", &["outbox", "discovery", "connect", "template", "query", "bucket", "model", "config", "base"]),
-    ("alertmanager", &["outbox", "template", "bucket", "connect", "model", "config", "base"]),
-    ("deletes", &["query", "bucket", "model", "base"]),
-    ("sampling", &["bucket", "model", "base"]),
-    ("spanmetrics", &["model", "base"]),
-    ("secrets", &["model", "base"]),
-    ("incident", &["secrets", "model", "base"]),
-    ("tools", &["query", "model", "base"]),
-    (
-        "api",
-        &[
-            "incident",
-            "tools",
-            "kafka",
-            "scrape",
-            "rules",
-            "alertmanager",
-            "outbox",
-            "bucket",
-            "connect",
-            "deletes",
-            "spanmetrics",
-            "query",
-            "wire",
-            "model",
-            "config",
-            "base",
-        ],
-    ),
-    ("logfile", &["model", "base"]),
-    ("processor", &["template", "wire", "model", "config", "base"]),
-    (
-        "agent",
-        &[
-            "secrets",
-            "kafka",
-            "processor",
-            "outbox",
-            "scrape",
-            "probe",
-            "discovery",
-            "connect",
-            "logfile",
-            "query",
-            "template",
-            "wire",
-            "wal",
-            "model",
-            "config",
-            "base",
-        ],
-    ),
-    ("metricfile", &["wire", "model", "base"]),
-    ("migrate", &["query", "model", "config", "base"]),
-    (
-        "trefoil",
-        &[
-            "kafka",
-            "migrate",
-            "agent",
-            "logfile",
-            "metricfile",
-            "api",
-            "scrape",
-            "forward",
-            "outbox",
-            "discovery",
-            "connect",
-            "rules",
-            "alertmanager",
-            "deletes",
-            "sampling",
-            "incident",
-            "tools",
-            "spanmetrics",
-            "cluster",
-            "store",
-            "wire",
-            "query",
-            "page",
-            "index",
-            "model",
-            "wal",
-            "bucket",
-            "config",
-            "base",
-        ],
-    ),
-];
+/// Folders of `crates`, from bottom to top. The last one is the crate of the program itself.
+const LAYERS: [&str; 6] = ["core", "engine", "collect", "serve", "app", "trefoil"];
 
-/// Reports forbidden imports, and crates that are missing in the table.
+/// A crate of the program.
+pub struct Crate {
+    /// Name of its package.
+    pub name: String,
+    /// Its folder, relative to the root of the project.
+    pub folder: String,
+    /// Position of its layer in [`LAYERS`].
+    layer: usize,
+}
+
+/// All crates in the folders of the layers.
+pub fn crates() -> Vec<Crate> {
+    let (root, mut crates) = (source::root(), Vec::new());
+    for (layer, layer_name) in LAYERS.into_iter().enumerate() {
+        let folder = format!("crates/{layer_name}");
+        if root.join(&folder).join("Cargo.toml").exists() {
+            crates.push(Crate { name: layer_name.to_owned(), folder, layer });
+            continue;
+        }
+        let names = entries(&root.join(&folder)).into_iter();
+        crates.extend(names.map(|name| Crate { folder: format!("{folder}/{name}"), name, layer }));
+    }
+    crates
+}
+
+fn entries(folder: &Path) -> Vec<String> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut names: Vec<String> =
+        entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+    names.sort();
+    names
+}
+
+/// Reports imports from a higher layer or that ARCHITECTURE.md does not allow, and folders that are no layer.
 pub fn check(root: &Path) -> Vec<String> {
-    let mut findings = Vec::new();
-    for (name, allowed) in ALLOWED_IMPORTS {
-        let manifest = root.join("crates").join(name).join("Cargo.toml");
-        let Ok(text) = fs::read_to_string(&manifest) else {
-            findings.push(format!(
-                "crates/{name}: there is no Cargo.toml, but the crate is in xtask/src/tidy/layers.rs"
-            ));
+    let strangers = entries(&root.join("crates")).into_iter().filter(|name| !LAYERS.contains(&name.as_str()));
+    let mut findings: Vec<String> =
+        strangers.map(|name| format!("crates/{name}: move it into the folder of a layer")).collect();
+    let (crates, architecture) =
+        (crates(), fs::read_to_string(root.join("ARCHITECTURE.md")).unwrap_or_default());
+    for Crate { name, folder, layer } in &crates {
+        let Some(allowed) = allowed_imports(&architecture, name) else {
+            findings.push(format!("ARCHITECTURE.md: add a row for the crate `{name}`"));
             continue;
         };
-        for import in imports(&text) {
-            let is_own_crate = ALLOWED_IMPORTS.iter().any(|(other, _)| *other == import);
-            if is_own_crate && import != *name && !allowed.contains(&import.as_str()) {
+        let imports = imports(&fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default());
+        for other in crates.iter().filter(|other| imports.contains(&other.name)) {
+            if other.layer > *layer {
                 findings
-                    .push(format!("crates/{name}: must not import {import}; see xtask/src/tidy/layers.rs"));
+                    .push(format!("{folder}: must not import {}, which is in a higher layer", other.name));
+            } else if allowed != ["all"] && !allowed.contains(&other.name.as_str()) {
+                findings.push(format!("{folder}: must not import {}; see ARCHITECTURE.md", other.name));
             }
         }
     }
-    for entry in fs::read_dir(root.join("crates")).into_iter().flatten().flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        if !ALLOWED_IMPORTS.iter().any(|(known, _)| *known == name) {
-            findings.push(format!(
-                "crates/{name}: add the crate with its allowed imports to xtask/src/tidy/layers.rs"
-            ));
-        }
-    }
     findings
+}
+
+/// The last cell in the first row of a table that begins with the crate `name`.
+fn allowed_imports<'a>(architecture: &'a str, name: &str) -> Option<Vec<&'a str>> {
+    let start = format!("| `{name}` |");
+    let row = architecture.lines().find(|line| line.starts_with(&start))?;
+    Some(row.trim_end_matches('|').rsplit('|').next()?.split(',').map(str::trim).collect())
 }
 
 /// Names under `[dependencies]`. Tests may import more.

@@ -1,19 +1,11 @@
-//! Checks that ARCHITECTURE.md names every crate and that every stored format has a page in `docs/format`.
+//! Checks that every stored format has a page in `docs/format`.
 
-use super::layers::ALLOWED_IMPORTS;
 use crate::source::Source;
-use std::fs;
 use std::path::Path;
 
-/// Reports missing crates and pages.
+/// Reports missing pages.
 pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
     let mut findings = Vec::new();
-    let architecture = fs::read_to_string(root.join("ARCHITECTURE.md")).unwrap_or_default();
-    for (name, _) in ALLOWED_IMPORTS {
-        if !architecture.contains(&format!("`{name}`")) {
-            findings.push(format!("ARCHITECTURE.md: add the crate `{name}`"));
-        }
-    }
     for source in sources.iter().filter(|source| !source.is_test() && source.crate_name() != "xtask") {
         for page in format_pages(&source.text) {
             if !root.join(page).is_file() {

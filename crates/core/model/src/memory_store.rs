@@ -296,7 +296,7 @@ impl Operate for MemoryStore {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> Result<()> {
         Ok(())
     }
 }

@@ -201,7 +201,7 @@ pub trait Operate: Send + Sync {
     }
 
     /// Whether the node can serve requests; the error is one line with the reason why it cannot.
-    fn ready(&self) -> Result<(), String>;
+    fn ready(&self) -> Result<()>;
 }
 
 /// Order in which a selection returns runs.

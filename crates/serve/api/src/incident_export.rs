@@ -50,7 +50,7 @@ pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
         })?,
         redactor: redactor(&request)?,
         documents: documents(&request, &mut board_memory).await?,
-        has_chosen_boards: request.params.all("board").next().is_some(),
+        has_chosen_dashboards: request.params.all("board").next().is_some(),
         rules: rules(&caller, &mut manifest).await,
         manifest,
         stores: PerSignal::new(|signal| request.store(signal)),

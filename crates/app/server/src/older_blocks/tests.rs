@@ -131,8 +131,12 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
     let mut progress = stores.startup_progress();
     while progress.phase() != store::Phase::Ready && progress.changed().await {}
 
-    let deletion =
-        retention::deletes::condition::RowDeletion::new(Signal::Line, &Tenant::single(), r#"{app="a"}"#, TimeRange::ALL);
+    let deletion = retention::deletes::condition::RowDeletion::new(
+        Signal::Line,
+        &Tenant::single(),
+        r#"{app="a"}"#,
+        TimeRange::ALL,
+    );
     let deletions: model::Deletions = Arc::new([Arc::new(deletion.unwrap().received_until(1)) as _]);
     let query = model::StreamQuery {
         tenant: Tenant::single(),

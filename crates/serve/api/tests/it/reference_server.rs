@@ -12,14 +12,13 @@ use std::sync::Arc;
 
 /// An empty store with the settings of the recorded Loki and the limits per tenant in the file `overrides`.
 pub fn context(overrides: Option<&Path>) -> Result<Context> {
-    let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?)
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?)
         .with(|parts| parts.services.patterns = Some(parts.core.mine_patterns()));
-    context = context.with(|parts| parts.core.limits = limits(overrides)?);
+    let limits = limits(overrides)?;
     let mut config = Config::for_tests();
     config.auth_enabled = true;
     config.querier.multi_tenant_queries_enabled = true;
-    context = context.with(|parts| parts.core.config = Arc::new(config));
-    Ok(context)
+    Ok(context.with(|parts| (parts.core.config, parts.core.limits) = (Arc::new(config), limits)))
 }
 
 fn limits(path: Option<&Path>) -> Result<TenantLimits> {

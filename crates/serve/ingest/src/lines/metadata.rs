@@ -42,7 +42,7 @@ impl MetadataSet {
         }
         for (name, value) in pairs {
             let start = self.bytes.len();
-            label_name::put_normalized(&mut self.bytes, name).map_err(base::Error::invalid)?;
+            label_name::put_normalized(&mut self.bytes, name)?;
             let middle = self.bytes.len();
             put_clean(&mut self.bytes, value);
             self.slots.push(Slot { name: start..middle, value: middle..self.bytes.len() });
