@@ -76,7 +76,7 @@ pub enum Command {
     Backup(BackupOptions),
     /// Copy a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
     Restore(BackupOptions),
-    /// Save the lines, metrics, traces, alerts and boards of services as one file: `trefoil incident checkout --since 30m`
+    /// Save the lines, metrics, traces, alerts and dashboards of services as one file: `trefoil incident checkout --since 30m`
     Incident(IncidentOptions),
     /// Show the file of an incident in the browser, without its server
     Open(OpenOptions),

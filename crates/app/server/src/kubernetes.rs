@@ -1,4 +1,4 @@
-//! Rules and boards from objects of Kubernetes: PrometheusRule, and ConfigMaps with dashboards. Each node follows them by itself, as it
+//! Rules and dashboards from objects of Kubernetes: PrometheusRule, and ConfigMaps with dashboards. Each node follows them by itself, as it
 //! does files.
 
 use anyhow::{Context as _, Result};
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// Pause after a change, because changes come in groups.
 const CHANGE_PAUSE: Duration = Duration::from_millis(500);
-/// Most bytes of all boards together.
+/// Most bytes of all dashboards together.
 const DASHBOARD_BYTES_MAX: usize = 128 << 20;
 
 static REJECTED: Metric = Metric::gauge(

@@ -79,7 +79,7 @@ pub async fn start(
     missing.warn_in(by_signal);
     if let Some(older) = OlderBlocks::find(&config.block_directory(), bucket, node).await? {
         missing.set_own(Ranges::everything());
-        // Services read rules and boards when they start.
+        // Services read rules and dashboards when they start.
         match tokio::time::timeout(START_TIMEOUT, older.copy_documents()).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
@@ -184,7 +184,7 @@ impl OlderBlocks {
         finish_copy(&self.local, &self.bucket).await
     }
 
-    /// Copies the rules, silences, boards and the like that the object store lacks, and hides the rows that were to be deleted.
+    /// Copies the rules, silences, dashboards and the like that the object store lacks, and hides the rows that were to be deleted.
     async fn copy_documents(&self) -> Result<()> {
         documents::restore_deletes(&self.local, &self.bucket, None).await?;
         let stats = documents::restore(&self.local, &self.bucket, None).await?;

@@ -1,4 +1,4 @@
-//! `/trefoil/api/v1/incident`: the rows, alerts and boards of a range and some services as one file.
+//! `/trefoil/api/v1/incident`: the rows, alerts and dashboards of a range and some services as one file.
 
 use crate::caller::Caller;
 use crate::error::{HttpError, HttpResult};
@@ -23,8 +23,8 @@ const CHOICES_MAX: usize = 100;
 
 const TITLE_CHARS_MAX: usize = 200;
 
-/// Memory of a board while secrets are removed from it, as a multiple of its size.
-const BOARD_FACTOR: u64 = 3;
+/// Memory of a dashboard while secrets are removed from it, as a multiple of its size.
+const DASHBOARD_FACTOR: u64 = 3;
 
 /// Answers with the file.
 pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
@@ -32,7 +32,7 @@ pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
     let encoder = request.context.services().incidents.encoder.ok_or_else(unable)?;
     let tenant = request.tenants.single()?.clone();
     let mut manifest = manifest(&request)?;
-    let mut board_memory = request.resources.memory.lease(0)?;
+    let mut dashboard_memory = request.resources.memory.lease(0)?;
     let more_lines = selectors(&request, "logs", |text| Ok(query::logql::parse_selector(text)?))?;
     let (has_service_lines, has_history) = allowed_lines(&request, &mut manifest).await?;
     let limits = request.limits();
@@ -49,7 +49,7 @@ pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
                 .map_err(|error| HttpError::bad_request(format!("metrics: {error}")))
         })?,
         redactor: redactor(&request)?,
-        documents: documents(&request, &mut board_memory).await?,
+        documents: documents(&request, &mut dashboard_memory).await?,
         has_chosen_dashboards: request.params.all("board").next().is_some(),
         rules: rules(&caller, &mut manifest).await,
         manifest,
@@ -60,8 +60,10 @@ pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
     };
     let (file, memory) = incident::export(export).await?;
     let name = format!("attachment; filename=\"{}\"", file.manifest.file_name());
-    let bytes =
-        request.resources.try_encode(memory.bytes() + board_memory.bytes(), move || file.encode()).await?;
+    let bytes = request
+        .resources
+        .try_encode(memory.bytes() + dashboard_memory.bytes(), move || file.encode())
+        .await?;
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),
         (header::CONTENT_DISPOSITION, name),
@@ -177,7 +179,7 @@ fn redactor(request: &QueryRequest) -> HttpResult<Option<Arc<Redactor>>> {
     }
 }
 
-/// The boards that `board` names, or all, and all folders; each with the name of the folder above it.
+/// The dashboards that `board` names, or all, and all folders; each with the name of the folder above it.
 async fn documents(
     request: &QueryRequest,
     memory: &mut Lease,
@@ -186,17 +188,19 @@ async fn documents(
         return Ok(Vec::new());
     }
     let store = request.context.dashboards_of(request.tenants.single()?)?;
-    let (mut boards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
+    let (mut dashboards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
     let chosen = choices(request, "board")?;
     let is_called = |entry: &Entry, name: &str| {
         [&entry.name, &entry.summary.uid, &entry.summary.title].iter().any(|own| *own == name)
     };
-    if let Some(name) = chosen.iter().find(|name| !boards.iter().any(|board| is_called(board, name))) {
+    if let Some(name) =
+        chosen.iter().find(|name| !dashboards.iter().any(|dashboard| is_called(dashboard, name)))
+    {
         return Err(HttpError::bad_request(format!("no board has the name, uid or title {name:?}")));
     }
-    boards.retain(|board| chosen.is_empty() || chosen.iter().any(|name| is_called(board, name)));
+    dashboards.retain(|dashboard| chosen.is_empty() || chosen.iter().any(|name| is_called(dashboard, name)));
     let mut documents = Vec::<(Document, Option<String>)>::new();
-    let entries = boards.iter().map(|board| (Kind::Dashboard, board));
+    let entries = dashboards.iter().map(|dashboard| (Kind::Dashboard, dashboard));
     for (kind, entry) in entries.chain(folders.iter().map(|folder| (Kind::Folder, folder))) {
         let Some(document) = store.read(kind, &entry.name).await? else { continue };
         memory.grow(BOARD_FACTOR * document.content.len() as u64)?;
@@ -213,7 +217,7 @@ async fn documents(
     Ok(documents)
 }
 
-/// Boards from files of the operator may have names that no document can have.
+/// Dashboards from files of the operator may have names that no document can have.
 fn document_name(kind: Kind, name: &str) -> String {
     let valid = name.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
     format!("{}/{}", kind.name(), valid.take(100).collect::<String>())

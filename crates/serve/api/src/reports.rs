@@ -1,4 +1,4 @@
-//! Reports: boards that Chromium draws at certain times, and that are sent by mail.
+//! Reports: dashboards that Chromium draws at certain times, and that are sent by mail.
 
 use crate::alerts::{json_response, work_name};
 use crate::context::Context;
@@ -140,7 +140,7 @@ async fn send(context: &Context, report: &Report) -> Result<String> {
     alertmanager.send_letter(&own.receiver, &letter).await
 }
 
-/// `POST /trefoil/api/v1/reports/{board}`: sends the reports of a board now.
+/// `POST /trefoil/api/v1/reports/{board}`: sends the reports of a dashboard now.
 pub(crate) async fn send_now(
     State(context): State<Context>,
     tenants: Tenants,

@@ -331,10 +331,10 @@ fn web_endpoints() -> Router<Context> {
         .route("/trefoil/api/v1/documents/{kind}", get(documents::list))
         .route("/trefoil/api/v1/versions/board/{name}", get(documents::versions))
         .route("/trefoil/api/v1/versions/board/{name}/{version}", get(documents::version))
-        .merge(changing(Permission::Boards, document_endpoints()))
+        .merge(changing(Permission::Dashboards, document_endpoints()))
 }
 
-/// Boards and saved views of the web application.
+/// Dashboards and saved views of the web application.
 fn document_endpoints() -> Router<Context> {
     Router::new().route(
         "/trefoil/api/v1/documents/{kind}/{name}",
@@ -342,10 +342,10 @@ fn document_endpoints() -> Router<Context> {
     )
 }
 
-/// Grafana's API for boards and folders.
+/// Grafana's API for dashboards and folders.
 fn grafana_endpoints() -> Router<Context> {
     let objects = "/apis/{group}/{version}/namespaces/{namespace}/{plural}";
-    let boards = Router::new()
+    let dashboards = Router::new()
         .route("/api/dashboards/db", post(grafana::dashboards::save))
         .route(
             "/api/dashboards/uid/{uid}",
@@ -373,8 +373,11 @@ fn grafana_endpoints() -> Router<Context> {
         .route("/bootdata", get(grafana::server::boot_data))
         .route("/api/search", get(grafana::search::search))
         .route("/api/dashboards/tags", get(grafana::search::tags))
-        .merge(changing(Permission::Boards, boards))
-        .merge(changing(Permission::Boards, objects).route_layer(from_fn(grafana::objects::errors_as_status)))
+        .merge(changing(Permission::Dashboards, dashboards))
+        .merge(
+            changing(Permission::Dashboards, objects)
+                .route_layer(from_fn(grafana::objects::errors_as_status)),
+        )
 }
 
 /// Administration and monitoring of the process.

@@ -178,7 +178,7 @@ impl Browser {
         content.ok_or_else(|| Error::unavailable(format!("Chromium answers {method} without a file")))
     }
 
-    /// Waits until all panels have their answers. Returns the title of the board and the height of the page.
+    /// Waits until all panels have their answers. Returns the title of the dashboard and the height of the page.
     fn wait_for_page(&mut self) -> Result<(String, u64)> {
         loop {
             let answer =

@@ -221,10 +221,10 @@ impl TenantDashboards {
         })
     }
 
-    /// Versions of a board that are kept, newest first.
+    /// Versions of a dashboard that are kept, newest first.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] for a name that no board can have.
+    /// [`ErrorKind::Invalid`] for a name that no dashboard can have.
     pub fn versions<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Vec<Version>>> {
         Box::pin(async move {
             valid_name(name)?;

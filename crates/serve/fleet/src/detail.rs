@@ -101,7 +101,7 @@ impl TenantDocument {
     /// Adds `new`, or the end of its range that no open request has. Returns the request that reaches furthest.
     fn add(&mut self, mut new: DetailRequest) -> Result<DetailRequest> {
         let now_ms = new.created_ms;
-        // Time that lies ahead is worth no request of its own: a board that is refreshed would make one each time.
+        // Time that lies ahead is worth no request of its own: a dashboard that is refreshed would make one each time.
         let needed_until_ms = new.end_ms.min(now_ms);
         while let Some(open) = self.requests.iter().find(|open| {
             (open.selector == new.selector || open.selector == "{}")

@@ -22,10 +22,10 @@ pub struct IncidentOptions {
     /// Also these series, such as `{job="node"}`; can be repeated
     #[arg(long, value_name = "SELECTOR", requires = "services")]
     pub metrics: Vec<String>,
-    /// Name, uid or title of a board; can be repeated [default: those that name the services or their metrics]
+    /// Name, uid or title of a dashboard; can be repeated [default: those that name the services or their metrics]
     #[arg(long)]
     pub board: Vec<String>,
-    /// Save no boards
+    /// Save no dashboards
     #[arg(long, conflicts_with = "board")]
     pub no_boards: bool,
     /// Also remove what this regular expression matches, such as mail addresses; can be repeated

@@ -58,7 +58,7 @@ pub struct CreateTokenOptions {
     /// Permit to silence alerts
     #[arg(long)]
     pub silences: bool,
-    /// Permit changes of boards and saved views
+    /// Permit changes of dashboards and saved views
     #[arg(long)]
     pub boards: bool,
     /// Permit requests that concern all tenants, such as `/metrics`, `/config` and `/flush`
@@ -86,7 +86,7 @@ impl CreateTokenOptions {
             Permission::Deletes => self.deletes,
             Permission::Rules => self.rules,
             Permission::Silences => self.silences,
-            Permission::Boards => self.boards,
+            Permission::Dashboards => self.boards,
         };
         Permission::ALL.into_iter().filter(flag).collect()
     }

@@ -1,4 +1,4 @@
-//! Grafana's HTTP API for boards and their folders, which Terraform and other tools use. `objects.rs` has the API of Grafana 12
+//! Grafana's HTTP API for dashboards and their folders, which Terraform and other tools use. `objects.rs` has the API of Grafana 12
 //! and newer, whose objects are like those of Kubernetes; the other files have the older one.
 
 mod catalogue;

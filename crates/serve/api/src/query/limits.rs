@@ -32,7 +32,7 @@ pub fn clamp_range(range: TimeRange, limits: &Limits, now_ns: i64) -> HttpResult
     Ok(range)
 }
 
-/// Limits of a query of `tenants`: of each limit the strictest, as `config::limits` declares it.
+/// Limits of a query of `tenants`: of each limit the strictest, as the crate `limits` declares it.
 pub fn strictest(limits_of: &TenantLimits, tenants: &Tenants) -> Arc<Limits> {
     let mut all = tenants.all().iter().map(|tenant| limits_of(tenant));
     // `Tenants` is never empty.

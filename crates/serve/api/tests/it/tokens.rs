@@ -178,7 +178,7 @@ async fn parts_of_writing_are_permitted_alone() {
         ("POST", "/alertmanager/api/v2/silences", Permission::Silences),
         ("DELETE", "/api/v2/silence/x", Permission::Silences),
         ("POST", "/trefoil/api/v1/on-call/x/covers", Permission::Silences),
-        ("PUT", "/trefoil/api/v1/documents/board/x", Permission::Boards),
+        ("PUT", "/trefoil/api/v1/documents/board/x", Permission::Dashboards),
     ] {
         for (permission, secret) in &server.of_parts {
             let status = server.status(secret, method, path).await;

@@ -22,8 +22,9 @@ pub enum Permission {
     Rules,
     /// Silences of alerts.
     Silences,
-    /// Boards and saved views of the web application.
-    Boards,
+    /// Dashboards and saved views of the web application.
+    #[serde(rename = "boards")]
+    Dashboards,
 }
 
 impl Permission {
@@ -36,12 +37,12 @@ impl Permission {
         Self::Deletes,
         Self::Rules,
         Self::Silences,
-        Self::Boards,
+        Self::Dashboards,
     ];
 
     /// Kinds of requests that [`Permission::Write`] includes.
     pub const PARTS_OF_WRITE: [Self; 5] =
-        [Self::Push, Self::Deletes, Self::Rules, Self::Silences, Self::Boards];
+        [Self::Push, Self::Deletes, Self::Rules, Self::Silences, Self::Dashboards];
 
     /// The word for it in files, in answers and on the command line.
     pub fn name(self) -> &'static str {
@@ -53,7 +54,7 @@ impl Permission {
             Self::Deletes => "deletes",
             Self::Rules => "rules",
             Self::Silences => "silences",
-            Self::Boards => "boards",
+            Self::Dashboards => "boards",
         }
     }
 

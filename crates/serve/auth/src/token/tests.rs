@@ -289,3 +289,10 @@ fn tokens_expire() {
     clock.advance(SECOND_NS);
     assert_eq!(status(&registry, &format!("Bearer {secret}")), 401);
 }
+
+#[test]
+fn permissions_are_stored_under_the_names_that_users_know() {
+    for permission in Permission::ALL {
+        assert_eq!(serde_json::to_value(permission).unwrap(), permission.name());
+    }
+}

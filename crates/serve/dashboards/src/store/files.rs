@@ -1,4 +1,4 @@
-//! Boards from files of the operator. Their names in the API begin with `file-`.
+//! Dashboards from files of the operator. Their names in the API begin with `file-`.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +9,7 @@ const EXTENSION: &str = "json";
 /// Most files that are listed.
 const FILES_MAX: usize = 1000;
 
-/// Names of the boards in `directory`, sorted; none without a directory.
+/// Names of the dashboards in `directory`, sorted; none without a directory.
 pub fn list(directory: &str) -> Vec<String> {
     if directory.is_empty() {
         return Vec::new();
@@ -26,7 +26,7 @@ pub fn list(directory: &str) -> Vec<String> {
     names
 }
 
-/// Content of a board that [`list`] names; `None` for any other name.
+/// Content of a dashboard that [`list`] names; `None` for any other name.
 pub fn read(directory: &str, name: &str) -> Option<Vec<u8>> {
     let stem = name.strip_prefix(PREFIX)?;
     // A name with a separator could leave the directory.

@@ -1,4 +1,4 @@
-//! Earlier versions of a board. They are one document, so that a change costs one more write whatever their number.
+//! Earlier versions of a dashboard. They are one document, so that a change costs one more write whatever their number.
 
 use super::Author;
 use base::{Error, Result};
@@ -9,13 +9,13 @@ use serde_json::value::RawValue;
 /// Most versions that are kept.
 const VERSIONS_MAX: usize = 50;
 
-/// Most bytes of all versions. Large boards keep fewer.
+/// Most bytes of all versions. Large dashboards keep fewer.
 const HISTORY_BYTES_MAX: usize = 8 << 20;
 
 /// Attempts to add a version while other writers do the same.
 const ATTEMPTS: usize = 5;
 
-/// Version of a board.
+/// Version of a dashboard.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Version {
@@ -28,7 +28,7 @@ pub struct Version {
     pub by: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,
-    /// The board; `None` if this version deleted it.
+    /// The dashboard; `None` if this version deleted it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Box<RawValue>>,
 }
@@ -50,7 +50,7 @@ fn raw(content: &[u8]) -> Option<Box<RawValue>> {
     serde_json::from_slice(content).ok()
 }
 
-/// Reads the versions of a board, newest first.
+/// Reads the versions of a dashboard, newest first.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
@@ -63,7 +63,7 @@ fn parse(content: &[u8]) -> Result<Vec<Version>> {
     serde_json::from_slice(content).map_err(error)
 }
 
-/// Adds a version. The board is stored already, so a failure is only logged. `before` is the version that `next` replaced; it is added,
+/// Adds a version. The dashboard is stored already, so a failure is only logged. `before` is the version that `next` replaced; it is added,
 /// too, if the history lacks it.
 pub async fn add(store: &Documents, path: &str, before: Option<Document>, next: Version) {
     let before = before.filter(|document| !document.content.is_empty()).map(|document| Version {

@@ -1,9 +1,9 @@
-//! The parts of a board or folder that lists show.
+//! The parts of a dashboard or folder that lists show.
 
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-/// Annotation with the folder of a board or of another folder, in Grafana's objects.
+/// Annotation with the folder of a dashboard or of another folder, in Grafana's objects.
 pub const FOLDER_ANNOTATION: &str = "grafana.app/folder";
 
 /// Parts of a document that lists show.
@@ -17,7 +17,7 @@ pub struct Summary {
     pub folder: String,
 }
 
-/// A board as Grafana exports it: alone, in an envelope, or as an object with metadata.
+/// A dashboard as Grafana exports it: alone, in an envelope, or as an object with metadata.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Fields {

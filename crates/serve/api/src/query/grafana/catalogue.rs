@@ -1,4 +1,4 @@
-//! Boards and folders by their uids.
+//! Dashboards and folders by their uids.
 
 use crate::error::{HttpError, HttpResult};
 use bytes::Bytes;
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 /// Longest uid, as in Grafana.
 const UID_CHARS_MAX: usize = 40;
 
-/// A board or folder with its content.
+/// A dashboard or folder with its content.
 pub struct Item {
     /// Name of the document.
     pub name: String,
@@ -55,7 +55,7 @@ pub fn number_of(uid: &str) -> u32 {
     hash & 0x7fff_ffff
 }
 
-/// Finds a board or folder by its uid.
+/// Finds a dashboard or folder by its uid.
 pub async fn find(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpResult<Option<Item>> {
     // Most documents are where their uid says; those of the web application have names of their own.
     let direct = name_of(uid);
@@ -142,8 +142,8 @@ pub fn members(value: Value) -> Map<String, Value> {
     }
 }
 
-/// The board itself, without an envelope. Objects have it in `spec`.
-pub fn board_of(content: Value) -> Map<String, Value> {
+/// The dashboard itself, without an envelope. Objects have it in `spec`.
+pub fn dashboard_of(content: Value) -> Map<String, Value> {
     let mut members = members(content);
     for name in ["dashboard", "spec"] {
         if members.get(name).is_some_and(Value::is_object) {

@@ -1,7 +1,7 @@
-//! `/api/dashboards`: boards, as Terraform and scripts write them.
+//! `/api/dashboards`: dashboards, as Terraform and scripts write them.
 
 use super::catalogue::{
-    self, Item, board_of, free_uid, is_object, members, name_of, number_of, slug, text, valid_uid,
+    self, Item, dashboard_of, free_uid, is_object, members, name_of, number_of, slug, text, valid_uid,
 };
 use super::{json, read_json};
 use crate::changes::author_of;
@@ -29,41 +29,41 @@ fn precondition(text: impl Into<String>) -> HttpError {
     HttpError::new(StatusCode::PRECONDITION_FAILED, text)
 }
 
-/// Checks that a client has seen the board that it replaces.
+/// Checks that a client has seen the dashboard that it replaces.
 ///
 /// # Errors
 /// 412 if it has not.
-fn check_seen(present: &Item, board: &Value) -> HttpResult<()> {
+fn check_seen(present: &Item, dashboard: &Value) -> HttpResult<()> {
     let uid = &present.uid;
-    if board["id"].as_u64() != Some(number_of(uid).into()) && board["version"].is_null() {
+    if dashboard["id"].as_u64() != Some(number_of(uid).into()) && dashboard["version"].is_null() {
         return Err(precondition(format!("a dashboard with the uid {uid:?} exists already; set overwrite")));
     }
-    if board["version"].as_u64().is_some_and(|version| version != present.version) {
+    if dashboard["version"].as_u64().is_some_and(|version| version != present.version) {
         return Err(precondition(format!("somebody else changed the dashboard {uid:?}; read it again")));
     }
     Ok(())
 }
 
-/// The document for a board in `folder`. Numbers that Grafana gives are left out.
-fn stored(board: Value, uid: &str, folder: &str) -> Value {
-    if is_object(&board) {
-        let mut board = board;
-        board["metadata"]["name"] = uid.into();
-        board["metadata"]["annotations"][FOLDER_ANNOTATION] = folder.into();
-        return board;
+/// The document for a dashboard in `folder`. Numbers that Grafana gives are left out.
+fn stored(dashboard: Value, uid: &str, folder: &str) -> Value {
+    if is_object(&dashboard) {
+        let mut dashboard = dashboard;
+        dashboard["metadata"]["name"] = uid.into();
+        dashboard["metadata"]["annotations"][FOLDER_ANNOTATION] = folder.into();
+        return dashboard;
     }
-    let mut board = members(board);
+    let mut dashboard = members(dashboard);
     for name in ["id", "version", "folder"] {
-        board.remove(name);
+        dashboard.remove(name);
     }
-    board.insert("uid".to_owned(), uid.into());
+    dashboard.insert("uid".to_owned(), uid.into());
     if !folder.is_empty() {
-        board.insert("folder".to_owned(), folder.into());
+        dashboard.insert("folder".to_owned(), folder.into());
     }
-    board.into()
+    dashboard.into()
 }
 
-/// Creates or replaces a board.
+/// Creates or replaces a dashboard.
 pub async fn save(
     State(context): State<Context>,
     tenants: Tenants,
@@ -72,8 +72,8 @@ pub async fn save(
 ) -> HttpResult {
     let documents = context.dashboards_of(tenants.single()?)?;
     let mut body = read_json(body).await?;
-    let board = body["dashboard"].take();
-    let summary = Summary::of(board.to_string().as_bytes());
+    let dashboard = body["dashboard"].take();
+    let summary = Summary::of(dashboard.to_string().as_bytes());
     if summary.title.trim().is_empty() {
         return Err(HttpError::bad_request("a dashboard must have a title"));
     }
@@ -87,14 +87,14 @@ pub async fn save(
     }
     let present = catalogue::find(&documents, Kind::Dashboard, &uid).await?;
     if let Some(present) = present.as_ref().filter(|_| body["overwrite"] != true) {
-        check_seen(present, &board)?;
+        check_seen(present, &dashboard)?;
     }
     let (name, expected) = match present {
         Some(present) => (present.name, present.version),
         None => (name_of(&uid), 0),
     };
     let author = author_of(token, text(&body, "message"));
-    let content = stored(board, &uid, folder);
+    let content = stored(dashboard, &uid, folder);
     let version =
         catalogue::write(&documents, Kind::Dashboard, &name, Some(expected), &content, author).await?;
     json(&json!({
@@ -108,7 +108,7 @@ pub async fn save(
     }))
 }
 
-/// Returns a board with what the server knows about it.
+/// Returns a dashboard with what the server knows about it.
 pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): Path<String>) -> HttpResult {
     let documents = context.dashboards_of(tenants.single()?)?;
     let item = catalogue::get(&documents, Kind::Dashboard, &uid).await?;
@@ -122,13 +122,13 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
     let time = |ms: Option<i64>| ms.map_or_else(|| NO_TIME.to_owned(), |ms| rfc3339(ms * 1_000_000));
     let (first, last) = (versions.last(), versions.first());
     let by = |version: Option<&dashboards::Version>| version.map(|one| one.by.clone()).unwrap_or_default();
-    // Boards of the operator are files without versions.
+    // Dashboards of the operator are files without versions.
     let is_file = item.version == 0;
-    let mut board = board_of(item.content);
-    board.remove("folder");
-    board.insert("id".to_owned(), number_of(&uid).into());
-    board.insert("uid".to_owned(), uid.as_str().into());
-    board.insert("version".to_owned(), item.version.into());
+    let mut dashboard = dashboard_of(item.content);
+    dashboard.remove("folder");
+    dashboard.insert("id".to_owned(), number_of(&uid).into());
+    dashboard.insert("uid".to_owned(), uid.as_str().into());
+    dashboard.insert("version".to_owned(), item.version.into());
     json(&json!({
         "meta": {
             "type": "db",
@@ -152,11 +152,11 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
             "canStar": false,
             "hasAcl": false,
         },
-        "dashboard": board,
+        "dashboard": dashboard,
     }))
 }
 
-/// Deletes a board.
+/// Deletes a dashboard.
 pub async fn delete(
     State(context): State<Context>,
     tenants: Tenants,
@@ -170,7 +170,7 @@ pub async fn delete(
     json(&json!({"id": number_of(&uid), "title": title, "message": format!("Dashboard {title} deleted")}))
 }
 
-/// Lists the versions of a board, newest first.
+/// Lists the versions of a dashboard, newest first.
 pub async fn versions(
     State(context): State<Context>,
     tenants: Tenants,

@@ -1,4 +1,4 @@
-//! `/api/folders`: folders of boards.
+//! `/api/folders`: folders of dashboards.
 
 use super::catalogue::{self, Item, free_uid, name_of, number_of, slug, text, valid_uid};
 use super::{json, read_json};
@@ -164,7 +164,7 @@ pub async fn relocate(
     json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?))
 }
 
-/// Deletes a folder with all boards and folders in it, as Grafana does.
+/// Deletes a folder with all dashboards and folders in it, as Grafana does.
 pub async fn remove(documents: &TenantDashboards, uid: &str, author: &Author) -> HttpResult<Item> {
     let item = catalogue::get(documents, Kind::Folder, uid).await?;
     let folders = documents.list(Kind::Folder).await?;
@@ -181,9 +181,10 @@ pub async fn remove(documents: &TenantDashboards, uid: &str, author: &Author) ->
         }
         removed.extend(inside);
     }
-    let boards = documents.list(Kind::Dashboard).await?;
-    let boards = boards.iter().filter(|entry| !entry.read_only && removed.contains(&entry.summary.folder));
-    for entry in boards {
+    let dashboards = documents.list(Kind::Dashboard).await?;
+    let dashboards =
+        dashboards.iter().filter(|entry| !entry.read_only && removed.contains(&entry.summary.folder));
+    for entry in dashboards {
         documents.write(Kind::Dashboard, &entry.name, None, &bytes::Bytes::new(), author.clone()).await?;
     }
     let folders = folders.iter().filter(|entry| removed.iter().any(|uid| uid == catalogue::uid_of(entry)));

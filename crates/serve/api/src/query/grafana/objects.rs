@@ -1,8 +1,8 @@
-//! `/apis`: boards and folders as objects with metadata, like those of Kubernetes. `grafanactl` and newer resources of Terraform use
+//! `/apis`: dashboards and folders as objects with metadata, like those of Kubernetes. `grafanactl` and newer resources of Terraform use
 //! them. An object keeps the version of the schema in which it was written.
 
 use super::catalogue::{
-    self, Item, board_of, free_uid, is_object, members, name_of, text, uid_of, valid_uid,
+    self, Item, dashboard_of, free_uid, is_object, members, name_of, text, uid_of, valid_uid,
 };
 use super::server::NAMESPACE;
 use super::{folders, json, read_json};
@@ -54,7 +54,7 @@ const RESOURCES: [Resource; 2] = [
     },
 ];
 
-/// Version of the schema of boards in the older form.
+/// Version of the schema of dashboards in the older form.
 const CLASSIC: &str = "v1";
 
 /// Path of an object or a list: group, version, namespace, plural, and name.
@@ -103,12 +103,12 @@ impl Resource {
                 content["spec"].take()
             }
             _ => {
-                let mut board = board_of(content);
-                let folder = board.remove("folder").unwrap_or_default();
+                let mut dashboard = dashboard_of(content);
+                let folder = dashboard.remove("folder").unwrap_or_default();
                 annotate(&mut metadata, folder.as_str().unwrap_or_default());
                 // They are in the metadata.
-                board.remove("uid");
-                board.into()
+                dashboard.remove("uid");
+                dashboard.into()
             }
         };
         for (name, value) in [
@@ -126,7 +126,7 @@ impl Resource {
             "metadata": metadata,
             "spec": spec,
         });
-        // Boards of the old and the new schema differ. Clients ask again for the version that is stored.
+        // Dashboards of the old and the new schema differ. Clients ask again for the version that is stored.
         if stored.starts_with("v2") != version.starts_with("v2") {
             let error = format!("the dashboard is stored in {stored}");
             object["status"] =

@@ -1,4 +1,4 @@
-//! `/api/search`: boards and folders by title, tag and folder.
+//! `/api/search`: dashboards and folders by title, tag and folder.
 
 use super::catalogue::{number_of, slug, uid_of};
 use super::json;
@@ -61,7 +61,7 @@ fn described(kind: Kind, entry: &Entry, folders: &BTreeMap<&str, &str>) -> Value
     found
 }
 
-/// Finds boards and folders.
+/// Finds dashboards and folders.
 pub async fn search(
     State(context): State<Context>,
     tenants: Tenants,
@@ -71,7 +71,7 @@ pub async fn search(
     let page = page(&params)?;
     let documents = context.dashboards_of(tenants.single()?)?;
     let folders = documents.list(Kind::Folder).await?;
-    let boards = match params.get("type") {
+    let dashboards = match params.get("type") {
         "dash-folder" => Vec::new(),
         _ => documents.list(Kind::Dashboard).await?,
     };
@@ -91,16 +91,16 @@ pub async fn search(
     let shown_folders = if params.get("type") == "dash-db" { &[] } else { folders.as_slice() };
     let found = shown_folders.iter().map(|entry| (Kind::Folder, entry));
     let found =
-        found.chain(boards.iter().map(|entry| (Kind::Dashboard, entry))).filter(|(_, entry)| fits(entry));
+        found.chain(dashboards.iter().map(|entry| (Kind::Dashboard, entry))).filter(|(_, entry)| fits(entry));
     let found = found.skip(page.start).take(page.len());
     json(&found.map(|(kind, entry)| described(kind, entry, &titles)).collect())
 }
 
-/// Counts the boards with each tag.
+/// Counts the dashboards with each tag.
 pub async fn tags(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let boards = context.dashboards_of(tenants.single()?)?.list(Kind::Dashboard).await?;
+    let dashboards = context.dashboards_of(tenants.single()?)?.list(Kind::Dashboard).await?;
     let mut counts = BTreeMap::<&str, u64>::new();
-    for tag in boards.iter().flat_map(|entry| &entry.summary.tags) {
+    for tag in dashboards.iter().flat_map(|entry| &entry.summary.tags) {
         *counts.entry(tag).or_default() += 1;
     }
     json(&counts.into_iter().map(|(term, count)| json!({"term": term, "count": count})).collect())

@@ -6,7 +6,7 @@ use crate::error::HttpResult;
 use axum::extract::State;
 use serde_json::json;
 
-/// Version of Grafana whose API is spoken here. Clients choose by it how they write boards.
+/// Version of Grafana whose API is spoken here. Clients choose by it how they write dashboards.
 const GRAFANA_VERSION: &str = "13.0.0";
 
 /// Namespace of all objects: that of the first organization, because the tenant is named by the token or a header.

@@ -108,7 +108,7 @@ async fn boards_and_folders_are_found() {
         let board = json!({"title": title, "tags": tags, "panels": []});
         client.call("POST", "/api/dashboards/db", json!({"dashboard": board, "folderUid": folder})).await;
     }
-    // A board of the web application has a name, and no uid.
+    // A dashboard of the web application has a name, and no uid.
     let page = json!({"title": "By hand", "panels": []});
     client.call("PUT", "/trefoil/api/v1/documents/board/by-hand", page).await;
     let titles = async |query: &str| {
@@ -210,7 +210,7 @@ async fn grafanactl_pushes_and_pulls_objects() {
     assert_eq!(list["items"][0]["status"]["conversion"]["storedVersion"], "v2");
     let (_, read) = client.get(&path).await;
     assert_eq!((&read["status"], &read["spec"]["title"]), (&Value::Null, &json!("All orders")));
-    // The older API knows the same board.
+    // The older API knows the same dashboard.
     assert_eq!(client.get("/api/dashboards/uid/Orders").await.1["meta"]["folderTitle"], "Shop");
 
     assert_eq!(client.call("DELETE", &path, Value::Null).await.1["status"], "Success");

@@ -1,5 +1,5 @@
-//! `/trefoil/api/v1/documents/{kind}` and `/trefoil/api/v1/documents/{kind}/{name}`: boards with their folders, and saved views
-//! of the web application, as JSON objects with a `title`. `/trefoil/api/v1/versions/board/{name}` has the versions of a board.
+//! `/trefoil/api/v1/documents/{kind}` and `/trefoil/api/v1/documents/{kind}/{name}`: dashboards with their folders, and saved views
+//! of the web application, as JSON objects with a `title`. `/trefoil/api/v1/versions/board/{name}` has the versions of a dashboard.
 
 use crate::changes::author_of;
 use crate::context::Context;
@@ -53,7 +53,7 @@ struct DocumentList {
     documents: Vec<DocumentEntry>,
 }
 
-/// Entry of the versions of a board.
+/// Entry of the versions of a dashboard.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct VersionEntry<'a> {
@@ -68,7 +68,7 @@ struct VersionEntry<'a> {
     is_deleted: bool,
 }
 
-/// Body of the versions of a board.
+/// Body of the versions of a dashboard.
 #[derive(Serialize)]
 struct VersionList<'a> {
     versions: Vec<VersionEntry<'a>>,
@@ -124,7 +124,7 @@ pub async fn delete(
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Lists the versions of a board that are kept, newest first.
+/// Lists the versions of a dashboard that are kept, newest first.
 pub async fn versions(
     State(context): State<Context>,
     tenants: Tenants,
@@ -141,7 +141,7 @@ pub async fn versions(
     json_of(&VersionList { versions: entries.collect() })
 }
 
-/// Returns a version of a board.
+/// Returns a version of a dashboard.
 pub async fn version(
     State(context): State<Context>,
     tenants: Tenants,

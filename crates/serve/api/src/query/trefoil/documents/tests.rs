@@ -115,7 +115,7 @@ async fn versions_of_boards_are_kept() {
     assert_eq!(get("shop").await, (200, list.into()));
     assert_eq!(get("shop/1").await, (200, r#"{"title":"One"}"#.into()));
     assert_eq!((get("shop/3").await.0, get("shop/9").await.0, get("Shop").await.0), (404, 404, 400));
-    // Boards that were written before there was a history keep their last version.
+    // Dashboards that were written before there was a history keep their last version.
     assert!(documents.replace("fake/board/old", 0, br#"{"title":"Old"}"#).await.unwrap());
     call(&context, "PUT", "board/old", "\"1\"", r#"{"title":"New"}"#).await;
     assert_eq!(get("old/1").await, (200, r#"{"title":"Old"}"#.into()));
