@@ -96,6 +96,19 @@ groups:
           summary: The file with the limits of single tenants cannot be read, or is not valid.
           impact: The limits before stay in force, but a process that starts again ends at once.
           action: The server's log names the mistake. Correct the file in runtime_config.file, in the chart `runtimeConfig`.
+      - alert: TrefoilTaskPanic
+        # The counter of a task that runs once begins with its first panic. An increase would not show that.
+        expr: |
+          sum by (cluster, namespace, pod, instance, task) (
+            increase(trefoil_task_panics_total[10m]) > 0
+              or (trefoil_task_panics_total > 0 unless trefoil_task_panics_total offset 10m)
+          )
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: The background task {{ $labels.task }} hit a bug in Trefoil.
+          impact: The task has started again, or one piece of its work has failed. If it keeps failing, its work is not done.
+          action: The server's log has the place of the bug. Please report it.
       - alert: TrefoilClockBehind
         expr: max by (cluster, namespace, pod, instance) (trefoil_clock_behind_seconds) > 60
         for: 5m

@@ -21,7 +21,7 @@ fn corpus() -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs recorded answers of Loki"]
+#[ignore = "needs the shared test data"]
 async fn responses_equal_those_of_loki() {
     let folder = corpus();
     let overrides = folder.join("loki-reference-overrides.yaml");

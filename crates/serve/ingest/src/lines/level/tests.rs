@@ -218,7 +218,7 @@ fn expand(value: &Value, strings: &[Value]) -> Value {
 
 /// Detected levels equal those of Loki in all recorded lines of queries without a pipeline.
 #[test]
-#[ignore = "needs recorded answers of Loki"]
+#[ignore = "needs the shared test data"]
 fn levels_are_those_that_loki_found() {
     let dir = recorded();
     let mut text = Vec::new();
