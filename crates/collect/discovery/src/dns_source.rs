@@ -1,11 +1,11 @@
 //! Targets in DNS.
 
 use crate::ADDRESS;
-use crate::dns::{self, Record, RecordKind};
 use crate::parts::Parts;
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::DnsDiscoveryConfig;
+use connect::dns::{self, Record, RecordKind};
 use futures_util::future::join_all;
 use model::Labels;
 use std::net::IpAddr;

@@ -4,7 +4,6 @@
 mod azure_source;
 mod consul_source;
 mod digital_ocean_source;
-pub mod dns;
 mod dns_source;
 mod docker_api;
 mod docker_source;

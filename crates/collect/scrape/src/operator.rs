@@ -233,7 +233,7 @@ fn prober(object: &SelectedObject<Value>) -> &str {
 async fn has_address(address: &str) -> bool {
     let url = reqwest::Url::parse(&format!("http://{address}")).ok();
     let Some(host) = url.as_ref().and_then(|url| url.host_str()) else { return false };
-    let lookup = discovery::dns::host_addresses(host.trim_matches(['[', ']']), 0);
+    let lookup = connect::dns::host_addresses(host.trim_matches(['[', ']']), 0);
     !matches!(tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await, Ok(Err(_)))
 }
 

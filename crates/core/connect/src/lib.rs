@@ -1,11 +1,13 @@
 //! Connections: an HTTP client with the options of Prometheus, identities that prove to Amazon, Azure and Google who sends a
 //! request, and the encryption of connections in both directions. Changed certificates are used without a restart.
+//! [`dns`] looks up the records that the resolver of the operating system does not offer.
 
 mod amazon;
 mod azure;
 mod body;
 mod client;
 mod connector;
+pub mod dns;
 mod expiring;
 mod google;
 mod identity;

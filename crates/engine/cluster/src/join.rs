@@ -3,12 +3,12 @@
 
 mod bucket_list;
 mod key_value_list;
-pub mod srv;
 
 use base::{Error, Result};
 use bucket::Bucket;
 use bucket_list::BucketList;
 use config::cluster::KvStoreConfig;
+use connect::dns::{self, Record, RecordKind};
 use key_value_list::KeyValueList;
 use model::BoxFuture;
 use std::collections::BTreeSet;
@@ -136,8 +136,8 @@ impl Entry {
                 Ok(addresses.map(|address| address.to_string()).collect())
             }
             Self::Service(name) => {
-                let targets = srv::Resolver::from_system()?.lookup(name).await?;
-                Ok(targets.into_iter().map(|target| format!("{}:{}", target.host, target.port)).collect())
+                let records = dns::records(name, RecordKind::Service).await?;
+                Ok(records.iter().filter_map(Record::service_address).collect())
             }
         }
     }

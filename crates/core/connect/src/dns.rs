@@ -1,8 +1,9 @@
 //! Lookups in DNS. The system finds only addresses of hosts, so servers are asked here for other records.
 
 use base::{Error, Result};
+use futures_util::future::BoxFuture;
 use simple_dns::rdata::RData;
-use simple_dns::{CLASS, Name, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, TYPE};
+use simple_dns::{CLASS, Name, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, TYPE, header_buffer};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -11,41 +12,46 @@ use tokio::net::{TcpStream, UdpSocket};
 /// Time for the answer of one server.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// File with the DNS servers of this machine.
+/// File with the DNS servers of this host.
 const RESOLV_CONF: &str = "/etc/resolv.conf";
+
+/// Most bytes of a name, as text without its last dot, and of one label in it.
+const NAME_BYTES_MAX: usize = 253;
+const LABEL_BYTES_MAX: usize = 63;
 
 /// Addresses of the host `name` as `HOST:PORT`, sorted.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if there is none.
-pub async fn host_addresses(name: &str, port: u16) -> Result<Vec<String>> {
-    let error = || Error::unavailable(format!("cannot find the address of {name}"));
-    let addresses = tokio::net::lookup_host((name, port)).await.map_err(|e| error().with_source(e))?;
-    let mut addresses: Vec<_> = addresses.map(|address| address.to_string()).collect();
-    addresses.sort();
-    addresses.dedup();
-    if addresses.is_empty() { Err(error()) } else { Ok(addresses) }
+pub fn host_addresses(name: &str, port: u16) -> BoxFuture<'_, Result<Vec<String>>> {
+    Box::pin(async move {
+        let error = || Error::unavailable(format!("cannot find the address of {name}"));
+        let addresses = tokio::net::lookup_host((name, port)).await.map_err(|e| error().with_source(e))?;
+        let mut addresses: Vec<_> = addresses.map(|address| address.to_string()).collect();
+        addresses.sort_unstable();
+        addresses.dedup();
+        if addresses.is_empty() { Err(error()) } else { Ok(addresses) }
+    })
 }
 
 /// Hosts and ports in the SRV records of `name`, as `HOST:PORT`.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if no server answers, or the name has no such records.
-pub async fn service_addresses(name: &str) -> Result<Vec<String>> {
-    let records = records(name, RecordKind::Service).await?;
-    let services = records.into_iter().filter_map(|record| match record {
-        Record::Service(host, port) => Some(format!("{}:{port}", host.trim_end_matches('.'))),
-        _ => None,
-    });
-    let mut addresses: Vec<_> = services.collect();
-    addresses.sort();
-    addresses.dedup();
-    match addresses.is_empty() {
-        true => Err(Error::unavailable(format!("{name} has no SRV records"))),
-        false => Ok(addresses),
-    }
+pub fn service_addresses(name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
+    Box::pin(async move {
+        let records = records(name, RecordKind::Service).await?;
+        let mut addresses: Vec<_> = records.iter().filter_map(Record::service_address).collect();
+        addresses.sort_unstable();
+        addresses.dedup();
+        match addresses.is_empty() {
+            true => Err(Error::unavailable(format!("{name} has no SRV records"))),
+            false => Ok(addresses),
+        }
+    })
 }
 
+/// Type of the records that are looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordKind {
     /// `SRV`: hosts and ports of a service.
@@ -72,6 +78,14 @@ pub enum Record {
     NameServer(String),
 }
 
+impl Record {
+    /// `HOST:PORT` of an SRV record; `None` for other records.
+    pub fn service_address(&self) -> Option<String> {
+        let Self::Service(host, port) = self else { return None };
+        Some(format!("{}:{port}", host.trim_end_matches('.')))
+    }
+}
+
 impl RecordKind {
     fn number(self) -> TYPE {
         match self {
@@ -84,27 +98,32 @@ impl RecordKind {
     }
 }
 
-/// Records of `name`, which is tried with each search domain of this machine. Empty if no such name exists.
+/// Records of `name`, which is tried with each search domain of this host. Empty if no such name exists.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if no server answers. Then nobody knows whether there are any.
-pub async fn records(name: &str, kind: RecordKind) -> Result<Vec<Record>> {
-    let text = tokio::fs::read_to_string(RESOLV_CONF).await;
-    let text =
-        text.map_err(|error| Error::unavailable(format!("cannot read {RESOLV_CONF}")).with_source(error))?;
-    ResolverConfig::parse(&text).records(name, kind).await
+/// [`base::ErrorKind::Invalid`] for a malformed name.
+pub fn records(name: &str, kind: RecordKind) -> BoxFuture<'_, Result<Vec<Record>>> {
+    Box::pin(async move {
+        let text = tokio::fs::read_to_string(RESOLV_CONF).await;
+        let text = text
+            .map_err(|error| Error::unavailable(format!("cannot read {RESOLV_CONF}")).with_source(error))?;
+        ResolverConfig::parse(&text).records(name, kind).await
+    })
 }
 
-/// Servers and search domains of this machine.
+/// Servers and search domains of this host.
 #[derive(Debug, PartialEq)]
 struct ResolverConfig {
     servers: Vec<SocketAddr>,
     domains: Vec<String>,
+    /// Names with fewer dots are tried with the search domains first.
+    ndots: usize,
 }
 
 impl ResolverConfig {
     fn parse(text: &str) -> Self {
-        let mut config = Self { servers: Vec::new(), domains: Vec::new() };
+        let mut config = Self { servers: Vec::new(), domains: Vec::new(), ndots: 1 };
         for line in text.lines() {
             let mut words = line.split_whitespace();
             match words.next() {
@@ -112,7 +131,16 @@ impl ResolverConfig {
                     let address = words.next().and_then(|word| word.parse::<IpAddr>().ok());
                     config.servers.extend(address.map(|address| SocketAddr::new(address, 53)));
                 }
-                Some("search" | "domain") => config.domains = words.map(str::to_owned).collect(),
+                Some("search" | "domain") => {
+                    // systemd writes `search .` for no domain.
+                    let domains =
+                        words.map(|domain| domain.trim_end_matches('.')).filter(|domain| !domain.is_empty());
+                    config.domains = domains.map(str::to_owned).collect();
+                }
+                Some("options") => {
+                    let ndots = words.find_map(|word| word.strip_prefix("ndots:")?.parse().ok());
+                    config.ndots = ndots.unwrap_or(config.ndots);
+                }
                 _ => {}
             }
         }
@@ -144,13 +172,15 @@ impl ResolverConfig {
         Err(failure)
     }
 
-    /// Names to look up for `name`: itself, then with each search domain.
+    /// The names that `name` can stand for, in the order in which they are tried.
     fn full_names(&self, name: &str) -> Vec<String> {
-        let own = std::iter::once(name.trim_end_matches('.').to_owned());
-        match name.ends_with('.') {
-            true => own.collect(),
-            false => own.chain(self.domains.iter().map(|domain| format!("{name}.{domain}"))).collect(),
+        if name.ends_with('.') {
+            return vec![name.trim_end_matches('.').to_owned()];
         }
+        let mut names: Vec<String> = self.domains.iter().map(|domain| format!("{name}.{domain}")).collect();
+        let at = if name.matches('.').count() >= self.ndots { 0 } else { names.len() };
+        names.insert(at, name.to_owned());
+        names
     }
 }
 
@@ -159,26 +189,34 @@ async fn ask(server: SocketAddr, name: &str, kind: RecordKind) -> Result<Vec<Rec
     let failed = |reason: String| {
         Error::unavailable(format!("the DNS server {server} does not resolve {name}: {reason}"))
     };
-    let query = query(name, kind).map_err(|error| failed(error.to_string()))?;
+    // An ID that can be guessed would make it easy to forge answers.
+    let id = rand::random();
+    let query = query(id, name, kind)?;
     let exchange = async {
         let answer = ask_udp(server, &query).await?;
-        // A truncated answer is complete over TCP.
-        let is_truncated =
-            Packet::parse(&answer).is_ok_and(|packet| packet.has_flags(PacketFlag::TRUNCATION));
+        // A truncated answer is complete over TCP. Only its header is read, because it may end within a record.
+        let is_truncated = header_buffer::has_flags(&answer, PacketFlag::TRUNCATION).unwrap_or(false);
         if is_truncated { ask_tcp(server, &query).await } else { Ok(answer) }
     };
     let answer = tokio::time::timeout(TIMEOUT, exchange).await.map_err(|_| failed("no answer".to_owned()))?;
     let answer = answer.map_err(|error: std::io::Error| failed(error.to_string()))?;
-    parse_answer(&answer).map_err(failed)
+    parse_answer(id, &answer).map_err(|error| failed(error.to_string()))
 }
 
-fn query(name: &str, kind: RecordKind) -> simple_dns::Result<Vec<u8>> {
-    let mut packet = Packet::new_query(std::process::id() as u16);
+fn query(id: u16, name: &str, kind: RecordKind) -> Result<Vec<u8>> {
+    let invalid = || Error::invalid(format!("{name:?} is no DNS name"));
+    // Only lengths are checked: DNS allows more characters than the library, which has the rules for names of hosts.
+    if name.len() > NAME_BYTES_MAX
+        || name.split('.').any(|label| label.is_empty() || label.len() > LABEL_BYTES_MAX)
+    {
+        return Err(invalid());
+    }
+    let mut packet = Packet::new_query(id);
     packet.set_flags(PacketFlag::RECURSION_DESIRED);
     let question =
-        Question::new(Name::new(name)?, QTYPE::TYPE(kind.number()), QCLASS::CLASS(CLASS::IN), false);
+        Question::new(Name::new_unchecked(name), QTYPE::TYPE(kind.number()), QCLASS::CLASS(CLASS::IN), false);
     packet.questions.push(question);
-    packet.build_bytes_vec()
+    packet.build_bytes_vec().map_err(|_| invalid())
 }
 
 async fn ask_udp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
@@ -207,15 +245,19 @@ async fn ask_tcp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// Records in an answer, sorted. An unknown name has none.
+/// Records in the answer to the query `id`, sorted. An unknown name has none.
 ///
 /// # Errors
-/// A text about a damaged answer, or one that reports an error.
-pub fn parse_answer(answer: &[u8]) -> Result<Vec<Record>, String> {
-    let packet = Packet::parse(answer).map_err(|error| format!("invalid answer: {error}"))?;
+/// [`base::ErrorKind::Unavailable`] for a damaged answer, an answer to another query, and one that reports an error.
+pub fn parse_answer(id: u16, answer: &[u8]) -> Result<Vec<Record>> {
+    let packet =
+        Packet::parse(answer).map_err(|error| Error::unavailable(format!("invalid answer: {error}")))?;
+    if packet.id() != id || !packet.has_flags(PacketFlag::RESPONSE) {
+        return Err(Error::unavailable("invalid answer: it does not belong to the query"));
+    }
     match packet.rcode() {
         RCODE::NoError | RCODE::NameError => {}
-        code => return Err(format!("the server reports {code:?}")),
+        code => return Err(Error::unavailable(format!("the server reports {code:?}"))),
     }
     let records = packet.answers.iter().filter_map(|record| match &record.rdata {
         RData::SRV(service) => Some(Record::Service(format!("{}.", service.target), service.port)),
@@ -226,7 +268,7 @@ pub fn parse_answer(answer: &[u8]) -> Result<Vec<Record>, String> {
         _ => None,
     });
     let mut records: Vec<_> = records.collect();
-    records.sort();
+    records.sort_unstable();
     records.dedup();
     Ok(records)
 }
