@@ -27,8 +27,8 @@ use agent_config::{AgentConfig, ClientConfig, DetailConfig, HostMetricsConfig, O
 use base::metrics::Registry;
 use base::{Clock, Error, Result};
 use config::kubernetes::KubernetesGroupConfig;
-use discovery::{Group, Membership};
 use jobs::{JobSettings, RunningJob};
+use kubernetes::{Group, Membership};
 use measurements::Measurements;
 use model::{Labels, Signal};
 use parking_lot::Mutex;

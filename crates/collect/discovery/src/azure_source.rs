@@ -1,11 +1,12 @@
 //! Machines of Azure.
 
-use crate::http_source::{json_answer, json_body};
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text, take_items};
+use crate::http_source::json_answer;
+use crate::meta_labels::{MetaLabels, host_and_port, json_items, take_items};
 use crate::pages::{PAGES_MAX, too_many_pages};
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::AzureDiscoveryConfig;
+use connect::json_text;
 use connect::{AzureCloud, AzureCredential, AzureIdentity, HttpClient, Identity};
 use futures_util::future::join_all;
 use model::Labels;
@@ -126,7 +127,7 @@ impl AzureSource {
         if response.status() == StatusCode::NOT_FOUND {
             return Ok(None);
         }
-        let interface = json_body(response).await?;
+        let interface = connect::read_json(response).await?;
         self.interfaces.lock().insert(id.to_owned(), (Instant::now(), interface.clone()));
         Ok(Some(interface))
     }

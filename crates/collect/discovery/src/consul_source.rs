@@ -1,12 +1,13 @@
 //! Services in the catalogue of Consul.
 
 use crate::http_source::json_answer;
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::parts::Parts;
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::ConsulDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
 use futures_util::future::join_all;
 use model::Labels;
 use reqwest::{Method, Url};

@@ -1,11 +1,12 @@
 //! Machines and databases of DigitalOcean.
 
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::pages::PagedList;
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::DigitalOceanDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
 use model::Labels;
 use serde_json::Value;
 

@@ -1,12 +1,13 @@
 //! The API of a Docker daemon.
 
 use crate::http_source::json_answer;
-use crate::meta_labels::{MetaLabels, json_text};
+use crate::meta_labels::MetaLabels;
 use base::unit::Period;
 use base::{Error, Result};
 use config::client::ClientOptions;
 use config::discovery::FilterConfig;
 use connect::HttpClient;
+use connect::json_text;
 use reqwest::{Method, Url};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -1,10 +1,11 @@
 //! Containers of a Docker daemon.
 
 use crate::docker_api::{DockerApi, Networks};
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::source::polls;
 use base::Result;
 use config::discovery::DockerDiscoveryConfig;
+use connect::json_text;
 use model::Labels;
 use serde_json::{Map, Value};
 

@@ -1,10 +1,11 @@
 //! Nodes, services and tasks of a Docker swarm.
 
 use crate::docker_api::{DockerApi, Networks};
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::DockerSwarmDiscoveryConfig;
+use connect::json_text;
 use model::Labels;
 use serde_json::Value;
 use std::collections::BTreeMap;

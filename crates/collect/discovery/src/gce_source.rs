@@ -1,12 +1,13 @@
 //! Machines of Google Compute Engine.
 
 use crate::http_source::json_answer;
-use crate::meta_labels::{MetaLabels, json_items, json_text};
+use crate::meta_labels::{MetaLabels, json_items};
 use crate::pages::{PAGES_MAX, too_many_pages};
 use crate::source::polls;
 use base::{Error, Result};
 use config::client::ClientOptions;
 use config::discovery::GceDiscoveryConfig;
+use connect::json_text;
 use connect::{GoogleIdentity, HttpClient, Identity};
 use model::Labels;
 use reqwest::{Method, Url};

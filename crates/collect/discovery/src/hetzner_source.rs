@@ -1,12 +1,13 @@
 //! Cloud servers and dedicated servers of Hetzner.
 
 use crate::http_source::json_answer;
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::pages::PagedList;
 use crate::source::polls;
 use base::{Error, Result};
 use config::discovery::HetznerDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
 use model::Labels;
 use reqwest::Method;
 use serde_json::Value;

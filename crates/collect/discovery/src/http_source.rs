@@ -4,10 +4,10 @@ use crate::group;
 use crate::source::polls;
 use base::{Error, Result, masked};
 use config::discovery::HttpDiscoveryConfig;
-use connect::{HttpClient, read_body};
+use connect::{HttpClient, read_body, read_json};
 use model::Labels;
-use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Method, RequestBuilder, Response};
+use reqwest::header::ACCEPT;
+use reqwest::{Method, RequestBuilder};
 use serde::de::DeserializeOwned;
 
 /// Label with the URL.
@@ -55,30 +55,7 @@ impl HttpSource {
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] for another answer than JSON with status 200.
 pub(crate) async fn json_answer(client: &HttpClient, request: RequestBuilder) -> Result<serde_json::Value> {
-    json_body(client.send(request.header(ACCEPT, "application/json")).await?).await
-}
-
-/// Reads the JSON of an answer.
-///
-/// # Errors
-/// The errors of [`json_answer`].
-pub(crate) async fn json_body(response: Response) -> Result<serde_json::Value> {
-    let body = json_bytes(response).await?;
-    serde_json::from_slice(&body).map_err(|error| Error::unavailable(format!("invalid answer: {error}")))
-}
-
-/// The body of an answer that claims to be JSON.
-pub(crate) async fn json_bytes(response: Response) -> Result<Vec<u8>> {
-    let status = response.status();
-    if status != reqwest::StatusCode::OK {
-        return Err(Error::unavailable(format!("server returned HTTP status {status}")));
-    }
-    let content_type =
-        response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
-    if !content_type.trim().starts_with("application/json") {
-        return Err(Error::unavailable(format!("unsupported content type {content_type:?}")));
-    }
-    read_body(response, ANSWER_BYTES_MAX).await
+    read_json(client.send(request.header(ACCEPT, "application/json")).await?).await
 }
 
 /// Sends a request and reads the XML in its answer.

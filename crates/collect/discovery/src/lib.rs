@@ -15,7 +15,7 @@ mod gce_source;
 mod group;
 mod hetzner_source;
 mod http_source;
-mod kubernetes;
+mod kubernetes_source;
 mod linode_source;
 mod meta_labels;
 mod nomad_source;
@@ -28,11 +28,7 @@ mod testing;
 mod watcher;
 
 pub use connect::IdentityOptions;
-pub use kubernetes::{
-    ClusterEvents, Group, GroupView, KubernetesApi, Membership, ObjectQuery, ObjectWatcher, OwnCluster,
-    PackedObject, SelectedObject, SelectedObjects, is_object_name,
-};
-pub use kubernetes::{ContainerRun, LoggingContainer, PodLogs};
+pub use kubernetes_source::logging_containers;
 pub use watcher::Discovery;
 
 pub mod client {

@@ -1,11 +1,12 @@
 //! Machines of Linode.
 
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::pages::PagedList;
 use crate::source::polls;
 use base::Result;
 use config::discovery::LinodeDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
 use model::Labels;
 use serde_json::{Value, json};
 use std::collections::HashMap;

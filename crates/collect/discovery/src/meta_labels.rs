@@ -2,6 +2,7 @@
 
 use crate::ADDRESS;
 use base::{Error, Result};
+use connect::json_text;
 use model::{Labels, LabelsBuilder};
 use serde_json::Value;
 
@@ -87,16 +88,6 @@ pub fn take_items(answer: &mut Value, key: &str) -> Result<Vec<Value>> {
         Some(Value::Null) => Ok(Vec::new()),
         None if answer.is_object() => Ok(Vec::new()),
         _ => Err(Error::unavailable(format!("invalid answer: {key:?} is not a list"))),
-    }
-}
-
-/// Text of a scalar; empty for other values.
-pub fn json_text(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Number(number) => number.to_string(),
-        Value::Bool(value) => value.to_string(),
-        _ => String::new(),
     }
 }
 

@@ -1,12 +1,13 @@
 //! Services in the catalogue of Nomad.
 
 use crate::http_source::json_answer;
-use crate::meta_labels::{MetaLabels, host_and_port, json_items, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::parts::Parts;
 use crate::source::polls;
 use base::{Error, Result, masked};
 use config::discovery::NomadDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
 use futures_util::future::join_all;
 use model::Labels;
 use reqwest::{Method, Url};

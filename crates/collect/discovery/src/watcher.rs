@@ -1,18 +1,22 @@
 //! Watches all places where the targets of a job are found.
 
 use crate::ADDRESS;
-use crate::kubernetes::{Group, KubernetesSource};
+use crate::kubernetes_source::KubernetesSource;
 use crate::source::{Settings as _, Source};
 use base::{Result, masked};
 use config::discovery::{DiscoveryOptions, KubernetesDiscoveryConfig, StaticTargetsConfig};
+use kubernetes::Group;
 use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 /// Most targets that one place may have.
 const TARGETS_MAX: usize = 1_000_000;
+
+/// Takes the targets of one place, or `None` if they cannot be found.
+type Publish = dyn Fn(Option<Vec<Labels>>) + Send + Sync;
 
 /// Targets of a job with all labels that are known about them, kept up to date. Dropping it ends the search.
 pub struct Discovery {
@@ -20,7 +24,7 @@ pub struct Discovery {
     found: Arc<Mutex<Vec<Option<Vec<Labels>>>>>,
     /// Changes with the targets. Holds the number of places that were not asked yet.
     changes: watch::Receiver<usize>,
-    _tasks: JoinSet<()>,
+    _tasks: task::Group,
 }
 
 impl Discovery {
@@ -65,22 +69,24 @@ impl Discovery {
         let found = Arc::new(Mutex::new(found));
         let (sender, changes) = watch::channel(sources.len());
         let sender = Arc::new(sender);
-        let mut tasks = JoinSet::new();
+        let mut tasks = task::Group::new();
         for (at, source) in sources.into_iter().enumerate() {
             let (found, sender) = (found.clone(), sender.clone());
-            let mut is_first = true;
-            tasks.spawn(watch(source, move |targets| {
+            let was_asked = AtomicBool::new(false);
+            let publish: Arc<Publish> = Arc::new(move |targets| {
                 let mut found = found.lock();
                 let is_changed = targets.is_some() && found[at + 1] != targets;
                 if is_changed {
                     found[at + 1] = targets;
                 }
                 drop(found);
+                let is_first = !was_asked.swap(true, Ordering::Relaxed);
                 if is_changed || is_first {
                     sender.send_modify(|waiting| *waiting -= usize::from(is_first));
-                    is_first = false;
                 }
-            }));
+            });
+            let source = Arc::<dyn Source>::from(source);
+            tasks.spawn_restarting("discovery", move || watch(source.clone(), publish.clone()));
         }
         Self { found, changes, _tasks: tasks }
     }
@@ -139,7 +145,7 @@ macro_rules! define_sources {
 config::discoveries! { [define_sources] {} }
 
 /// Passes on the targets of `source` again and again, or `None` if they cannot be found. Never returns.
-async fn watch(source: Box<dyn Source>, mut publish: impl FnMut(Option<Vec<Labels>>)) {
+async fn watch(source: Arc<dyn Source>, publish: Arc<Publish>) {
     let (name, mut last_error) = (masked::url(&source.name()), None);
     loop {
         match source.find().await {

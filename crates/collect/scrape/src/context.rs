@@ -14,7 +14,7 @@ pub struct ScrapeContext {
     pub clock: Clock,
     pub seed: u64,
     /// Processes among which the targets are divided.
-    pub group: discovery::Group,
+    pub group: kubernetes::Group,
     pub prober: OnceLock<Arc<dyn OwnProber>>,
     pub metrics: ScrapeMetrics,
 }

@@ -10,6 +10,7 @@ use crate::variable;
 use aws_lc_rs::digest::{SHA256, digest};
 use base::{Error, Result};
 use config::cloud::AmazonIdentityConfig;
+use futures_util::future::BoxFuture;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use object_store::aws::{AmazonS3Builder, AwsAuthorizer, AwsCredential, AwsCredentialProvider};
 use object_store::client::HttpRequestBody;
@@ -62,27 +63,32 @@ impl AmazonIdentity {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when none names one.
-    pub async fn region(&self) -> Result<&str> {
-        let find = || async {
-            let known = [self.config.region.clone(), variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")];
-            if let Some(region) = known.into_iter().find(|region| !region.is_empty()) {
-                return Ok(region);
-            }
-            match Profile::read(&self.config.profile)? {
-                Some(profile) if !profile.region.is_empty() => Ok(profile.region),
-                _ => metadata::region(&client()?).await,
-            }
-        };
-        self.region.get_or_try_init(find).await.map(String::as_str)
+    pub fn region(&self) -> BoxFuture<'_, Result<&str>> {
+        Box::pin(async move {
+            let find = || async {
+                let known =
+                    [self.config.region.clone(), variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")];
+                if let Some(region) = known.into_iter().find(|region| !region.is_empty()) {
+                    return Ok(region);
+                }
+                match Profile::read(&self.config.profile)? {
+                    Some(profile) if !profile.region.is_empty() => Ok(profile.region),
+                    _ => metadata::region(&client()?).await,
+                }
+            };
+            self.region.get_or_try_init(find).await.map(String::as_str)
+        })
     }
 
     /// Adds the headers of a signature.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when no credentials are found.
-    pub async fn sign(&self, request: &mut reqwest::Request) -> Result<()> {
-        let region = self.region().await?;
-        sign(request, &*self.credential(region).await?, self.service, region)
+    pub fn sign<'a>(&'a self, request: &'a mut reqwest::Request) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let region = self.region().await?;
+            sign(request, &*self.credential(region).await?, self.service, region)
+        })
     }
 
     async fn credential(&self, region: &str) -> Result<Arc<AwsCredential>> {

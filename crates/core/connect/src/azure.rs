@@ -3,6 +3,7 @@
 use crate::expiring::{Expiring, answer, client, parse_token};
 use crate::variable;
 use base::{Error, Result};
+use futures_util::future::BoxFuture;
 use std::time::Duration;
 
 /// Metadata service on every machine of Azure.
@@ -151,8 +152,8 @@ impl AzureIdentity {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when Azure gives none.
-    pub async fn token(&self) -> Result<String> {
-        self.token.get(self.fetch()).await
+    pub fn token(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move { self.token.get(self.fetch()).await })
     }
 
     async fn fetch(&self) -> Result<(String, Duration)> {

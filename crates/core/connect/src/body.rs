@@ -2,19 +2,57 @@
 
 use crate::texts::reason;
 use base::{Error, Result};
-use reqwest::Response;
+use futures_util::future::BoxFuture;
+use reqwest::header::CONTENT_TYPE;
+use reqwest::{Response, StatusCode};
+use serde_json::Value;
+
+/// Largest answer in JSON.
+const JSON_BYTES_MAX: usize = 256 << 20;
 
 /// Reads a body of at most `bytes_max`.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if the connection fails, [`base::ErrorKind::Limit`] for a larger body.
-pub async fn read_body(mut response: Response, bytes_max: usize) -> Result<Vec<u8>> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| Error::unavailable(reason(error)))? {
-        if body.len() + chunk.len() > bytes_max {
-            return Err(Error::limit(format!("the answer is larger than {bytes_max} bytes")));
+pub fn read_body(mut response: Response, bytes_max: usize) -> BoxFuture<'static, Result<Vec<u8>>> {
+    Box::pin(async move {
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| Error::unavailable(reason(error)))? {
+            if body.len() + chunk.len() > bytes_max {
+                return Err(Error::limit(format!("the answer is larger than {bytes_max} bytes")));
+            }
+            body.extend_from_slice(&chunk);
         }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
+        Ok(body)
+    })
+}
+
+/// Reads the JSON of an answer.
+///
+/// # Errors
+/// The errors of [`read_json_bytes`], and [`base::ErrorKind::Unavailable`] for invalid JSON.
+pub fn read_json(response: Response) -> BoxFuture<'static, Result<Value>> {
+    Box::pin(async move {
+        let body = read_json_bytes(response).await?;
+        serde_json::from_slice(&body).map_err(|error| Error::unavailable(format!("invalid answer: {error}")))
+    })
+}
+
+/// The body of an answer that claims to be JSON.
+///
+/// # Errors
+/// The errors of [`read_body`], and [`base::ErrorKind::Unavailable`] for another answer than JSON with status 200.
+pub fn read_json_bytes(response: Response) -> BoxFuture<'static, Result<Vec<u8>>> {
+    Box::pin(async move {
+        let status = response.status();
+        if status != StatusCode::OK {
+            return Err(Error::unavailable(format!("server returned HTTP status {status}")));
+        }
+        let content_type =
+            response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+        if !content_type.trim().starts_with("application/json") {
+            return Err(Error::unavailable(format!("unsupported content type {content_type:?}")));
+        }
+        read_body(response, JSON_BYTES_MAX).await
+    })
 }

@@ -7,6 +7,7 @@ use crate::texts::{reason, secret};
 use base::{Error, Result};
 use config::Secret;
 use config::client::{AuthorizationConfig, BasicAuthConfig, ClientOptions};
+use futures_util::future::BoxFuture;
 use reqwest::header::{AUTHORIZATION, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use std::sync::Arc;
@@ -90,29 +91,33 @@ impl HttpClient {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a file cannot be read or no answer comes.
-    pub async fn send(&self, request: RequestBuilder) -> Result<Response> {
-        let failed = |error| Error::unavailable(reason(error));
-        let (client, request) = self.authorize(request).await?.build_split();
-        let mut request = request.map_err(failed)?;
-        if let Some(identity) = &self.identity {
-            identity.authorize(&mut request).await?;
-        }
-        let response = client.execute(request).await.map_err(failed)?;
-        if let Some(tokens) = &self.tokens
-            && response.status() == StatusCode::UNAUTHORIZED
-        {
-            tokens.note_refusal().await;
-        }
-        Ok(response)
+    pub fn send(&self, request: RequestBuilder) -> BoxFuture<'_, Result<Response>> {
+        Box::pin(async move {
+            let failed = |error| Error::unavailable(reason(error));
+            let (client, request) = self.authorize(request).await?.build_split();
+            let mut request = request.map_err(failed)?;
+            if let Some(identity) = &self.identity {
+                identity.authorize(&mut request).await?;
+            }
+            let response = client.execute(request).await.map_err(failed)?;
+            if let Some(tokens) = &self.tokens
+                && response.status() == StatusCode::UNAUTHORIZED
+            {
+                tokens.note_refusal().await;
+            }
+            Ok(response)
+        })
     }
 
     /// The headers with the credentials for `url`, for a request that is sent in another way.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a file cannot be read or no token comes.
-    pub async fn credential_headers(&self, url: &str) -> Result<HeaderMap> {
-        let request = self.authorize(self.request(Method::GET, url)?).await?.build();
-        Ok(std::mem::take(request.map_err(|error| Error::unavailable(reason(error)))?.headers_mut()))
+    pub fn credential_headers<'a>(&'a self, url: &'a str) -> BoxFuture<'a, Result<HeaderMap>> {
+        Box::pin(async move {
+            let request = self.authorize(self.request(Method::GET, url)?).await?.build();
+            Ok(std::mem::take(request.map_err(|error| Error::unavailable(reason(error)))?.headers_mut()))
+        })
     }
 
     async fn authorize(&self, mut request: RequestBuilder) -> Result<RequestBuilder> {

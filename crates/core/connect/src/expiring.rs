@@ -3,6 +3,7 @@
 use crate::body::read_body;
 use crate::connector::plain_client;
 use base::{Error, Result};
+use futures_util::future::BoxFuture;
 use serde_json::Value;
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -65,7 +66,7 @@ impl<T: Clone> Expiring<T> {
     }
 
     /// Forgets the value if it is not new, because a server refuses a request with it. The reason may be another one.
-    pub async fn doubt(&self) {
+    pub async fn clear_if_old(&self) {
         let mut current = self.0.lock().await;
         if current.as_ref().is_some_and(|fetched| fetched.asked.elapsed() >= REFUSED_AGE) {
             *current = None;
@@ -92,18 +93,20 @@ pub fn client() -> Result<reqwest::Client> {
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] for other answers, with their text.
-pub async fn answer(request: reqwest::RequestBuilder) -> Result<String> {
-    let failed =
-        |error: reqwest::Error| Error::unavailable("the token server does not answer").with_source(error);
-    let response = request.send().await.map_err(failed)?;
-    let (status, url) = (response.status(), response.url().clone());
-    let text = read_body(response, ANSWER_BYTES_MAX).await?;
-    let text = String::from_utf8_lossy(&text).into_owned();
-    if status.is_success() {
-        return Ok(text);
-    }
-    let text: String = text.trim().chars().take(ERROR_CHARS_MAX).collect();
-    Err(Error::unavailable(format!("{url} answers with status {}: {text}", status.as_u16())))
+pub fn answer(request: reqwest::RequestBuilder) -> BoxFuture<'static, Result<String>> {
+    Box::pin(async move {
+        let failed =
+            |error: reqwest::Error| Error::unavailable("the token server does not answer").with_source(error);
+        let response = request.send().await.map_err(failed)?;
+        let (status, url) = (response.status(), response.url().clone());
+        let text = read_body(response, ANSWER_BYTES_MAX).await?;
+        let text = String::from_utf8_lossy(&text).into_owned();
+        if status.is_success() {
+            return Ok(text);
+        }
+        let text: String = text.trim().chars().take(ERROR_CHARS_MAX).collect();
+        Err(Error::unavailable(format!("{url} answers with status {}: {text}", status.as_u16())))
+    })
 }
 
 /// The token in an answer of OAuth 2.0, with the time for which it is valid.
@@ -133,10 +136,10 @@ mod tests {
         let token = Expiring::default();
         let get = async |value: &'static str| token.get(async { Ok((value, VALIDITY_MAX)) }).await.unwrap();
         assert_eq!(get("first").await, "first");
-        token.doubt().await;
+        token.clear_if_old().await;
         assert_eq!(get("second").await, "first");
         token.0.lock().await.as_mut().unwrap().asked -= REFUSED_AGE;
-        token.doubt().await;
+        token.clear_if_old().await;
         assert_eq!(get("second").await, "second");
     }
 }

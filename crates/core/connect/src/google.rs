@@ -8,6 +8,7 @@ pub use external_account::ExternalAccount;
 use crate::expiring::{Expiring, answer, client, parse_token};
 use crate::variable;
 use base::{Error, Result};
+use futures_util::future::BoxFuture;
 use serde_json::Value;
 use service_account::ServiceAccount;
 use std::path::PathBuf;
@@ -40,8 +41,8 @@ impl GoogleIdentity {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when Google gives none, [`base::ErrorKind::Invalid`] for unusable credentials.
-    pub async fn token(&self) -> Result<String> {
-        self.token.get(self.fetch()).await
+    pub fn token(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move { self.token.get(self.fetch()).await })
     }
 
     async fn fetch(&self) -> Result<(String, Duration)> {

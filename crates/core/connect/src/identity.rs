@@ -5,6 +5,7 @@ use crate::{AmazonIdentity, AzureCloud, AzureCredential, AzureIdentity, GoogleId
 use base::{Error, Result};
 use config::client::{AuthorizationConfig, BasicAuthConfig, ClientOptions};
 use config::cloud::{AmazonIdentityConfig, AzureTokenConfig, GoogleTokenConfig};
+use futures_util::future::BoxFuture;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use std::sync::Arc;
 
@@ -29,12 +30,14 @@ impl Identity {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when no credentials are found, or a cloud gives no token for them.
-    pub async fn authorize(&self, request: &mut reqwest::Request) -> Result<()> {
-        match self {
-            Self::Amazon(identity) => identity.sign(request).await,
-            Self::Azure(identity) => add_token(request, &identity.token().await?),
-            Self::Google(identity) => add_token(request, &identity.token().await?),
-        }
+    pub fn authorize<'a>(&'a self, request: &'a mut reqwest::Request) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            match self {
+                Self::Amazon(identity) => identity.sign(request).await,
+                Self::Azure(identity) => add_token(request, &identity.token().await?),
+                Self::Google(identity) => add_token(request, &identity.token().await?),
+            }
+        })
     }
 }
 

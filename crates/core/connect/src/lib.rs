@@ -21,7 +21,7 @@ mod tls;
 
 pub use amazon::{AmazonIdentity, AmazonProfile, ProfileCredentials, service_url, with_token_service};
 pub use azure::{AzureCloud, AzureCredential, AzureIdentity};
-pub use body::read_body;
+pub use body::{read_body, read_json, read_json_bytes};
 pub use client::HttpClient;
 pub use connector::{client_builder, plain_client, whole_redirects};
 pub use expiring::{Expiring, parse_token};
@@ -30,7 +30,7 @@ pub use identity::{Identity, IdentityOptions};
 pub use oauth::TokenSource;
 pub use packets::receive_packets;
 pub use port::PortTls;
-pub use texts::{reason, secret};
+pub use texts::{json_text, reason, secret};
 pub use tls::client_config;
 
 /// Value of an environment variable; empty if it is not set.

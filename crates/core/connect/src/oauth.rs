@@ -6,6 +6,7 @@ use crate::expiring::{ANSWER_BYTES_MAX, Expiring, parse_token};
 use crate::texts::{reason, secret};
 use base::{Error, Result};
 use config::client::{ClientOptions, OAuth2Config};
+use futures_util::future::BoxFuture;
 use reqwest::{Method, Url};
 use std::time::Duration;
 
@@ -44,13 +45,13 @@ impl TokenSource {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if the server gives none.
-    pub async fn token(&self) -> Result<String> {
-        self.current.get(self.fetch()).await
+    pub fn token(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move { self.current.get(self.fetch()).await })
     }
 
     /// Notes that a server refuses a request with the token. It may have new keys, or somebody has revoked the token.
     pub async fn note_refusal(&self) {
-        self.current.doubt().await;
+        self.current.clear_if_old().await;
     }
 
     async fn fetch(&self) -> Result<(String, Duration)> {

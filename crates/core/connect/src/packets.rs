@@ -25,7 +25,7 @@ where
     while let Ok(slot) = slots.clone().acquire_owned().await {
         let length = socket.recv(&mut buffer).await?;
         let handled = handle(Bytes::copy_from_slice(&buffer[..length]));
-        tokio::spawn(async move {
+        task::spawn_job("udp_packet", async move {
             handled.await;
             drop(slot);
         });

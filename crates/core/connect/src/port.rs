@@ -5,6 +5,7 @@ use crate::renewal::Renewal;
 use crate::tls::{is_named_itself, verify_signatures, versions};
 use base::{Error, Result};
 use config::tls::TlsConfig;
+use futures_util::future::BoxFuture;
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -54,9 +55,11 @@ impl PortTls {
     ///
     /// # Errors
     /// The client speaks no TLS, shows no acceptable certificate, or takes too long.
-    pub async fn accept(&self, stream: TcpStream) -> std::io::Result<TlsStream<TcpStream>> {
-        let config = self.current.get(|| load(self.section, &self.config, self.protocols));
-        tokio::time::timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await?
+    pub fn accept(&self, stream: TcpStream) -> BoxFuture<'_, std::io::Result<TlsStream<TcpStream>>> {
+        Box::pin(async move {
+            let config = self.current.get(|| load(self.section, &self.config, self.protocols));
+            tokio::time::timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config).accept(stream)).await?
+        })
     }
 }
 

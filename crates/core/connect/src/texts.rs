@@ -1,6 +1,7 @@
-//! Texts around requests: secrets from settings or files, and reasons of failures.
+//! Texts around requests: secrets from settings or files, reasons of failures, and values in answers.
 
 use base::{Error, Result};
+use serde_json::Value;
 
 /// The secret `text`, or that in `file` if there is one. The file is read each time, because it may change.
 ///
@@ -26,4 +27,14 @@ pub fn reason(error: reqwest::Error) -> String {
         cause = error.source();
     }
     text
+}
+
+/// Text of a scalar in JSON; empty for other values.
+pub fn json_text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Number(number) => number.to_string(),
+        Value::Bool(value) => value.to_string(),
+        _ => String::new(),
+    }
 }

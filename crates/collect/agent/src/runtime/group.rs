@@ -5,7 +5,7 @@ use crate::machine::machine_name;
 use crate::source::stop::Stop;
 use base::{Error, Result};
 use config::kubernetes::KubernetesGroupConfig;
-use discovery::{GroupView, Membership};
+use kubernetes::{GroupView, Membership};
 
 /// Name of the group in the status.
 const NAME: &str = "kubernetes_group";
@@ -51,7 +51,8 @@ impl Agent {
             });
         };
         let (stop, mut stopped) = Stop::new();
-        let task = tokio::spawn(membership.run(group, async move { stopped.wait().await }, report));
+        let stopped = Box::pin(async move { stopped.wait().await });
+        let task = task::spawn("agent_group", membership.run(group, stopped, Box::new(report)));
         state.membership = Some(RunningTask { config: config.clone(), stop, task });
     }
 }

@@ -5,7 +5,7 @@ use crate::graph::{Graph, Way};
 use crate::source::kubernetes_state::{self, StateSettings, StateSource};
 use agent_config::AgentConfig;
 use base::Result;
-use discovery::ObjectQuery;
+use kubernetes::ObjectQuery;
 use model::Signal;
 use std::sync::Arc;
 

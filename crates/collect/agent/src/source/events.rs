@@ -10,7 +10,7 @@ use agent_config::KubernetesEventsConfig;
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use config::kubernetes::with_credentials;
-use discovery::ClusterEvents;
+use kubernetes::ClusterEvents;
 use model::time::parse_rfc3339;
 use serde_json::Value;
 use std::collections::HashSet;

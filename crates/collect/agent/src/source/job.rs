@@ -8,7 +8,7 @@ use crate::outbox::{Delivery, Importance, Intake, Outbox};
 use crate::stage::Pipeline;
 use crate::status::SourceRegistry;
 use base::Clock;
-use discovery::Group;
+use kubernetes::Group;
 use logfile::DuplicateSpacer;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};

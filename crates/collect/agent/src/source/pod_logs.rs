@@ -15,7 +15,7 @@ use crate::stage::{Flush, Pipeline};
 use agent_config::{LogSourceConfig, PodLogsConfig};
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
 use config::kubernetes::with_credentials;
-use discovery::{LoggingContainer, PodLogs};
+use kubernetes::{LoggingContainer, PodLogs};
 use model::Labels;
 use position::{Line, Position};
 use reader::{News, Reader, WAITING_BYTES_MAX};
@@ -169,7 +169,8 @@ impl<'a> Follower<'a> {
             let labels = self.labels_of(&container)?;
             Some((id, (container, labels)))
         };
-        let mut found: BTreeMap<_, _> = self.pods.containers().into_iter().filter_map(chosen).collect();
+        let mut found: BTreeMap<_, _> =
+            discovery::logging_containers(&self.pods).into_iter().filter_map(chosen).collect();
         for log in self.logs.values_mut() {
             match (found.remove(&log.id), &log.container) {
                 (Some((container, labels)), Ok(sender)) => {

@@ -6,7 +6,7 @@ use config::alerting::RelabelConfig;
 use config::discovery::{KubernetesDiscoveryConfig, LabelRequirement};
 use config::operator::PrometheusOperatorConfig;
 use config::scrape::ScrapeConfig;
-use discovery::is_object_name;
+use kubernetes::is_object_name;
 use serde_json::{Map, Value, json};
 
 /// Most endpoints of a monitor. Each is a job with a client of its own.

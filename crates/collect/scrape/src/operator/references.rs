@@ -4,8 +4,8 @@
 use base::{Error, ErrorKind, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use discovery::{KubernetesApi, SelectedObject, is_object_name};
 use futures_util::StreamExt as _;
+use kubernetes::{KubernetesApi, SelectedObject, is_object_name};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -3,6 +3,7 @@
 
 use crate::expiring::{Expiring, answer, client, parse_token};
 use base::{Error, Result};
+use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -88,8 +89,8 @@ impl ExternalAccount {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the exchange fails.
-    pub async fn token(&self) -> Result<String> {
-        self.token.get(self.exchange()).await
+    pub fn token(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move { self.token.get(self.exchange()).await })
     }
 
     /// The other provider's token. It changes from time to time, so it is read for each exchange.
@@ -122,28 +123,32 @@ impl ExternalAccount {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when a service refuses it.
-    pub async fn exchange(&self) -> Result<(String, Duration)> {
-        let configuration = &self.configuration;
-        let impersonation = configuration.service_account_impersonation_url.as_ref();
-        let scope = if impersonation.is_some() { IMPERSONATION_SCOPE } else { self.scope };
-        let subject_token = self.subject_token().await?;
-        let request = self.client.post(&configuration.token_url).form(&[
-            ("grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"),
-            ("requested_token_type", "urn:ietf:params:oauth:token-type:access_token"),
-            ("audience", configuration.audience.as_str()),
-            ("scope", scope),
-            ("subject_token_type", configuration.subject_token_type.as_str()),
-            ("subject_token", subject_token.as_str()),
-        ]);
-        let (own_token, lifetime) = parse_token(&answer(request).await?)?;
-        let Some(url) = impersonation else { return Ok((own_token, lifetime)) };
-        let body = serde_json::json!({"scope": [self.scope], "lifetime": format!("{}s", LIFETIME.as_secs())});
-        let request = self.client.post(url).bearer_auth(own_token);
-        let request = request.header("content-type", "application/json").body(body.to_string());
-        let answer: ImpersonatedToken = serde_json::from_str(&answer(request).await?).map_err(|error| {
-            Error::unavailable("the account to impersonate has no token").with_source(error)
-        })?;
-        Ok((answer.access_token, LIFETIME))
+    pub fn exchange(&self) -> BoxFuture<'_, Result<(String, Duration)>> {
+        Box::pin(async move {
+            let configuration = &self.configuration;
+            let impersonation = configuration.service_account_impersonation_url.as_ref();
+            let scope = if impersonation.is_some() { IMPERSONATION_SCOPE } else { self.scope };
+            let subject_token = self.subject_token().await?;
+            let request = self.client.post(&configuration.token_url).form(&[
+                ("grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"),
+                ("requested_token_type", "urn:ietf:params:oauth:token-type:access_token"),
+                ("audience", configuration.audience.as_str()),
+                ("scope", scope),
+                ("subject_token_type", configuration.subject_token_type.as_str()),
+                ("subject_token", subject_token.as_str()),
+            ]);
+            let (own_token, lifetime) = parse_token(&answer(request).await?)?;
+            let Some(url) = impersonation else { return Ok((own_token, lifetime)) };
+            let body =
+                serde_json::json!({"scope": [self.scope], "lifetime": format!("{}s", LIFETIME.as_secs())});
+            let request = self.client.post(url).bearer_auth(own_token);
+            let request = request.header("content-type", "application/json").body(body.to_string());
+            let answer: ImpersonatedToken =
+                serde_json::from_str(&answer(request).await?).map_err(|error| {
+                    Error::unavailable("the account to impersonate has no token").with_source(error)
+                })?;
+            Ok((answer.access_token, LIFETIME))
+        })
     }
 }
 

@@ -1,10 +1,9 @@
 //! `trefoil cluster create-secret`: the secret of `trefoil.cluster_secret` as an object of Kubernetes. Tools that only render the
 //! chart cannot keep a random value, so a job of the chart makes it once.
 
-use crate::kubernetes::send;
 use anyhow::{Context, Result, anyhow, bail};
 use aws_lc_rs::rand;
-use discovery::OwnCluster;
+use kubernetes::OwnCluster;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::fmt::Write as _;
@@ -16,9 +15,9 @@ const SECRET_BYTES: usize = 24;
 /// Makes the secret `name` in the namespace of this pod. One that is there keeps its value.
 pub async fn create(name: &str) -> Result<()> {
     let cluster = OwnCluster::new().context("the secret is made by a pod of Kubernetes")?;
-    let list = format!("{}/api/v1/namespaces/{}/secrets", cluster.url, cluster.namespace);
+    let list = format!("/api/v1/namespaces/{}/secrets", cluster.namespace);
     let object = format!("{list}/{name}");
-    if let Some(found) = send(&cluster, Method::GET, &object, None).await? {
+    if let Some(found) = cluster.send(Method::GET, &object, None).await? {
         return keep(&cluster, &object, name, &found).await;
     }
     let body = json!({
@@ -28,7 +27,7 @@ pub async fn create(name: &str) -> Result<()> {
         "metadata": {"name": name, "annotations": annotations()},
         "stringData": {KEY: random()?},
     });
-    match send(&cluster, Method::POST, &list, Some(body)).await? {
+    match cluster.send(Method::POST, &list, Some(&body)).await? {
         Some(_) => println!("made the secret {name}"),
         None => bail!("the namespace {} is not there", cluster.namespace),
     }
@@ -55,7 +54,7 @@ async fn keep(cluster: &OwnCluster, object: &str, name: &str, found: &Value) -> 
     if !has_key {
         change["stringData"] = json!({KEY: random()?});
     }
-    match send(cluster, Method::PATCH, object, Some(change)).await? {
+    match cluster.send(Method::PATCH, object, Some(&change)).await? {
         Some(_) => println!("the secret {name} is there, and stays"),
         None => bail!("the secret {name} was deleted at the same time"),
     }

@@ -8,7 +8,7 @@ use agent_config::ContainerMetricsConfig;
 use base::Result;
 use config::discovery::KubernetesDiscoveryConfig;
 use config::kubernetes::with_credentials;
-use discovery::{KubernetesApi, ObjectQuery, ObjectWatcher};
+use kubernetes::{KubernetesApi, ObjectQuery, ObjectWatcher};
 use model::LabelsBuilder;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};

@@ -4,7 +4,7 @@ use super::metric::{items, text};
 use agent_config::KubernetesStateConfig;
 use config::discovery::StaticTargetsConfig;
 use config::scrape::{GlobalConfig, ScrapeConfig};
-use discovery::{KubernetesApi, ObjectQuery, ObjectWatcher};
+use kubernetes::{KubernetesApi, ObjectQuery, ObjectWatcher};
 use scrape::{Health, Scraper};
 use serde_json::Value;
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@ use super::lines::LineSplitter;
 use super::position::{Line, Position, Resumption};
 use crate::entry::SourceId;
 use base::{Error, Result};
-use discovery::{ContainerRun, LoggingContainer, PodLogs};
+use kubernetes::{ContainerRun, LoggingContainer, PodLogs};
 use reqwest::Response;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,12 +1,10 @@
 //! Targets and their labels from the objects of a cluster.
 
-use super::api::Resource;
-use super::group::GroupView;
-use super::packed::PackedObject;
-use super::watch::Objects;
 use super::{Role, endpoints};
-use crate::meta_labels::{MetaLabels, host_and_port, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port};
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesMetadataConfig, LabelRequirement};
+use connect::json_text;
+use kubernetes::{GroupView, Objects, PackedObject, Resource};
 use model::{Labels, LabelsBuilder};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

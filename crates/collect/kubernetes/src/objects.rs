@@ -1,26 +1,27 @@
-//! Objects of any kind, for those who do not look for targets.
+//! Objects of any kind: requests about one, and watches of many.
 
-use super::api::{Api, own_namespace};
-use super::watch::{ListState, Objects, with_parameters};
-use crate::http_source::json_body;
-use crate::meta_labels::json_text;
+use crate::api::{Api, own_namespace};
+use crate::watch::{ListState, Objects, with_parameters};
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use connect::HttpClient;
+use connect::json_text;
+use connect::read_json;
+use model::BoxFuture;
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Method, StatusCode, Url};
+use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
+use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 /// Time for a request about one object.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An API server of Kubernetes.
 #[derive(Clone)]
-pub struct KubernetesApi(Arc<Api>);
+pub struct KubernetesApi(pub(crate) Arc<Api>);
 
 /// Answer to a request that changes an object.
 pub(crate) enum WriteOutcome {
@@ -63,55 +64,72 @@ impl KubernetesApi {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] without the permission, [`base::ErrorKind::Unavailable`] for other failures.
-    pub async fn get(&self, path: &str) -> Result<Option<Value>> {
-        match self.write(Method::GET, path, None).await? {
-            WriteOutcome::Object(object) => Ok(Some(object)),
-            WriteOutcome::Missing | WriteOutcome::Conflict => Ok(None),
-        }
+    pub fn get<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<Value>>> {
+        Box::pin(async move {
+            match self.write(Method::GET, path, None).await? {
+                WriteOutcome::Object(object) => Ok(Some(object)),
+                WriteOutcome::Missing | WriteOutcome::Conflict => Ok(None),
+            }
+        })
     }
 
     /// A new token of the service account `name`.
     ///
     /// # Errors
     /// The errors of [`KubernetesApi::get`], and [`base::ErrorKind::Invalid`] without such an account.
-    pub async fn token(&self, namespace: &str, name: &str, lifetime: Duration) -> Result<String> {
-        let path = format!("/api/v1/namespaces/{namespace}/serviceaccounts/{name}/token");
-        let request = json!({"spec": {"expirationSeconds": lifetime.as_secs()}});
-        match self.write(Method::POST, &path, Some(&request)).await? {
-            WriteOutcome::Object(answer) => Ok(json_text(&answer["status"]["token"])),
-            WriteOutcome::Missing | WriteOutcome::Conflict => Err(Error::invalid("it does not exist")),
-        }
+    pub fn token<'a>(
+        &'a self,
+        namespace: &'a str,
+        name: &'a str,
+        lifetime: Duration,
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            let path = format!("/api/v1/namespaces/{namespace}/serviceaccounts/{name}/token");
+            let request = json!({"spec": {"expirationSeconds": lifetime.as_secs()}});
+            match self.write(Method::POST, &path, Some(&request)).await? {
+                WriteOutcome::Object(answer) => Ok(json_text(&answer["status"]["token"])),
+                WriteOutcome::Missing | WriteOutcome::Conflict => Err(Error::invalid("it does not exist")),
+            }
+        })
     }
 
-    /// Sends a request about one object. The body of `PATCH` is merged into the object.
-    pub(crate) async fn write(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<WriteOutcome> {
+    /// A request about one object. The body of `PATCH` is merged into the object.
+    pub(crate) fn request(&self, method: Method, path: &str, body: Option<&Value>) -> Result<RequestBuilder> {
         let kind = if method == Method::PATCH { "application/merge-patch+json" } else { "application/json" };
-        let request = self.client().request(method.clone(), &format!("{}{path}", self.url()))?;
-        let mut request = request.timeout(REQUEST_TIMEOUT).header(ACCEPT, "application/json");
-        if let Some(body) = body {
-            request = request.header(CONTENT_TYPE, kind).body(body.to_string());
-        }
-        let response = self.client().send(request).await?;
-        match response.status() {
-            StatusCode::NOT_FOUND => Ok(WriteOutcome::Missing),
-            StatusCode::CONFLICT => Ok(WriteOutcome::Conflict),
-            StatusCode::FORBIDDEN => Err(Error::invalid(format!(
-                "Kubernetes forbids {method} {path}; give the service account this permission"
-            ))),
-            StatusCode::CREATED => {
-                let body = connect::read_body(response, super::watch::MESSAGE_BYTES_MAX).await?;
-                let object = serde_json::from_slice(&body);
-                object
-                    .map(WriteOutcome::Object)
-                    .map_err(|error| Error::unavailable(format!("invalid answer: {error}")))
+        let request = self.client().request(method, &format!("{}{path}", self.url()))?;
+        let request = request.header(ACCEPT, "application/json");
+        Ok(match body {
+            Some(body) => request.header(CONTENT_TYPE, kind).body(body.to_string()),
+            None => request,
+        })
+    }
+
+    /// Sends a [`KubernetesApi::request`].
+    pub(crate) fn write<'a>(
+        &'a self,
+        method: Method,
+        path: &'a str,
+        body: Option<&'a Value>,
+    ) -> BoxFuture<'a, Result<WriteOutcome>> {
+        Box::pin(async move {
+            let request = self.request(method.clone(), path, body)?.timeout(REQUEST_TIMEOUT);
+            let response = self.client().send(request).await?;
+            match response.status() {
+                StatusCode::NOT_FOUND => Ok(WriteOutcome::Missing),
+                StatusCode::CONFLICT => Ok(WriteOutcome::Conflict),
+                StatusCode::FORBIDDEN => Err(Error::invalid(format!(
+                    "Kubernetes forbids {method} {path}; give the service account this permission"
+                ))),
+                StatusCode::CREATED => {
+                    let body = connect::read_body(response, crate::watch::MESSAGE_BYTES_MAX).await?;
+                    let object = serde_json::from_slice(&body);
+                    object
+                        .map(WriteOutcome::Object)
+                        .map_err(|error| Error::unavailable(format!("invalid answer: {error}")))
+                }
+                _ => read_json(response).await.map(WriteOutcome::Object),
             }
-            _ => json_body(response).await.map(WriteOutcome::Object),
-        }
+        })
     }
 }
 
@@ -134,6 +152,15 @@ impl ObjectQuery {
     /// All objects of a kind.
     pub fn new(api_version: &str, plural: &str) -> Self {
         Self { api_version: api_version.to_owned(), plural: plural.to_owned(), ..Self::default() }
+    }
+
+    /// Starts a task for each list, which keeps `objects` up to date.
+    fn watch(&self, api: &KubernetesApi, objects: &Arc<Objects>) -> task::Group {
+        let mut tasks = task::Group::new();
+        for url in self.urls(api.url()) {
+            objects.spawn_watch(&mut tasks, &api.0, url, None);
+        }
+        tasks
     }
 
     /// URL of each list.
@@ -161,10 +188,11 @@ impl ObjectQuery {
 /// Copies of objects, kept up to date until this is dropped. Lists that fail are tried again and again, while those of other
 /// namespaces have their objects.
 pub struct ObjectWatcher<T = Value> {
-    objects: Arc<Objects<T>>,
+    objects: Arc<Objects>,
     lists: usize,
     changes: watch::Receiver<()>,
-    _tasks: JoinSet<()>,
+    _tasks: task::Group,
+    kept: PhantomData<T>,
 }
 
 impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
@@ -174,12 +202,10 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
         query: &ObjectQuery,
         keep: impl Fn(Value) -> Option<T> + Send + Sync + 'static,
     ) -> Self {
-        let (objects, mut tasks) = (Arc::new(Objects::keeping(keep)), JoinSet::new());
+        let objects = Arc::new(Objects::keeping(keep));
         let changes = objects.subscribe();
-        for url in query.urls(api.url()) {
-            tasks.spawn(objects.clone().watch(api.0.clone(), url, None));
-        }
-        Self { objects, lists: tasks.len(), changes, _tasks: tasks }
+        let tasks = query.watch(api, &objects);
+        Self { objects, lists: tasks.len(), changes, _tasks: tasks, kept: PhantomData }
     }
 
     /// Returns when each namespace was asked once, with or without success.
@@ -197,12 +223,12 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
 
     /// All objects, sorted by namespace and name.
     pub fn all(&self) -> Vec<Arc<T>> {
-        self.objects.all()
+        self.objects.all_as()
     }
 
     /// The object `name` in `namespace`, which is empty for objects without one.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<T>> {
-        self.objects.get(namespace, name)
+        self.objects.get_as(namespace, name)
     }
 
     /// Whether the last list of each namespace has succeeded.

@@ -1,10 +1,11 @@
 //! Copies of objects, kept up to date by a watch.
 
-use super::api::Api;
-use super::packed::PackedObject;
-use crate::http_source::json_bytes;
-use crate::meta_labels::json_text;
+use crate::api::{Api, Resource};
+use crate::packed::PackedObject;
 use base::{Error, Result};
+use config::discovery::KubernetesDiscoveryConfig;
+use connect::json_text;
+use connect::read_json_bytes;
 use connect::reason;
 use memchr::memchr;
 use parking_lot::Mutex;
@@ -13,6 +14,7 @@ use reqwest::{Method, StatusCode};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -45,11 +47,18 @@ pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
 /// Pause between lists that fail again and again, as those of a kind that does not exist or is forbidden.
 const LIST_PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// Copies of objects, or of parts of them.
-pub struct Objects<T = PackedObject> {
+/// Pause for those who wait for changes, because changes come in groups.
+pub const CHANGE_PAUSE: Duration = Duration::from_secs(1);
+
+/// The kept part of an object. Its type is erased, so that lists and watches are compiled once for all types.
+type Kept = Arc<dyn Any + Send + Sync>;
+
+/// Copies of objects, or of parts of them. Outside of this crate, they are always [`PackedObject`]s.
+pub struct Objects {
     /// By `NAMESPACE/NAME`.
-    kept: Mutex<BTreeMap<String, Arc<T>>>,
-    keep: Box<dyn Fn(Value) -> Option<T> + Send + Sync>,
+    kept: Mutex<BTreeMap<String, Kept>>,
+    keep: Box<dyn Fn(Value) -> Option<Kept> + Send + Sync>,
+    is_same: fn(&Kept, &Kept) -> bool,
     /// Result of the last list, by its URL.
     lists: Mutex<BTreeMap<String, ListState>>,
     changes: watch::Sender<()>,
@@ -92,11 +101,18 @@ pub fn with_parameters(url: &str, parameters: &str) -> String {
     format!("{url}{}{parameters}", if url.contains('?') { '&' } else { '?' })
 }
 
-impl<T: PartialEq> Objects<T> {
+impl Objects {
     /// No objects yet. `keep` makes what is kept of each.
-    pub fn keeping(keep: impl Fn(Value) -> Option<T> + Send + Sync + 'static) -> Self {
-        let changes = watch::Sender::new(());
-        Self { kept: Mutex::default(), keep: Box::new(keep), lists: Mutex::default(), changes }
+    pub(crate) fn keeping<T: PartialEq + Send + Sync + 'static>(
+        keep: impl Fn(Value) -> Option<T> + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            kept: Mutex::default(),
+            keep: Box::new(move |object| Some(Arc::new(keep(object)?))),
+            is_same: |old, new| old.downcast_ref::<T>() == new.downcast_ref::<T>(),
+            lists: Mutex::default(),
+            changes: watch::Sender::new(()),
+        }
     }
 
     /// Announces changes from now on.
@@ -105,22 +121,32 @@ impl<T: PartialEq> Objects<T> {
     }
 
     /// The object `name` in `namespace`, which is empty for objects without one.
-    pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<T>> {
-        self.kept.lock().get(&format!("{namespace}/{name}")).cloned()
+    pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<PackedObject>> {
+        self.get_as(namespace, name)
     }
 
     /// All objects.
-    pub fn all(&self) -> Vec<Arc<T>> {
-        self.kept.lock().values().cloned().collect()
+    pub fn all(&self) -> Vec<Arc<PackedObject>> {
+        self.all_as()
+    }
+
+    /// Like [`Objects::get`], for the type that [`Objects::keeping`] was given.
+    pub(crate) fn get_as<T: Send + Sync + 'static>(&self, namespace: &str, name: &str) -> Option<Arc<T>> {
+        self.kept.lock().get(&format!("{namespace}/{name}"))?.clone().downcast().ok()
+    }
+
+    /// Like [`Objects::all`], for the type that [`Objects::keeping`] was given.
+    pub(crate) fn all_as<T: Send + Sync + 'static>(&self) -> Vec<Arc<T>> {
+        self.kept.lock().values().filter_map(|kept| kept.clone().downcast().ok()).collect()
     }
 
     /// Result of the last list at each URL that was asked.
-    pub fn list_states(&self) -> Vec<ListState> {
+    pub(crate) fn list_states(&self) -> Vec<ListState> {
         self.lists.lock().values().cloned().collect()
     }
 
     /// Lists the objects at `url`, and returns the version from which a watch can go on.
-    pub async fn list(&self, api: &Api, url: &str) -> Result<String> {
+    pub(crate) async fn list(&self, api: &Api, url: &str) -> Result<String> {
         let (found, state, result) = match self.read_pages(api, url).await {
             Ok(Some((found, version))) => (Some(found), ListState::Listed, Ok(version)),
             Ok(None) => {
@@ -147,7 +173,7 @@ impl<T: PartialEq> Objects<T> {
     }
 
     /// The objects at `url` with their version; `None` for a kind that does not exist.
-    async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, Arc<T>>, String)>> {
+    async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, Kept>, String)>> {
         let (mut found, mut token) = (BTreeMap::new(), String::new());
         loop {
             let page = with_parameters(url, &format!("limit={PAGE_OBJECTS}&continue={token}"));
@@ -157,7 +183,7 @@ impl<T: PartialEq> Objects<T> {
                 return Ok(None);
             }
             let invalid = |error| Error::unavailable(format!("invalid answer: {error}"));
-            let body = json_bytes(response).await?;
+            let body = read_json_bytes(response).await?;
             let Page { metadata, items } = serde_json::from_slice(&body).map_err(invalid)?;
             for item in items.into_iter().flatten() {
                 let (key, kept) = self.entry(serde_json::from_str(item.get()).map_err(invalid)?);
@@ -170,8 +196,38 @@ impl<T: PartialEq> Objects<T> {
         }
     }
 
+    /// Lists the objects of `resource` in all namespaces of `config`, and watches them as long as the returned tasks are kept.
+    pub(crate) async fn list_and_watch(
+        self: &Arc<Self>,
+        api: &Arc<Api>,
+        config: &KubernetesDiscoveryConfig,
+        resource: Resource,
+    ) -> Result<task::Group> {
+        let mut tasks = task::Group::new();
+        for namespace in api.namespaces(resource) {
+            let url = api.path(resource, namespace.as_deref(), &config.selectors);
+            let version = self.list(api, &url).await?;
+            self.spawn_watch(&mut tasks, api, url, Some(version));
+        }
+        Ok(tasks)
+    }
+
+    /// Adds a watch from `version` on to `tasks`. Without a version, and after a panic, it begins with a list.
+    pub(crate) fn spawn_watch(
+        self: &Arc<Self>,
+        tasks: &mut task::Group,
+        api: &Arc<Api>,
+        url: String,
+        mut version: Option<String>,
+    ) {
+        let (objects, api) = (self.clone(), api.clone());
+        tasks.spawn_restarting("kubernetes_watch", move || {
+            objects.clone().watch(api.clone(), url.clone(), version.take())
+        });
+    }
+
     /// Applies changes from `version` on, and announces them. Without a version, the objects are listed before. Never returns.
-    pub async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, mut version: Option<String>) {
+    async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, mut version: Option<String>) {
         let mut failures = 0;
         loop {
             let begin = Instant::now();
@@ -259,17 +315,21 @@ impl<T: PartialEq> Objects<T> {
             Some(new) => self.kept.lock().insert(key, new),
             None => self.kept.lock().remove(&key),
         };
-        if old != new {
+        let is_same = match (&old, &new) {
+            (Some(old), Some(new)) => (self.is_same)(old, new),
+            (old, new) => old.is_none() && new.is_none(),
+        };
+        if !is_same {
             self.changes.send_replace(());
         }
     }
 
-    fn entry(&self, mut object: Value) -> (String, Option<Arc<T>>) {
+    fn entry(&self, mut object: Value) -> (String, Option<Kept>) {
         if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
             // The history of changes is larger than all the rest.
             metadata.remove("managedFields");
         }
-        (key_of(&object), (self.keep)(object).map(Arc::new))
+        (key_of(&object), (self.keep)(object))
     }
 }
 

@@ -1,6 +1,5 @@
 use super::*;
 use crate::testing::serve;
-use config::discovery::KubernetesDiscoveryConfig;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The end of a watch that gets `message`.

@@ -1,10 +1,11 @@
 //! Targets of the addresses behind services. Pods behind them also show the ports that no service has.
 
 use super::Role;
-use super::api::Resource;
 use super::targets::{Cluster, add_container, add_metadata, containers, items};
-use crate::meta_labels::{MetaLabels, host_and_port, json_text};
+use crate::meta_labels::{MetaLabels, host_and_port};
 use config::discovery::KubernetesMetadataConfig;
+use connect::json_text;
+use kubernetes::Resource;
 use model::Labels;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,13 +1,13 @@
 //! Address and credentials of the API server.
 
-use crate::meta_labels::json_text;
 use base::{Error, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use config::Secret;
 use config::client::ClientOptions;
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
+use config::{Secret, yaml};
 use connect::HttpClient;
+use connect::json_text;
 use reqwest::Url;
 use serde_json::Value;
 use std::path::Path;
@@ -32,7 +32,7 @@ pub enum Resource {
 
 impl Resource {
     /// Path of its group, its name there, and the role whose selectors apply.
-    fn place(self) -> (&'static str, &'static str, &'static str) {
+    fn location(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Nodes => ("/api/v1", "nodes", "node"),
             Self::Namespaces => ("/api/v1", "namespaces", "namespace"),
@@ -101,7 +101,7 @@ impl Api {
         namespace: Option<&str>,
         selectors: &[KubernetesSelectorConfig],
     ) -> String {
-        let (group, name, role) = resource.place();
+        let (group, name, role) = resource.location();
         let namespace = namespace.map(|name| format!("/namespaces/{name}")).unwrap_or_default();
         let url = format!("{}{group}{namespace}/{name}", self.url);
         let of_role = selectors.iter().filter(|selector| selector.role == role);
@@ -114,29 +114,6 @@ impl Api {
             // An invalid URL is reported by the first request.
             false => Url::parse_with_params(&url, &parameters).map_or(url, String::from),
         }
-    }
-}
-
-/// The cluster in which this process runs as a pod.
-pub struct OwnCluster {
-    /// Sends requests with the identity of this pod.
-    pub client: HttpClient,
-    /// Address of the API server, without a slash at its end.
-    pub url: String,
-    /// Namespace of this pod.
-    pub namespace: String,
-}
-
-impl OwnCluster {
-    /// Reads address and credentials of this pod.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Invalid`] outside of a cluster.
-    pub fn new() -> Result<Self> {
-        let mut config = KubernetesDiscoveryConfig::default();
-        config.namespaces.own_namespace = true;
-        let Api { client, url, mut namespaces } = Api::new(&config)?;
-        Ok(Self { client, url, namespace: namespaces.pop().unwrap_or_default() })
     }
 }
 
@@ -166,7 +143,7 @@ fn in_cluster(options: &mut ClientOptions) -> Result<String> {
 fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     let invalid = |what: &str| Error::invalid(format!("the kubeconfig_file {file} {what}"));
     let config: Value =
-        serde_saphyr::from_str(&read(file)?).map_err(|error| invalid(&format!("is not valid: {error}")))?;
+        yaml::parse(&read(file)?).map_err(|error| invalid(&format!("is not valid: {error}")))?;
     let named = |list: &str, name: &Value| {
         let mut entries = config[list].as_array().into_iter().flatten();
         entries.rfind(|entry| entry["name"] == *name).cloned().unwrap_or_default()
@@ -199,7 +176,7 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     tls.ca_file = relative(&cluster["certificate-authority"]);
     tls.ca = decoded(&cluster["certificate-authority-data"])?;
     tls.server_name = json_text(&cluster["tls-server-name"]);
-    tls.insecure_skip_verify = cluster["insecure-skip-tls-verify"] == true;
+    tls.insecure_skip_verify = yaml::read(cluster["insecure-skip-tls-verify"].clone()).unwrap_or(false);
     tls.cert_file = relative(&user["client-certificate"]);
     tls.cert = decoded(&user["client-certificate-data"])?;
     tls.key_file = relative(&user["client-key"]);
@@ -209,4 +186,23 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     options.basic_auth.username = json_text(&user["username"]);
     options.basic_auth.password = Secret::new(json_text(&user["password"]));
     Ok(server.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kubeconfig_may_write_booleans_in_any_form_of_yaml() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("config");
+        for (written, is_skipped) in [("true", true), ("True", true), ("false", false), ("", false)] {
+            let context = "current-context: a\ncontexts: [{name: a, context: {cluster: b}}]";
+            let cluster = format!("{{server: 'https://127.0.0.1:9', insecure-skip-tls-verify: {written} }}");
+            std::fs::write(&file, format!("{context}\nclusters: [{{name: b, cluster: {cluster}}}]")).unwrap();
+            let mut options = ClientOptions::default();
+            assert_eq!(from_kubeconfig(file.to_str().unwrap(), &mut options).unwrap(), "https://127.0.0.1:9");
+            assert_eq!(options.tls_config.insecure_skip_verify, is_skipped, "{written}");
+        }
+    }
 }

@@ -1,8 +1,8 @@
 //! Objects that are chosen by their labels and by those of their namespaces, as the Prometheus operator chooses them.
 
-use super::objects::{KubernetesApi, ObjectQuery, ObjectWatcher};
-use crate::meta_labels::json_text;
+use crate::objects::{KubernetesApi, ObjectQuery, ObjectWatcher};
 use config::kubernetes::ObjectSelection;
+use connect::json_text;
 use serde_json::Value;
 use std::sync::Arc;
 

@@ -4,11 +4,12 @@
 //! and writes their names into its own, which all watch. So all members have the same list, and the messages grow with the number of
 //! members, not with its square. Clocks are never compared: a Lease has expired when it was not seen to change for its duration.
 
-use super::group::{Group, GroupView};
-use super::objects::{KubernetesApi, ObjectQuery, ObjectWatcher, WriteOutcome};
-use crate::meta_labels::json_text;
+use crate::group::{Group, GroupView};
+use crate::objects::{KubernetesApi, ObjectQuery, ObjectWatcher, WriteOutcome};
 use base::{Clock, Error, ErrorKind, Result};
 use config::kubernetes::KubernetesGroupConfig;
+use connect::json_text;
+use model::BoxFuture;
 use model::stream::fingerprint;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -27,6 +28,9 @@ const RENEWALS: u32 = 3;
 const NAME_BYTES_MAX: usize = 63;
 /// Time in which a member that ends tells the others.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Learns the error of each renewal.
+type Report = dyn Fn(Option<&Error>) + Send + Sync;
 
 /// The parts of a Lease that members use.
 #[derive(Clone, Debug, PartialEq)]
@@ -58,7 +62,7 @@ pub struct Membership {
 }
 
 /// State of the elected member.
-struct Office {
+struct Leadership {
     /// The Lease of the group as this member wrote it.
     lease: Lease,
     /// Time before the request that wrote it.
@@ -73,7 +77,7 @@ struct State {
     watcher: ObjectWatcher<Lease>,
     /// The Lease of the group as it was seen last, and since when.
     seen: (Option<Lease>, Instant),
-    office: Option<Office>,
+    leadership: Option<Leadership>,
     members: Vec<String>,
 }
 
@@ -134,21 +138,30 @@ impl Membership {
 
     /// Keeps `group` up to date until `stop` returns, and hands the work over to the others then. `report` learns the error of each
     /// renewal. While the API server is away, targets stay where they are and nobody is elected.
-    pub async fn run(self, group: Group, stop: impl Future<Output = ()>, report: impl Fn(Option<&Error>)) {
-        let query = ObjectQuery { field_selector: format!("metadata.name={}", self.group), ..self.query() };
-        let watcher = ObjectWatcher::start(&self.api, &query, |object| Some(Lease::of(&object)));
-        let mut state = State { watcher, seen: (None, Instant::now()), office: None, members: Vec::new() };
-        tokio::select! {
-            () = self.take_part(&mut state, &group, report) => {}
-            () = stop => {}
-        }
-        group.set(self.first_view());
-        if !matches!(tokio::time::timeout(LEAVE_TIMEOUT, self.leave(&state)).await, Ok(Ok(()))) {
-            tracing::warn!("cannot leave the group; the others take over when the Lease has expired");
-        }
+    pub fn run(
+        self,
+        group: Group,
+        stop: BoxFuture<'static, ()>,
+        report: Box<Report>,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let query =
+                ObjectQuery { field_selector: format!("metadata.name={}", self.group), ..self.query() };
+            let watcher = ObjectWatcher::start(&self.api, &query, |object| Some(Lease::of(&object)));
+            let mut state =
+                State { watcher, seen: (None, Instant::now()), leadership: None, members: Vec::new() };
+            tokio::select! {
+                () = self.take_part(&mut state, &group, &*report) => {}
+                () = stop => {}
+            }
+            group.set(self.first_view());
+            if !matches!(tokio::time::timeout(LEAVE_TIMEOUT, self.leave(&state)).await, Ok(Ok(()))) {
+                tracing::warn!("cannot leave the group; the others take over when the Lease has expired");
+            }
+        })
     }
 
-    async fn take_part(&self, state: &mut State, group: &Group, report: impl Fn(Option<&Error>)) {
+    async fn take_part(&self, state: &mut State, group: &Group, report: &Report) {
         let (mut next, mut is_alone) = (Instant::now(), false);
         state.watcher.ready().await;
         loop {
@@ -157,29 +170,31 @@ impl Membership {
                 next = Instant::now() + self.duration / RENEWALS;
             }
             // The elected member gives up before the others may take over, even in the middle of a request.
-            let end =
-                state.office.as_ref().map_or(Instant::now(), |office| office.renewed) + self.duration * 5 / 6;
+            let end = state.leadership.as_ref().map_or(Instant::now(), |leadership| leadership.renewed)
+                + self.duration * 5 / 6;
             let result = tokio::time::timeout_at(end, self.step(state, is_due)).await;
             let result = result.unwrap_or_else(|_| Err(Error::unavailable("the API server does not answer")));
             if is_due || result.is_err() {
                 report(result.as_ref().err());
             }
-            state.office.take_if(|office| office.renewed + self.duration * 5 / 6 <= Instant::now());
+            state
+                .leadership
+                .take_if(|leadership| leadership.renewed + self.duration * 5 / 6 <= Instant::now());
             let (name, members) = (self.name.clone(), state.members.clone());
             let is_forbidden = result.is_err_and(|error| error.kind() == ErrorKind::Invalid);
             is_alone = self.is_optional && members.is_empty() && (is_forbidden || is_alone);
-            let is_elected = state.office.is_some();
+            let is_elected = state.leadership.is_some();
             group.set(if is_alone {
                 GroupView::Alone
             } else {
                 GroupView::Member { name, is_elected, members }
             });
-            let State { watcher, office, seen, .. } = state;
-            let expiry = if office.is_some() { end } else { seen.1 + self.duration };
+            let State { watcher, leadership, seen, .. } = state;
+            let expiry = if leadership.is_some() { end } else { seen.1 + self.duration };
             let wake = if expiry > Instant::now() { next.min(expiry) } else { next };
             let changed = async {
-                match office {
-                    Some(office) => office.leases.changed().await,
+                match leadership {
+                    Some(leadership) => leadership.leases.changed().await,
                     None => watcher.changed().await,
                 }
             };
@@ -189,7 +204,7 @@ impl Membership {
 
     async fn step(&self, state: &mut State, is_due: bool) -> Result<()> {
         let renewed = if is_due { self.renew_own().await } else { Ok(()) };
-        let stepped = match state.office.is_some() {
+        let stepped = match state.leadership.is_some() {
             true => self.lead(state, is_due).await,
             false => self.follow(state).await,
         };
@@ -241,37 +256,38 @@ impl Membership {
         let query = ObjectQuery { label_selector: format!("{GROUP_LABEL}={}", self.group), ..self.query() };
         let leases = ObjectWatcher::start(&self.api, &query, |object| Some(Lease::of(&object)));
         state.members.clone_from(&taken.members);
-        state.office = Some(Office { lease: taken, renewed, leases, seen: BTreeMap::new() });
+        state.leadership = Some(Leadership { lease: taken, renewed, leases, seen: BTreeMap::new() });
         Ok(())
     }
 
     /// Renews the Lease of the group when that is due or the members have changed.
     async fn lead(&self, state: &mut State, is_due: bool) -> Result<()> {
-        let Some(office) = &mut state.office else { return Ok(()) };
-        let (mut members, mut expired) = (office.lease.members.clone(), Vec::new());
-        if office.leases.is_listed() {
-            let mut old = std::mem::take(&mut office.seen);
-            for lease in office.leases.all().iter().filter(|lease| lease.holder != self.name) {
+        let Some(leadership) = &mut state.leadership else { return Ok(()) };
+        let (mut members, mut expired) = (leadership.lease.members.clone(), Vec::new());
+        if leadership.leases.is_listed() {
+            let mut old = std::mem::take(&mut leadership.seen);
+            for lease in leadership.leases.all().iter().filter(|lease| lease.holder != self.name) {
                 let known = old.remove(&lease.holder).filter(|(version, _)| *version == lease.version);
                 let seen = known.unwrap_or_else(|| (lease.version.clone(), Instant::now()));
                 if seen.1.elapsed() >= self.duration {
                     expired.push(lease.holder.clone());
                 }
-                office.seen.insert(lease.holder.clone(), seen);
+                leadership.seen.insert(lease.holder.clone(), seen);
             }
-            members = office.seen.keys().filter(|name| !expired.contains(name)).cloned().collect();
+            members = leadership.seen.keys().filter(|name| !expired.contains(name)).cloned().collect();
             members.push(self.name.clone());
             members.sort_unstable();
         }
-        if !is_due && members == office.lease.members {
+        if !is_due && members == leadership.lease.members {
             return Ok(());
         }
         let renewed = Instant::now();
-        let Some(lease) = self.write_group(&self.name, &members, Some(&office.lease.version)).await? else {
-            state.office = None;
+        let Some(lease) = self.write_group(&self.name, &members, Some(&leadership.lease.version)).await?
+        else {
+            state.leadership = None;
             return self.follow(state).await;
         };
-        (office.lease, office.renewed, state.members) = (lease, renewed, members);
+        (leadership.lease, leadership.renewed, state.members) = (lease, renewed, members);
         for name in expired {
             self.api.write(Method::DELETE, &self.path(&self.lease_name(&name)), None).await?;
         }
@@ -281,7 +297,7 @@ impl Membership {
     async fn leave(&self, state: &State) -> Result<()> {
         self.api.write(Method::DELETE, &self.path(&self.lease_name(&self.name)), None).await?;
         // A renewal may have been under way, so the version is asked for.
-        if state.office.is_some()
+        if state.leadership.is_some()
             && let Some(object) = self.api.get(&self.path(&self.group)).await?
         {
             let mut lease = Lease::of(&object);

@@ -1,6 +1,6 @@
 //! Objects as text. The tree of a parsed pod takes ten times its memory, and most objects are only looked at to leave them out.
 
-use crate::meta_labels::json_text;
+use connect::json_text;
 use model::Labels;
 use serde_json::Value;
 

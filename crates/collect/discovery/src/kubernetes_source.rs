@@ -1,43 +1,24 @@
-//! Objects of a Kubernetes cluster. Each kind of object is listed once and watched from then on ([`watch`]); the targets are made
-//! from the copies that this keeps ([`targets`]).
+//! Targets in a Kubernetes cluster. Each kind of object is listed once and watched from then on; the targets are made from the
+//! copies that this keeps ([`targets`]).
 
-mod api;
+mod containers;
 mod endpoints;
-mod events;
-mod group;
-mod leases;
-mod objects;
-mod packed;
-mod pod_logs;
-mod selection;
-mod shared;
+mod fields;
 mod targets;
-mod watch;
+
+pub use containers::logging_containers;
 
 use crate::source::{Source, opens};
-use api::Api;
-pub use api::OwnCluster;
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
-pub use events::ClusterEvents;
-pub use group::{Group, GroupView};
-pub use leases::{Membership, is_object_name};
+use kubernetes::{CHANGE_PAUSE, Group, KubernetesApi, SharedWatch};
 use model::Labels;
 use model::select::BoxFuture;
-pub use objects::{KubernetesApi, ObjectQuery, ObjectWatcher};
-pub use packed::PackedObject;
 use parking_lot::Mutex;
-pub use pod_logs::{ContainerRun, LoggingContainer, PodLogs};
-pub use selection::{SelectedObject, SelectedObjects};
-use shared::SharedWatch;
 use std::sync::Arc;
 use std::time::Duration;
 use targets::Cluster;
 use tokio::sync::Notify;
-use tokio::task::JoinSet;
-
-/// Pause after a change, because changes come in groups.
-const CHANGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Pause after a failed list of objects.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -103,7 +84,7 @@ pub struct KubernetesSource {
 struct WatchState {
     cluster: Cluster,
     watches: Vec<Arc<SharedWatch>>,
-    tasks: JoinSet<()>,
+    tasks: task::Group,
 }
 
 impl KubernetesSource {
@@ -134,13 +115,13 @@ impl KubernetesSource {
 
     /// Lists all objects and begins to watch them, unless another job does.
     async fn start(&self) -> Result<()> {
-        let (api, mut state) = (Arc::new(Api::new(&self.config)?), WatchState::default());
+        let (api, mut state) = (KubernetesApi::new(&self.config)?, WatchState::default());
         for resource in targets::resources(self.role, &self.config.attach_metadata) {
-            let watch = SharedWatch::of(&api, &self.config, resource).await?;
+            let watch = SharedWatch::of(&api, &self.config, resource, fields::trimmed).await?;
             let objects = watch.objects.clone();
             state.watches.push(watch);
             let (mut changes, changed) = (objects.subscribe(), self.changed.clone());
-            state.tasks.spawn(async move {
+            state.tasks.spawn("kubernetes_changes", async move {
                 while changes.changed().await.is_ok() {
                     changed.notify_one();
                 }
@@ -148,7 +129,7 @@ impl KubernetesSource {
             state.cluster.add(resource, objects);
         }
         let (mut group, changed) = (self.group.clone(), self.changed.clone());
-        state.tasks.spawn(async move {
+        state.tasks.spawn("kubernetes_changes", async move {
             loop {
                 group.changed().await;
                 changed.notify_one();

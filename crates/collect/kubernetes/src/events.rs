@@ -1,19 +1,19 @@
 //! Events of a cluster, which say what has happened to its objects.
 
-use super::api::{Api, Resource};
-use super::packed::PackedObject;
-use super::watch::Objects;
-use super::{CHANGE_PAUSE, KubernetesDiscoveryConfig};
+use crate::api::{Api, Resource};
+use crate::packed::PackedObject;
+use crate::watch::{CHANGE_PAUSE, Objects};
 use base::Result;
+use config::discovery::KubernetesDiscoveryConfig;
+use model::BoxFuture;
 use std::sync::Arc;
 use tokio::sync::{Mutex, watch};
-use tokio::task::JoinSet;
 
 /// The events that the API server keeps, which is about an hour. They are watched until this is dropped.
 pub struct ClusterEvents {
     objects: Arc<Objects>,
     changes: Mutex<watch::Receiver<()>>,
-    _tasks: JoinSet<()>,
+    _tasks: task::Group,
 }
 
 impl ClusterEvents {
@@ -21,15 +21,13 @@ impl ClusterEvents {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] without a cluster, and failures of its API server.
-    pub async fn start(config: &KubernetesDiscoveryConfig) -> Result<Self> {
-        let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
-        let (changes, mut tasks) = (Mutex::new(objects.subscribe()), JoinSet::new());
-        for namespace in api.namespaces(Resource::Events) {
-            let path = api.path(Resource::Events, namespace.as_deref(), &config.selectors);
-            let version = objects.list(&api, &path).await?;
-            tasks.spawn(objects.clone().watch(api.clone(), path, Some(version)));
-        }
-        Ok(Self { objects, changes, _tasks: tasks })
+    pub fn start(config: &KubernetesDiscoveryConfig) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(async move {
+            let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
+            let changes = Mutex::new(objects.subscribe());
+            let tasks = objects.list_and_watch(&api, config, Resource::Events).await?;
+            Ok(Self { objects, changes, _tasks: tasks })
+        })
     }
 
     /// All events that are there.

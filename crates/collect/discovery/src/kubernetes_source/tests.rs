@@ -1,6 +1,7 @@
 use super::*;
 use crate::testing::serve;
 use config::discovery::{KubernetesMetadataConfig, KubernetesNamespacesConfig};
+use kubernetes::GroupView;
 use std::time::Duration;
 
 const PODS: &str = r#"{"metadata": {"resourceVersion": "7"}, "items": [{

@@ -1,0 +1,28 @@
+//! The client of the API server of Kubernetes: address and credentials, single objects, copies of objects that a watch keeps up to
+//! date, events, logs of pods, and groups of agents that share work through Leases.
+
+mod api;
+mod events;
+mod group;
+mod leases;
+mod objects;
+mod own_cluster;
+mod packed;
+mod pod_logs;
+mod selection;
+mod shared;
+#[cfg(test)]
+mod testing;
+mod watch;
+
+pub use api::Resource;
+pub use events::ClusterEvents;
+pub use group::{Group, GroupView};
+pub use leases::{Membership, is_object_name};
+pub use objects::{KubernetesApi, ObjectQuery, ObjectWatcher};
+pub use own_cluster::OwnCluster;
+pub use packed::PackedObject;
+pub use pod_logs::{ContainerRun, LoggingContainer, PodLogs};
+pub use selection::{SelectedObject, SelectedObjects};
+pub use shared::SharedWatch;
+pub use watch::{CHANGE_PAUSE, Objects};
