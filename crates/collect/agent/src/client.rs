@@ -240,7 +240,7 @@ impl Client {
     }
 
     /// Sends until `stop` becomes true. A request that is under way then is given up, and sent again after the next start.
-    pub async fn run(self, mut stop: watch::Receiver<bool>) {
+    pub async fn run(&self, mut stop: watch::Receiver<bool>) {
         let reader = self.outbox.reader(&self.name);
         tokio::select! {
             () = self.send_all(reader) => {}

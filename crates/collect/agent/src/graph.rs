@@ -10,6 +10,7 @@
 //! Data have three forms: lines, series, and requests of OTLP. A step that needs another form gets it.
 
 mod hosts;
+mod input;
 mod lines;
 mod metrics;
 mod otlp_lines;
@@ -17,10 +18,9 @@ mod pod_labels;
 mod senders;
 mod series;
 mod traces;
-mod way;
 
+pub use input::GraphInput;
 pub use series::{SERIES_MAX, SeriesRow, compressed, of_batch as rows_of_batch};
-pub use way::Way;
 
 use crate::entry::Entry;
 use crate::outbox::{Delivery, Protocol, SignalRequest};
@@ -130,7 +130,7 @@ impl Graph {
             return Err(Error::invalid("each of the processors needs a name of its own"));
         }
         for config in &processors {
-            let wrong = |error: String| Error::invalid(format!("processor {:?}: {error}", config.name));
+            let wrong = |error: Error| Error::invalid(format!("processor {:?}: {error}", config.name));
             let next = match &config.send_to {
                 Some(to) => PerSignal {
                     logs: graph.route(to, Signal::Line)?,
@@ -141,11 +141,11 @@ impl Graph {
             };
             let step = graph.step(config).map_err(wrong)?;
             if matches!(step, Step::Relabel(_) | Step::PodLabels(_) | Step::Series(_)) {
-                graph.check_series(&next.metrics).map_err(|error| wrong(error.to_string()))?;
+                graph.check_series(&next.metrics).map_err(wrong)?;
             }
             graph.nodes.push(Node { name: config.name.clone(), step, next });
         }
-        graph.check_circles()?;
+        graph.check_cycles()?;
         for (at, config) in processors.iter().enumerate() {
             if config.r#type == "stages" {
                 let pipeline = graph.pipeline(at, context, 0)?;
@@ -184,7 +184,7 @@ impl Graph {
         }
     }
 
-    fn step(&self, config: &ProcessorConfig) -> std::result::Result<Step, String> {
+    fn step(&self, config: &ProcessorConfig) -> Result<Step> {
         Ok(match config.r#type.as_str() {
             // They are made when all steps are known.
             "stages" => Step::Stages(Mutex::default()),
@@ -197,14 +197,17 @@ impl Graph {
             "tail_sampling" => {
                 Step::Sampling(Box::new(Sampling::of_processor(&config.name, &config.settings)?))
             }
-            name => Step::Processor(processor::parse(name, &config.settings, &self.pods)?),
+            name => Step::Processor(
+                processor::parse(name, &config.settings, &self.pods)
+                    .map_err(|error| Error::invalid(error.to_string()))?,
+            ),
         })
     }
 
-    /// The way to the clients and steps that `to` names.
+    /// The route to the clients and steps that `to` names.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for a name that stands for nothing.
+    /// [`base::ErrorKind::Invalid`] for an unknown name.
     pub fn route(&self, to: &SendTo, signal: Signal) -> Result<Route> {
         let names = match signal {
             Signal::Line => &to.logs,
@@ -269,7 +272,7 @@ impl Graph {
     }
 
     /// Refuses ways that come back to a step.
-    fn check_circles(&self) -> Result<()> {
+    fn check_cycles(&self) -> Result<()> {
         // A step is finished when all behind it are.
         let mut is_finished = vec![false; self.nodes.len()];
         for _ in 0..self.nodes.len() {
@@ -662,7 +665,7 @@ impl GraphSettings {
             has_otlp_logs: config.takes_otlp_logs(),
             protocols: crate::client::protocols(std::iter::once(config)),
         };
-        let clients = config.clients.iter().chain(&config.client).filter(|_| has_ways(config));
+        let clients = config.clients.iter().chain(&config.client).filter(|_| has_routes(config));
         let mut external_labels = config.prometheus.global.external_labels.clone();
         external_labels.retain(|_, value| !value.is_empty());
         Self {
@@ -673,8 +676,8 @@ impl GraphSettings {
     }
 }
 
-/// Whether some data go another way than to all servers.
-fn has_ways(config: &AgentConfig) -> bool {
+/// Whether some data have another route than the one to all servers.
+fn has_routes(config: &AgentConfig) -> bool {
     let mut hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
     let mut receivers = std::iter::once(&config.otlp).chain(&config.receivers);
     !config.processors.is_empty()

@@ -3,8 +3,11 @@
 pub mod bolt;
 
 use crate::source::file::{FilePosition, OldPositions};
-use base::Error;
-use serde::{Deserialize, Serialize};
+use base::{Error, Result};
+use config::yaml;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -32,7 +35,7 @@ impl OldPositions {
         for file in files {
             if file.file_name().is_some_and(|name| name == ALLOY_FILE) {
                 let text = std::fs::read_to_string(&file).unwrap_or_default();
-                match serde_saphyr::from_str::<AlloyPositions>(&text) {
+                match parse_alloy(&text) {
                     Ok(found) => self.add_alloy(found),
                     Err(error) => report(&file, &error.to_string()),
                 }
@@ -44,9 +47,9 @@ impl OldPositions {
         self.by_head.sort_by_key(|(head, _)| std::cmp::Reverse(head.len()));
     }
 
-    fn add_alloy(&mut self, found: AlloyPositions) {
-        for (entry, offset) in found.positions.unwrap_or_default() {
-            let Ok(offset) = offset.parse::<u64>() else { continue };
+    fn add_alloy(&mut self, found: Vec<AlloyEntry>) {
+        for entry in found {
+            let Ok(offset) = entry.offset.parse::<u64>() else { continue };
             // A file can have been read several times, with other labels. No line is left out.
             let known = self.by_path.entry(entry.path.into()).or_insert(offset);
             *known = offset.min(*known);
@@ -73,7 +76,7 @@ impl OldPositions {
 
 /// The beginnings and offsets of files: their number, and an object for each.
 fn known_files(value: &[u8]) -> Option<Vec<(Vec<u8>, u64)>> {
-    let mut objects = serde_json::Deserializer::from_slice(value).into_iter::<serde_json::Value>();
+    let mut objects = serde_json::Deserializer::from_slice(value).into_iter::<Value>();
     objects.next()?.ok()?.as_u64()?;
     let mut found = Vec::new();
     for object in objects {
@@ -102,22 +105,49 @@ fn add_files(folder: &Path, depth: usize, files: &mut Vec<PathBuf>) {
     }
 }
 
-/// A file of Alloy, in YAML.
+/// A position in a file of Alloy.
 #[derive(Deserialize)]
-struct AlloyPositions {
-    #[serde(default)]
-    positions: Option<BTreeMap<AlloyEntry, String>>,
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 struct AlloyEntry {
     path: String,
     #[serde(default)]
-    labels: String,
+    offset: String,
+}
+
+/// Reads a file of Alloy. Its keys are maps (`? path: …`, then `: OFFSET`), which the tree of [`yaml::parse`] cannot hold, so the
+/// entries are turned into the items of a list first.
+fn parse_alloy(text: &str) -> Result<Vec<AlloyEntry>> {
+    let (mut list, mut key_indentation) = (String::new(), None);
+    for line in text.lines() {
+        let content = line.trim_start_matches(' ');
+        let indentation = &line[..line.len() - content.len()];
+        // The further lines of a long text are indented more deeply, and may begin with anything.
+        let is_entry = key_indentation.is_none_or(|known| known == indentation);
+        match content.split_at_checked(2).filter(|_| is_entry) {
+            Some(("? ", key)) => {
+                key_indentation = Some(indentation);
+                list.extend([indentation, "- ", key]);
+            }
+            Some((": ", offset)) => list.extend([indentation, "  offset: ", offset]),
+            _ => list.push_str(line),
+        }
+        list.push('\n');
+    }
+    match parse_yaml(&list)?.get_mut("positions").map(Value::take) {
+        Some(entries) if !entries.is_null() && entries != json!({}) => read_yaml(entries),
+        _ => Ok(Vec::new()),
+    }
+}
+
+fn parse_yaml(text: &str) -> Result<Value> {
+    yaml::parse(text).map_err(|error| Error::invalid(error.to_string()))
+}
+
+fn read_yaml<T: DeserializeOwned>(value: Value) -> Result<T> {
+    yaml::read(value).map_err(|error| Error::invalid(error.to_string()))
 }
 
 /// The file, in YAML.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct PromtailPositions {
     #[serde(default)]
     positions: Option<BTreeMap<String, String>>,
@@ -144,18 +174,18 @@ pub fn read(file: &Path) -> BTreeMap<PathBuf, u64> {
         return positions.into_iter().map(|(path, position)| (path, position.offset)).collect();
     }
     let positions = parse(&text).unwrap_or_else(|error| {
-        tracing::error!(file = %file.display(), error, "the positions of Promtail are damaged; its files are read from their start");
+        tracing::error!(file = %file.display(), %error, "the positions of Promtail are damaged; its files are read from their start");
         BTreeMap::new()
     });
     let positions = positions.into_iter();
     positions.filter_map(|(path, offset)| Some((PathBuf::from(path), offset.parse().ok()?))).collect()
 }
 
-fn parse(text: &str) -> Result<BTreeMap<String, String>, String> {
+fn parse(text: &str) -> Result<BTreeMap<String, String>> {
     if text.trim().is_empty() {
         return Ok(BTreeMap::new());
     }
-    let file = serde_saphyr::from_str::<PromtailPositions>(text).map_err(|error| error.to_string())?;
+    let file = read_yaml::<PromtailPositions>(parse_yaml(text)?)?;
     Ok(file.positions.unwrap_or_default())
 }
 
@@ -163,7 +193,7 @@ fn parse(text: &str) -> Result<BTreeMap<String, String>, String> {
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] when the file cannot be written.
-pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> base::Result<()> {
+pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Result<()> {
     let known = parse(&std::fs::read_to_string(file).unwrap_or_default()).unwrap_or_default();
     let mut all = known.clone();
     let mut positions: Vec<FilePosition> =
@@ -176,7 +206,7 @@ pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> base:
     if all == known {
         return Ok(());
     }
-    let text = serde_saphyr::to_string(&PromtailPositions { positions: Some(all) })
+    let text = serde_saphyr::to_string(&json!({"positions": all}))
         .map_err(|error| Error::bug("cannot write positions in YAML").with_source(error.to_string()))?;
     base::replace_file(file, text.as_bytes())
 }

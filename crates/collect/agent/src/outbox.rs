@@ -206,7 +206,7 @@ impl Outbox {
             detail: OnceLock::new(),
         });
         let (deliveries, receiver) = mpsc::channel(INTAKE_DELIVERIES_MAX);
-        tokio::spawn(outbox.clone().write(receiver));
+        task::spawn("outbox_writer", outbox.clone().write(receiver));
         Ok((outbox, Intake { deliveries, room: Arc::new(Semaphore::new(INTAKE_BYTES_MAX)) }))
     }
 

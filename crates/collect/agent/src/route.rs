@@ -1,4 +1,4 @@
-//! Ways of data to servers.
+//! Routes of data to servers.
 
 use agent_config::ClientConfig;
 use std::sync::Arc;

@@ -10,7 +10,7 @@ mod upkeep;
 
 use crate::client::{AgentFacts, Client, OutboxPart, client_name, former_client_name};
 use crate::entry::Entry;
-use crate::graph::{Graph, Way};
+use crate::graph::{Graph, GraphInput};
 use crate::import;
 use crate::outbox::detail::{self, Detail};
 use crate::outbox::{Delivery, Importance, Intake, Outbox, OutboxOptions};
@@ -30,6 +30,7 @@ use config::kubernetes::KubernetesGroupConfig;
 use jobs::{JobSettings, RunningJob};
 use kubernetes::{Group, Membership};
 use measurements::Measurements;
+use model::BoxFuture;
 use model::{Labels, Signal};
 use parking_lot::Mutex;
 use scrape::Scraper;
@@ -37,6 +38,7 @@ use scrape::operator::{MonitorKind, Monitors};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -76,6 +78,7 @@ pub struct Agent {
     clients: Mutex<Vec<Arc<Mutex<ClientStatus>>>>,
     served_prober: Mutex<Option<Arc<probe::Prober>>>,
     own_prober: probes::OwnProber,
+    is_stopping: AtomicBool,
 }
 
 #[derive(Default)]
@@ -118,54 +121,59 @@ impl Agent {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used; errors of the outbox.
-    pub async fn start(config: AgentConfig, options: AgentOptions) -> Result<Arc<Self>> {
-        detail::check(&config)?;
-        let directory = outbox_directory(&config, &options.directory);
-        let (outbox, intake) = Outbox::open(OutboxOptions {
-            directory,
-            bytes_max: config.outbox.max_size.0.max(1 << 20),
-            drops_when_full: match config.outbox.when_full.as_str() {
-                "drop" => true,
-                "wait" => false,
-                other => {
-                    return Err(Error::invalid(format!(
-                        "outbox.when_full must be drop or wait, not {other:?}"
-                    )));
-                }
-            },
-            registry: options.registry.clone(),
-            clock: options.clock.clone(),
-        })?;
-        if config.detail.enabled {
-            let (clock, registry) = (options.clock.clone(), options.registry.clone());
-            outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
-        }
-        let agent = Arc::new(Self {
-            detail: config.detail.clone(),
-            stages: StageContext { clock: options.clock.clone(), metrics: LineMetrics::default() },
-            facts: AgentFacts { started_ns: options.clock.now_ns(), ..AgentFacts::default() },
-            options,
-            outbox,
-            intake,
-            group: Group::default(),
-            state: tokio::sync::Mutex::default(),
-            clients: Mutex::default(),
-            served_prober: Mutex::default(),
-            own_prober: probes::OwnProber::default(),
-        });
-        Sampling::report_abandoned(&agent.outbox, &config).await;
-        agent.apply(config).await?;
-        Ok(agent)
+    pub fn start(config: AgentConfig, options: AgentOptions) -> BoxFuture<'static, Result<Arc<Self>>> {
+        Box::pin(async move {
+            detail::check(&config)?;
+            let directory = outbox_directory(&config, &options.directory);
+            let (outbox, intake) = Outbox::open(OutboxOptions {
+                directory,
+                bytes_max: config.outbox.max_size.0.max(1 << 20),
+                drops_when_full: match config.outbox.when_full.as_str() {
+                    "drop" => true,
+                    "wait" => false,
+                    other => {
+                        return Err(Error::invalid(format!(
+                            "outbox.when_full must be drop or wait, not {other:?}"
+                        )));
+                    }
+                },
+                registry: options.registry.clone(),
+                clock: options.clock.clone(),
+            })?;
+            if config.detail.enabled {
+                let (clock, registry) = (options.clock.clone(), options.registry.clone());
+                outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
+            }
+            let agent = Arc::new(Self {
+                detail: config.detail.clone(),
+                stages: StageContext { clock: options.clock.clone(), metrics: LineMetrics::default() },
+                facts: AgentFacts { started_ns: options.clock.now_ns(), ..AgentFacts::default() },
+                options,
+                outbox,
+                intake,
+                group: Group::default(),
+                state: tokio::sync::Mutex::default(),
+                clients: Mutex::default(),
+                served_prober: Mutex::default(),
+                own_prober: probes::OwnProber::default(),
+                is_stopping: AtomicBool::new(false),
+            });
+            Sampling::report_abandoned(&agent.outbox, &config).await;
+            agent.apply(config).await?;
+            Ok(agent)
+        })
     }
 
     /// Changes everything that differs in `config`. Parts with the same settings go on.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used. Nothing has changed then.
-    pub async fn apply(&self, config: AgentConfig) -> Result<()> {
-        let applied = self.try_apply(config).await;
-        *self.facts.reload_error.lock() = applied.as_ref().err().map(Error::to_string);
-        applied
+    pub fn apply(&self, config: AgentConfig) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let applied = self.try_apply(config).await;
+            *self.facts.reload_error.lock() = applied.as_ref().err().map(Error::to_string);
+            applied
+        })
     }
 
     async fn try_apply(&self, config: AgentConfig) -> Result<()> {
@@ -248,7 +256,7 @@ impl Agent {
     fn graph(&self, config: &AgentConfig, state: &State) -> Result<Arc<Graph>> {
         let graph = Arc::new(Graph::new(config, &self.stages)?);
         let graph = if graph.settings() == state.graph.settings() { state.graph.clone() } else { graph };
-        check_ways(config, &graph)?;
+        check_routes(config, &graph)?;
         Ok(graph)
     }
 
@@ -270,13 +278,10 @@ impl Agent {
             return;
         }
         let (stop, stopped) = Stop::new();
-        let task = tokio::spawn(upkeep::run(
-            graph,
-            self.intake.clone(),
-            self.outbox.clone(),
-            self.options.clock.clone(),
-            stopped,
-        ));
+        let task = task::spawn(
+            "agent_graph",
+            upkeep::run(graph, self.intake.clone(), self.outbox.clone(), self.options.clock.clone(), stopped),
+        );
         state.graph_task = Some(RunningTask { config: (), stop, task });
     }
 
@@ -290,7 +295,9 @@ impl Agent {
                 let mut running = None;
                 change_task(&mut running, Some(config), |config, stop| {
                     let output = self.sample_output(HOST_SOURCE, at, &graph, config.send_to.as_ref());
-                    tokio::spawn(host::run(config, output, stop))
+                    task::spawn_restarting("host_metrics", move || {
+                        host::run(config.clone(), output.clone(), stop.clone())
+                    })
                 })
                 .await;
                 state.host_metrics.extend(running);
@@ -309,7 +316,7 @@ impl Agent {
             change_task(&mut running, Some(config), |config, stop| {
                 let pipeline = otlp::pipeline(&config, &graph, &self.stages).unwrap_or_default();
                 let job = Arc::new(Job::new(&config.name, pipeline, Importance::Normal, context));
-                tokio::spawn(receive_otlp(config, job, stop))
+                task::spawn("otlp_source", receive_otlp(config, job, stop))
             })
             .await;
             state.receivers.extend(running.map(|running| (config.name.clone(), running)));
@@ -338,8 +345,12 @@ impl Agent {
                         running.stop().await;
                     }
                     let (stop, stopped) = watch::channel(false);
-                    let status = client.status();
-                    RunningClient { config, status, stop, task: tokio::spawn(client.run(stopped)) }
+                    let (status, client) = (client.status(), Arc::new(client));
+                    let task = task::spawn_restarting("agent_client", move || {
+                        let (client, stopped) = (client.clone(), stopped.clone());
+                        async move { client.run(stopped).await }
+                    });
+                    RunningClient { config, status, stop, task }
                 }
             };
             statuses.push(running.status.clone());
@@ -376,12 +387,14 @@ impl Agent {
     }
 
     /// Writes the positions file of Promtail, as long as the agent runs.
-    pub async fn export_positions(&self) {
-        loop {
-            let positions = self.state.lock().await.config.positions.clone();
-            tokio::time::sleep(positions.sync_period.duration().max(Duration::from_secs(1))).await;
-            self.write_positions(Path::new(&positions.filename));
-        }
+    pub fn export_positions(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                let positions = self.state.lock().await.config.positions.clone();
+                tokio::time::sleep(positions.sync_period.duration().max(Duration::from_secs(1))).await;
+                self.write_positions(Path::new(&positions.filename));
+            }
+        })
     }
 
     fn write_positions(&self, file: &Path) {
@@ -397,6 +410,18 @@ impl Agent {
     /// Notes for the status whether the newest configuration could be read.
     pub fn note_reload_error(&self, error: Option<String>) {
         *self.facts.reload_error.lock() = error;
+    }
+
+    /// Tells whether the agent works. It exists only after its start has succeeded.
+    ///
+    /// # Errors
+    /// The error of [`task::check`], and [`base::ErrorKind::Unavailable`] from the beginning of [`Agent::stop`] on.
+    pub fn check_ready(&self) -> Result<()> {
+        task::check()?;
+        if self.is_stopping.load(Ordering::Relaxed) {
+            return Err(Error::unavailable("the agent is shutting down"));
+        }
+        Ok(())
     }
 
     /// State of all sources and servers.
@@ -419,27 +444,32 @@ impl Agent {
     }
 
     /// Passes on lines of this process, each with its time in Unix nanoseconds.
-    pub async fn send_lines(&self, labels: &Labels, lines: Vec<(i64, String)>) {
-        let entries = lines.into_iter().map(|(ts_ns, line)| Entry::new(ts_ns, line, labels)).collect();
-        self.intake.submit(Delivery { entries, ..Delivery::default() }).await;
+    pub fn send_lines<'a>(&'a self, labels: &'a Labels, lines: Vec<(i64, String)>) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let entries = lines.into_iter().map(|(ts_ns, line)| Entry::new(ts_ns, line, labels)).collect();
+            self.intake.submit(Delivery { entries, ..Delivery::default() }).await;
+        })
     }
 
     /// Stops all sources, gives servers up to `timeout` for the last lines, and closes the outbox. Everything else is sent after the
     /// next start.
-    pub async fn stop(&self, timeout: Duration) {
-        let mut state = self.state.lock().await;
-        stop_task(state.membership.take()).await;
-        if tokio::time::timeout(SOURCES_TIMEOUT, self.stop_sources(&mut state)).await.is_err() {
-            tracing::warn!(
-                "the outbox takes no more lines; files are read from there on after the next start"
-            );
-        }
-        self.outbox.wait_until_sent(timeout).await;
-        for (_, client) in std::mem::take(&mut state.clients) {
-            client.stop().await;
-        }
-        self.write_positions(Path::new(&state.config.positions.filename));
-        self.outbox.close().await;
+    pub fn stop(&self, timeout: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.is_stopping.store(true, Ordering::Relaxed);
+            let mut state = self.state.lock().await;
+            stop_task(state.membership.take()).await;
+            if tokio::time::timeout(SOURCES_TIMEOUT, self.stop_sources(&mut state)).await.is_err() {
+                tracing::warn!(
+                    "the outbox takes no more lines; files are read from there on after the next start"
+                );
+            }
+            self.outbox.wait_until_sent(timeout).await;
+            for (_, client) in std::mem::take(&mut state.clients) {
+                client.stop().await;
+            }
+            self.write_positions(Path::new(&state.config.positions.filename));
+            self.outbox.close().await;
+        })
     }
 
     /// Stops all sources, and waits until their last lines are in the outbox.
@@ -462,17 +492,23 @@ impl Agent {
     }
 
     /// Whether all sources have ended by themselves, as standard input does.
-    pub async fn has_ended(&self) -> bool {
-        let state = self.state.lock().await;
-        let has_others = !state.host_metrics.is_empty()
-            || !state.receivers.is_empty()
-            || !state.scrapers.is_empty()
-            || state.operator.is_some();
-        let has_others = has_others || state.kubernetes_state.is_some();
-        // A job without a source that the agent has can get one by a new configuration.
-        let has_sources = state.jobs.values().any(RunningJob::has_sources);
-        let has_others = has_others || !state.measurements.is_empty();
-        !has_others && has_sources && state.jobs.values().all(RunningJob::has_ended)
+    pub fn has_ended(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let state = self.state.lock().await;
+            let has_others = !state.host_metrics.is_empty()
+                || !state.receivers.is_empty()
+                || !state.scrapers.is_empty()
+                || state.operator.is_some();
+            let has_others = has_others || state.kubernetes_state.is_some();
+            // An agent without any supported source keeps running, because a reload may add one.
+            let has_sources = state.jobs.values().any(RunningJob::has_sources);
+            let has_others = has_others || !state.measurements.is_empty();
+            // The task of a source also ends with a panic, which must not look like success.
+            !has_others
+                && has_sources
+                && state.jobs.values().all(RunningJob::has_ended)
+                && task::check().is_ok()
+        })
     }
 }
 
@@ -539,7 +575,7 @@ pub fn check(config: &AgentConfig) -> Result<()> {
     measurements::prepare(config)?;
     Scraper::check(&config.prometheus.global, &config.prometheus.scrape_configs)?;
     let graph = Arc::new(Graph::new(config, &StageContext::default())?);
-    check_ways(config, &graph)?;
+    check_routes(config, &graph)?;
     kubernetes_state::check(config, &graph)?;
     JobSettings::all(config, &graph).map(drop)
 }
@@ -596,12 +632,12 @@ fn check_receivers(config: &AgentConfig) -> Result<()> {
 }
 
 /// Checks the names in `send_to` of all sources that have no stages.
-fn check_ways(config: &AgentConfig, graph: &Arc<Graph>) -> Result<()> {
+fn check_routes(config: &AgentConfig, graph: &Arc<Graph>) -> Result<()> {
     let of_receivers = receivers(config).map(|receiver| receiver.send_to.as_ref());
     let of_metrics =
         config.prometheus.send_to.values().map(Some).chain(hosts(config).map(|host| host.send_to.as_ref()));
     let of_metrics = of_metrics.chain(config.measured_ways());
-    of_receivers.chain(of_metrics).try_for_each(|to| Way::new(graph, to).map(drop))?;
+    of_receivers.chain(of_metrics).try_for_each(|to| GraphInput::new(graph, to).map(drop))?;
     let of_series =
         config.prometheus.send_to.values().chain(hosts(config).filter_map(|host| host.send_to.as_ref()));
     for to in of_series.chain(config.measured_ways().flatten()) {

@@ -51,8 +51,8 @@ impl Sampling {
     ///
     /// # Errors
     /// Settings that cannot be used.
-    pub fn of_processor(name: &str, settings: &serde_json::Value) -> std::result::Result<Self, String> {
-        let sampler = TailSampler::new(settings)?;
+    pub fn of_processor(name: &str, settings: &serde_json::Value) -> Result<Self> {
+        let sampler = TailSampler::new(settings).map_err(|error| Error::invalid(error.to_string()))?;
         let (wait, memory) = (sampler.decision_wait, sampler.memory);
         Ok(Self::new(log_name(name), TraceQueue::new(Box::new(sampler), wait, memory)))
     }

@@ -1,4 +1,4 @@
-//! HTTP server of the agent: its status, its metrics, reloads and probes.
+//! HTTP server of the agent: its readiness, its status, its metrics, reloads and probes.
 
 mod probe;
 
@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use base::{Error, Result};
+use model::BoxFuture;
 use std::future::Future;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -27,31 +28,54 @@ struct ServerState {
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] when the port is taken.
-pub async fn bind(config: &AgentServerConfig) -> Result<TcpListener> {
-    let host = if config.http_listen_address.is_empty() { "0.0.0.0" } else { &config.http_listen_address };
-    let address = format!("{host}:{}", config.http_listen_port);
-    let listener = TcpListener::bind(&address).await;
-    listener.map_err(|error| Error::unavailable(format!("cannot listen on {address}")).with_source(error))
+pub fn bind(config: &AgentServerConfig) -> BoxFuture<'_, Result<TcpListener>> {
+    Box::pin(async move {
+        let host =
+            if config.http_listen_address.is_empty() { "0.0.0.0" } else { &config.http_listen_address };
+        let address = format!("{host}:{}", config.http_listen_port);
+        let listener = TcpListener::bind(&address).await;
+        listener.map_err(|error| Error::unavailable(format!("cannot listen on {address}")).with_source(error))
+    })
 }
 
 /// Serves until `stop` ends. A reload is requested through `reload`.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     config: &AgentServerConfig,
     agent: Arc<Agent>,
     reload: mpsc::Sender<()>,
     stop: impl Future<Output = ()> + Send + 'static,
-) {
+) -> BoxFuture<'static, ()> {
     let state = ServerState { agent, reload, allows_reload: config.enable_runtime_reload };
-    let router = Router::new()
-        .route("/ready", get(|| async { "Ready" }))
-        .route("/metrics", get(|State(state): State<ServerState>| async move { state.agent.metrics() }))
-        .route(STATUS_PATH, get(|State(state): State<ServerState>| async move { Json(state.agent.status()) }))
-        .route("/probe", get(probe::answer))
-        .route("/reload", post(request_reload))
-        .with_state(state);
-    if let Err(error) = axum::serve(listener, router).with_graceful_shutdown(stop).await {
-        tracing::error!(%error, "the server of the agent has failed");
+    serve_routes(listener, state, Box::pin(stop))
+}
+
+fn serve_routes(
+    listener: TcpListener,
+    state: ServerState,
+    stop: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let router = Router::new()
+            .route("/ready", get(ready))
+            .route("/metrics", get(|State(state): State<ServerState>| async move { state.agent.metrics() }))
+            .route(
+                STATUS_PATH,
+                get(|State(state): State<ServerState>| async move { Json(state.agent.status()) }),
+            )
+            .route("/probe", get(probe::answer))
+            .route("/reload", post(request_reload))
+            .with_state(state);
+        if let Err(error) = axum::serve(listener, router).with_graceful_shutdown(stop).await {
+            tracing::error!(%error, "the server of the agent has failed");
+        }
+    })
+}
+
+async fn ready(State(state): State<ServerState>) -> (StatusCode, String) {
+    match state.agent.check_ready() {
+        Ok(()) => (StatusCode::OK, "Ready".to_owned()),
+        Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     }
 }
 
@@ -63,3 +87,6 @@ async fn request_reload(State(state): State<ServerState>) -> (StatusCode, &'stat
     let _ = state.reload.try_send(());
     (StatusCode::OK, "reloading")
 }
+
+#[cfg(test)]
+mod tests;

@@ -7,6 +7,7 @@ use crate::sasl::Sasl;
 use base::{Error, Result};
 use config::client::TlsClientConfig;
 use config::kafka::{KafkaAuthenticationConfig, KafkaSaslConfig};
+use model::BoxFuture;
 use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -70,9 +71,7 @@ impl Client {
             let is_new = kept.is_none();
             let mut connection = match kept.take() {
                 Some(connection) => connection,
-                None => {
-                    timeout(TIMEOUT, Box::pin(self.open(address))).await.map_err(silent)?.map_err(failed)?
-                }
+                None => timeout(TIMEOUT, self.open(address)).await.map_err(silent)?.map_err(failed)?,
             };
             match timeout(TIMEOUT + wait, connection.call(request)).await.map_err(silent)? {
                 Ok(answer) => {
@@ -102,24 +101,32 @@ impl Client {
     }
 
     /// Partitions and leaders of `topics`, or of all.
-    pub async fn layout(&self, topics: Option<&[String]>, creates_topics: bool) -> Result<Layout> {
-        let layout = self.call_any(&Metadata { topics, creates_topics }).await?;
-        let mut known = self.known.lock();
-        known.retain(|address| self.seeds.contains(address) || layout.brokers.contains(address));
-        for address in &layout.brokers {
-            if !known.contains(address) {
-                known.push(address.clone());
+    pub fn layout<'a>(
+        &'a self,
+        topics: Option<&'a [String]>,
+        creates_topics: bool,
+    ) -> BoxFuture<'a, Result<Layout>> {
+        Box::pin(async move {
+            let layout = self.call_any(&Metadata { topics, creates_topics }).await?;
+            let mut known = self.known.lock();
+            known.retain(|address| self.seeds.contains(address) || layout.brokers.contains(address));
+            for address in &layout.brokers {
+                if !known.contains(address) {
+                    known.push(address.clone());
+                }
             }
-        }
-        Ok(layout)
+            Ok(layout)
+        })
     }
 
-    async fn open(&self, address: &str) -> Result<Connection> {
-        let mut connection = Connection::open(address, self.tls.as_ref(), &self.id).await?;
-        if let Some(sasl) = &self.sasl {
-            sasl.authenticate(&mut connection).await?;
-        }
-        Ok(connection)
+    fn open<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Connection>> {
+        Box::pin(async move {
+            let mut connection = Connection::open(address, self.tls.as_ref(), &self.id).await?;
+            if let Some(sasl) = &self.sasl {
+                sasl.authenticate(&mut connection).await?;
+            }
+            Ok(connection)
+        })
     }
 
     fn take_idle(&self, address: &str) -> Option<Connection> {

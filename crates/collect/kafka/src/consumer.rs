@@ -20,6 +20,7 @@ use base::{Backoff, Error, Result};
 use broken::BrokenRecords;
 use config::kafka::KafkaConsumerConfig;
 use metrics::{Failure, Metrics};
+use model::BoxFuture;
 use model::Tenant;
 use session::Session;
 use std::collections::BTreeMap;
@@ -139,39 +140,46 @@ impl Consumer {
         self.run_until(handler, pin!(stop)).await;
     }
 
-    async fn run_until(&self, handler: &dyn Handler, mut stop: Pin<&mut (dyn Future<Output = ()> + Send)>) {
-        let mut membership = Membership::default();
-        membership.member.group.clone_from(&self.config.group_id);
-        let mut pauses = backoff();
-        loop {
-            let session = tokio::select! {
-                session = Session::begin(self, handler, &mut membership) => session,
-                () = &mut stop => break,
-            };
-            let result = match session {
-                Ok(Some(session)) => {
-                    pauses.reset();
-                    let result = session.run(stop.as_mut()).await;
-                    membership.positions = session.end();
-                    result
+    fn run_until<'a>(
+        &'a self,
+        handler: &'a dyn Handler,
+        mut stop: Pin<&'a mut (dyn Future<Output = ()> + Send)>,
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let mut membership = Membership::default();
+            membership.member.group.clone_from(&self.config.group_id);
+            let mut pauses = backoff();
+            loop {
+                let session = tokio::select! {
+                    session = Session::begin(self, handler, &mut membership) => session,
+                    () = &mut stop => break,
+                };
+                let result = match session {
+                    Ok(Some(session)) => {
+                        pauses.reset();
+                        let result = session.run(stop.as_mut()).await;
+                        membership.positions = session.end();
+                        result
+                    }
+                    Ok(None) => Ok(true),
+                    Err(error) => Err(error),
+                };
+                match result {
+                    Ok(true) => {}
+                    Ok(false) => break,
+                    Err(error) => self.note(handler, Failure::Broker, &error),
                 }
-                Ok(None) => Ok(true),
-                Err(error) => Err(error),
-            };
-            match result {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => self.note(handler, Failure::Broker, &error),
+                if tokio::time::timeout(pauses.pause(), &mut stop).await.is_ok() {
+                    break;
+                }
             }
-            if tokio::time::timeout(pauses.pause(), &mut stop).await.is_ok() {
-                break;
+            if !membership.member.id.is_empty() {
+                // Without it the others wait for the session to time out.
+                let leave = LeaveGroup(&membership.member);
+                _ = tokio::time::timeout(LEAVE_TIMEOUT, self.client.call(&membership.coordinator, &leave))
+                    .await;
             }
-        }
-        if !membership.member.id.is_empty() {
-            // Without it the others wait for the session to time out.
-            let leave = LeaveGroup(&membership.member);
-            _ = tokio::time::timeout(LEAVE_TIMEOUT, self.client.call(&membership.coordinator, &leave)).await;
-        }
+        })
     }
 
     /// Joins the next generation of the group. Returns the partitions of this member, and as the leader of the group also the sizes of

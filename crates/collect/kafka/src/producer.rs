@@ -14,6 +14,7 @@ use crate::protocol::{Code, PartitionId};
 use base::{Backoff, Error, Result};
 use config::kafka::KafkaProducerConfig;
 use futures_util::future::join_all;
+use model::BoxFuture;
 use model::{LabelsRef, PerSignal, RowRef, Signal};
 use parking_lot::Mutex;
 use records::Records;
@@ -126,43 +127,45 @@ impl Producer {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for damaged data. Nothing was written then.
-    pub async fn write(
-        &self,
-        data: Outgoing<'_>,
-        headers: &[(&str, &str)],
+    pub fn write<'a>(
+        &'a self,
+        data: Outgoing<'a>,
+        headers: &'a [(&'a str, &'a str)],
         mut pauses: Backoff,
-        note: &(dyn Fn(&Error) + Sync),
-    ) -> Result<WriteOutcome> {
-        let (topic, encoding) = &self.topics[data.signal()];
-        let mut fail = |error: Error| {
-            note(&error);
-            self.layouts.lock().remove(topic);
-            tokio::time::sleep(pauses.pause())
-        };
-        let partitions = loop {
-            match self.layout(topic).await {
-                Ok((_, partitions)) => break partitions,
-                Err(error) => fail(error).await,
+        note: &'a (dyn Fn(&Error) + Sync),
+    ) -> BoxFuture<'a, Result<WriteOutcome>> {
+        Box::pin(async move {
+            let (topic, encoding) = &self.topics[data.signal()];
+            let mut fail = |error: Error| {
+                note(&error);
+                self.layouts.lock().remove(topic);
+                tokio::time::sleep(pauses.pause())
+            };
+            let partitions = loop {
+                match self.layout(topic).await {
+                    Ok((_, partitions)) => break partitions,
+                    Err(error) => fail(error).await,
+                }
+            };
+            let records = Records::new(data, *encoding, headers);
+            let mut queues: BTreeMap<usize, VecDeque<Record>> = BTreeMap::new();
+            for (partition, record) in records.of(data, partitions, self.batch_bytes_max)? {
+                queues.entry(partition).or_default().push_back(record);
             }
-        };
-        let records = Records::new(data, *encoding, headers);
-        let mut queues: BTreeMap<usize, VecDeque<Record>> = BTreeMap::new();
-        for (partition, record) in records.of(data, partitions, self.batch_bytes_max)? {
-            queues.entry(partition).or_default().push_back(record);
-        }
-        let mut pending = Pending {
-            topic,
-            records,
-            queues,
-            bytes_max: self.batch_bytes_max,
-            written: WriteOutcome::default(),
-        };
-        while !pending.queues.is_empty() {
-            if let Err(error) = self.write_batches(&mut pending).await {
-                fail(error).await;
+            let mut pending = Pending {
+                topic,
+                records,
+                queues,
+                bytes_max: self.batch_bytes_max,
+                written: WriteOutcome::default(),
+            };
+            while !pending.queues.is_empty() {
+                if let Err(error) = self.write_batches(&mut pending).await {
+                    fail(error).await;
+                }
             }
-        }
-        Ok(pending.written)
+            Ok(pending.written)
+        })
     }
 
     /// The leaders of `topic`, and the number of its partitions.

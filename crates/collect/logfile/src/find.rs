@@ -30,7 +30,7 @@ pub fn find_files(path: &Path) -> Result<Vec<PathBuf>> {
         let text = if path.is_dir() { "there is no file in" } else { "there is no file" };
         return Err(Error::new(ErrorKind::Missing, format!("{text} {}", path.display())));
     }
-    search.files.sort();
+    search.files.sort_unstable();
     Ok(search.files)
 }
 
@@ -70,7 +70,7 @@ impl Search {
             entries.map(|entry| entry.map(|entry| entry.file_name())).collect();
         let mut names = entries.map_err(cannot_read)?;
         // The same name is found each time where links give a file several.
-        names.sort();
+        names.sort_unstable();
         names.retain(|name| !name.as_encoded_bytes().starts_with(b"."));
         names.iter().try_for_each(|name| self.add(&path.join(name), depth + 1))
     }

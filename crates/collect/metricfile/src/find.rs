@@ -80,7 +80,7 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
     let (mut blocks, mut logs) = (Vec::new(), Vec::new());
     search(path, 0, &mut blocks, &mut logs)?;
-    blocks.sort_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
+    blocks.sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
     let mut sources: Vec<_> = blocks.into_iter().map(|(_, source)| source).collect();
     sources.append(&mut logs);
     match sources.is_empty() {

@@ -77,7 +77,7 @@ pub fn segments(directory: &Path) -> Result<Vec<PathBuf>> {
     };
     let is_behind = |number: u64| checkpoint.is_none_or(|(last, _)| number > last);
     let mut segments: Vec<_> = entries.iter().filter_map(|path| Some((number_of(path, "")?, path))).collect();
-    segments.sort();
+    segments.sort_unstable();
     files.extend(segments.into_iter().filter(|(number, _)| is_behind(*number)).map(|(_, path)| path.clone()));
     Ok(files)
 }

@@ -1,6 +1,6 @@
 //! The one address of a target that is probed, and the connection to it.
 
-use crate::{Outcome, Report, failed};
+use crate::{Report, failed};
 use base::{Error, Result};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
@@ -35,12 +35,14 @@ impl AddressChoice {
     }
 
     /// The address of `host`.
-    pub async fn look_up(&self, host: &str) -> Outcome<IpAddr> {
+    pub async fn look_up(&self, host: &str) -> Result<IpAddr> {
         let found = tokio::net::lookup_host((without_brackets(host), 0)).await;
         let found: Vec<IpAddr> = found.map_err(failed("no address"))?.map(|address| address.ip()).collect();
         let preferred = found.iter().find(|address| address.is_ipv4() == self.prefers_ip4);
         let chosen = preferred.or(found.first().filter(|_| self.has_fallback));
-        chosen.copied().ok_or_else(|| format!("{host} has no address of the preferred_ip_protocol"))
+        chosen
+            .copied()
+            .ok_or_else(|| Error::unavailable(format!("{host} has no address of the preferred_ip_protocol")))
     }
 
     /// The address of the target `host`, with the metrics about it. The time is also the phase `resolve` of `phases`.
@@ -49,7 +51,7 @@ impl AddressChoice {
         host: &str,
         phases: Option<&'static str>,
         report: &mut Report,
-    ) -> Outcome<IpAddr> {
+    ) -> Result<IpAddr> {
         report.declare(&["probe_dns_lookup_time_seconds", "probe_ip_protocol", "probe_ip_addr_hash"]);
         let start = Instant::now();
         let address = self.look_up(host).await;
@@ -68,7 +70,7 @@ impl AddressChoice {
     }
 
     /// Connects by TCP.
-    pub async fn connect(&self, address: SocketAddr) -> Outcome<Stream> {
+    pub async fn connect(&self, address: SocketAddr) -> Result<Stream> {
         let connecting = async {
             let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
             if let Some(source) = self.source {
@@ -93,11 +95,14 @@ pub fn without_brackets(host: &str) -> &str {
 }
 
 /// The parts of `HOST:PORT`, where the port may be missing if there is a `default`.
-pub fn host_and_port(target: &str, default: Option<u16>) -> Outcome<(&str, u16)> {
+pub fn host_and_port(target: &str, default: Option<u16>) -> Result<(&str, u16)> {
     let is_address = without_brackets(target).parse::<IpAddr>().is_ok();
     let (host, port) = match target.rsplit_once(':').filter(|_| !is_address) {
         Some((host, port)) => (host, port.parse().ok()),
         None => (target, default),
     };
-    Ok((without_brackets(host), port.ok_or_else(|| format!("the target {target:?} is not HOST:PORT"))?))
+    Ok((
+        without_brackets(host),
+        port.ok_or_else(|| Error::unavailable(format!("the target {target:?} is not HOST:PORT")))?,
+    ))
 }

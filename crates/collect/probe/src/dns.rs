@@ -2,7 +2,7 @@
 
 use crate::address::{AddressChoice, host_and_port};
 use crate::tls::Tls;
-use crate::{Outcome, Report, failed, regexes};
+use crate::{Report, failed, regexes};
 use agent_config::{DnsProbeConfig, RecordMatchConfig};
 use base::{Error, Result};
 use model::go_regex::GoRegex;
@@ -110,7 +110,7 @@ impl DnsProbe {
         })
     }
 
-    pub(crate) async fn run(&self, target: &str, report: &mut Report) -> Outcome {
+    pub(crate) async fn run(&self, target: &str, report: &mut Report) -> Result<()> {
         report.declare_phases(PHASES, &["resolve", "connect", "request"]);
         report.declare(&SECTIONS);
         report.declare(&["probe_dns_query_succeeded"]);
@@ -131,7 +131,10 @@ impl DnsProbe {
             report.set("probe_dns_serial", &[], f64::from(answer.serial.unwrap_or(0)));
         }
         if !self.valid_results.iter().any(|valid| valid == answer.result) {
-            return Err(format!("the result {} is not among valid_rcodes", answer.result));
+            return Err(Error::unavailable(format!(
+                "the result {} is not among valid_rcodes",
+                answer.result
+            )));
         }
         self.conditions
             .iter()
@@ -169,7 +172,7 @@ impl DnsProbe {
         host: &str,
         query: &[u8],
         report: &mut Report,
-    ) -> Outcome<Vec<u8>> {
+    ) -> Result<Vec<u8>> {
         let start = Instant::now();
         let mut stream = self.addresses.connect(address).await?;
         if let Some(tls) = &self.tls {
@@ -223,7 +226,7 @@ impl RecordConditions {
         })
     }
 
-    fn check(&self, records: &[String]) -> Outcome {
+    fn check(&self, records: &[String]) -> Result<()> {
         let count = |regexes: &[GoRegex]| -> usize {
             regexes
                 .iter()
@@ -239,7 +242,7 @@ impl RecordConditions {
             ("fail_if_none_matches_regexp", !self.none_matches.is_empty() && count(&self.none_matches) == 0),
         ];
         match failures.iter().find(|(_, fails)| *fails) {
-            Some((key, _)) => Err(format!("{key} applies to the records {records:?}")),
+            Some((key, _)) => Err(Error::unavailable(format!("{key} applies to the records {records:?}"))),
             None => Ok(()),
         }
     }
@@ -250,8 +253,9 @@ impl Answer {
     ///
     /// # Errors
     /// A text about a damaged one.
-    pub fn parse(bytes: &[u8]) -> Outcome<Self> {
-        let packet = Packet::parse(bytes).map_err(|error| format!("invalid answer: {error}"))?;
+    pub fn parse(bytes: &[u8]) -> Result<Self> {
+        let packet =
+            Packet::parse(bytes).map_err(|error| Error::unavailable(format!("invalid answer: {error}")))?;
         let result = bytes.get(3).and_then(|flags| RESULTS.get(usize::from(flags & 0x0f)));
         let serial = packet.answers.iter().find_map(|record| match &record.rdata {
             RData::SOA(zone) => Some(zone.serial),

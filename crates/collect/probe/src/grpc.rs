@@ -3,9 +3,9 @@
 use crate::address::{AddressChoice, host_and_port};
 use crate::http::exchange;
 use crate::tls::Tls;
-use crate::{Outcome, Report, failed};
+use crate::{Report, failed};
 use agent_config::GrpcProbeConfig;
-use base::Result;
+use base::{Error, Result};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::Request;
 use std::net::SocketAddr;
@@ -39,7 +39,7 @@ impl GrpcProbe {
         })
     }
 
-    pub async fn run(&self, target: &str, report: &mut Report) -> Outcome {
+    pub async fn run(&self, target: &str, report: &mut Report) -> Result<()> {
         report.declare_phases(PHASES, &["resolve", "check"]);
         report.declare(&["probe_grpc_ssl"]);
         report.set("probe_grpc_status_code", &[], UNAVAILABLE);
@@ -53,12 +53,12 @@ impl GrpcProbe {
             report.set(
                 "probe_grpc_healthcheck_response",
                 &[("serving_status", name)],
-                f64::from(state == Ok(name)),
+                f64::from(state.as_ref().is_ok_and(|state| *state == name)),
             );
         }
         match state? {
             "SERVING" => Ok(()),
-            other => Err(format!("the state of the service is {other}")),
+            other => Err(Error::unavailable(format!("the state of the service is {other}"))),
         }
     }
 
@@ -68,7 +68,7 @@ impl GrpcProbe {
         host: &str,
         target: &str,
         report: &mut Report,
-    ) -> Outcome<&'static str> {
+    ) -> Result<&'static str> {
         let mut stream = self.addresses.connect(address).await?;
         if let Some(tls) = &self.tls {
             let session;
@@ -87,16 +87,16 @@ impl GrpcProbe {
         let body = Limited::new(body, ANSWER_BYTES_MAX)
             .collect()
             .await
-            .map_err(|error| format!("cannot read: {error}"))?;
+            .map_err(|error| Error::unavailable(format!("cannot read: {error}")))?;
         let status = body.trailers().unwrap_or(&head.headers).get("grpc-status");
         let status: u8 = status
             .and_then(|text| text.to_str().ok()?.parse().ok())
-            .ok_or("the answer is not one of gRPC")?;
+            .ok_or_else(|| Error::unavailable("the answer is not one of gRPC"))?;
         report.set("probe_grpc_status_code", &[], f64::from(status));
         match (status, body.to_bytes().get(5..)) {
             (0, Some([0x08, state, ..])) => Ok(STATES.get(usize::from(*state)).copied().unwrap_or(STATES[0])),
             (0, _) => Ok(STATES[0]),
-            _ => Err(format!("the status of gRPC is {status}")),
+            _ => Err(Error::unavailable(format!("the status of gRPC is {status}"))),
         }
     }
 }

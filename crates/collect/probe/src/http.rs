@@ -7,7 +7,7 @@ pub use connection::exchange;
 
 use crate::address::{AddressChoice, host_and_port};
 use crate::tls::{Session, Tls};
-use crate::{AllowedTargets, Outcome, Report, failed};
+use crate::{AllowedTargets, Report, failed};
 use agent_config::HttpProbeConfig;
 use answer::AnswerConditions;
 use base::{Error, Result};
@@ -82,7 +82,7 @@ impl HttpProbe {
         })
     }
 
-    pub async fn run(&self, target: &str, allowed: &AllowedTargets, report: &mut Report) -> Outcome {
+    pub async fn run(&self, target: &str, allowed: &AllowedTargets, report: &mut Report) -> Result<()> {
         report.declare_phases(PHASES, &["resolve", "connect", "tls", "processing", "transfer"]);
         report.declare(&["probe_http_redirects", "probe_http_ssl"]);
         answer::declare(report);
@@ -97,8 +97,11 @@ impl HttpProbe {
                 break (reply, Ok(()));
             }
             let is_endless = redirects > REDIRECTS_MAX;
-            let may_follow =
-                if is_endless { Err(format!("more than {REDIRECTS_MAX} redirections")) } else { Ok(()) };
+            let may_follow = if is_endless {
+                Err(Error::unavailable(format!("more than {REDIRECTS_MAX} redirections")))
+            } else {
+                Ok(())
+            };
             if let Err(reason) = may_follow.and(allowed.check(location.as_str())) {
                 break (reply, Err(reason));
             }
@@ -110,15 +113,17 @@ impl HttpProbe {
         }
         ended.and(self.conditions.check(reply.response, report).await)?;
         match (reply.session.is_some(), &self.config) {
-            (true, HttpProbeConfig { fail_if_ssl: true, .. }) => Err("the answer came over TLS".to_owned()),
+            (true, HttpProbeConfig { fail_if_ssl: true, .. }) => {
+                Err(Error::unavailable("the answer came over TLS"))
+            }
             (false, HttpProbeConfig { fail_if_not_ssl: true, .. }) => {
-                Err("the answer came without TLS".to_owned())
+                Err(Error::unavailable("the answer came without TLS"))
             }
             _ => Ok(()),
         }
     }
 
-    async fn first_hop(&self, target: &str, report: &mut Report) -> Outcome<Hop> {
+    async fn first_hop(&self, target: &str, report: &mut Report) -> Result<Hop> {
         let has_scheme =
             ["http://", "https://"].iter().any(|scheme| target.to_lowercase().starts_with(scheme));
         let url = Url::parse(&format!("{}{target}", if has_scheme { "" } else { "http://" }));
@@ -137,7 +142,7 @@ impl HttpProbe {
         Ok(Hop { url, method, body: body.into(), address, is_at_target: true, cookies })
     }
 
-    async fn send(&self, hop: &Hop, report: &mut Report) -> Outcome<Reply> {
+    async fn send(&self, hop: &Hop, report: &mut Report) -> Result<Reply> {
         let mut headers = self.headers_of(hop).await?;
         let named = headers.remove(header::HOST).and_then(|host| host.to_str().ok().map(str::to_owned));
         let port = hop.url.port().map(|port| format!(":{port}")).unwrap_or_default();
@@ -174,7 +179,7 @@ impl HttpProbe {
         Ok(Reply { response, session, _connection: connection })
     }
 
-    async fn headers_of(&self, hop: &Hop) -> Outcome<HeaderMap> {
+    async fn headers_of(&self, hop: &Hop) -> Result<HeaderMap> {
         let mut headers = self.headers.clone();
         if hop.is_at_target {
             headers.extend(

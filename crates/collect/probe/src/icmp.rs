@@ -1,7 +1,7 @@
 //! Probes by an echo request of ICMP.
 
 use crate::address::AddressChoice;
-use crate::{Outcome, Report, failed};
+use crate::{Report, failed};
 use agent_config::IcmpProbeConfig;
 use base::{Error, Result};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -36,7 +36,7 @@ impl IcmpProbe {
         })
     }
 
-    pub async fn run(&self, target: &str, report: &mut Report) -> Outcome {
+    pub async fn run(&self, target: &str, report: &mut Report) -> Result<()> {
         report.declare_phases(PHASES, &["resolve", "setup", "rtt"]);
         let address = self.addresses.resolve(target, Some(PHASES), report).await?;
         let opened = report.timed(PHASES, "setup", async { self.open(address) }).await;

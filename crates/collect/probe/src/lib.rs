@@ -17,6 +17,7 @@ pub use report::{Measurement, Report};
 
 use agent_config::{ProbeFileConfig, ProbeModuleConfig, ProbesConfig};
 use base::{Error, Result, masked};
+use model::BoxFuture;
 use model::go_regex::GoRegex;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -24,9 +25,6 @@ use tokio::sync::Semaphore;
 
 /// Probes at the same time.
 const PROBES_MAX: usize = 256;
-
-/// The result of a step of a probe. The error says why the probe fails.
-type Outcome<T = ()> = std::result::Result<T, String>;
 
 /// The modules of a configuration.
 pub struct Prober {
@@ -53,12 +51,13 @@ enum ModuleKind {
 struct AllowedTargets(Vec<GoRegex>);
 
 impl AllowedTargets {
-    fn check(&self, target: &str) -> Outcome {
+    fn check(&self, target: &str) -> Result<()> {
         match self.0.is_empty() || self.0.iter().any(|regex| regex.is_match(target.as_bytes())) {
             true => Ok(()),
-            false => {
-                Err(format!("the target {:?} matches none of probes.allowed_targets", masked::urls(target)))
-            }
+            false => Err(Error::invalid(format!(
+                "the target {:?} matches none of probes.allowed_targets",
+                masked::urls(target)
+            ))),
         }
     }
 }
@@ -104,10 +103,17 @@ impl Prober {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an unknown module. A probe that fails is no error.
-    pub async fn probe(&self, module: &str, target: &str, timeout: Duration) -> Result<Report> {
-        let module = self.module(module)?;
-        let _turn = self.turns.acquire().await;
-        Ok(module.run(target, timeout, &AllowedTargets::default()).await)
+    pub fn probe<'a>(
+        &'a self,
+        module: &'a str,
+        target: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Report>> {
+        Box::pin(async move {
+            let module = self.module(module)?;
+            let _turn = self.turns.acquire().await;
+            Ok(module.run(target, timeout, &AllowedTargets::default()).await)
+        })
     }
 
     /// Probes a target that a client has named, for at most `timeout`.
@@ -115,16 +121,23 @@ impl Prober {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an unknown module or a target that is not allowed; [`base::ErrorKind::Unavailable`] while
     /// too many probes run.
-    pub async fn probe_for_client(&self, module: &str, target: &str, timeout: Duration) -> Result<Report> {
-        let module = self.module(module)?;
-        self.allowed.check(target).map_err(Error::invalid)?;
-        let busy = |_| {
-            Error::unavailable(format!(
-                "{PROBES_MAX} probes run already; use shorter timeouts or more agents"
-            ))
-        };
-        let _turn = self.turns.try_acquire().map_err(busy)?;
-        Ok(module.run(target, timeout, &self.allowed).await)
+    pub fn probe_for_client<'a>(
+        &'a self,
+        module: &'a str,
+        target: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Report>> {
+        Box::pin(async move {
+            let module = self.module(module)?;
+            self.allowed.check(target)?;
+            let busy = |_| {
+                Error::unavailable(format!(
+                    "{PROBES_MAX} probes run already; use shorter timeouts or more agents"
+                ))
+            };
+            let _turn = self.turns.try_acquire().map_err(busy)?;
+            Ok(module.run(target, timeout, &self.allowed).await)
+        })
     }
 }
 
@@ -143,23 +156,33 @@ impl Module {
         Ok(Self { timeout: config.timeout.duration(), kind })
     }
 
-    async fn run(&self, target: &str, timeout: Duration, allowed: &AllowedTargets) -> Report {
-        let timeout = if self.timeout.is_zero() { timeout } else { timeout.min(self.timeout) };
-        let (mut report, start) = (Report::default(), Instant::now());
-        let probing = async {
-            match &self.kind {
-                ModuleKind::Http(probe) => probe.run(target, allowed, &mut report).await,
-                ModuleKind::Tcp(probe) => probe.run(target, &mut report).await,
-                ModuleKind::Dns(probe) => probe.run(target, &mut report).await,
-                ModuleKind::Icmp(probe) => probe.run(target, &mut report).await,
-                ModuleKind::Grpc(probe) => probe.run(target, &mut report).await,
-            }
-        };
-        let outcome = tokio::time::timeout(timeout, probing).await;
-        report.failure = outcome.unwrap_or_else(|_| Err(format!("no answer within {timeout:?}"))).err();
-        report.set("probe_duration_seconds", &[], start.elapsed().as_secs_f64());
-        report.set("probe_success", &[], f64::from(report.failure.is_none()));
-        report
+    fn run<'a>(
+        &'a self,
+        target: &'a str,
+        timeout: Duration,
+        allowed: &'a AllowedTargets,
+    ) -> BoxFuture<'a, Report> {
+        Box::pin(async move {
+            let timeout = if self.timeout.is_zero() { timeout } else { timeout.min(self.timeout) };
+            let (mut report, start) = (Report::default(), Instant::now());
+            let probing = async {
+                match &self.kind {
+                    ModuleKind::Http(probe) => probe.run(target, allowed, &mut report).await,
+                    ModuleKind::Tcp(probe) => probe.run(target, &mut report).await,
+                    ModuleKind::Dns(probe) => probe.run(target, &mut report).await,
+                    ModuleKind::Icmp(probe) => probe.run(target, &mut report).await,
+                    ModuleKind::Grpc(probe) => probe.run(target, &mut report).await,
+                }
+            };
+            let outcome = tokio::time::timeout(timeout, probing).await;
+            report.failure = outcome
+                .unwrap_or_else(|_| Err(Error::unavailable(format!("no answer within {timeout:?}"))))
+                .err()
+                .map(|error| error.to_string());
+            report.set("probe_duration_seconds", &[], start.elapsed().as_secs_f64());
+            report.set("probe_success", &[], f64::from(report.failure.is_none()));
+            report
+        })
     }
 }
 
@@ -184,10 +207,10 @@ fn regexes(texts: &[String]) -> Result<Vec<GoRegex>> {
 }
 
 /// Makes an error the reason of a failure in `step`.
-fn failed<E: std::error::Error>(step: &'static str) -> impl Fn(E) -> String {
+fn failed<E: std::error::Error>(step: &'static str) -> impl Fn(E) -> Error {
     move |error| match error.source() {
-        Some(cause) => format!("{step}: {error}: {cause}"),
-        None => format!("{step}: {error}"),
+        Some(cause) => Error::unavailable(format!("{step}: {error}: {cause}")),
+        None => Error::unavailable(format!("{step}: {error}")),
     }
 }
 

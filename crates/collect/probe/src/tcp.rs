@@ -2,7 +2,7 @@
 
 use crate::address::{AddressChoice, Stream, host_and_port};
 use crate::tls::Tls;
-use crate::{Outcome, Report, failed, regex};
+use crate::{Report, failed, regex};
 use agent_config::{QueryResponseConfig, TcpProbeConfig};
 use base::{Error, Result};
 use model::go_regex::GoRegex;
@@ -44,7 +44,7 @@ impl TcpProbe {
         })
     }
 
-    pub async fn run(&self, target: &str, report: &mut Report) -> Outcome {
+    pub async fn run(&self, target: &str, report: &mut Report) -> Result<()> {
         report.declare(&["probe_failed_due_to_regex"]);
         let (host, port) = host_and_port(target, None)?;
         let address = self.addresses.resolve(host, None, report).await?;
@@ -70,7 +70,7 @@ impl TcpProbe {
         stream: BufReader<Stream>,
         host: &str,
         report: &mut Report,
-    ) -> Outcome<BufReader<Stream>> {
+    ) -> Result<BufReader<Stream>> {
         let (stream, session) = self.tls.handshake(stream.into_inner(), self.tls.name_of(host)).await?;
         session.add_to(report);
         Ok(BufReader::new(stream))
@@ -79,7 +79,7 @@ impl TcpProbe {
 
 impl Step {
     /// Reads what the step expects, and returns what it sends.
-    async fn expect(&self, stream: &mut BufReader<Stream>, report: &mut Report) -> Outcome<Vec<u8>> {
+    async fn expect(&self, stream: &mut BufReader<Stream>, report: &mut Report) -> Result<Vec<u8>> {
         let QueryResponseConfig { expect_bytes, send, labels, .. } = &self.config;
         if !expect_bytes.is_empty() {
             let mut bytes = vec![0; expect_bytes.len()];
@@ -87,7 +87,7 @@ impl Step {
             let differs = bytes != expect_bytes.as_bytes();
             report.set("probe_failed_due_to_bytes", &[], f64::from(differs));
             if differs {
-                return Err(format!("the bytes are not {expect_bytes:?}"));
+                return Err(Error::unavailable(format!("the bytes are not {expect_bytes:?}")));
             }
         }
         let Some(expected) = &self.expected else { return Ok(send.clone().into_bytes()) };
@@ -96,7 +96,7 @@ impl Step {
             let read = (&mut *stream).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await;
             if read.map_err(failed("cannot read"))? == 0 {
                 report.set("probe_failed_due_to_regex", &[], 1.0);
-                return Err(format!("no line matches {:?}", expected.text()));
+                return Err(Error::unavailable(format!("no line matches {:?}", expected.text())));
             }
             let line = line.strip_suffix(b"\n").unwrap_or(&line);
             let Some(groups) = expected.compiled().captures(line.strip_suffix(b"\r").unwrap_or(line)) else {

@@ -2,7 +2,7 @@
 
 use crate::address::{Stream, without_brackets};
 use crate::certificate::Certificate;
-use crate::{Outcome, Report, failed};
+use crate::{Report, failed};
 use base::Result;
 use config::client::TlsClientConfig;
 use parking_lot::Mutex;
@@ -67,7 +67,7 @@ impl Tls {
     }
 
     /// Encrypts `stream` to the server `name`.
-    pub async fn handshake(&self, stream: Stream, name: &str) -> Outcome<(Stream, Session)> {
+    pub async fn handshake(&self, stream: Stream, name: &str) -> Result<(Stream, Session)> {
         let name = ServerName::try_from(without_brackets(name).to_owned()).map_err(failed("TLS"))?;
         let connector = TlsConnector::from(self.client_config().map_err(failed("TLS"))?);
         let stream = connector.connect(name, stream).await.map_err(failed("TLS"))?;

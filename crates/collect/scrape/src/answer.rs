@@ -182,7 +182,7 @@ impl ExpositionVisitor for AnswerWriter<'_> {
             SampleValue::Histogram(mut histogram) => {
                 check_histogram(&histogram)?;
                 if let Err(error) = reduce(&mut histogram, &self.settings.limits) {
-                    self.limit_error.get_or_insert(error);
+                    self.limit_error.get_or_insert_with(|| error.to_string());
                     return Ok(());
                 }
                 StoredSample::Histogram(histogram).encode(&mut self.body);
@@ -307,8 +307,8 @@ fn check_histogram(histogram: &Histogram) -> Result<(), WireError> {
 /// Merges buckets until the histogram is within the limits.
 ///
 /// # Errors
-/// A text if that is not possible.
-fn reduce(histogram: &mut Histogram, limits: &Limits) -> Result<(), String> {
+/// [`base::ErrorKind::Limit`] if that is not possible.
+fn reduce(histogram: &mut Histogram, limits: &Limits) -> base::Result<()> {
     let count =
         |histogram: &Histogram| (histogram.positive.counts.len() + histogram.negative.counts.len()) as u64;
     if histogram.schema != CUSTOM_SCHEMA && histogram.schema > limits.histogram_schema {
@@ -317,7 +317,9 @@ fn reduce(histogram: &mut Histogram, limits: &Limits) -> Result<(), String> {
     let max = limits.histogram_buckets;
     while max > 0 && count(histogram) > max {
         if histogram.schema <= SCHEMA_MIN {
-            return Err(format!("histogram bucket limit exceeded (native_histogram_bucket_limit: {max})"));
+            return Err(base::Error::limit(format!(
+                "histogram bucket limit exceeded (native_histogram_bucket_limit: {max})"
+            )));
         }
         let schema = histogram.schema - 1;
         reduce_resolution(histogram, schema);

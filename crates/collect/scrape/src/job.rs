@@ -64,7 +64,10 @@ impl Job {
     pub fn start(shared: Arc<ScrapeContext>, settings: Arc<JobSettings>) -> Self {
         let state = Arc::new(JobState::default());
         let (sender, receiver) = watch::channel(Some(settings));
-        let task = tokio::spawn(run(shared, state.clone(), receiver));
+        let task_state = state.clone();
+        let task = task::spawn_restarting("scrape_job", move || {
+            run(shared.clone(), task_state.clone(), receiver.clone())
+        });
         Self { state, settings: sender, task }
     }
 
@@ -94,7 +97,7 @@ impl Job {
     /// State for people and clients.
     pub fn status(&self, name: &str) -> JobStatus {
         let mut active: Vec<_> = self.state.targets.lock().values().filter_map(Target::status).collect();
-        active.sort_by(|a, b| a.url.cmp(&b.url).then_with(|| a.labels.cmp(&b.labels)));
+        active.sort_unstable_by(|a, b| a.url.cmp(&b.url).then_with(|| a.labels.cmp(&b.labels)));
         let (dropped, dropped_count) = self.state.dropped.lock().clone();
         JobStatus { name: name.to_owned(), active, dropped, dropped_count }
     }

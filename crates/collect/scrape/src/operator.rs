@@ -14,6 +14,7 @@ use config::scrape::{GlobalConfig, ScrapeConfig};
 use discovery::relabel::Relabeling;
 use futures_util::future::join_all;
 use kubernetes::{KubernetesApi, SelectedObject, SelectedObjects, is_object_name};
+use model::BoxFuture;
 use references::{References, TOKEN_AGE_MAX};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,46 +138,53 @@ impl Monitors {
     }
 
     /// Gives `scraper` the jobs of all objects whenever these or their secrets change. Never returns.
-    pub async fn follow(&self, scraper: &Scraper, mut report: impl FnMut(&Rejections)) {
-        let selection = self.kind.settings(&self.config).selection();
-        let spec = |mut object: Value| object.get_mut("spec").map(Value::take).unwrap_or_default();
-        let mut objects = SelectedObjects::start(&self.api, self.kind.resource(), selection, spec);
-        let mut references = References::new(self.config.secret_refresh_interval.duration());
-        let (mut applied, mut reported, mut retry) = (Vec::new(), None, RETRY_PAUSE);
-        objects.ready().await;
-        loop {
-            let (mut jobs, mut rejections) = (Vec::new(), Rejections::new());
-            rejections.extend(objects.error().map(|error| (String::new(), error)));
-            let all = objects.all();
-            references.refresh(&self.api, &all).await;
-            references.refresh_token(&self.api, &self.config.service_account, &all).await;
-            let absent = self.absent_probers(&all).await;
-            for object in &all {
-                match self.jobs(object, &references, &absent, &applied) {
-                    Ok(own) => jobs.extend(own),
-                    Err(error) => {
-                        rejections.insert(format!("{}/{}", object.namespace, object.name), error.to_string());
+    pub fn follow<'a>(
+        &'a self,
+        scraper: &'a Scraper,
+        report: &'a mut (dyn FnMut(&Rejections) + Send),
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let selection = self.kind.settings(&self.config).selection();
+            let spec = |mut object: Value| object.get_mut("spec").map(Value::take).unwrap_or_default();
+            let mut objects = SelectedObjects::start(&self.api, self.kind.resource(), selection, spec);
+            let mut references = References::new(self.config.secret_refresh_interval.duration());
+            let (mut applied, mut reported, mut retry) = (Vec::new(), None, RETRY_PAUSE);
+            objects.ready().await;
+            loop {
+                let (mut jobs, mut rejections) = (Vec::new(), Rejections::new());
+                rejections.extend(objects.error().map(|error| (String::new(), error)));
+                let all = objects.all();
+                references.refresh(&self.api, &all).await;
+                references.refresh_token(&self.api, &self.config.service_account, &all).await;
+                let absent = self.absent_probers(&all).await;
+                for object in &all {
+                    match self.jobs(object, &references, &absent, &applied) {
+                        Ok(own) => jobs.extend(own),
+                        Err(error) => {
+                            rejections
+                                .insert(format!("{}/{}", object.namespace, object.name), error.to_string());
+                        }
                     }
                 }
-            }
-            if jobs != applied {
-                match scraper.apply(&self.global, &jobs) {
-                    Ok(()) => applied = jobs,
-                    Err(error) => drop(rejections.insert(String::new(), error.to_string())),
+                if jobs != applied {
+                    match scraper.apply(&self.global, &jobs) {
+                        Ok(()) => applied = jobs,
+                        Err(error) => drop(rejections.insert(String::new(), error.to_string())),
+                    }
+                }
+                let pause = self.config.secret_refresh_interval.duration().clamp(CHANGE_PAUSE, TOKEN_AGE_MAX);
+                let pause = if rejections.is_empty() { pause } else { pause.min(retry) };
+                retry = pause * 2;
+                if reported.as_ref() != Some(&rejections) {
+                    report(&rejections);
+                    reported = Some(rejections);
+                }
+                if tokio::time::timeout(pause, objects.changed()).await.is_ok() {
+                    retry = RETRY_PAUSE;
+                    tokio::time::sleep(CHANGE_PAUSE).await;
                 }
             }
-            let pause = self.config.secret_refresh_interval.duration().clamp(CHANGE_PAUSE, TOKEN_AGE_MAX);
-            let pause = if rejections.is_empty() { pause } else { pause.min(retry) };
-            retry = pause * 2;
-            if reported.as_ref() != Some(&rejections) {
-                report(&rejections);
-                reported = Some(rejections);
-            }
-            if tokio::time::timeout(pause, objects.changed()).await.is_ok() {
-                retry = RETRY_PAUSE;
-                tokio::time::sleep(CHANGE_PAUSE).await;
-            }
-        }
+        })
     }
 
     /// The probers of `objects` for which the local one stands in.

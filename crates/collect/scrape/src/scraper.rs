@@ -11,6 +11,7 @@ use base::{Clock, Error, Pool, Result};
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use futures_util::future::join_all;
 use kubernetes::Group;
+use model::BoxFuture;
 use model::{Labels, Tenant};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -123,9 +124,11 @@ impl Scraper {
     }
 
     /// Waits for running scrapes and ends.
-    pub async fn shutdown(&self) {
-        let jobs = std::mem::take(&mut *self.jobs.lock());
-        join_all(jobs.into_values().map(Job::stop)).await;
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let jobs = std::mem::take(&mut *self.jobs.lock());
+            join_all(jobs.into_values().map(Job::stop)).await;
+        })
     }
 }
 

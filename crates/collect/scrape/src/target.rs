@@ -79,7 +79,10 @@ impl Target {
     pub fn start(shared: Arc<ScrapeContext>, settings: TargetSettings) -> Self {
         let state = Arc::new(TargetState::default());
         let (commands, receiver) = watch::channel(Command::Run(Arc::new(settings)));
-        let task = tokio::spawn(run(shared, state.clone(), receiver));
+        let task_state = state.clone();
+        let task = task::spawn_restarting("scrape_target", move || {
+            run(shared.clone(), task_state.clone(), receiver.clone())
+        });
         Self { state, commands, task }
     }
 

@@ -4,6 +4,7 @@ use crate::version::Version;
 use base::Result;
 use config::scrape::RemoteWriteConfig;
 use connect::{HttpClient, IdentityOptions};
+use model::BoxFuture;
 use outbox::Answer;
 use reqwest::header;
 use wire::prometheus::encode::v2;
@@ -37,22 +38,24 @@ impl Connection {
     ///
     /// # Errors
     /// There is no answer.
-    pub async fn post(&self, version: Version, body: Vec<u8>) -> Result<Answer> {
-        let (content_type, version) = match version {
-            Version::V1 => ("application/x-protobuf", "0.1.0"),
-            Version::V2 => (v2::CONTENT_TYPE, "2.0.0"),
-        };
-        let mut request = self
-            .client
-            .push(&self.config.url)?
-            .header(header::CONTENT_TYPE, content_type)
-            .header(header::CONTENT_ENCODING, "snappy")
-            .header("X-Prometheus-Remote-Write-Version", version)
-            .timeout(self.config.remote_timeout.duration())
-            .body(body);
-        for (name, value) in &self.config.headers {
-            request = request.header(name, value);
-        }
-        Ok(Answer::read(self.client.send(request).await?).await)
+    pub fn post(&self, version: Version, body: Vec<u8>) -> BoxFuture<'_, Result<Answer>> {
+        Box::pin(async move {
+            let (content_type, version) = match version {
+                Version::V1 => ("application/x-protobuf", "0.1.0"),
+                Version::V2 => (v2::CONTENT_TYPE, "2.0.0"),
+            };
+            let mut request = self
+                .client
+                .push(&self.config.url)?
+                .header(header::CONTENT_TYPE, content_type)
+                .header(header::CONTENT_ENCODING, "snappy")
+                .header("X-Prometheus-Remote-Write-Version", version)
+                .timeout(self.config.remote_timeout.duration())
+                .body(body);
+            for (name, value) in &self.config.headers {
+                request = request.header(name, value);
+            }
+            Ok(Answer::read(self.client.send(request).await?).await)
+        })
     }
 }

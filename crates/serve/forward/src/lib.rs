@@ -14,6 +14,7 @@ use base::{Clock, Error, Result};
 use config::scrape::{GlobalConfig, RemoteWriteConfig};
 use description::Descriptions;
 use model::Batch;
+use model::BoxFuture;
 use parking_lot::Mutex;
 use queue::BatchQueue;
 use remote::Remote;
@@ -119,7 +120,7 @@ impl Forwarder {
         }
         queue.set_servers(&names);
         for (settings, remote) in new {
-            let task = tokio::spawn(remote.run(queue.clone(), self.clock.clone(), self.descriptions.clone()));
+            let task = remote.spawn(queue.clone(), self.clock.clone(), self.descriptions.clone());
             state.running.push(Running { settings, task });
         }
         state.queue = Some(queue);
@@ -130,21 +131,25 @@ impl Forwarder {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if the disk cannot be used.
-    pub async fn append(&self, batch: &Batch) -> Result<()> {
-        let queue = self.state.lock().queue.clone();
-        match queue {
-            Some(queue) => queue.append(batch).await,
-            None => Ok(()),
-        }
+    pub fn append<'a>(&'a self, batch: &'a Batch) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let queue = self.state.lock().queue.clone();
+            match queue {
+                Some(queue) => queue.append(batch).await,
+                None => Ok(()),
+            }
+        })
     }
 
     /// Stops sending. What is queued is sent after the next start.
-    pub async fn shutdown(&self) {
-        let State { queue, running } = std::mem::take(&mut *self.state.lock());
-        drop(running);
-        if let Some(queue) = queue {
-            queue.close().await;
-        }
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let State { queue, running } = std::mem::take(&mut *self.state.lock());
+            drop(running);
+            if let Some(queue) = queue {
+                queue.close().await;
+            }
+        })
     }
 }
 

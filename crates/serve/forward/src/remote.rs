@@ -17,6 +17,7 @@ use outbox::{Attempt, Portion, Verdict, retry, server_name};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// Most concurrent requests, whatever the configuration allows.
@@ -82,15 +83,27 @@ impl Remote {
         })
     }
 
-    /// Sends what is in `queue` and what is added to it, and `descriptions` of the metrics. Never returns.
-    pub async fn run(self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) {
+    /// Sends what is in `queue` and what is added to it, and `descriptions` of the metrics. The task never ends. After a panic it
+    /// sends again what was not confirmed.
+    pub fn spawn(self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) -> JoinHandle<()> {
+        let remote = Arc::new(tokio::sync::Mutex::new(self));
+        task::spawn_restarting("remote_write", move || {
+            let (remote, queue, clock, descriptions) =
+                (remote.clone(), queue.clone(), clock.clone(), descriptions.clone());
+            async move { remote.lock().await.run(queue, clock, descriptions).await }
+        })
+    }
+
+    async fn run(&mut self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) {
+        // A panic may have left half a request.
+        self.requests = RequestBuilder::default();
         let (connection, version) = (self.connection.clone(), self.version.clone());
         let config = self.config.metadata_config.clone();
         let send_descriptions = send_descriptions(&connection, &version, &config, &descriptions);
         tokio::join!(self.send_samples(queue, clock, &descriptions), send_descriptions);
     }
 
-    async fn send_samples(mut self, queue: BatchQueue, clock: Clock, descriptions: &Descriptions) {
+    async fn send_samples(&mut self, queue: BatchQueue, clock: Clock, descriptions: &Descriptions) {
         let mut feed = queue.feed(&self.name);
         let portion = Portion {
             enough: self.request_samples(),

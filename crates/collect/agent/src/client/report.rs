@@ -1,7 +1,7 @@
 //! Reports of the agent about itself, from which a server of Trefoil lists its agents. Their answers ask for detail.
 
 use super::{Client, OutboxPart, start_of};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::status::SourceRegistry;
 use base::unit::MS_NS;
 use parking_lot::Mutex;
@@ -42,7 +42,7 @@ impl Client {
         }
         loop {
             let only_detail =
-                || AgentReport { name: machine_name(), is_only_detail: true, ..AgentReport::default() };
+                || AgentReport { name: hostname(), is_only_detail: true, ..AgentReport::default() };
             let own = if is_listed { self.agent_report(interval) } else { only_detail() };
             let is_unknown = self.send_report(&self.config.tenant_id, own).await;
             for tenant in self.other_detail_tenants().iter().filter(|_| !is_unknown) {
@@ -78,7 +78,7 @@ impl Client {
         let reload = self.facts.reload_error.lock().clone().map(|error| format!("configuration: {error}"));
         let errors = reload.into_iter().chain(failed.map(|(name, error)| format!("{name}: {error}")));
         AgentReport {
-            name: machine_name(),
+            name: hostname(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             started_ms: self.facts.started_ns / MS_NS,
             interval_ms: i64::try_from(interval.as_millis()).unwrap_or(i64::MAX),

@@ -1,5 +1,6 @@
 //! Settings of `host_info`.
 
+use base::{Error, Result};
 use processor::steps::hosts::Hosts;
 use serde_json::Value;
 
@@ -7,10 +8,12 @@ use serde_json::Value;
 ///
 /// # Errors
 /// A setting of the wrong type.
-pub fn new(settings: &Value) -> Result<Hosts, String> {
+pub fn new(settings: &Value) -> Result<Hosts> {
     let identifiers = match settings.get("host_identifiers") {
         None | Some(Value::Null) => vec!["host.id".to_owned()],
-        Some(names) => serde_json::from_value(names.clone()).map_err(|error| error.to_string())?,
+        Some(names) => {
+            serde_json::from_value(names.clone()).map_err(|error| Error::invalid(error.to_string()))?
+        }
     };
     Ok(Hosts::new(identifiers))
 }

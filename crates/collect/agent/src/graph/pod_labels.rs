@@ -1,6 +1,7 @@
 //! The step `pod_labels`: gives series the labels and annotations of the pod that their labels `namespace` and `pod` name.
 
 use super::SeriesRow;
+use base::{Error, Result};
 use model::LabelsBuilder;
 use processor::steps::pods::{PodTable, label_name};
 use serde::Deserialize;
@@ -32,9 +33,9 @@ impl PodLabels {
     ///
     /// # Errors
     /// A key that the step does not have.
-    pub fn new(settings: &Value, pods: PodTable) -> Result<Self, String> {
+    pub fn new(settings: &Value, pods: PodTable) -> Result<Self> {
         let settings: Option<PodLabelSettings> =
-            config::yaml::read(settings.clone()).map_err(|error| error.to_string())?;
+            config::yaml::read(settings.clone()).map_err(|error| Error::invalid(error.to_string()))?;
         let PodLabelSettings { labels, annotations, wait_for_pod } = settings.unwrap_or_default();
         let names = [("label", labels), ("annotation", annotations)].into_iter().flat_map(|(kind, names)| {
             let of_discovery = move |key: &str| format!("__meta_kubernetes_pod_{kind}_{}", label_name(key));

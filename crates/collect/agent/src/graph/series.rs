@@ -176,7 +176,7 @@ impl SeriesOptions {
     ///
     /// # Errors
     /// A setting that the agent does not have.
-    pub fn new(settings: &Value) -> std::result::Result<Self, String> {
+    pub fn new(settings: &Value) -> Result<Self> {
         const KNOWN: [&str; 8] = [
             "add_metric_suffixes",
             "gc_frequency",
@@ -191,10 +191,10 @@ impl SeriesOptions {
             |name: &str, default: bool| settings.get(name).and_then(Value::as_bool).unwrap_or(default);
         let mut keys = settings.as_object().into_iter().flatten();
         if let Some((key, _)) = keys.find(|(key, value)| !KNOWN.contains(&key.as_str()) && **value != false) {
-            return Err(format!("the agent does not have the key {key:?}"));
+            return Err(Error::invalid(format!("the agent does not have the key {key:?}")));
         }
         if is_on("include_scope_info", false) {
-            return Err("the agent makes no otel_scope_info; remove include_scope_info".to_owned());
+            return Err(Error::invalid("the agent makes no otel_scope_info; remove include_scope_info"));
         }
         Ok(Self {
             options: TranslationOptions {
@@ -253,12 +253,12 @@ impl SeriesRules {
     ///
     /// # Errors
     /// A wrong rule.
-    pub fn new(settings: &Value) -> std::result::Result<Self, String> {
+    pub fn new(settings: &Value) -> Result<Self> {
         let rules: Vec<RelabelConfig> = match settings {
             Value::Null => Vec::new(),
-            rules => config::yaml::read(rules.clone()).map_err(|error| error.to_string())?,
+            rules => config::yaml::read(rules.clone()).map_err(|error| Error::invalid(error.to_string()))?,
         };
-        let rules = Relabeling::parse_all(&rules).map_err(|error| error.to_string())?;
+        let rules = Relabeling::parse_all(&rules)?;
         Ok(Self { rules, results: Mutex::default() })
     }
 

@@ -154,12 +154,12 @@ processors:
   - {name: lost, type: attributes, send_to: []}
 ",
     );
-    let way = Way::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
+    let graph_input = GraphInput::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let outbox = runtime.block_on(async { crate::source::job::JobContext::for_test(dir.path()).outbox });
     let is_sent = [Protocol::OtlpTraces, Protocol::OtlpMetrics, Protocol::OtlpLogs, Protocol::RemoteWrite];
-    assert_eq!(is_sent.map(|protocol| way.is_sent(protocol, &outbox)), [true, false, false, false]);
+    assert_eq!(is_sent.map(|protocol| graph_input.is_sent(protocol, &outbox)), [true, false, false, false]);
 }
 
 #[test]
@@ -174,11 +174,11 @@ processors:
     send_to: [b]
 ",
     );
-    let way = Way::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
+    let graph_input = GraphInput::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
     let requests = vec![request(Signal::Span, Record::new(&SPAN), &[])];
-    let error = way.requests(requests.clone(), None, NOW_NS).unwrap_err().to_string();
+    let error = graph_input.requests(requests.clone(), None, NOW_NS).unwrap_err().to_string();
     assert!(error.contains("wrong") && error.contains("ParseJSON"), "{error}");
-    assert!(way.accepted(requests, NOW_NS).requests.is_empty());
+    assert!(graph_input.accepted(requests, NOW_NS).requests.is_empty());
 }
 
 #[test]
@@ -190,9 +190,9 @@ processors:
   - {name: clean, type: attributes, settings: {actions: [{key: password, action: delete}]}, send_to: [b]}
 ",
     );
-    let way = Way::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
+    let graph_input = GraphInput::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
     let attributes = [("password", "x"), ("user", "y")];
-    let send = |request| shown(way.requests(vec![request], None, NOW_NS).unwrap());
+    let send = |request| shown(graph_input.requests(vec![request], None, NOW_NS).unwrap());
     assert_eq!(
         send(request(Signal::Span, Record::new(&SPAN), &attributes)),
         ["a: OtlpTraces password user", "b: OtlpTraces user"]
@@ -205,8 +205,8 @@ processors:
 #[test]
 fn logs_have_the_form_of_their_server() {
     let config = config("otlp: {grpc_port: 1, send_to: {logs: [a, b]}}");
-    let way = Way::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
-    let delivery = way.requests(vec![request(Signal::Line, log("text"), &[])], None, NOW_NS).unwrap();
+    let graph_input = GraphInput::new(&graph(&config), config.otlp.send_to.as_ref()).unwrap();
+    let delivery = graph_input.requests(vec![request(Signal::Line, log("text"), &[])], None, NOW_NS).unwrap();
     assert_eq!(shown(delivery), ["a: {service_name=\"shop\"}text", "b: OtlpLogs "]);
 }
 
@@ -220,14 +220,14 @@ processors:
   - {name: form, type: otlp, send_to: [b]}
 ",
     );
-    let way = Way::new(&graph(&config), config.prometheus.send_to.get("w")).unwrap();
+    let graph_input = GraphInput::new(&graph(&config), config.prometheus.send_to.get("w")).unwrap();
     let row = |name: &str| SeriesRow {
         labels: model::Labels::from_pairs([("__name__", name), ("job", "w"), ("instance", "i")]),
         floats: vec![(NOW_NS / 1_000_000, 1.0)],
         ..SeriesRow::default()
     };
     let rows = || vec![row("up"), row("clicks_total")];
-    let delivery = way.series(|| panic!("nothing is sent as it is"), rows, NOW_NS).unwrap();
+    let delivery = graph_input.series(|| panic!("nothing is sent as it is"), rows, NOW_NS).unwrap();
     let protocols: Vec<_> = delivery
         .requests
         .iter()

@@ -69,3 +69,15 @@ fn positions_of_alloy_are_taken_over() {
     std::fs::write(&log, "1").unwrap();
     assert_eq!(imported.offset(&log), None, "a shorter file is another one");
 }
+
+#[test]
+fn files_of_alloy_may_be_empty_or_have_folded_labels() {
+    assert!(parse_alloy("positions: {}\n").unwrap().is_empty());
+    let text = "positions:\n  ? path: /a.log\n    labels: '{a=\"b\n      : c\n      ? d\"}'\n  : \"7\"\n";
+    let found = parse_alloy(text).unwrap();
+    assert_eq!(
+        found.iter().map(|entry| (&*entry.path, &*entry.offset)).collect::<Vec<_>>(),
+        [("/a.log", "7")]
+    );
+    assert!(parse_alloy("positions:\n  /a.log: \"7\"\n").is_err());
+}

@@ -128,7 +128,8 @@ impl Detail {
             writing: tokio::sync::Mutex::default(),
             answered: AnsweredRequests::load(directory.join(ANSWERED_FILE)),
         });
-        tokio::spawn(trim_regularly(Arc::downgrade(&detail)));
+        let weak = Arc::downgrade(&detail);
+        task::spawn_restarting("detail_retention", move || trim_regularly(weak.clone()));
         Ok(detail)
     }
 

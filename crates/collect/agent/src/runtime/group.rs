@@ -1,7 +1,7 @@
 //! Joins and leaves the group of the agents in a cluster.
 
 use super::{Agent, RunningTask, State, stop_task};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::source::stop::Stop;
 use base::{Error, Result};
 use config::kubernetes::KubernetesGroupConfig;
@@ -16,7 +16,7 @@ pub fn membership(config: &KubernetesGroupConfig) -> Result<Option<Membership>> 
         return Ok(None);
     }
     Membership::check(config)?;
-    match Membership::new(config, &machine_name()) {
+    match Membership::new(config, &hostname()) {
         Err(error) if config.optional => {
             tracing::warn!(%error, "this agent is in no group, and scrapes all targets of its file");
             Ok(None)

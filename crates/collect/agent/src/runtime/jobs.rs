@@ -1,7 +1,7 @@
 //! Starts and stops the sources of jobs.
 
 use crate::graph::Graph;
-use crate::outbox::Importance;
+use crate::outbox::{Delivery, Importance};
 use crate::source::file::{FileFollower, FileTimes, Targets};
 use crate::source::job::{Job, JobContext};
 use crate::source::labels::MessageLabels;
@@ -10,10 +10,27 @@ use crate::source::{command, events, journal, kafka, pod_logs, push, syslog};
 use crate::stage::{Pipeline, StageContext};
 use agent_config::{AgentConfig, LogSourceConfig};
 use base::{Error, Result};
+use model::BoxFuture;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
+
+/// Pause after a source could not be started again.
+const RESTART_RETRY_PAUSE: Duration = Duration::from_secs(10);
+
+/// Makes the future that runs a source until it is stopped.
+type StartSource = Box<dyn Fn(MessageLabels, Arc<Job>, Stop) -> Result<BoxFuture<'static, ()>> + Send + Sync>;
+
+/// Everything that the sources of a job are started with.
+struct SourceStarter {
+    settings: JobSettings,
+    context: JobContext,
+    stages: StageContext,
+    stop: Stop,
+}
 
 /// Checked settings of a job.
 #[derive(Clone, Debug, PartialEq)]
@@ -110,39 +127,67 @@ impl RunningJob {
         stages: &StageContext,
     ) -> Result<Self> {
         let (stopping, stop) = Stop::new();
-        let job = || -> Result<Arc<Job>> {
-            let pipeline = settings.pipeline(stages, &context.graph)?;
-            Ok(Arc::new(Job::new(&settings.name, pipeline, settings.importance, context)))
-        };
+        let starter = Arc::new(SourceStarter {
+            settings: settings.clone(),
+            context: context.clone(),
+            stages: stages.clone(),
+            stop,
+        });
         let config = &settings.config;
-        let labels = || MessageLabels::new(&config.relabel_configs);
         let mut tasks = Vec::new();
         if settings.has_files() {
-            tasks.push(follow_files(config.clone(), times, job()?, stop.clone()));
+            let config = config.clone();
+            let start: StartSource =
+                Box::new(move |_, job, stop| Ok(follow_files(config.clone(), times, job, stop)));
+            tasks.push(starter.spawn_restarting("file_source", start)?);
         }
         if let Some(journal) = config.journal.clone() {
-            tasks.push(tokio::spawn(journal::run(journal, labels()?, job()?, stop.clone())));
+            let start: StartSource = Box::new(move |labels, job, stop| {
+                Ok(Box::pin(journal::run(journal.clone(), labels, job, stop)))
+            });
+            tasks.push(starter.spawn_restarting("journal_source", start)?);
         }
         if let Some(syslog) = config.syslog.clone() {
-            tasks.push(tokio::spawn(syslog::run(syslog, labels()?, job()?, stop.clone())));
-        }
-        if let Some(push) = config.loki_push_api.clone() {
-            tasks.push(tokio::spawn(push::lines::run(push, labels()?, job()?, stop.clone())));
+            let start: StartSource = Box::new(move |labels, job, stop| {
+                Ok(Box::pin(syslog::run(syslog.clone(), labels, job, stop)))
+            });
+            tasks.push(starter.spawn_restarting("syslog_source", start)?);
         }
         if let Some(events) = config.kubernetes_events.clone() {
-            tasks.push(tokio::spawn(events::run(events, labels()?, job()?, stop.clone())));
+            let start: StartSource = Box::new(move |labels, job, stop| {
+                Ok(Box::pin(events::run(events.clone(), labels, job, stop)))
+            });
+            tasks.push(starter.spawn_restarting("events_source", start)?);
         }
         if config.kubernetes_logs.is_some() {
-            tasks.push(tokio::spawn(pod_logs::run(config.clone(), labels()?, job()?, stop.clone())));
+            let config = config.clone();
+            let start: StartSource = Box::new(move |labels, job, stop| {
+                Ok(Box::pin(pod_logs::run(config.clone(), labels, job, stop)))
+            });
+            tasks.push(starter.spawn_restarting("pod_logs_source", start)?);
         }
         if let Some(topics) = config.kafka.clone() {
-            tasks.push(tokio::spawn(kafka::start(topics, labels()?, job()?, stop.clone())?));
+            let start: StartSource = Box::new(move |labels, job, stop| {
+                Ok(Box::pin(kafka::start(topics.clone(), labels, job, stop)?))
+            });
+            tasks.push(starter.spawn_restarting("kafka_source", start)?);
+        }
+        // These cannot start again: open connections would go on with the old stages, and the others have no position.
+        if let Some(push) = config.loki_push_api.clone() {
+            let source = push::lines::run(push, starter.labels()?, starter.job()?, starter.stop.clone());
+            tasks.push(task::spawn("push_source", source));
         }
         if let Some(command) = config.command.clone() {
-            tasks.push(tokio::spawn(command::run(command, job()?, stop.clone())));
+            tasks.push(task::spawn(
+                "command_source",
+                command::run(command, starter.job()?, starter.stop.clone()),
+            ));
         }
         if let Some(labels) = config.stdin.clone() {
-            tasks.push(tokio::spawn(command::read_stdin(labels, job()?, stop.clone())));
+            tasks.push(task::spawn(
+                "stdin_source",
+                command::read_stdin(labels, starter.job()?, starter.stop.clone()),
+            ));
         }
         Ok(Self { settings, times, stop: stopping, tasks })
     }
@@ -177,23 +222,100 @@ impl RunningJob {
     }
 }
 
-/// Follows files on a thread of its own, because reading them blocks.
-fn follow_files(config: LogSourceConfig, times: FileTimes, job: Arc<Job>, stop: Stop) -> JoinHandle<()> {
+impl SourceStarter {
+    /// Each source has stages of its own.
+    fn job(&self) -> Result<Arc<Job>> {
+        let Self { settings, context, stages, .. } = self;
+        let pipeline = settings.pipeline(stages, &context.graph)?;
+        Ok(Arc::new(Job::new(&settings.name, pipeline, settings.importance, context)))
+    }
+
+    fn labels(&self) -> Result<MessageLabels> {
+        MessageLabels::new(&self.settings.config.relabel_configs)
+    }
+
+    fn start(&self, start: &StartSource) -> Result<BoxFuture<'static, ()>> {
+        start(self.labels()?, self.job()?, self.stop.clone())
+    }
+
+    /// Runs a source. After a panic it starts again as after a reload: with new stages, at its stored positions.
+    fn spawn_restarting(self: &Arc<Self>, name: &'static str, start: StartSource) -> Result<JoinHandle<()>> {
+        let mut first = Some(self.start(&start)?);
+        let (starter, start) = (self.clone(), Arc::new(start));
+        Ok(task::spawn_restarting(name, move || {
+            first.take().unwrap_or_else(|| Box::pin(starter.clone().restart(start.clone())))
+        }))
+    }
+
+    async fn restart(self: Arc<Self>, start: Arc<StartSource>) {
+        // Waits until the last positions of the source are in the outbox.
+        self.context.intake.store(Delivery::default()).await;
+        let mut stop = self.stop.clone();
+        while !stop.is_set() {
+            match self.start(&start) {
+                Ok(source) => return source.await,
+                // The settings were checked, so a file that they name must have changed.
+                Err(error) => {
+                    tracing::error!(job = %self.settings.name, %error, "cannot restart a source; trying again")
+                }
+            }
+            stop.sleep(RESTART_RETRY_PAUSE).await;
+        }
+    }
+}
+
+/// Follows files on a thread of its own, because reading them blocks. The future ends with the thread, and takes over its panic.
+fn follow_files(
+    config: LogSourceConfig,
+    times: FileTimes,
+    job: Arc<Job>,
+    stop: Stop,
+) -> BoxFuture<'static, ()> {
     let runtime = Handle::current();
-    let (end, ended) = oneshot::channel::<()>();
+    let (end, ended) = oneshot::channel();
     let follow = move || {
         let name = job.name.clone();
         match FileFollower::new(&config, times, job) {
             Ok(follower) => runtime.block_on(follower.run(stop)),
             Err(error) => tracing::error!(job = %name, %error, "cannot follow files"),
         }
-        drop(end);
     };
-    if let Err(error) = std::thread::Builder::new().name("files".to_owned()).spawn(follow) {
+    if let Err(error) =
+        task::spawn_job_thread("files", move || drop(end.send(catch_unwind(AssertUnwindSafe(follow)))))
+    {
         tracing::error!(%error, "cannot start a thread for files");
     }
-    tokio::spawn(async move {
-        // Fails when the thread has ended, which is what this waits for.
-        let _ = ended.await;
+    Box::pin(async move {
+        if let Ok(Err(panic)) = ended.await {
+            resume_unwind(panic);
+        }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_source_starts_again_after_a_panic() {
+        let dir = tempfile::tempdir().unwrap();
+        let context = JobContext::for_test(dir.path());
+        let settings = JobSettings {
+            name: "test".to_owned(),
+            config: LogSourceConfig::default(),
+            importance: Importance::Normal,
+        };
+        let (_stopping, stop) = Stop::new();
+        let starter = Arc::new(SourceStarter { settings, context, stages: StageContext::default(), stop });
+        let starts = Arc::new(AtomicUsize::new(0));
+        let counted = starts.clone();
+        let start: StartSource = Box::new(move |_, _, _| {
+            let is_first = counted.fetch_add(1, Ordering::Relaxed) == 0;
+            Ok(Box::pin(async move { assert!(!is_first, "on purpose") }))
+        });
+        starter.spawn_restarting("test_source", start).unwrap().await.unwrap();
+        assert_eq!(starts.load(Ordering::Relaxed), 2);
+        task::check().unwrap();
+    }
 }

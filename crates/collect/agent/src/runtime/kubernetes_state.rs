@@ -1,7 +1,7 @@
 //! Starts and stops the source for the state of Kubernetes.
 
 use super::{Agent, State, change_task};
-use crate::graph::{Graph, Way};
+use crate::graph::{Graph, GraphInput};
 use crate::source::kubernetes_state::{self, StateSettings, StateSource};
 use agent_config::AgentConfig;
 use base::Result;
@@ -45,19 +45,23 @@ impl Agent {
             cluster: config.kubernetes_group.cluster(),
             monitors: followed_monitors(config),
         };
-        let way = Way::new(&state.graph, settings.config.send_to.as_ref())?;
-        let scraper = self.scraper(way.clone(), base::Pool::new(1)?, false);
+        let graph_input = GraphInput::new(&state.graph, settings.config.send_to.as_ref())?;
+        let scraper = self.scraper(graph_input.clone(), base::Pool::new(1)?, false);
         change_task(&mut state.kubernetes_state, Some(&settings), |settings, stop| {
             let source = StateSource {
                 settings,
                 group: self.group.clone(),
                 scraper,
                 intake: self.intake.clone(),
-                way,
+                graph_input,
                 sources: self.facts.sources.clone(),
                 clock: self.options.clock.clone(),
             };
-            tokio::spawn(source.run(stop))
+            let source = Arc::new(source);
+            task::spawn_restarting("kubernetes_state", move || {
+                let (source, stop) = (source.clone(), stop.clone());
+                async move { source.run(stop).await }
+            })
         })
         .await;
         Ok(())

@@ -1,7 +1,7 @@
 //! The running sources that measure containers and probe other servers.
 
 use super::{Agent, RunningTask, stop_task};
-use crate::graph::{Graph, Way};
+use crate::graph::{Graph, GraphInput};
 use crate::source::series_writer::SampleOutput;
 use crate::source::stop::Stop;
 use crate::source::{containers, host, probes};
@@ -75,7 +75,10 @@ impl Measurements {
             for (at, config) in config.container_sections().enumerate() {
                 let output = agent.sample_output("container metrics", at, graph, config.send_to.as_ref());
                 let (stop, stopped) = Stop::new();
-                let task = tokio::spawn(containers::run(config.clone(), output, stopped));
+                let own = config.clone();
+                let task = task::spawn_restarting("container_metrics", move || {
+                    containers::run(own.clone(), output.clone(), stopped.clone())
+                });
                 self.containers.push(RunningTask { config: config.clone(), stop, task });
             }
         }
@@ -87,7 +90,9 @@ impl Measurements {
         for (at, (config, prober)) in probers.sections.into_iter().enumerate() {
             let output = agent.sample_output("probes", at, graph, config.send_to.as_ref());
             let (stop, stopped) = Stop::new();
-            let task = tokio::spawn(probes::run(config, prober, output, stopped));
+            let task = task::spawn_restarting("probes", move || {
+                probes::run(config.clone(), prober.clone(), output.clone(), stopped.clone())
+            });
             self.probes.push(RunningTask { config: (), stop, task });
         }
     }
@@ -117,7 +122,7 @@ impl Agent {
             name: if at == 0 { kind.to_owned() } else { format!("{kind} {}", at + 1) },
             intake: self.intake.clone(),
             // The names were checked.
-            way: Way::new(graph, to).unwrap_or_default(),
+            graph_input: GraphInput::new(graph, to).unwrap_or_default(),
             sources: self.facts.sources.clone(),
             clock: self.options.clock.clone(),
         }

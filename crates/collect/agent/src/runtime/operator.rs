@@ -1,7 +1,7 @@
 //! Scrapes what the objects of the Prometheus operator describe.
 
 use super::{Agent, RunningTask, State, stop_task};
-use crate::graph::{Graph, Way};
+use crate::graph::{Graph, GraphInput};
 use crate::source::stop::Stop;
 use crate::status::SourceRegistry;
 use agent_config::{AgentConfig, PrometheusOperatorConfig};
@@ -19,7 +19,7 @@ pub type OperatorSettings = (PrometheusOperatorConfig, GlobalConfig);
 pub struct FollowedKind {
     kind: MonitorKind,
     monitors: Monitors,
-    way: Way,
+    graph_input: GraphInput,
     is_divided: bool,
 }
 
@@ -30,7 +30,7 @@ pub fn kinds(config: &AgentConfig, graph: &Arc<Graph>) -> Result<Vec<FollowedKin
         Ok(FollowedKind {
             kind,
             monitors,
-            way: Way::new(graph, own.send_to.as_ref())?,
+            graph_input: GraphInput::new(graph, own.send_to.as_ref())?,
             is_divided: own.divided,
         })
     });
@@ -54,14 +54,24 @@ impl Agent {
             return Ok(());
         }
         let (pool, (stop, stopped)) = (Pool::new(1)?, Stop::new());
-        let all = join_all(kinds.into_iter().map(|FollowedKind { kind, monitors, way, is_divided }| {
-            let mut scraper = self.scraper(way, pool.clone(), is_divided);
+        let kinds = kinds.into_iter().map(|FollowedKind { kind, monitors, graph_input, is_divided }| {
+            let mut scraper = self.scraper(graph_input, pool.clone(), is_divided);
             if kind == MonitorKind::Probe {
                 scraper = scraper.with_prober(Arc::new(self.own_prober.clone()));
             }
-            follow(kind.name(), monitors, scraper, self.facts.sources.clone(), stopped.clone())
-        }));
-        let task = tokio::spawn(async move { drop(all.await) });
+            (kind.name(), monitors, scraper)
+        });
+        let (kinds, sources) = (kinds.collect::<Arc<[_]>>(), self.facts.sources.clone());
+        let task = task::spawn_restarting("prometheus_operator", move || {
+            let (kinds, sources, stopped) = (kinds.clone(), sources.clone(), stopped.clone());
+            async move {
+                let mut all = Vec::new();
+                for (kind, monitors, scraper) in kinds.iter() {
+                    all.push(follow(kind, monitors, scraper, &sources, stopped.clone()));
+                }
+                join_all(all).await;
+            }
+        });
         state.operator = Some(RunningTask { config, stop, task });
         Ok(())
     }
@@ -69,13 +79,15 @@ impl Agent {
 
 async fn follow(
     kind: &'static str,
-    monitors: Monitors,
-    scraper: Scraper,
-    sources: SourceRegistry,
+    monitors: &Monitors,
+    scraper: &Scraper,
+    sources: &SourceRegistry,
     mut stop: Stop,
 ) {
+    // After a panic it has jobs of objects that may be gone.
+    scraper.shutdown().await;
     let mut known = Rejections::new();
-    let report = |rejections: &Rejections| {
+    let mut report = |rejections: &Rejections| {
         sources.remove_job(kind);
         sources.update(kind, "all", |_| {});
         for (name, error) in rejections {
@@ -88,7 +100,7 @@ async fn follow(
         known.clone_from(rejections);
     };
     tokio::select! {
-        () = monitors.follow(&scraper, report) => {}
+        () = monitors.follow(scraper, &mut report) => {}
         () = stop.wait() => {}
     }
     scraper.shutdown().await;

@@ -1,8 +1,8 @@
 //! Starts and stops the scrapers of `prometheus.scrape_configs`.
 
 use super::{Agent, State};
-use crate::graph::Way;
-use crate::machine::machine_name;
+use crate::graph::GraphInput;
+use crate::hostname::hostname;
 use crate::source::scrape::ScrapedSamples;
 use agent_config::{AgentConfig, SendTo};
 use base::{Pool, Result};
@@ -44,8 +44,8 @@ impl Agent {
             let scraper = match known {
                 Some((_, scraper)) => scraper.clone(),
                 None => {
-                    let way = Way::new(&state.graph, key.to.as_ref())?;
-                    let scraper = Arc::new(self.scraper(way, Pool::new(1)?, key.is_divided));
+                    let graph_input = GraphInput::new(&state.graph, key.to.as_ref())?;
+                    let scraper = Arc::new(self.scraper(graph_input, Pool::new(1)?, key.is_divided));
                     state.scrapers.push((key, scraper.clone()));
                     scraper
                 }
@@ -56,15 +56,15 @@ impl Agent {
     }
 
     /// A scraper without jobs, whose samples go this way.
-    pub(super) fn scraper(&self, way: Way, pool: Pool, is_divided: bool) -> Scraper {
+    pub(super) fn scraper(&self, graph_input: GraphInput, pool: Pool, is_divided: bool) -> Scraper {
         let clock = self.options.clock.clone();
         let environment = scrape::Environment {
-            receiver: Arc::new(ScrapedSamples::new(self.intake.clone(), way, clock.clone())),
+            receiver: Arc::new(ScrapedSamples::new(self.intake.clone(), graph_input, clock.clone())),
             tenant: Tenant::single(),
             pool,
             clock,
             registry: self.options.registry.clone(),
-            seed: if is_divided { 0 } else { model::stream::fingerprint(machine_name().as_bytes()) },
+            seed: if is_divided { 0 } else { model::stream::fingerprint(hostname().as_bytes()) },
         };
         if is_divided {
             Scraper::in_group(environment, self.group.clone())

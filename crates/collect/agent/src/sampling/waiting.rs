@@ -4,6 +4,7 @@
 
 use crate::outbox::{Content, Importance, Outbox, Part, Record, SignalRequest};
 use base::{Error, Result};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -134,11 +135,10 @@ impl WaitingSpans {
 
 /// `name` with all letters replaced that may have a meaning in paths. Different names stay different.
 fn file_name(name: &str) -> String {
-    let byte = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'-' => char::from(byte).to_string(),
-        _ => format!("%{byte:02x}"),
-    };
-    name.bytes().map(byte).collect()
+    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-');
+    // The names of existing folders have their hexadecimal digits in lower case.
+    let lower = |part: &str| if part.starts_with('%') { part.to_ascii_lowercase() } else { part.to_owned() };
+    utf8_percent_encode(name, ENCODED).map(lower).collect()
 }
 
 fn directory(outbox: &Outbox, receiver: &str) -> PathBuf {

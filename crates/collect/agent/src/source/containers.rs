@@ -9,7 +9,7 @@ mod usage;
 use super::kernel::{KernelPaths, NamePattern, field, numbered, text, word};
 use super::series_writer::{SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use agent_config::ContainerMetricsConfig;
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
@@ -52,7 +52,7 @@ impl ContainerSampler {
                 "container_metrics.cgroup_root is {root:?}; write the path of a cgroup, such as / or /kubepods"
             )));
         }
-        let (mut labels, node) = (LabelsBuilder::default(), machine_name());
+        let (mut labels, node) = (LabelsBuilder::default(), hostname());
         labels
             .set("job", "kubelet")
             .set("metrics_path", "/metrics/cadvisor")
@@ -197,7 +197,12 @@ async fn sample_until_stopped(
         let sampling =
             tokio::task::spawn_blocking(move || (sampler.sample(known.as_deref(), now_seconds), sampler));
         let round;
-        (round, sampler) = sampling.await.map_err(|error| Error::unavailable(error.to_string()))?;
+        (round, sampler) = match sampling.await {
+            Ok(sampled) => sampled,
+            // The source starts again with a new sampler.
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Err(error) => return Err(Error::unavailable(error.to_string())),
+        };
         writer.write(round.groups, pods.as_ref().and_then(ObjectWatcher::error).or(round.problem)).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;
     }

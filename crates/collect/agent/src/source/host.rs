@@ -12,7 +12,7 @@ mod textfile;
 use super::kernel::{KernelPaths, NamePattern};
 use super::series_writer::{Pairs, SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use agent_config::HostMetricsConfig;
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
@@ -155,7 +155,7 @@ pub fn check(config: &HostMetricsConfig) -> Result<()> {
 fn common_labels(config: &HostMetricsConfig) -> Result<Option<Pairs>> {
     let mut labels = LabelsBuilder::default();
     labels.set("job", "node");
-    labels.set("instance", &machine_name());
+    labels.set("instance", &hostname());
     for (name, value) in config.labels.iter() {
         labels.set(name, value);
     }

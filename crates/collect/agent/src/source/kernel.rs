@@ -102,7 +102,7 @@ pub fn entries(folder: impl AsRef<Path>) -> Vec<(String, PathBuf)> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut entries: Vec<_> =
         entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path())).collect();
-    entries.sort();
+    entries.sort_unstable();
     entries
 }
 

@@ -12,7 +12,7 @@ mod workloads;
 
 use super::samples;
 use super::stop::Stop;
-use crate::graph::{SERIES_MAX, Way};
+use crate::graph::{GraphInput, SERIES_MAX};
 use crate::outbox::Intake;
 use crate::status::SourceRegistry;
 use agent_config::KubernetesStateConfig;
@@ -95,7 +95,7 @@ pub struct StateSource {
     /// Has no other job.
     pub scraper: Scraper,
     pub intake: Intake,
-    pub way: Way,
+    pub graph_input: GraphInput,
     pub sources: SourceRegistry,
     pub clock: Clock,
 }
@@ -109,7 +109,9 @@ struct KindState {
 
 impl StateSource {
     /// Sends the state whenever this agent is the elected one, until `stop` is set.
-    pub async fn run(self, mut stop: Stop) {
+    pub async fn run(&self, mut stop: Stop) {
+        // After a panic it may still have its job.
+        self.scraper.shutdown().await;
         while !stop.is_set() {
             tokio::select! {
                 () = self.group.wait_for_election(true) => {}
@@ -136,11 +138,12 @@ impl StateSource {
         let (mut watched, mut shown, mut due) = (Vec::<KindState>::new(), None, Instant::now());
         loop {
             let are_made = !watched.is_empty();
-            let way = exporter.as_mut().and_then(|exporter| exporter.follow(&self.scraper, config, are_made));
-            if way != shown {
+            let origin =
+                exporter.as_mut().and_then(|exporter| exporter.follow(&self.scraper, config, are_made));
+            if origin != shown {
                 self.sources.remove_job(NAME);
-                way.iter().for_each(|way| self.sources.update(NAME, way, |_| {}));
-                shown = way;
+                origin.iter().for_each(|origin| self.sources.update(NAME, origin, |_| {}));
+                shown = origin;
             }
             if shown.is_none() && watched.is_empty() {
                 watched = self.watch(&api).await;
@@ -250,7 +253,7 @@ impl StateSource {
                 return count;
             }
             let length = part.len() as u64;
-            match samples::store_series(&self.intake, &self.way, part, round.ts_ms).await {
+            match samples::store_series(&self.intake, &self.graph_input, part, round.ts_ms).await {
                 Ok(()) => count += length,
                 Err(error) => tracing::warn!(%error, "samples of the state of Kubernetes are lost"),
             }

@@ -10,7 +10,7 @@ use super::job::Job;
 use super::push::lines::LineReceiver;
 use super::push::{Push, Receiver, endpoints, serve, unavailable};
 use super::stop::Stop;
-use crate::graph::{Graph, Way};
+use crate::graph::{Graph, GraphInput};
 use crate::outbox::SignalRequest;
 use crate::sampling::Sampling;
 use crate::stage::{Pipeline, StageContext};
@@ -45,7 +45,7 @@ struct OtlpReceiver {
     /// Other agents, each of which decides on some of the traces.
     group: Option<AgentGroup>,
     /// Way of everything but lines.
-    way: Way,
+    graph_input: GraphInput,
 }
 
 /// Receives requests until `stop` is set.
@@ -54,12 +54,12 @@ struct OtlpReceiver {
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used, which [`check`] finds; errors of the disk.
 pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Result<()> {
     let group = group(&config)?;
-    let way = Way::new(job.graph(), config.send_to.as_ref())?;
+    let graph_input = GraphInput::new(job.graph(), config.send_to.as_ref())?;
     let sampler = Sampling::of_receiver(&job.name, &config.sampling);
     if let Some(sampling) = &sampler {
         sampling.open(job.outbox(), job.clock.now_ns()).await?;
     } else {
-        let send = |requests| job.store(way.accepted(requests, job.clock.now_ns()));
+        let send = |requests| job.store(graph_input.accepted(requests, job.clock.now_ns()));
         Sampling::release_all(job.outbox(), &job.name, send).await?;
     }
     let consumer = config.kafka_consumer.as_ref().map(|topics| {
@@ -68,7 +68,7 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     });
     let consumer = consumer.transpose()?;
     let lines = LineReceiver::new(&job.name, job.clone())?;
-    let receiver = Arc::new(OtlpReceiver { lines, sampler, group, way, job: job.clone() });
+    let receiver = Arc::new(OtlpReceiver { lines, sampler, group, graph_input, job: job.clone() });
     // HTTP/2 and HTTP/1 are told apart, and paths differ, so that every port has all protocols.
     let router = endpoints(&[paths::HTTP, &[paths::GRPC]].concat()).with_state(receiver.clone());
     let host = if config.listen_address.is_empty() { "127.0.0.1" } else { &config.listen_address };
@@ -136,13 +136,13 @@ impl Receiver for OtlpReceiver {
         let signal = push.protocol.signal();
         // Steps need logs as they came. All others are lines from here on.
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
-        if signal == Signal::Line && !(is_otlp && self.way.has_route()) {
+        if signal == Signal::Line && !(is_otlp && self.graph_input.has_route()) {
             return self.lines.receive(push).await;
         }
         let (is_from_group, peer) = (push.headers.contains_key(GROUP_HEADER), push.peer);
         let (request, outcome) = requests::of_push(push)?;
         if let Some(request) = request {
-            if !self.way.is_sent(request.protocol, self.job.outbox()) {
+            if !self.graph_input.is_sent(request.protocol, self.job.outbox()) {
                 return Err(PushError::new(StatusCode::NOT_FOUND, NOT_SENT));
             }
             if let Some(peer) = peer.filter(|_| !is_from_group) {
@@ -170,8 +170,8 @@ impl OtlpReceiver {
         while !stop.is_set() {
             stop.sleep(SAMPLING_INTERVAL).await;
             let now_ns = self.job.clock.now_ns();
-            let send = |requests| self.job.store(self.way.accepted(requests, now_ns));
-            let prepare = |requests| self.way.unsampled(requests, now_ns);
+            let send = |requests| self.job.store(self.graph_input.accepted(requests, now_ns));
+            let prepare = |requests| self.graph_input.unsampled(requests, now_ns);
             sampling.release(self.job.outbox(), now_ns, stop.is_set(), send, prepare).await;
         }
         sampling.close().await;
@@ -187,7 +187,7 @@ impl OtlpReceiver {
     ) -> std::result::Result<(), PushError> {
         // Otherwise the steps check it at once.
         if self.sampler.is_some() || self.group.is_some() {
-            self.way.check(&request)?;
+            self.graph_input.check(&request)?;
         }
         let bytes = request.body.len() as u64;
         let now_ns = self.job.clock.now_ns();
@@ -205,7 +205,7 @@ impl OtlpReceiver {
                 }
                 Ok(())
             }
-            _ => match self.job.store(self.way.requests(requests, peer, now_ns)?).await {
+            _ => match self.job.store(self.graph_input.requests(requests, peer, now_ns)?).await {
                 true => Ok(()),
                 false => Err(unavailable(NOT_STORED)),
             },

@@ -18,12 +18,12 @@ use config::kubernetes::with_credentials;
 use kubernetes::{LoggingContainer, PodLogs};
 use model::Labels;
 use position::{Line, Position};
-use reader::{News, Reader, WAITING_BYTES_MAX};
+use reader::{Reader, ReaderEvent, WAITING_BYTES_MAX};
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 /// Kind of the positions, and name in the status while there are no containers.
@@ -124,19 +124,19 @@ struct Follower<'a> {
     job: &'a Job,
     logs: HashMap<SourceId, Log>,
     last_source: SourceId,
-    readers: JoinSet<()>,
+    readers: task::Group,
     /// Lines are bounded by `room`, and a reader pauses after each failure.
-    sender: mpsc::UnboundedSender<(SourceId, News)>,
-    news: mpsc::UnboundedReceiver<(SourceId, News)>,
+    sender: mpsc::UnboundedSender<(SourceId, ReaderEvent)>,
+    events: mpsc::UnboundedReceiver<(SourceId, ReaderEvent)>,
     room: Arc<Semaphore>,
 }
 
 impl<'a> Follower<'a> {
     fn new(pods: Arc<PodLogs>, config: &'a LogSourceConfig, labels: &'a MessageLabels, job: &'a Job) -> Self {
-        let (sender, news) = mpsc::unbounded_channel();
+        let (sender, events) = mpsc::unbounded_channel();
         let room = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
-        let (logs, readers) = (HashMap::new(), JoinSet::new());
-        Self { pods, config, labels, job, logs, last_source: 0, readers, sender, news, room }
+        let (logs, readers) = (HashMap::new(), task::Group::new());
+        Self { pods, config, labels, job, logs, last_source: 0, readers, sender, events, room }
     }
 
     async fn run(mut self, stop: &mut Stop) {
@@ -159,7 +159,12 @@ impl<'a> Follower<'a> {
                 self.update(&mut BTreeMap::new(), Position::default());
             }
             self.store(stop.is_set()).await;
-            while self.readers.try_join_next().is_some() {}
+            while let Some(ended) = self.readers.try_join_next() {
+                // The position of a reader is lost with it, so the whole source starts again from the stored positions.
+                if let Some(panic) = ended.err().and_then(|error| error.try_into_panic().ok()) {
+                    std::panic::resume_unwind(panic);
+                }
+            }
         }
     }
 
@@ -208,14 +213,14 @@ impl<'a> Follower<'a> {
         let name = format!("{}/{}/{}", container.namespace, container.pod, container.name);
         self.job.note_start(&name);
         let (sender, container) = watch::channel(container);
-        let (pods, news, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
-        let reader = Reader { pods, source: self.last_source, container, position, news, room };
+        let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
+        let reader = Reader { pods, source: self.last_source, container, position, events, room };
         let log = Log {
             id,
             name,
             labels,
             container: Ok(sender),
-            reader: self.readers.spawn(reader.run()),
+            reader: self.readers.spawn_job("pod_log_reader", reader.run()),
             count: 0,
             position,
             before: VecDeque::new(),
@@ -232,23 +237,23 @@ impl<'a> Follower<'a> {
         let (mut delivery, mut shares) = (Delivery::default(), Vec::new());
         let pause = {
             let mut pipeline = job.pipeline.lock();
-            while let Ok((source, news)) = self.news.try_recv() {
+            while let Ok((source, events)) = self.events.try_recv() {
                 let Some(log) = self.logs.get_mut(&source) else { continue };
-                match news {
-                    News::Lines(lines, share) => {
+                match events {
+                    ReaderEvent::Lines(lines, share) => {
                         let bytes = lines.iter().map(|line| line.text.len() as u64).sum();
                         job.note_lines(&log.name, lines.len() as u64, bytes, now_ns, None);
                         log.process(source, lines, &mut pipeline, &mut delivery.entries);
                         log.has_failed = false;
                         shares.push(share);
                     }
-                    News::Failure(error) => {
+                    ReaderEvent::Failure(error) => {
                         job.note_error(&log.name, &error.to_string());
                         if !std::mem::replace(&mut log.has_failed, true) {
                             tracing::warn!(container = %log.name, %error, "cannot read a log; trying again");
                         }
                     }
-                    News::End => log.has_ended = true,
+                    ReaderEvent::End => log.has_ended = true,
                 }
             }
             // Positions may not outlive the agent here, so nothing is left for the next start.

@@ -10,7 +10,6 @@ use model::select::BoxFuture;
 use probe::Prober;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::task::JoinSet;
 
 /// Longest time over which the first probes are spread.
 const SPREAD_MAX: Duration = Duration::from_secs(10);
@@ -94,18 +93,23 @@ pub async fn run(config: ProbesConfig, prober: Arc<Prober>, output: SampleOutput
     let timeout = config.timeout.duration().min(interval);
     // The settings were checked.
     let targets = targets(&config).unwrap_or_default();
-    let (mut tasks, count) = (JoinSet::new(), targets.len() as f64);
+    let (mut tasks, count) = (task::Group::new(), targets.len() as f64);
     for (at, target) in targets.into_iter().enumerate() {
-        let (prober, output) = (prober.clone(), output.clone());
-        tasks.spawn(async move {
-            tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
-            let mut writer =
-                SeriesWriter::new(output, &format!("{} {}", target.module, masked::urls(&target.address)));
-            loop {
-                let start = Instant::now();
-                let (samples, failure) = measure(&prober, &target, timeout).await;
-                writer.write(vec![SampleGroup { labels: target.labels.clone(), samples }], failure).await;
-                tokio::time::sleep(interval.saturating_sub(start.elapsed())).await;
+        let (prober, output, target) = (prober.clone(), output.clone(), Arc::new(target));
+        tasks.spawn_restarting("probe_target", move || {
+            let (prober, output, target) = (prober.clone(), output.clone(), target.clone());
+            async move {
+                tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
+                let mut writer = SeriesWriter::new(
+                    output,
+                    &format!("{} {}", target.module, masked::urls(&target.address)),
+                );
+                loop {
+                    let start = Instant::now();
+                    let (samples, failure) = measure(&prober, &target, timeout).await;
+                    writer.write(vec![SampleGroup { labels: target.labels.clone(), samples }], failure).await;
+                    tokio::time::sleep(interval.saturating_sub(start.elapsed())).await;
+                }
             }
         });
     }

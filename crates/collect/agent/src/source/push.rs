@@ -92,7 +92,9 @@ pub fn endpoints<R: Receiver>(tables: &[Paths]) -> Router<Arc<R>> {
 pub async fn run_to_end(
     received: impl Future<Output = Result<PushOutcome, PushError>> + Send + 'static,
 ) -> Result<PushOutcome, PushError> {
-    tokio::spawn(received).await.unwrap_or_else(|_| Err(unavailable("the agent cannot take this now")))
+    task::spawn_job("agent_push", received)
+        .await
+        .unwrap_or_else(|_| Err(unavailable("the agent cannot take this now")))
 }
 
 async fn receive<R: Receiver>(

@@ -1,6 +1,6 @@
 //! Samples of metrics on their way to the outbox, as requests of remote write.
 
-use crate::graph::{SERIES_MAX, SeriesRow, Way, compressed};
+use crate::graph::{GraphInput, SERIES_MAX, SeriesRow, compressed};
 use crate::outbox::{Intake, Protocol, SignalRequest};
 use base::{Error, Result};
 use wire::series::{METRIC_NAME, Series};
@@ -22,13 +22,13 @@ pub struct Sample {
 /// [`base::ErrorKind::Unavailable`] when the outbox has ended.
 pub async fn store_series<'s>(
     intake: &Intake,
-    way: &'s Way,
+    graph_input: &'s GraphInput,
     mut series: Vec<Series<'s>>,
     ts_ms: i64,
 ) -> Result<()> {
-    way.add_external_labels(&mut series);
+    graph_input.add_external_labels(&mut series);
     let rows = || series.iter().map(SeriesRow::new).collect();
-    let delivery = way.series(|| encode(&series), rows, ts_ms.saturating_mul(1_000_000))?;
+    let delivery = graph_input.series(|| encode(&series), rows, ts_ms.saturating_mul(1_000_000))?;
     match intake.submit(delivery).await {
         true => Ok(()),
         false => Err(Error::unavailable("the agent is ending")),

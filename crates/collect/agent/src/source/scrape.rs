@@ -1,7 +1,7 @@
 //! Scrapes the metrics of other programs, as Prometheus does, and passes them to the outbox.
 
 use super::samples::encode;
-use crate::graph::{Way, rows_of_batch};
+use crate::graph::{GraphInput, rows_of_batch};
 use crate::outbox::Intake;
 use base::{Clock, Error, Result};
 use model::sample::Sample;
@@ -19,7 +19,7 @@ const TYPES_MAX: usize = 100_000;
 #[derive(Debug)]
 pub struct ScrapedSamples {
     intake: Intake,
-    way: Way,
+    graph_input: GraphInput,
     clock: Clock,
     /// Types by the names of metrics.
     types: RwLock<HashMap<String, MetricType>>,
@@ -27,8 +27,8 @@ pub struct ScrapedSamples {
 
 impl ScrapedSamples {
     /// Passes samples to `intake` by this way.
-    pub fn new(intake: Intake, way: Way, clock: Clock) -> Self {
-        Self { intake, way, clock, types: RwLock::default() }
+    pub fn new(intake: Intake, graph_input: GraphInput, clock: Clock) -> Self {
+        Self { intake, graph_input, clock, types: RwLock::default() }
     }
 
     fn type_of(&self, name: &str) -> MetricType {
@@ -64,11 +64,12 @@ impl Receiver for ScrapedSamples {
                         series
                     })
                     .collect();
-                self.way.add_external_labels(&mut series);
+                self.graph_input.add_external_labels(&mut series);
                 encode(&series)
             };
-            let rows = || self.way.with_external_labels(rows_of_batch(&batch, |name| self.type_of(name)));
-            let delivery = self.way.series(requests, rows, self.clock.now_ns())?;
+            let rows =
+                || self.graph_input.with_external_labels(rows_of_batch(&batch, |name| self.type_of(name)));
+            let delivery = self.graph_input.series(requests, rows, self.clock.now_ns())?;
             match self.intake.submit(delivery).await {
                 true => Ok(()),
                 false => Err(Error::unavailable("the agent is ending")),

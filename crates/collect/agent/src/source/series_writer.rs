@@ -1,7 +1,7 @@
 //! Samples that the agent measures again and again: passes them to the outbox, and marks the end of series that are gone.
 
 use super::samples::{self, Sample};
-use crate::graph::Way;
+use crate::graph::GraphInput;
 use crate::outbox::Intake;
 use crate::status::SourceRegistry;
 use base::unit::MS_NS;
@@ -67,7 +67,7 @@ pub struct SampleOutput {
     /// Name of the source in the status.
     pub name: String,
     pub intake: Intake,
-    pub way: Way,
+    pub graph_input: GraphInput,
     pub sources: SourceRegistry,
     pub clock: Clock,
 }
@@ -100,12 +100,12 @@ impl SeriesWriter {
     }
 
     async fn store(&self, groups: Vec<&SampleGroup>, ts_ms: i64) -> Result<()> {
-        let SampleOutput { intake, way, .. } = &self.output;
+        let SampleOutput { intake, graph_input, .. } = &self.output;
         let mut part = Vec::new();
         for (at, group) in groups.iter().enumerate() {
             part.extend(group.samples.0.iter().map(|sample| samples::series(sample, &group.labels, ts_ms)));
             if part.len() >= PART_SERIES || at + 1 == groups.len() {
-                samples::store_series(intake, way, std::mem::take(&mut part), ts_ms).await?;
+                samples::store_series(intake, graph_input, std::mem::take(&mut part), ts_ms).await?;
             }
         }
         Ok(())

@@ -103,7 +103,7 @@ impl Receiver {
         let mut listener = TcpListener::bind(&self.config.listen_address).await?;
         self.job.note_start(&self.config.listen_address);
         let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let mut connections = tokio::task::JoinSet::new();
+        let mut connections = task::Group::new();
         loop {
             let (stream, peer) = tokio::select! {
                 // Waits out errors: the other connections go on when a process has too many files open.
@@ -113,7 +113,7 @@ impl Receiver {
             };
             let Ok(permit) = room.clone().acquire_owned().await else { break };
             let (receiver, tls, stop) = (self.clone(), tls.clone(), stop.clone());
-            connections.spawn(async move {
+            connections.spawn_job("syslog_connection", async move {
                 let read = match tls {
                     Some(tls) => match tls.accept(stream).await {
                         Ok(stream) => receiver.read_connection(stream, peer, stop).await,

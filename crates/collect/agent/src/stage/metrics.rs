@@ -108,7 +108,7 @@ impl CustomMetrics {
             // Writing to a string cannot fail.
             let _ = writeln!(out, "# HELP {name} {}\n# TYPE {name} {kind}", metric.help.replace('\n', " "));
             let mut series: Vec<_> = metric.series.iter().collect();
-            series.sort_by(|a, b| a.0.cmp(b.0));
+            series.sort_unstable_by(|a, b| a.0.cmp(b.0));
             for (labels, series) in series {
                 render_series(out, name, metric, labels, series);
             }
@@ -139,7 +139,7 @@ pub struct Metrics {
     custom: CustomMetrics,
 }
 
-/// Way in which lines change a metric.
+/// GraphInput in which lines change a metric.
 struct Rule {
     metric: String,
     source: String,
@@ -183,7 +183,7 @@ impl Rule {
         }
         let metric = format!("{}{name}", config.prefix);
         let mut buckets = config.config.buckets.clone();
-        buckets.sort_by(f64::total_cmp);
+        buckets.sort_unstable_by(f64::total_cmp);
         if kind == Kind::Histogram && buckets.is_empty() {
             buckets = base::metrics::SECONDS_BUCKETS.to_vec();
         }

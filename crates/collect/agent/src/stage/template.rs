@@ -50,7 +50,7 @@ impl LineTemplate {
     ///
     /// # Errors
     /// The text of Go.
-    pub fn run(&mut self, entry: &Entry, value: Option<&str>) -> std::result::Result<String, String> {
+    pub fn run(&mut self, entry: &Entry, value: Option<&str>) -> Result<String> {
         let mut fields: Vec<(String, Value<'_>)> =
             entry.extracted.texts().map(|(name, text)| (name.to_owned(), Value::Text(text))).collect();
         fields.retain(|(name, _)| name != "Entry" && name != "Value");
@@ -64,7 +64,9 @@ impl LineTemplate {
             host: None,
         };
         let mut out = String::new();
-        self.template.execute(Value::map(fields), context, &mut out)?;
+        self.template
+            .execute(Value::map(fields), context, &mut out)
+            .map_err(|error| Error::invalid(error.to_string()))?;
         Ok(out)
     }
 }

@@ -28,7 +28,7 @@ pub fn assign(
     mut members: Vec<(String, Vec<String>)>,
     sizes: &Sizes,
 ) -> Vec<(String, Assignment)> {
-    members.sort();
+    members.sort_unstable();
     let mut shares = vec![Assignment::new(); members.len()];
     for (topic, size) in sizes {
         let readers: Vec<usize> = (0..members.len()).filter(|at| members[*at].1.contains(topic)).collect();

@@ -49,7 +49,7 @@ fn list(directory: &Path) -> VecDeque<(PathBuf, u64)> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let mut files: Vec<_> =
         entries.filter_map(|entry| Some((entry.path(), entry.metadata().ok()?))).collect();
-    files.sort_by_key(|(_, facts)| facts.modified().ok());
+    files.sort_unstable_by_key(|(_, facts)| facts.modified().ok());
     files.into_iter().map(|(path, facts)| (path, facts.len())).collect()
 }
 

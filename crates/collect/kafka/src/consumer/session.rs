@@ -46,7 +46,7 @@ pub struct Session<'c> {
     partitions: BTreeMap<PartitionId, Partition>,
     ending: watch::Sender<bool>,
     /// Notified when a leader may have changed.
-    doubt: Notify,
+    leader_change: Notify,
     turns: Semaphore,
 }
 
@@ -102,7 +102,7 @@ impl<'c> Session<'c> {
             sizes,
             partitions,
             ending: watch::Sender::new(false),
-            doubt: Notify::new(),
+            leader_change: Notify::new(),
             turns: Semaphore::new(PARTITIONS_AT_ONCE),
         };
         // Positions of this session count only beside a commit of it.
@@ -237,13 +237,13 @@ impl<'c> Session<'c> {
             sleep(LAYOUT_PAUSE).await;
             let interval =
                 if self.consumer.topics.has_patterns() { PATTERN_INTERVAL } else { LAYOUT_INTERVAL };
-            _ = timeout(interval, self.doubt.notified()).await;
+            _ = timeout(interval, self.leader_change.notified()).await;
         }
         let (layout, sizes) = match look_up(self.consumer, &self.sizes).await {
             Ok(found) => found,
             Err(error) => {
                 self.note(Failure::Broker, &error);
-                self.doubt.notify_one();
+                self.leader_change.notify_one();
                 return true;
             }
         };
@@ -263,7 +263,7 @@ impl<'c> Session<'c> {
             if leader.is_none() {
                 leaderless += 1;
                 self.note(Failure::Broker, &format_args!("{id} has no leader; the others are read"));
-                self.doubt.notify_one();
+                self.leader_change.notify_one();
             }
             partition.state.lock().leader = leader;
         }
@@ -296,7 +296,7 @@ impl<'c> Session<'c> {
             drop(claims);
             if let Err(error) = &result {
                 self.note(Failure::Broker, error);
-                self.doubt.notify_one();
+                self.leader_change.notify_one();
             }
             match result {
                 Ok(true) => pauses.reset(),
@@ -352,7 +352,7 @@ impl<'c> Session<'c> {
             // One partition that fails does not slow down the others.
             Some(error) if is_stored => {
                 self.note(Failure::Broker, &error);
-                self.doubt.notify_one();
+                self.leader_change.notify_one();
                 Ok(true)
             }
             Some(error) => Err(error),
@@ -372,7 +372,7 @@ impl<'c> Session<'c> {
                     Ok(offset) => partition.state.lock().offset = Some(offset),
                     Err(error) => {
                         self.note(Failure::Broker, &error);
-                        self.doubt.notify_one();
+                        self.leader_change.notify_one();
                     }
                 }
             }

@@ -118,7 +118,7 @@ impl Request for SyncGroup<'_> {
             return Ok((code, Vec::new()));
         }
         let mut assignment = Reader(bytes).skip(2)?.partitions(|_| Ok(()))?;
-        assignment.sort();
+        assignment.sort_unstable();
         Ok((code, assignment))
     }
 }

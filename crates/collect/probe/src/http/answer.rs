@@ -1,7 +1,7 @@
 //! The last answer of a probe by HTTP: its metrics, and whether it is a success.
 
 use super::PHASES;
-use crate::{Outcome, Report, failed, regex, regexes};
+use crate::{Report, failed, regex, regexes};
 use agent_config::{HeaderMatchConfig, HttpProbeConfig};
 use base::{Error, Result};
 use flate2::read::{DeflateDecoder, MultiGzDecoder};
@@ -85,7 +85,7 @@ impl AnswerConditions {
     }
 
     /// Reads the answer to its end, and judges it.
-    pub async fn check(&self, response: Response<Incoming>, report: &mut Report) -> Outcome {
+    pub async fn check(&self, response: Response<Incoming>, report: &mut Report) -> Result<()> {
         let (head, body) = response.into_parts();
         let (version, number) = match head.version {
             Version::HTTP_2 => ("HTTP/2.0", 2.0),
@@ -106,21 +106,22 @@ impl AnswerConditions {
         report.set("probe_http_uncompressed_body_length", &[], length as f64);
         let is_listed = self.statuses.contains(&head.status.as_u16());
         if !(is_listed || (self.statuses.is_empty() && head.status.is_success())) {
-            return Err(format!("the status is {}", head.status));
+            return Err(Error::unavailable(format!("the status is {}", head.status)));
         }
         let body = body?;
         let matched = self.check_headers(&head.headers).and_then(|()| self.check_body(&body));
         report.set("probe_failed_due_to_regex", &[], f64::from(matched.is_err()));
         if !self.versions.is_empty() && !self.versions.iter().any(|valid| valid == version) {
-            return Err(format!("{version} is not among valid_http_versions"));
+            return Err(Error::unavailable(format!("{version} is not among valid_http_versions")));
         }
         matched
     }
 
     /// The body, if it is needed. `length` counts its bytes.
-    async fn read(&self, mut body: Incoming, length: &mut u64) -> Outcome<Vec<u8>> {
+    async fn read(&self, mut body: Incoming, length: &mut u64) -> Result<Vec<u8>> {
         let (mut kept, max) = (Vec::new(), self.body_bytes_max);
-        let too_long = || format!("the body is longer than {max} bytes; raise body_size_limit");
+        let too_long =
+            || Error::unavailable(format!("the body is longer than {max} bytes; raise body_size_limit"));
         while let Some(frame) = body.frame().await {
             let Ok(bytes) = frame.map_err(failed("cannot read the body"))?.into_data() else { continue };
             *length += bytes.len() as u64;
@@ -142,27 +143,27 @@ impl AnswerConditions {
         if plain.len() as u64 > max { Err(too_long()) } else { Ok(plain) }
     }
 
-    fn check_headers(&self, headers: &HeaderMap) -> Outcome {
+    fn check_headers(&self, headers: &HeaderMap) -> Result<()> {
         for (HeaderMatchConfig { header, allow_missing, .. }, regex, must_match) in &self.headers {
             let values: Vec<_> = headers.get_all(header.as_str()).iter().collect();
             let matches = values.iter().any(|value| regex.is_match(value.as_bytes()));
             if values.is_empty() && !allow_missing {
-                return Err(format!("the header {header} is missing"));
+                return Err(Error::unavailable(format!("the header {header} is missing")));
             }
             if !values.is_empty() && matches != *must_match {
                 let verb = if matches { "matches" } else { "does not match" };
-                return Err(format!("the header {header} {verb} {:?}", regex.text()));
+                return Err(Error::unavailable(format!("the header {header} {verb} {:?}", regex.text())));
             }
         }
         Ok(())
     }
 
-    fn check_body(&self, body: &[u8]) -> Outcome {
+    fn check_body(&self, body: &[u8]) -> Result<()> {
         if let Some(regex) = self.forbidden_texts.iter().find(|regex| regex.is_match(body)) {
-            return Err(format!("the body matches {:?}", regex.text()));
+            return Err(Error::unavailable(format!("the body matches {:?}", regex.text())));
         }
         match self.required_texts.iter().find(|regex| !regex.is_match(body)) {
-            Some(regex) => Err(format!("the body does not match {:?}", regex.text())),
+            Some(regex) => Err(Error::unavailable(format!("the body does not match {:?}", regex.text()))),
             None => Ok(()),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{Hop, HttpProbe, PHASES};
 use crate::address::Stream;
-use crate::{Outcome, Report, failed};
+use crate::{Report, failed};
 use base::{Error, Result};
 use bytes::Bytes;
 use config::client::{ClientOptions, ProxyHeaders};
@@ -13,28 +13,27 @@ use hyper::{Request, Response, header};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use reqwest::Url;
-use tokio::task::JoinSet;
 
 /// Keeps a connection working until it is dropped.
-pub type Connection = JoinSet<()>;
+pub type Connection = task::Group;
 
 /// Sends the only request of `stream`, and waits for the head of the answer.
 pub async fn exchange(
     stream: Stream,
     has_http2: bool,
     request: Request<Full<Bytes>>,
-) -> Outcome<(Response<Incoming>, Connection)> {
+) -> Result<(Response<Incoming>, Connection)> {
     let (stream, mut connection) = (TokioIo::new(stream), Connection::new());
     // Errors of the connection reach the request, too.
     let response = if has_http2 {
         let (mut sender, work) =
             http2::handshake(TokioExecutor::new(), stream).await.map_err(failed("HTTP/2"))?;
-        connection.spawn(async { drop(work.await) });
+        connection.spawn_job("probe_connection", async { drop(work.await) });
         sender.send_request(request).await
     } else {
         let handshake = http1::Builder::new().title_case_headers(true).handshake(stream).await;
         let (mut sender, work) = handshake.map_err(failed("HTTP"))?;
-        connection.spawn(async { drop(work.with_upgrades().await) });
+        connection.spawn_job("probe_connection", async { drop(work.with_upgrades().await) });
         sender.send_request(request).await
     };
     Ok((response.map_err(failed("no answer"))?, connection))
@@ -65,7 +64,7 @@ impl Proxies {
     }
 
     /// Has the proxy at `stream` connect to `HOST:PORT`.
-    async fn tunnel(&self, stream: Stream, proxy: &Intercept, target: String) -> Outcome<Stream> {
+    async fn tunnel(&self, stream: Stream, proxy: &Intercept, target: String) -> Result<Stream> {
         let mut request = Request::connect(&target).header(header::HOST, &target);
         if let Some(credentials) = proxy.basic_auth() {
             request = request.header(header::PROXY_AUTHORIZATION, credentials);
@@ -76,7 +75,7 @@ impl Proxies {
         let request = request.body(Full::default()).map_err(failed("invalid request"))?;
         let (response, _connection) = exchange(stream, false, request).await?;
         if !response.status().is_success() {
-            return Err(format!("the proxy answers {}", response.status()));
+            return Err(Error::unavailable(format!("the proxy answers {}", response.status())));
         }
         Ok(Box::new(TokioIo::new(hyper::upgrade::on(response).await.map_err(failed("proxy"))?)))
     }
@@ -89,12 +88,12 @@ impl HttpProbe {
         hop: &Hop,
         proxy: Option<&Intercept>,
         report: &mut Report,
-    ) -> Outcome<Stream> {
+    ) -> Result<Stream> {
         let (host, port) =
             (hop.url.host_str().unwrap_or_default(), hop.url.port_or_known_default().unwrap_or(80));
         let (peer, peer_port, known) = match proxy.map(Intercept::uri) {
             Some(uri) if uri.scheme_str() != Some("http") => {
-                return Err("the proxy must begin with http://".to_owned());
+                return Err(Error::unavailable("the proxy must begin with http://"));
             }
             Some(uri) => (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(80), None),
             None => (host, port, hop.address),

@@ -80,10 +80,10 @@ fn names_own_token(value: &Value) -> bool {
 /// Data of the holders that monitors name.
 pub struct References {
     /// With the time at which they were read.
-    data: BTreeMap<Holder, (Result<Value, String>, Instant)>,
+    data: BTreeMap<Holder, (Result<Value>, Instant)>,
     age_max: Duration,
     /// Token for monitors, with the time at which it was made.
-    token: Option<(Result<String, String>, Instant)>,
+    token: Option<(Result<String>, Instant)>,
 }
 
 impl References {
@@ -106,14 +106,16 @@ impl References {
         let token = api.token(namespace, name, TOKEN_LIFETIME).await;
         let is_passing = token.as_ref().is_err_and(|error| error.kind() != ErrorKind::Invalid);
         if !is_passing || self.token.is_none() {
-            let failed = |error| format!("cannot get a token of the service account {account}: {error}");
+            let failed = |error| {
+                Error::invalid(format!("cannot get a token of the service account {account}: {error}"))
+            };
             self.token = Some((token.map_err(failed), Instant::now()));
         }
     }
 
     /// The token for monitors; `None` without an account for them.
     pub fn token(&self) -> Option<Result<String>> {
-        Some(self.token.as_ref()?.0.clone().map_err(Error::invalid))
+        Some(self.token.as_ref()?.0.as_ref().cloned().map_err(|error| Error::invalid(error.to_string())))
     }
 
     /// Reads what `monitors` name, unless it is known and fresh. While the API server fails, known values stay.
@@ -124,7 +126,7 @@ impl References {
         }
         self.data.retain(|holder, _| holders.contains(holder));
         let is_fresh =
-            |(data, time): &(Result<Value, String>, Instant)| data.is_ok() && time.elapsed() < self.age_max;
+            |(data, time): &(Result<Value>, Instant)| data.is_ok() && time.elapsed() < self.age_max;
         holders.retain(|holder| !self.data.get(holder).is_some_and(is_fresh));
         let reads =
             futures_util::stream::iter(holders).map(|holder| async move { (holder.read(api).await, holder) });
@@ -132,7 +134,7 @@ impl References {
         while let Some((data, holder)) = reads.next().await {
             let is_passing = data.as_ref().is_err_and(|error| error.kind() != ErrorKind::Invalid);
             if !is_passing || !self.data.contains_key(&holder) {
-                self.data.insert(holder, (data.map_err(|error| error.to_string()), Instant::now()));
+                self.data.insert(holder, (data, Instant::now()));
             }
         }
     }
@@ -148,7 +150,7 @@ impl References {
             |why: &str| Error::invalid(format!("cannot read {key:?} of the {kind} {:?}: {why}", holder.name));
         let text = match self.data.get(&holder) {
             Some((Ok(data), _)) => data[key].as_str().ok_or_else(|| invalid("it has no such key")),
-            Some((Err(error), _)) => Err(invalid(error)),
+            Some((Err(error), _)) => Err(invalid(&error.to_string())),
             None => Err(invalid("it was not asked for")),
         };
         Some(text.and_then(|text| match holder.is_secret {

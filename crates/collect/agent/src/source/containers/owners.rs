@@ -1,7 +1,7 @@
 //! Names of the pods and containers behind cgroups.
 
 use super::hierarchy::{Cgroup, CgroupKind};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::source::kernel::{NamePattern, text};
 use crate::source::series_writer::Pairs;
 use agent_config::ContainerMetricsConfig;
@@ -66,7 +66,7 @@ pub fn watch_pods(config: &ContainerMetricsConfig) -> Result<Option<ObjectWatche
         kubeconfig_file: config.kubeconfig_file.clone(),
         ..with_credentials(config.client_options())
     })?;
-    let field_selector = format!("spec.nodeName={}", machine_name());
+    let field_selector = format!("spec.nodeName={}", hostname());
     let query = ObjectQuery { field_selector, ..ObjectQuery::new("v1", "pods") };
     Ok(Some(ObjectWatcher::start(&api, &query, |object| Some(Pod::new(&object)))))
 }

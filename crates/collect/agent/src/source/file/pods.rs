@@ -2,7 +2,7 @@
 
 use super::folders::NamedFolder;
 use super::targets::PATH;
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use agent_config::KubernetesLogsConfig;
 use base::Result;
 use config::discovery::{DiscoveryOptions, KubernetesDiscoveryConfig, KubernetesSelectorConfig};
@@ -107,7 +107,7 @@ fn labels_of(
     let mut labels = LabelsBuilder::default();
     for (name, value) in [
         ("pod_controller_name", controller_of(pod)),
-        ("pod_node_name", &machine_name()),
+        ("pod_node_name", &hostname()),
         ("namespace", namespace),
         ("pod_name", pod),
         ("pod_uid", uid),

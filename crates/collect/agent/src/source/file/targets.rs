@@ -167,7 +167,7 @@ impl Targets {
         listed.retain(|path, _| paths.contains(path));
         for path in paths {
             let (groups, failure) = listed.entry(path.clone()).or_default();
-            match read_groups(&path) {
+            match read_groups(&path).map_err(|error| error.to_string()) {
                 Ok(read) => (*groups, *failure) = (read, String::new()),
                 Err(error) if *failure != error => {
                     tracing::warn!(file = %path.display(), %error, "a list of sources cannot be read; those that it had before stay");
@@ -232,13 +232,14 @@ fn set_usual_labels(labels: &mut LabelsBuilder) {
 }
 
 /// The groups in the file at `path`, in YAML or JSON.
-fn read_groups(path: &Path) -> std::result::Result<Vec<StaticLogsConfig>, String> {
-    let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
+fn read_groups(path: &Path) -> Result<Vec<StaticLogsConfig>> {
+    let text = fs::read_to_string(path).map_err(|error| Error::invalid(error.to_string()))?;
     if text.trim().is_empty() {
         return Ok(Vec::new());
     }
-    let groups = yaml::parse(&text).map_err(|error| error.to_string())?;
-    let mut groups: Vec<StaticLogsConfig> = yaml::read(groups).map_err(|error| error.to_string())?;
+    let groups = yaml::parse(&text).map_err(|error| Error::invalid(error.to_string()))?;
+    let mut groups: Vec<StaticLogsConfig> =
+        yaml::read(groups).map_err(|error| Error::invalid(error.to_string()))?;
     for group in &mut groups {
         group.labels.0.insert("__meta_filepath".to_owned(), path.to_string_lossy().into_owned());
     }
@@ -277,7 +278,7 @@ fn as_glob(pattern: &str) -> String {
 fn search(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<PathBuf> =
         fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    entries.sort();
+    entries.sort_unstable();
     for path in entries {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if found.len() >= FILES_MAX || name.starts_with('.') {

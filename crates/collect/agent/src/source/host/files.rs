@@ -58,7 +58,7 @@ fn ask_remote(path: PathBuf) -> Option<StatVfs> {
         return None;
     }
     let ((sender, answer), asked) = (mpsc::channel(), path.clone());
-    let thread = std::thread::Builder::new().spawn(move || {
+    let thread = task::spawn_job_thread("statvfs", move || {
         let stat = statvfs(&asked);
         ASKED.lock().remove(&asked);
         // Nobody waits for a late answer.

@@ -60,9 +60,10 @@ pub fn traffic(samples: &mut Samples, host: &Host) {
         if host.excluded_network_devices.matches(device) {
             continue;
         }
-        let columns = TRAFFIC.iter().flat_map(|(way, names)| names.iter().map(move |name| (way, name)));
-        for ((way, name), value) in columns.zip(numbers(rest)) {
-            samples.add(&format!("node_network_{way}_{name}_total"), &[("device", device)], value);
+        let columns =
+            TRAFFIC.iter().flat_map(|(direction, names)| names.iter().map(move |name| (direction, name)));
+        for ((direction, name), value) in columns.zip(numbers(rest)) {
+            samples.add(&format!("node_network_{direction}_{name}_total"), &[("device", device)], value);
         }
         let unhandled = number(host.paths.sys.join(format!("class/net/{device}/statistics/rx_nohandler")));
         samples.add_some("node_network_receive_nohandler_total", &[("device", device)], unhandled);

@@ -1,7 +1,7 @@
 //! Facts about the kernel, the operating system and the process of the agent.
 
 use super::{Host, Samples};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::source::kernel::{TICKS_PER_SECOND, field, number, text};
 use rustix::process::{Resource, getrlimit};
 
@@ -13,7 +13,7 @@ pub fn kernel(samples: &mut Samples, host: &Host) {
     let text = |text: &std::ffi::CStr| text.to_string_lossy().into_owned();
     let (system, release, version) = (text(uname.sysname()), text(uname.release()), text(uname.version()));
     // A container has a name of its own.
-    let name = if host.paths.is_mounted() { machine_name() } else { text(uname.nodename()) };
+    let name = if host.paths.is_mounted() { hostname() } else { text(uname.nodename()) };
     let (machine, domain) = (text(uname.machine()), host.paths.proc_text("sys/kernel/domainname"));
     let labels = [
         ("sysname", system.as_str()),

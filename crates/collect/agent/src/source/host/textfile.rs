@@ -2,6 +2,7 @@
 
 use super::{Host, Samples};
 use crate::source::samples;
+use base::{Error, Result};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 use wire::WireError;
@@ -20,7 +21,7 @@ pub fn add_all(samples: &mut Samples, host: &Host) {
     let mut has_error = entries.is_err() && !folder.is_empty();
     let mut files: Vec<_> = entries.into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "prom"));
-    files.sort();
+    files.sort_unstable();
     for file in files {
         let name = file.to_string_lossy();
         match read(&file) {
@@ -38,15 +39,18 @@ pub fn add_all(samples: &mut Samples, host: &Host) {
 }
 
 /// The metrics of a file, and the Unix time of its last change.
-fn read(file: &Path) -> Result<(Samples, f64), String> {
-    let metadata = std::fs::metadata(file).map_err(|error| error.to_string())?;
+fn read(file: &Path) -> Result<(Samples, f64)> {
+    let metadata = std::fs::metadata(file).map_err(|error| Error::invalid(error.to_string()))?;
     if metadata.len() > FILE_BYTES_MAX {
-        return Err(format!("it has {} bytes, and may have {FILE_BYTES_MAX}", metadata.len()));
+        return Err(Error::invalid(format!(
+            "it has {} bytes, and may have {FILE_BYTES_MAX}",
+            metadata.len()
+        )));
     }
-    let text = std::fs::read(file).map_err(|error| error.to_string())?;
+    let text = std::fs::read(file).map_err(|error| Error::invalid(error.to_string()))?;
     let mut samples = Samples::default();
     let decoded = ExpositionFormat::Text.decode(&text, HistogramForm::Classic, &mut samples);
-    decoded.map_err(|error| error.to_string())?;
+    decoded.map_err(|error| Error::invalid(error.to_string()))?;
     let modified = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     Ok((samples, modified.unwrap_or_default().as_secs_f64()))
 }

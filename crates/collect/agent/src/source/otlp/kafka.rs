@@ -31,7 +31,7 @@ impl Handler for Records {
     async fn store(&self, delivery: &Delivery<'_>) -> Result<PushOutcome, PushError> {
         let (format, message) = match delivery.encoding {
             // Steps need logs in OTLP.
-            Encoding::Raw if self.receiver.way.has_route() => {
+            Encoding::Raw if self.receiver.graph_input.has_route() => {
                 (MessageFormat::OtlpProto, delivery.lines_as_otlp(&self.labels))
             }
             _ => delivery.message(&self.labels)?,

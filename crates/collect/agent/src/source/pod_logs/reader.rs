@@ -22,7 +22,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// A message of a reader.
 #[derive(Debug)]
-pub enum News {
+pub enum ReaderEvent {
     /// The next lines, with their share of [`WAITING_BYTES_MAX`].
     Lines(Vec<Line>, OwnedSemaphorePermit),
     /// The log cannot be read at present.
@@ -38,7 +38,7 @@ pub struct Reader {
     /// Closed when the container is gone.
     pub container: watch::Receiver<LoggingContainer>,
     pub position: Position,
-    pub news: mpsc::UnboundedSender<(SourceId, News)>,
+    pub events: mpsc::UnboundedSender<(SourceId, ReaderEvent)>,
     pub room: Arc<Semaphore>,
 }
 
@@ -50,7 +50,7 @@ impl Reader {
             let result = self.read(&container).await;
             let is_complete = result.is_ok() && !container.is_running;
             if let Err(error) = result {
-                self.tell(News::Failure(error));
+                self.tell(ReaderEvent::Failure(error));
             }
             let changed = match is_complete {
                 true => self.container.changed().await,
@@ -58,7 +58,7 @@ impl Reader {
             };
             // The name of a pod that is gone may already be that of another one.
             if changed.is_err() || self.container.has_changed().is_err() {
-                return self.tell(News::End);
+                return self.tell(ReaderEvent::End);
             }
         }
     }
@@ -111,13 +111,13 @@ impl Reader {
         lines.iter().for_each(|line| self.position.advance(line.ts_ns));
         let bytes: usize = lines.iter().map(|line| size_of::<crate::entry::Entry>() + line.text.len()).sum();
         if let Ok(share) = self.room.clone().acquire_many_owned(bytes.min(WAITING_BYTES_MAX) as u32).await {
-            self.tell(News::Lines(lines, share));
+            self.tell(ReaderEvent::Lines(lines, share));
         }
     }
 
-    fn tell(&self, news: News) {
+    fn tell(&self, events: ReaderEvent) {
         // Fails when the job has ended, which ends this reader, too.
-        let _ = self.news.send((self.source, news));
+        let _ = self.events.send((self.source, events));
     }
 }
 

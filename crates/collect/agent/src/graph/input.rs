@@ -12,16 +12,16 @@ use std::sync::Arc;
 use wire::WireError;
 use wire::series::Series;
 
-/// The way of a source that has no lines, or not only lines.
+/// The graph with the routes of one source that has no log lines, or not only log lines.
 #[derive(Clone, Debug, Default)]
-pub struct Way {
+pub struct GraphInput {
     graph: Arc<Graph>,
     /// `None`: all servers.
     routes: Option<PerSignal<Route>>,
 }
 
-impl Way {
-    /// The way to the clients and steps that `to` names; without it to all servers.
+impl GraphInput {
+    /// The routes to the clients and steps that `to` names; without it to all servers.
     ///
     /// # Errors
     /// The errors of [`Graph::route`].

@@ -1,7 +1,7 @@
-//! Name of the machine on which the agent runs.
+//! Name of the host on which the agent runs.
 
-/// Name of this machine.
-pub fn machine_name() -> String {
+/// Name of this host.
+pub fn hostname() -> String {
     let name = std::env::var("NODE_NAME")
         .or_else(|_| std::env::var("HOSTNAME"))
         .ok()
