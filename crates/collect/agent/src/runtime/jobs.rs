@@ -172,23 +172,7 @@ impl RunningJob {
             });
             tasks.push(starter.spawn_restarting("kafka_source", start)?);
         }
-        // These cannot start again: open connections would go on with the old stages, and the others have no position.
-        if let Some(push) = config.loki_push_api.clone() {
-            let source = push::lines::run(push, starter.labels()?, starter.job()?, starter.stop.clone());
-            tasks.push(task::spawn("push_source", source));
-        }
-        if let Some(command) = config.command.clone() {
-            tasks.push(task::spawn(
-                "command_source",
-                command::run(command, starter.job()?, starter.stop.clone()),
-            ));
-        }
-        if let Some(labels) = config.stdin.clone() {
-            tasks.push(task::spawn(
-                "stdin_source",
-                command::read_stdin(labels, starter.job()?, starter.stop.clone()),
-            ));
-        }
+        tasks.extend(starter.spawn_unrestartable()?);
         Ok(Self { settings, times, stop: stopping, tasks })
     }
 
@@ -245,6 +229,26 @@ impl SourceStarter {
         Ok(task::spawn_restarting(name, move || {
             first.take().unwrap_or_else(|| Box::pin(starter.clone().restart(start.clone())))
         }))
+    }
+
+    /// Runs the sources whose panic ends the process. Open connections of pushes would go on with the old stages, and commands and
+    /// standard input have no position at which they could begin again.
+    fn spawn_unrestartable(&self) -> Result<Vec<JoinHandle<()>>> {
+        let (config, mut tasks) = (&self.settings.config, Vec::new());
+        if let Some(push) = config.loki_push_api.clone() {
+            let source = push::lines::run(push, self.labels()?, self.job()?, self.stop.clone());
+            tasks.push(task::spawn("push_source", source));
+        }
+        if let Some(command) = config.command.clone() {
+            tasks.push(task::spawn("command_source", command::run(command, self.job()?, self.stop.clone())));
+        }
+        if let Some(labels) = config.stdin.clone() {
+            tasks.push(task::spawn(
+                "stdin_source",
+                command::read_stdin(labels, self.job()?, self.stop.clone()),
+            ));
+        }
+        Ok(tasks)
     }
 
     async fn restart(self: Arc<Self>, start: Arc<StartSource>) {

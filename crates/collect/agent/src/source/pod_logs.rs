@@ -237,9 +237,9 @@ impl<'a> Follower<'a> {
         let (mut delivery, mut shares) = (Delivery::default(), Vec::new());
         let pause = {
             let mut pipeline = job.pipeline.lock();
-            while let Ok((source, events)) = self.events.try_recv() {
+            while let Ok((source, event)) = self.events.try_recv() {
                 let Some(log) = self.logs.get_mut(&source) else { continue };
-                match events {
+                match event {
                     ReaderEvent::Lines(lines, share) => {
                         let bytes = lines.iter().map(|line| line.text.len() as u64).sum();
                         job.note_lines(&log.name, lines.len() as u64, bytes, now_ns, None);
