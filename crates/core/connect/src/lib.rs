@@ -1,11 +1,13 @@
 //! Connections: an HTTP client with the options of Prometheus, identities that prove to Amazon, Azure and Google who sends a
 //! request, and the encryption of connections in both directions. Changed certificates are used without a restart.
+//! [`dns`] looks up the records that the resolver of the operating system does not offer.
 
 mod amazon;
 mod azure;
 mod body;
 mod client;
 mod connector;
+pub mod dns;
 mod expiring;
 mod google;
 mod identity;
@@ -19,7 +21,7 @@ mod tls;
 
 pub use amazon::{AmazonIdentity, AmazonProfile, ProfileCredentials, service_url, with_token_service};
 pub use azure::{AzureCloud, AzureCredential, AzureIdentity};
-pub use body::read_body;
+pub use body::{read_body, read_json, read_json_bytes};
 pub use client::HttpClient;
 pub use connector::{client_builder, plain_client, whole_redirects};
 pub use expiring::{Expiring, parse_token};
@@ -28,7 +30,7 @@ pub use identity::{Identity, IdentityOptions};
 pub use oauth::TokenSource;
 pub use packets::receive_packets;
 pub use port::PortTls;
-pub use texts::{reason, secret};
+pub use texts::{json_text, reason, secret};
 pub use tls::client_config;
 
 /// Value of an environment variable; empty if it is not set.

@@ -1,11 +1,11 @@
 //! Joins and leaves the group of the agents in a cluster.
 
 use super::{Agent, RunningTask, State, stop_task};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::source::stop::Stop;
 use base::{Error, Result};
 use config::kubernetes::KubernetesGroupConfig;
-use discovery::{GroupView, Membership};
+use kubernetes::{GroupView, Membership};
 
 /// Name of the group in the status.
 const NAME: &str = "kubernetes_group";
@@ -16,7 +16,7 @@ pub fn membership(config: &KubernetesGroupConfig) -> Result<Option<Membership>> 
         return Ok(None);
     }
     Membership::check(config)?;
-    match Membership::new(config, &machine_name()) {
+    match Membership::new(config, &hostname()) {
         Err(error) if config.optional => {
             tracing::warn!(%error, "this agent is in no group, and scrapes all targets of its file");
             Ok(None)
@@ -51,7 +51,8 @@ impl Agent {
             });
         };
         let (stop, mut stopped) = Stop::new();
-        let task = tokio::spawn(membership.run(group, async move { stopped.wait().await }, report));
+        let stopped = Box::pin(async move { stopped.wait().await });
+        let task = task::spawn("agent_group", membership.run(group, stopped, Box::new(report)));
         state.membership = Some(RunningTask { config: config.clone(), stop, task });
     }
 }

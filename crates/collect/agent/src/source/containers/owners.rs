@@ -1,14 +1,14 @@
 //! Names of the pods and containers behind cgroups.
 
 use super::hierarchy::{Cgroup, CgroupKind};
-use crate::machine::machine_name;
+use crate::hostname::hostname;
 use crate::source::kernel::{NamePattern, text};
 use crate::source::series_writer::Pairs;
 use agent_config::ContainerMetricsConfig;
 use base::Result;
 use config::discovery::KubernetesDiscoveryConfig;
 use config::kubernetes::with_credentials;
-use discovery::{KubernetesApi, ObjectQuery, ObjectWatcher};
+use kubernetes::{KubernetesApi, ObjectQuery, ObjectWatcher};
 use model::LabelsBuilder;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
@@ -66,7 +66,7 @@ pub fn watch_pods(config: &ContainerMetricsConfig) -> Result<Option<ObjectWatche
         kubeconfig_file: config.kubeconfig_file.clone(),
         ..with_credentials(config.client_options())
     })?;
-    let field_selector = format!("spec.nodeName={}", machine_name());
+    let field_selector = format!("spec.nodeName={}", hostname());
     let query = ObjectQuery { field_selector, ..ObjectQuery::new("v1", "pods") };
     Ok(Some(ObjectWatcher::start(&api, &query, |object| Some(Pod::new(&object)))))
 }
