@@ -11,7 +11,7 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     if text.contains("geoip") {
         return;
     }
-    let Ok(config) = serde_saphyr::from_str::<AgentConfig>(text) else { return };
+    let Ok(config) = config::yaml::parse(text).and_then(AgentConfig::from_value) else { return };
     for source in config.scrape_configs {
         if let Ok(mut pipeline) = Pipeline::parse(&source.pipeline_stages, &StageContext::default()) {
             let line = r#"2026-01-02T03:04:05Z level=info n=7 {"a":[1,"x"]}"#;

@@ -19,5 +19,5 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
         }
     };
     let own = product::translate(Product::Trefoil, &translated);
-    let _ = config::yaml::read::<config::Config>(own.file);
+    let _ = config::Config::from_value(own.file);
 });

@@ -283,8 +283,7 @@ fn collects_anything(config: &AgentConfig) -> bool {
 pub fn parse(file: &Value) -> Result<AgentFile> {
     let Translation { file, effects } = translate_keys(file);
     effect::check(&effects)?;
-    let config = serde_path_to_error::deserialize(config::yaml::Reader(file));
-    let config = config.map_err(|error| anyhow::anyhow!("{error}"))?;
+    let config = AgentConfig::from_value(file).map_err(|error| anyhow::anyhow!(error.with_path()))?;
     Ok(AgentFile { config, effects, unset: BTreeSet::new() })
 }
 

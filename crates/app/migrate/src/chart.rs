@@ -316,7 +316,7 @@ impl TranslatedValues {
     fn add_configuration(&mut self, original: &Value, configuration: &Value) {
         let product = self.chart.product();
         let Translation { mut file, effects } = product::translate(product, configuration);
-        let schema = serde_json::to_value(Config::default()).unwrap_or_default();
+        let schema = Config::default_keys();
         for (path, effect) in effects {
             // Defaults of the chart have no place in the values.
             let Some(place) = self.place_of(original, &path) else { continue };

@@ -197,7 +197,7 @@ fn key_of_flag(name: &str) -> String {
     let key = store.unwrap_or(renamed).replace('-', "_");
     let limit = key.rsplit('.').next().unwrap_or(&key);
     let is_limit = Limits::SETTINGS.iter().any(|setting| setting.name == limit);
-    let has_key = || serde_json::to_value(Config::default()).is_ok_and(|schema| tree::has_key(&schema, &key));
+    let has_key = || tree::has_key(&Config::default_keys(), &key);
     if is_limit && !has_key() { format!("limits_config.{limit}") } else { key }
 }
 

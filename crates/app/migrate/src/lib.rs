@@ -47,7 +47,7 @@ pub use server::{LoadedConfig, Sources, load};
 
 use anyhow::{Context as _, Result, bail};
 use config::Config;
-use serde::Serialize;
+use config::yaml::ToTree;
 use serde_json::Value;
 use std::path::Path;
 
@@ -82,7 +82,7 @@ pub fn read_values(path: &Path, expand_env: bool) -> Option<Value> {
 ///
 /// # Errors
 /// The errors of [`to_yaml`].
-pub fn to_public_yaml(config: &impl Serialize) -> Result<String> {
+pub fn to_public_yaml(config: &dyn ToTree) -> Result<String> {
     Ok(base::masked::urls(&to_yaml(config)?))
 }
 
@@ -90,8 +90,8 @@ pub fn to_public_yaml(config: &impl Serialize) -> Result<String> {
 ///
 /// # Errors
 /// Values that YAML cannot hold.
-pub fn to_yaml(config: &impl Serialize) -> Result<String> {
-    Ok(serde_saphyr::to_string(config)?)
+pub fn to_yaml(config: &dyn ToTree) -> Result<String> {
+    Ok(config::yaml::write(config)?)
 }
 
 /// The settings that a file of Prometheus has, as YAML with its keys. Secrets are masked.
@@ -107,6 +107,6 @@ pub fn to_prometheus_yaml(config: &Config) -> Result<String> {
 /// # Errors
 /// The errors of [`to_yaml`].
 pub fn changes_to_yaml(config: &Config) -> Result<String> {
-    let defaults = serde_json::to_value(Config::default())?;
-    to_public_yaml(&tree::without_defaults(&serde_json::to_value(config)?, &defaults))
+    let defaults = Config::default_keys();
+    to_public_yaml(&tree::without_defaults(&config.to_value()?, &defaults))
 }

@@ -13,6 +13,7 @@ use crate::effect::{KeyEffect, ignored};
 use crate::storage::puts_bucket_into_host;
 use crate::tree;
 use crate::walk::{OWN_KEYS, Table, Translation, Walk};
+use config::yaml::ToTree;
 use config::{Config, Limits};
 use serde_json::{Map, Value};
 use std::fmt;
@@ -107,7 +108,7 @@ impl fmt::Display for Product {
 
 /// Translates `file`, which is written for `product`, into the keys of Trefoil.
 pub fn translate(product: Product, file: &Value) -> Translation {
-    let schema = serde_json::to_value(Config::default()).unwrap_or_default();
+    let schema = Config::default_keys();
     let (table, unknown) = (product.table(), product.unknown());
     let walk = Walk { table, schema: &schema, others: loki::OTHER_KEYS, unknown };
     let mut translation = match product {
@@ -126,7 +127,7 @@ pub fn translate(product: Product, file: &Value) -> Translation {
 
 /// Translates limits of a tenant in a runtime file. Tempo groups them, as in `ingestion: {rate_limit_bytes: 1}`.
 pub fn translate_limits(limits: &Value) -> Translation {
-    let schema = serde_json::to_value(Limits::default()).unwrap_or_default();
+    let schema = Limits::default().to_value().unwrap_or_default();
     let schema = Value::Object(Map::from_iter([("limits_config".to_owned(), schema)]));
     let table: Vec<_> =
         tempo::grouped_limits().chain([("", crate::effect::used_as("limits_config"))]).collect();

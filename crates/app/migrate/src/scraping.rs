@@ -5,8 +5,8 @@ use crate::effect::RefusedKey;
 use crate::{product, read_yaml, tree};
 use anyhow::{Result, bail};
 use config::scrape::{GlobalConfig, ScrapeConfig};
+use config::yaml::ToTree;
 use model::path_pattern::matching_files;
-use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -116,8 +116,8 @@ pub fn resolve_paths(value: &mut Value, directory: &Path) {
 pub fn prometheus_form(config: &config::Config) -> Result<Value> {
     /// Keys of `global` that clients look for.
     const ALWAYS: [&str; 3] = ["scrape_interval", "scrape_timeout", "external_labels"];
-    let mut global = serde_json::to_value(&config.global)?;
-    let defaults = serde_json::to_value(GlobalConfig::default())?;
+    let mut global = config.global.to_value()?;
+    let defaults = GlobalConfig::default().to_value()?;
     if let Value::Object(global) = &mut global {
         global.retain(|key, value| ALWAYS.contains(&key.as_str()) || defaults.get(key) != Some(value));
         let interval = serde_json::to_value(config.ruler.evaluation_interval)?;
@@ -136,10 +136,10 @@ pub fn prometheus_form(config: &config::Config) -> Result<Value> {
 }
 
 /// The settings of each entry that differ from their defaults.
-fn changes<T: Serialize + Default>(entries: &[T]) -> Result<Vec<Value>> {
-    let defaults = serde_json::to_value(T::default())?;
+fn changes<T: ToTree + Default>(entries: &[T]) -> Result<Vec<Value>> {
+    let defaults = T::default().to_value()?;
     let changes = entries.iter().map(|entry| {
-        let mut changes = tree::without_defaults(&serde_json::to_value(entry)?, &defaults);
+        let mut changes = tree::without_defaults(&entry.to_value()?, &defaults);
         tree::remove_empty(&mut changes);
         Ok(changes)
     });

@@ -57,10 +57,9 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     let translation = product::translate(Product::Trefoil, &file);
     effect::check(&translation.effects)?;
     warnings.extend(effect::warnings(&translation.effects));
-    let reader = config::yaml::Reader(translation.file);
-    let mut config: Config = serde_path_to_error::deserialize(reader).map_err(|error| {
+    let mut config = Config::from_value(translation.file).map_err(|error| {
         // The error begins with the path of the key and contains the value.
-        let error = error.to_string();
+        let error = error.with_path();
         let hint = variables::hint(&error, sources.expand_env);
         anyhow::anyhow!("invalid configuration: {error}{hint}")
     })?;

@@ -206,7 +206,7 @@ pub fn puts_bucket_into_host(endpoint: &str) -> bool {
 
 /// Reads a section. Keys that do not exist here are left out, as elsewhere in Loki's files.
 fn read<T: DeserializeOwned + Default + serde::Serialize>(path: &str, section: &Value) -> Result<T> {
-    let schema = serde_json::to_value(T::default())?;
+    let schema = config::yaml::Tree::of(&T::default())?.to_value();
     let walk = Walk { table: OWN_KEYS, schema: &schema, others: &[], unknown: ignored("unknown key") };
     config::yaml::read(walk.translate(section).file).with_context(|| format!("invalid {path}"))
 }

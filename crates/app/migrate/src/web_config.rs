@@ -43,7 +43,7 @@ const KEYS: &Table<'_> = &[
 pub fn apply(path: &str, file: &mut Value) -> Result<()> {
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read --{FLAG} {path}"))?;
     let settings = config::yaml::parse(&text).with_context(|| format!("--{FLAG} {path} is not valid"))?;
-    let schema = serde_json::to_value(Config::default())?;
+    let schema = Config::default_keys();
     let unknown = refused(
         "unknown key, without which the server might be less protected than the file says; correct or remove it",
     );

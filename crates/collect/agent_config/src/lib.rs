@@ -327,3 +327,19 @@ pub const ITEMS: &[(&str, &[Setting])] = &[
     ("receivers", OtlpReceiverConfig::SETTINGS),
     ("processors", ProcessorConfig::SETTINGS),
 ];
+
+impl AgentConfig {
+    /// Reads the keys that [`config::yaml::parse`] has given. It is not generic, so the code of all keys is compiled only here.
+    ///
+    /// # Errors
+    /// The errors of [`config::yaml::read`].
+    pub fn from_value(keys: serde_json::Value) -> Result<Self, config::yaml::Error> {
+        config::yaml::read(keys)
+    }
+}
+
+impl config::yaml::ToTree for AgentConfig {
+    fn to_tree(&self) -> base::Result<config::yaml::Tree> {
+        config::yaml::Tree::of(self)
+    }
+}

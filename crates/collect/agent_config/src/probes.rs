@@ -1,7 +1,7 @@
 //! Probes of other servers. Modules have the keys of blackbox exporter.
 
 use crate::{AgentConfig, SendTo, TextMap};
-use base::setting::{null_as_default, settings};
+use base::setting::settings;
 use base::unit::{ByteSize, MINUTE_NS, Period};
 use config::alerting::RelabelConfig;
 use config::client::{TlsClientConfig, client_settings};
@@ -63,19 +63,19 @@ settings! {
         /// Time for a probe. 0: that of the scrape.
         timeout: Period = Period(0),
         /// Settings of `http`.
-        #[serde(deserialize_with = "null_as_default")]
+        #[read_with(Option::unwrap_or_default)]
         http: HttpProbeConfig,
         /// Settings of `tcp`.
-        #[serde(deserialize_with = "null_as_default")]
+        #[read_with(Option::unwrap_or_default)]
         tcp: TcpProbeConfig,
         /// Settings of `dns`.
-        #[serde(deserialize_with = "null_as_default")]
+        #[read_with(Option::unwrap_or_default)]
         dns: DnsProbeConfig,
         /// Settings of `icmp`.
-        #[serde(deserialize_with = "null_as_default")]
+        #[read_with(Option::unwrap_or_default)]
         icmp: IcmpProbeConfig,
         /// Settings of `grpc`.
-        #[serde(deserialize_with = "null_as_default")]
+        #[read_with(Option::unwrap_or_default)]
         grpc: GrpcProbeConfig,
     }
 }

@@ -1,6 +1,9 @@
 //! The macro that declares a section of the configuration, and the description that the reference page is made
 //! from.
 
+use serde::de::{DeserializeSeed, Deserializer, Visitor};
+use std::fmt;
+
 /// Description of one key.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
@@ -27,19 +30,36 @@ pub struct Section {
 ///
 /// Gives `Default`, serde in both directions (a missing key takes its default, an unknown key is an error),
 /// `SETTINGS`, the descriptions of all keys, and `changed_keys`.
+///
+/// After its comment a field may have `#[serde(skip)]` or `#[serde(serialize_with = "…")]`, and then `#[read_with(function)]`: the
+/// value is read as the argument of that function, which gives the field.
 #[macro_export]
 macro_rules! settings {
     (
         $(#[$meta:meta])*
         pub struct $name:ident {
-            $( $(#[doc = $doc:literal])+ $(#[serde($serde:meta)])* $field:ident : $type:ty $(= $default:expr)? ),* $(,)?
+            $( $(#[doc = $doc:literal])+ $(#[serde($($serde:tt)*)])? $(#[read_with($convert:path)])? $field:ident : $type:ty $(= $default:expr)? ),* $(,)?
         }
     ) => {
         $(#[$meta])*
-        #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
-        #[serde(default, deny_unknown_fields)]
+        #[derive(Debug, serde::Serialize)]
         pub struct $name {
-            $( $(#[doc = $doc])+ $(#[serde($serde)])* pub $field: $type, )*
+            $( $(#[doc = $doc])+ $(#[serde($($serde)*)])? pub $field: $type, )*
+        }
+
+        $crate::setting::deserialize_fields!($name { $( $field [$($($serde)*)?] [$($convert)?], )* });
+
+        // Derived methods are inline, and would be compiled again in every crate that uses them.
+        impl Clone for $name {
+            fn clone(&self) -> Self {
+                Self { $( $field: Clone::clone(&self.$field), )* }
+            }
+        }
+
+        impl PartialEq for $name {
+            fn eq(&self, other: &Self) -> bool {
+                $( self.$field == other.$field )&&*
+            }
         }
 
         impl Default for $name {
@@ -59,6 +79,8 @@ macro_rules! settings {
             ];
 
             /// Keys whose values differ from those of `other`. Secrets count, too, which all look the same when they are written.
+            // Few sections need it, and an inline function is compiled only where it is used.
+            #[inline]
             pub fn changed_keys(&self, other: &Self) -> Vec<&'static str> {
                 let keys: &[(&'static str, bool)] =
                     &[ $( ($crate::setting::key(stringify!($field)), self.$field != other.$field), )* ];
@@ -68,14 +90,91 @@ macro_rules! settings {
     };
 }
 
-/// Reads a key that is written without a value as if it was not there.
+/// Implements `Deserialize` for a struct with `Default`: a missing key keeps its default, and an unknown key is an error. Each field is
+/// written as `name [options of serde] [function of read_with]`.
 ///
-/// # Errors
-/// The errors of the value.
-pub fn null_as_default<'de, T: Default + serde::Deserialize<'de>, D: serde::Deserializer<'de>>(
-    deserializer: D,
-) -> Result<T, D::Error> {
-    <Option<T> as serde::Deserialize>::deserialize(deserializer).map(Option::unwrap_or_default)
+/// The derived code is many times as large: it keeps each field in a variable of its own, and drops them all at each possible error.
+#[macro_export]
+macro_rules! deserialize_fields {
+    ($name:ident { $( $field:ident [$($serde:tt)*] [$($convert:path)?], )* }) => {
+        const _: () = {
+            #[allow(non_camel_case_types)]
+            enum FieldName { $( $field, )* }
+            const FIELDS: &[FieldName] = &[ $( FieldName::$field, )* ];
+            const KEYS: &[&str] = &[ $( $crate::setting::key(stringify!($field)), )* ];
+
+            struct FieldsVisitor<'a>(&'a mut $name);
+
+            impl<'de> serde::de::Visitor<'de> for FieldsVisitor<'_> {
+                type Value = ();
+
+                fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                    f.write_str(concat!("struct ", stringify!($name)))
+                }
+
+                fn visit_map<A: serde::de::MapAccess<'de>>(self, mut map: A) -> std::result::Result<(), A::Error> {
+                    while let Some(index) = map.next_key_seed($crate::setting::KeyIndex(KEYS))? {
+                        match FIELDS[index] {
+                            $( FieldName::$field => $crate::setting::read_field!(
+                                map, self.0.$field, KEYS[index], [$($serde)*] [$($convert)?]
+                            ), )*
+                        }
+                    }
+                    Ok(())
+                }
+            }
+
+            impl<'de> serde::Deserialize<'de> for $name {
+                fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
+                    let mut fields = Self::default();
+                    deserializer.deserialize_struct(stringify!($name), KEYS, FieldsVisitor(&mut fields))?;
+                    Ok(fields)
+                }
+            }
+        };
+    };
+}
+
+/// Reads the next value of a map into a field. Options of serde that it cannot honour do not compile.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! read_field {
+    ($map:ident, $field:expr, $key:expr, [skip] []) => {
+        return Err(serde::de::Error::custom(format_args!("unknown field `{}`", $key)))
+    };
+    ($map:ident, $field:expr, $key:expr, [$(serialize_with = $with:literal)?] []) => {
+        $field = $map.next_value()?
+    };
+    ($map:ident, $field:expr, $key:expr, [$(serialize_with = $with:literal)?] [$convert:path]) => {
+        $field = $convert($map.next_value()?)
+    };
+}
+
+/// Reads a key as its index among the keys of a struct.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct KeyIndex(pub &'static [&'static str]);
+
+impl<'de> DeserializeSeed<'de> for KeyIndex {
+    type Value = usize;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<usize, D::Error> {
+        deserializer.deserialize_identifier(self)
+    }
+}
+
+impl Visitor<'_> for KeyIndex {
+    type Value = usize;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("field identifier")
+    }
+
+    // All structs share this code.
+    #[inline(never)]
+    fn visit_str<E: serde::de::Error>(self, key: &str) -> Result<usize, E> {
+        self.0.iter().position(|known| *known == key).ok_or_else(|| E::unknown_field(key, self.0))
+    }
 }
 
 /// The key of a field. Names that are keywords of Rust, such as `type`, are written as `r#type`.
@@ -113,4 +212,4 @@ macro_rules! section {
     };
 }
 
-pub use crate::{default_value, section, settings};
+pub use crate::{default_value, deserialize_fields, read_field, section, settings};

@@ -106,10 +106,10 @@ macro_rules! client_settings {
             pub struct $name {
                 $($fields)*
                 /// User name and password.
-                #[serde(deserialize_with = "base::setting::null_as_default")]
+                #[read_with(Option::unwrap_or_default)]
                 basic_auth: $crate::client::BasicAuthConfig = $crate::client::BasicAuthConfig::default(),
                 /// Content of the header `Authorization`, instead of `basic_auth`.
-                #[serde(deserialize_with = "base::setting::null_as_default")]
+                #[read_with(Option::unwrap_or_default)]
                 authorization: $crate::client::AuthorizationConfig = $crate::client::AuthorizationConfig::default(),
                 /// Tokens of OAuth 2.0, instead of `basic_auth`.
                 oauth2: Option<$crate::client::OAuth2Config> = None,

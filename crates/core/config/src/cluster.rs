@@ -3,7 +3,7 @@
 use crate::storage::Secret;
 use base::setting::settings;
 use base::{Error, Result};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 settings! {
     /// How nodes find each other.
@@ -11,7 +11,7 @@ settings! {
         /// Addresses at which a starting node finds the others: `HOST:PORT`, `dns+HOST:PORT`, `dnssrv+NAME`, or `bucket` for
         /// the list that all nodes keep in the storage of blocks. Every node can have the same list. Empty: the process
         /// is alone.
-        #[serde(deserialize_with = "list")]
+        #[read_with(list)]
         join_members: Vec<String> = Vec::new(),
         /// Port at which starting nodes are received; 0 picks a free one. All other requests between nodes go to
         /// `server.grpc_listen_port`.
@@ -67,7 +67,7 @@ settings! {
     /// Servers of etcd.
     pub struct EtcdConfig {
         /// Addresses of the servers, `HOST:PORT`. The first one that answers is used.
-        #[serde(deserialize_with = "list")]
+        #[read_with(list)]
         endpoints: Vec<String> = Vec::new(),
         /// Use HTTPS.
         tls_enabled: bool = false,
@@ -182,20 +182,21 @@ impl Role {
     }
 }
 
-/// Reads a list, or a text with commas as flags have it.
-fn list<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Vec<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum ListOrText {
-        List(Vec<String>),
-        Text(String),
-    }
-    Ok(match ListOrText::deserialize(deserializer)? {
+/// A list, or a text with commas as flags have it.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum ListOrText {
+    List(Vec<String>),
+    Text(String),
+}
+
+fn list(written: ListOrText) -> Vec<String> {
+    match written {
         ListOrText::List(items) => items,
         ListOrText::Text(text) => {
             text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
         }
-    })
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@
 //! | `storage.rs` | sections that say where blocks are stored |
 //! | `ruler.rs` | sections about recording and alerting rules |
 //! | `alerting.rs` | receivers of alerts outside of this server |
-//! | `reports.rs` | boards that are sent by mail |
+//! | `reports.rs` | dashboards that are sent by mail |
 //! | `kafka.rs` | consumers and producers of Kafka |
 //! | `operator.rs` | scrape jobs from the objects of the Prometheus operator |
 //! | `scrape.rs` | scraping of targets, and servers that get all samples |
@@ -24,6 +24,7 @@
 //! | `overrides.rs` | limits that differ for one tenant; the crate `limits` declares `limits_config` |
 //! | `memory.rs` | sizes that follow the memory of the container |
 //! | `yaml.rs` | YAML whose scalars get the type that is declared for them |
+//! | `conversions.rs` | large sections from and to trees of YAML |
 //! | `tuning.rs` | values without a key, which only tests change |
 //!
 //! Keys have Loki's names (Mimir's for metrics, Tempo's for traces) where the meaning is the same, so that an
@@ -33,6 +34,7 @@ pub mod alerting;
 pub mod client;
 pub mod cloud;
 pub mod cluster;
+mod conversions;
 pub mod discovery;
 pub mod headers;
 pub mod kafka;

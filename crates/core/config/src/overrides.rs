@@ -1,5 +1,6 @@
 //! Limits that differ for one tenant.
 
+use crate::yaml::ToTree;
 use base::{Error, Result};
 use limits::Limits;
 
@@ -11,9 +12,7 @@ pub fn with_overrides(
     limits: &Limits,
     overrides: serde_json::Map<String, serde_json::Value>,
 ) -> Result<Limits> {
-    let limits =
-        serde_json::to_value(limits).map_err(|e| Error::bug("cannot serialize limits").with_source(e))?;
-    let serde_json::Value::Object(mut limits) = limits else {
+    let serde_json::Value::Object(mut limits) = limits.to_value()? else {
         return Err(Error::bug("limits serialize to something else than an object"));
     };
     for (key, value) in overrides.into_iter().filter(|(_, value)| !value.is_null()) {

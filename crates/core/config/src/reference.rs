@@ -16,7 +16,7 @@ Durations are written as `1h30m`, sizes as `256KB` (1 KB is 1024 bytes). An empt
 
 /// Every key with its default and meaning, as Markdown.
 pub fn reference_page() -> String {
-    let defaults = serde_json::to_value(Config::default()).unwrap_or_default();
+    let defaults = Config::default_keys();
     let mut page = Page { text: INTRODUCTION.to_owned(), paths: HashMap::new() };
     page.add_section("", Config::SETTINGS, &defaults);
     page.text

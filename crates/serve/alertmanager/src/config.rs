@@ -13,9 +13,8 @@ use crate::receiver::ReceiverConfig;
 use crate::route::{Route, RouteConfig};
 use crate::schedule::Schedule;
 use base::{Error, Result};
-use config::yaml::with_deeper_quotes;
+use config::yaml;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -101,18 +100,13 @@ pub struct Config {
     pub unused_sections: Vec<&'static str>,
 }
 
-/// Reads YAML, in which quoted texts may go on at the beginning of a line.
-pub(crate) fn read_yaml<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
-    with_deeper_quotes(text, |text| serde_saphyr::from_str(text))
-}
-
 impl Config {
     /// Parses a file and checks that all names in it exist.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the text of Alertmanager where it has the same check.
     pub fn parse(text: &str) -> Result<Self> {
-        let file: ConfigFile = read_yaml(text)
+        let file: ConfigFile = yaml::from_str(text)
             .map_err(|error| Error::invalid(format!("invalid Alertmanager configuration: {error}")))?;
         let route = file.route.ok_or_else(|| Error::invalid("no routes provided"))?;
         let mut receivers = BTreeMap::new();

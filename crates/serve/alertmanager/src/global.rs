@@ -2,17 +2,17 @@
 
 use base::unit::{MINUTE_NS, Period};
 use config::client::{ClientOptions, TlsClientConfig};
-use serde::Deserialize;
 
 /// Declares the section `global`: each key with its type and default.
 macro_rules! global {
     ($($field:ident: $type:ty = $default:expr,)*) => {
         /// Section `global`.
-        #[derive(Clone, Debug, Deserialize)]
-        #[serde(default, deny_unknown_fields)]
+        #[derive(Clone, Debug)]
         pub struct GlobalConfig {
             $(pub $field: $type,)*
         }
+
+        base::setting::deserialize_fields!(GlobalConfig { $($field [] [],)* });
 
         impl Default for GlobalConfig {
             fn default() -> Self {

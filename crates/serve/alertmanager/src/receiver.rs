@@ -31,7 +31,6 @@ pub use email::{Attachment, Letter};
 use model::BoxFuture;
 pub use request::wanted_pause;
 use request::{Receipt, Request};
-use serde::Deserialize;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,16 +98,19 @@ async fn send_all(requests: impl IntoIterator<Item = Request>, client: &HttpClie
 
 /// Declares the settings of an integration: each key with its type and default. All have `send_resolved`, `http_config` and `timeout`.
 macro_rules! settings {
-    ($(#[$doc:meta])* $name:ident, resolved: $resolved:literal, { $($(#[$meta:meta])* $field:ident: $type:ty = $default:expr,)* }) => {
+    ($(#[$doc:meta])* $name:ident, resolved: $resolved:literal, { $($(#[doc = $field_doc:literal])* $(#[serde($option:tt)])? $field:ident: $type:ty = $default:expr,)* }) => {
         $(#[$doc])*
-        #[derive(Clone, Debug, serde::Deserialize)]
-        #[serde(default, deny_unknown_fields)]
+        #[derive(Clone, Debug)]
         pub struct $name {
             pub send_resolved: bool,
             pub http_config: Option<config::client::ClientOptions>,
             pub timeout: base::unit::Period,
-            $($(#[$meta])* pub $field: $type,)*
+            $($(#[doc = $field_doc])* pub $field: $type,)*
         }
+
+        base::setting::deserialize_fields!($name {
+            send_resolved [] [], http_config [] [], timeout [] [], $($field [$($option)?] [],)*
+        });
 
         impl Default for $name {
             fn default() -> Self {
@@ -129,8 +131,7 @@ use settings;
 macro_rules! integrations {
     ($($key:ident: $type:ty,)*) => {
         /// A receiver as written in the configuration.
-        #[derive(Clone, Debug, Default, Deserialize)]
-        #[serde(default, deny_unknown_fields)]
+        #[derive(Clone, Debug, Default)]
         pub struct ReceiverConfig {
             pub name: String,
             /// People who take turns in getting the notifications.
@@ -139,6 +140,8 @@ macro_rules! integrations {
             pub escalation: Vec<EscalationStep>,
             $(pub $key: Vec<$type>,)*
         }
+
+        base::setting::deserialize_fields!(ReceiverConfig { name [] [], schedule [] [], escalation [] [], $($key [] [],)* });
 
         impl ReceiverConfig {
             /// Fills missing values with those of `global`.

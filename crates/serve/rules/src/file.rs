@@ -6,6 +6,7 @@ mod raw;
 
 use base::unit::Period;
 use base::{Error, Result};
+use config::yaml::{Location, Tree};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -106,6 +107,12 @@ pub struct RuleError {
     pub message: String,
 }
 
+impl RuleError {
+    fn at(location: Location, message: String) -> Self {
+        Self { line: location.line.into(), column: location.column.into(), message }
+    }
+}
+
 impl fmt::Display for RuleError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {
@@ -175,9 +182,7 @@ pub fn parse_namespaces(text: &str) -> Result<Namespaces> {
 /// [`base::ErrorKind::Bug`]: all groups can be written.
 pub fn to_yaml(groups: &impl Serialize) -> Result<String> {
     // Folded texts would be hard to compare for clients.
-    let options = serde_saphyr::ser_options! { prefer_block_scalars: false };
-    serde_saphyr::to_string_with_options(groups, options)
-        .map_err(|error| Error::bug("cannot write rule groups").with_source(error))
+    Tree::of(groups)?.to_yaml_without_blocks()
 }
 
 #[cfg(test)]

@@ -1,3 +1,4 @@
+use super::parser::{PARSED_BYTES_MAX, with_deeper_quotes};
 use super::*;
 use crate::scrape::ScrapeConfig;
 use crate::{Config, Limits};
@@ -141,4 +142,55 @@ fn scalars_are_found_with_their_places() {
     let block = "|\n  one # no comment\n  two";
     let expected = [("a", "'é b'"), ("b.c", "1.10"), ("b.c", "'é b'"), ("e", block), ("f", "g")];
     assert_eq!(found, expected.map(|(keys, written)| (keys.to_owned(), written)));
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Job {
+    name: String,
+    value: f64,
+    any: Value,
+    steps: Vec<Spanned<Job>>,
+}
+
+#[test]
+fn errors_have_path_and_place() {
+    for (text, expected) in [
+        (
+            "steps:\n- {}\n- value: x",
+            "steps[1].value: invalid type: string \"x\", expected f64 at line 3, column 10",
+        ),
+        ("name: a\nvalue: []", "value: invalid type: sequence, expected f64 at line 2, column 8"),
+    ] {
+        assert_eq!(from_str::<Job>(text).unwrap_err().with_path(), expected);
+    }
+    let error = from_str::<Job>("steps:\n- name: a\n  nmae:\n").unwrap_err();
+    assert!(error.message().starts_with("unknown field `nmae`"), "{error}");
+    assert_eq!(error.location(), Location { line: 3, column: 3 });
+    let error = read::<Job>(json!({"steps": [{"value": true}]})).unwrap_err();
+    assert_eq!(error.with_path(), "steps[0].value: invalid type: boolean `true`, expected f64");
+    assert_eq!(from_str::<Job>("name: a\nname: b").unwrap_err().location().line, 2);
+    assert!(Config::from_value(json!({"tuning": {}})).is_err());
+}
+
+#[test]
+fn documents_keep_texts_aliases_and_places() {
+    let text = "\u{feff}name: é\n---\n---\nsteps:\n- &a {name: 1.10, value: -.inf, any: [1.10, no], steps: }\n- *a\n- {<<: *a, value: 2}";
+    let jobs: Vec<Job> = documents(text).unwrap().iter().map(|tree| tree.read().unwrap()).collect();
+    let [_, job] = &jobs[..] else { panic!("{jobs:?}") };
+    let steps: Vec<_> =
+        job.steps.iter().map(|step| (step.location.line, &*step.value.name, step.value.value)).collect();
+    assert_eq!(steps, [(5, "1.10", f64::NEG_INFINITY), (6, "1.10", f64::NEG_INFINITY), (7, "1.10", 2.0)]);
+    assert_eq!(job.steps[0].value.any, json!([1.1, false]));
+    assert_eq!(from_str::<Job>("\u{feff}name: 007").unwrap().name, "007");
+    for empty in ["", "# nothing", "---"] {
+        assert!(from_str::<Job>(empty).unwrap().name.is_empty() && documents(empty).unwrap().is_empty());
+    }
+}
+
+#[test]
+fn settings_are_written_in_the_order_of_their_declaration() {
+    let config = Config::default();
+    assert_eq!(write(&config).unwrap(), serde_saphyr::to_string(&config).unwrap());
+    assert_eq!(config.to_value().unwrap(), serde_json::to_value(&config).unwrap());
 }

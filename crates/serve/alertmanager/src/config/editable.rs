@@ -2,10 +2,8 @@
 //! They become secrets again when the text is saved.
 
 use super::masked::mask_of;
-use super::read_yaml;
 use base::{Error, Result};
-use config::yaml::{Scalar, scalars};
-use serde_json::Value;
+use config::yaml::{self, Scalar, scalars};
 use std::ops::Range;
 
 /// Start of a placeholder, before its number and `>`.
@@ -30,8 +28,8 @@ impl EditableText {
         let editable = Self::in_place(text, keeps_comments).filter(|editable| editable.stands_for(text));
         editable.unwrap_or_else(|| {
             // The same document in the usual form, of which every place is known.
-            let document: Value = read_yaml(text).unwrap_or_default();
-            let text = serde_saphyr::to_string(&document).unwrap_or_default();
+            let document = yaml::parse_inferring_types(text).unwrap_or_default();
+            let text = yaml::to_string(&document).unwrap_or_default();
             Self::in_place(&text, false).filter(|editable| editable.stands_for(&text)).unwrap_or_default()
         })
     }
@@ -66,7 +64,7 @@ impl EditableText {
 
     /// Whether this is the document `text`, and no secret of it can be read.
     fn stands_for(&self, text: &str) -> bool {
-        let document = |text: &str| read_yaml::<Value>(text).ok();
+        let document = |text: &str| yaml::parse_inferring_types(text).ok();
         let is_same = self.restore(&self.text).is_ok_and(|restored| document(&restored) == document(text));
         let is_hidden = |scalar: &Scalar| {
             !is_secret(scalar)
@@ -118,7 +116,7 @@ fn written(scalar: &str) -> Option<String> {
         return Some(scalar.to_owned());
     }
     // Its lines have the indentation of their place.
-    let value: Value = read_yaml(&format!("{scalar}\n")).ok()?;
+    let value = yaml::parse_inferring_types(&format!("{scalar}\n")).ok()?;
     value.is_string().then(|| value.to_string())
 }
 

@@ -1,5 +1,6 @@
 //! Hides the secrets of a configuration before clients see it.
 
+use config::yaml;
 use serde_json::Value;
 
 /// Text instead of a secret.
@@ -44,9 +45,9 @@ const SECRET_KEYS: &[&str] = &[
 
 /// Returns the configuration `text` without its secrets.
 pub fn masked(text: &str) -> String {
-    let mut file: Value = super::read_yaml(text).unwrap_or_default();
+    let mut file = yaml::parse_inferring_types(text).unwrap_or_default();
     mask("", &mut file);
-    serde_saphyr::to_string(&file).unwrap_or_default()
+    yaml::to_string(&file).unwrap_or_default()
 }
 
 /// Text that stands for the value of `key` below the key `parent`; `None` if the value is no secret.

@@ -54,7 +54,7 @@ fn sections_about_the_work_of_alertmanager_are_accepted() {
     let config = Config::parse(text).unwrap();
     assert_eq!(config.unused_sections, ["tracing", "event_recorder"]);
     assert_eq!(config.receivers["a"].telegram_configs[0].bot_token, "t");
-    let masked = serde_saphyr::from_str::<Value>(&config.masked_text).unwrap();
+    let masked = config::yaml::parse_inferring_types(&config.masked_text).unwrap();
     assert_eq!(masked["global"]["http_config"]["http_headers"]["X-A"]["secrets"][0], "<secret>");
     assert_eq!(masked["global"]["telegram_bot_token"], "<secret>");
 }

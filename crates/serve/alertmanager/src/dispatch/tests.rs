@@ -5,7 +5,7 @@ const S: i64 = 1_000_000_000;
 
 fn root() -> Route {
     let text = "{receiver: r, group_by: [alertname], group_wait: 10s, group_interval: 60s}";
-    Route::parse(&serde_saphyr::from_str(text).unwrap()).unwrap()
+    Route::parse(&config::yaml::from_str(text).unwrap()).unwrap()
 }
 
 fn due(dispatcher: &mut Dispatcher, second: i64) -> Vec<(String, usize)> {

@@ -1,7 +1,7 @@
 use super::*;
 
 fn contains(config: &str, time: &str) -> bool {
-    let config: TimeIntervalConfig = serde_saphyr::from_str(config).unwrap();
+    let config: TimeIntervalConfig = config::yaml::from_str(config).unwrap();
     TimeInterval::parse(&config).unwrap().contains(model::time::parse_rfc3339(time).unwrap())
 }
 
@@ -39,7 +39,7 @@ fn invalid_intervals_are_refused() {
         "{months: ['5:3']}",
         "{location: Nowhere/City}",
     ] {
-        let parsed: TimeIntervalConfig = serde_saphyr::from_str(config).unwrap();
+        let parsed: TimeIntervalConfig = config::yaml::from_str(config).unwrap();
         assert!(TimeInterval::parse(&parsed).is_err(), "{config}");
     }
 }

@@ -41,7 +41,7 @@ impl Receiver for WebhookConfig {
 
 /// As in Alertmanager, a text of a payload that is a number, list or object after formatting becomes one.
 fn parsed(text: String) -> Value {
-    match serde_saphyr::from_str::<Value>(&text) {
+    match config::yaml::parse_inferring_types(&text) {
         Ok(Value::String(_)) | Err(_) => text.into(),
         Ok(value) => value,
     }

@@ -16,7 +16,7 @@ routes:
 ";
 
 fn route() -> Route {
-    Route::parse(&serde_saphyr::from_str(TREE).unwrap()).unwrap()
+    Route::parse(&config::yaml::from_str(TREE).unwrap()).unwrap()
 }
 
 fn receivers(labels: &[(&str, &str)]) -> String {

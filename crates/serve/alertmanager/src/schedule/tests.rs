@@ -2,7 +2,7 @@ use super::*;
 use model::time::{parse_rfc3339, rfc3339};
 
 fn schedule(text: &str) -> Result<Schedule> {
-    Schedule::parse(&serde_saphyr::from_str(text).unwrap())
+    Schedule::parse(&config::yaml::from_str(text).unwrap())
 }
 
 fn ns(time: &str) -> i64 {

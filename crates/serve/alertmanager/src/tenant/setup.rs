@@ -1,10 +1,11 @@
 //! Configuration with its templates, as files and ready for notifications.
 
-use crate::config::{Config, read_yaml};
+use crate::config::Config;
 use crate::message::Templates;
 use crate::receiver::Integration;
 use crate::schedule::Cover;
 use base::{Error, Result};
+use config::yaml;
 use model::path_pattern::{file_name, matching_files};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -34,7 +35,7 @@ impl ConfigFiles {
     /// # Errors
     /// [`base::ErrorKind::Invalid`].
     pub fn parse(text: &str) -> Result<Self> {
-        read_yaml(text).map_err(|error| {
+        yaml::from_str(text).map_err(|error| {
             Error::invalid(format!(
                 "a configuration has the keys alertmanager_config and template_files: {error}"
             ))
@@ -44,10 +45,9 @@ impl ConfigFiles {
     /// Writes the form of Mimir's API.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`].
+    /// [`base::ErrorKind::Bug`]: all texts can be written.
     pub fn to_yaml(&self) -> Result<String> {
-        serde_saphyr::to_string(self)
-            .map_err(|error| Error::invalid(format!("cannot write the configuration: {error}")))
+        yaml::Tree::of(self)?.to_yaml()
     }
 
     /// Configuration that notifies nobody.
@@ -89,7 +89,7 @@ impl ConfigFiles {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the key that needs them.
     pub fn check_needs_no_files(&self) -> Result<()> {
-        let file: Value = read_yaml(&self.alertmanager_config)
+        let file = yaml::parse_inferring_types(&self.alertmanager_config)
             .map_err(|error| Error::invalid(format!("invalid Alertmanager configuration: {error}")))?;
         if let Some(key) = file_key(&file) {
             return Err(Error::invalid(format!(

@@ -5,8 +5,8 @@ use super::raw;
 use super::{Rule, RuleError, RuleGroup};
 use crate::expand::AlertTemplates;
 use crate::expression::{Ambiguous, Expression};
+use config::yaml::{Location, Spanned};
 use model::Tenant;
-use serde_saphyr::{Location, Spanned};
 use std::collections::{BTreeMap, BTreeSet};
 use template::go::quote;
 
@@ -17,20 +17,16 @@ const METRIC_NAME: &str = "__name__";
 pub fn groups(groups: Vec<Spanned<raw::Group>>, errors: &mut Vec<RuleError>) -> Vec<RuleGroup> {
     let mut names = BTreeSet::new();
     let mut checked = Vec::with_capacity(groups.len());
-    for Spanned { value: group, referenced, .. } in groups {
+    for Spanned { value: group, location } in groups {
         if group.name.is_empty() {
-            errors.push(error_at(referenced, "Groupname must not be empty".to_owned()));
+            errors.push(RuleError::at(location, "Groupname must not be empty".to_owned()));
         } else if !names.insert(group.name.clone()) {
             let name = quote(&group.name);
-            errors.push(error_at(referenced, format!("groupname: {name} is repeated in the same file")));
+            errors.push(RuleError::at(location, format!("groupname: {name} is repeated in the same file")));
         }
-        checked.push(check_group(group, referenced, errors));
+        checked.push(check_group(group, location, errors));
     }
     checked
-}
-
-fn error_at(location: Location, message: String) -> RuleError {
-    RuleError { line: location.line(), column: location.column(), message }
 }
 
 fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError>) -> RuleGroup {
@@ -39,14 +35,16 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
     let invalid_tenants = source_tenants.iter().filter_map(|tenant| Tenant::new(tenant).err());
     let invalid_labels = labels.keys().filter(|name| !is_label_name(name)).map(|name| invalid_label(name));
     let problems = invalid_tenants.map(|error| error.to_string()).chain(invalid_labels);
-    errors.extend(problems.map(|text| error_at(location, format!("group {}: {text}", quote(&group.name)))));
+    errors.extend(
+        problems.map(|text| RuleError::at(location, format!("group {}: {text}", quote(&group.name)))),
+    );
     let mut rules = group.rules.unwrap_or_default();
     rules.extend(objective_rules(group.slos.unwrap_or_default(), errors));
     let rules = (1..).zip(rules).map(|(number, rule)| {
-        let location = rule.value.expr.as_ref().map_or(rule.referenced, |expr| expr.referenced);
+        let location = rule.value.expr.as_ref().map_or(rule.location, |expr| expr.location);
         let (rule, problems) = check_rule(rule.value);
         let place = format!("group {}, rule {number}, {}", quote(&group.name), quote(rule.name()));
-        errors.extend(problems.into_iter().map(|text| error_at(location, format!("{place}: {text}"))));
+        errors.extend(problems.into_iter().map(|text| RuleError::at(location, format!("{place}: {text}"))));
         rule
     });
     let rules = rules.collect();
@@ -68,16 +66,15 @@ fn objective_rules(
     errors: &mut Vec<RuleError>,
 ) -> Vec<Spanned<raw::Rule>> {
     let (mut names, mut all) = (BTreeSet::new(), Vec::new());
-    for Spanned { value: objective, referenced, .. } in objectives {
+    for Spanned { value: objective, location } in objectives {
         let rules = match names.insert(objective.name()) {
-            true => objective.rules(referenced),
+            true => objective.rules(location),
             false => Err("another one has this name; set name".to_owned()),
         };
         match rules {
-            Ok(rules) => all.extend(rules.into_iter().map(|rule| Spanned::new(rule, referenced, referenced))),
-            Err(text) => {
-                errors.push(error_at(referenced, format!("objective {}: {text}", quote(&objective.name()))))
-            }
+            Ok(rules) => all.extend(rules.into_iter().map(|rule| Spanned { value: rule, location })),
+            Err(text) => errors
+                .push(RuleError::at(location, format!("objective {}: {text}", quote(&objective.name())))),
         }
     }
     all

@@ -2,8 +2,8 @@
 
 use super::raw::{Rule, texts};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
+use config::yaml::{Location, Spanned};
 use serde::Deserialize;
-use serde_saphyr::{Location, Spanned};
 use std::collections::BTreeMap;
 use template::go::quote;
 
@@ -64,7 +64,7 @@ impl Objective {
         let own =
             BTreeMap::from([("slo".to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
         let rule = |expr: String| Rule {
-            expr: Some(Spanned::new(expr, location, location)),
+            expr: Some(Spanned { value: expr, location }),
             labels: Some(own.clone()),
             ..Rule::default()
         };

@@ -3,9 +3,8 @@
 use super::RuleError;
 use super::objective::Objective;
 use base::unit::Period;
-use config::yaml::with_deeper_quotes;
+use config::yaml::{self, Location, Spanned};
 use serde::{Deserialize, Deserializer};
-use serde_saphyr::{Location, Spanned};
 use std::collections::BTreeMap;
 
 /// A document of a rule file.
@@ -44,12 +43,11 @@ pub struct Group {
 impl Group {
     /// The group for objectives that stand outside of groups.
     pub fn of_objectives(objectives: Vec<Spanned<Objective>>) -> Spanned<Self> {
-        let location = objectives.first().map_or(Location::UNKNOWN, |first| first.referenced);
-        Spanned::new(
-            Self { name: "slos".to_owned(), slos: Some(objectives), ..Self::default() },
+        let location = objectives.first().map_or(Location::default(), |first| first.location);
+        Spanned {
+            value: Self { name: "slos".to_owned(), slos: Some(objectives), ..Self::default() },
             location,
-            location,
-        )
+        }
     }
 }
 
@@ -82,7 +80,8 @@ pub fn texts<'de, D: Deserializer<'de>>(
 /// # Errors
 /// Text that is not YAML, an unknown key, or a value of the wrong type.
 pub fn documents(text: &str) -> Result<Vec<Document>, RuleError> {
-    with_deeper_quotes(text, |text| serde_saphyr::from_multiple(text)).map_err(|error| yaml_error(&error))
+    let trees = yaml::documents(text);
+    trees.and_then(|trees| trees.iter().map(yaml::Tree::read).collect()).map_err(|error| yaml_error(&error))
 }
 
 /// Reads groups by namespace.
@@ -90,7 +89,7 @@ pub fn documents(text: &str) -> Result<Vec<Document>, RuleError> {
 /// # Errors
 /// The errors of [`documents`].
 pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<Spanned<Group>>>, RuleError> {
-    with_deeper_quotes(text, |text| serde_saphyr::from_str(text)).map_err(|error| yaml_error(&error))
+    yaml::from_str(text).map_err(|error| yaml_error(&error))
 }
 
 /// Reads a single group.
@@ -98,17 +97,9 @@ pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<Spanned<Group>>>, R
 /// # Errors
 /// The errors of [`documents`].
 pub fn group(text: &str) -> Result<Spanned<Group>, RuleError> {
-    with_deeper_quotes(text, |text| serde_saphyr::from_str(text)).map_err(|error| yaml_error(&error))
+    yaml::from_str(text).map_err(|error| yaml_error(&error))
 }
 
-fn yaml_error(error: &serde_saphyr::Error) -> RuleError {
-    let location = error.location();
-    let text = error.without_snippet().to_string();
-    // The position stands in front of the message already.
-    let message = text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned();
-    RuleError {
-        line: location.map_or(0, |location| location.line()),
-        column: location.map_or(0, |location| location.column()),
-        message,
-    }
+fn yaml_error(error: &yaml::Error) -> RuleError {
+    RuleError::at(error.location(), error.message().to_owned())
 }

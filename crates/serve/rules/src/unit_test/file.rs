@@ -2,7 +2,6 @@
 
 use base::Error;
 use base::unit::{MINUTE_NS, Period, SECOND_NS};
-use config::yaml::with_deeper_quotes;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
@@ -138,6 +137,5 @@ fn minute() -> Period {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] with the position of the error.
 pub fn parse(text: &str) -> base::Result<TestFile> {
-    let file = with_deeper_quotes(text, |text| serde_saphyr::from_str(text));
-    file.map_err(|error| Error::invalid(format!("invalid test file: {error}")))
+    config::yaml::from_str(text).map_err(|error| Error::invalid(format!("invalid test file: {error}")))
 }

@@ -36,7 +36,7 @@ receivers:
     opsgenie_configs: [{api_key: *hook}]
 "#;
     assert_eq!(editable.text, expected);
-    let document = |text: &str| read_yaml::<Value>(text).unwrap();
+    let document = |text: &str| yaml::parse_inferring_types(text).unwrap();
     assert_eq!(document(&editable.restore(&editable.text).unwrap()), document(FILE));
     // A receiver moves, is copied, and somebody adds quotation marks.
     let moved = "a: ['<secret 6>', \"<secret 2>\", <secret 3>, <secret 6>]";

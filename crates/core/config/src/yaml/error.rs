@@ -1,0 +1,104 @@
+//! Errors of parsing, reading and writing, with the place of the value.
+
+use super::tree::Location;
+use serde::de::{Expected, Unexpected};
+use std::fmt;
+
+/// An error in a document. It is boxed, so that the results of all the small functions that read settings stay small.
+#[derive(Debug)]
+pub struct Error(Box<Details>);
+
+#[derive(Debug, Default)]
+struct Details {
+    message: String,
+    /// Keys and indexes from the root down to the value, such as `.jobs[0].name`.
+    path: String,
+    location: Location,
+    /// The parser's text for an error of syntax, which shows the lines around it.
+    excerpt: Option<String>,
+}
+
+impl Error {
+    pub(super) fn new(message: String) -> Self {
+        Self(Box::new(Details { message, ..Details::default() }))
+    }
+
+    pub(super) fn of_parser(error: &serde_saphyr::Error) -> Self {
+        let text = error.without_snippet().to_string();
+        Self(Box::new(Details {
+            message: text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned(),
+            path: String::new(),
+            location: error.location().as_ref().map(Location::of_parser).unwrap_or_default(),
+            excerpt: Some(error.to_string()),
+        }))
+    }
+
+    /// What is wrong, without the place.
+    pub fn message(&self) -> &str {
+        &self.0.message
+    }
+
+    /// Place in the text.
+    pub fn location(&self) -> Location {
+        self.0.location
+    }
+
+    /// The error after the path of its key, such as `jobs[0].name: …`.
+    pub fn with_path(&self) -> String {
+        match self.0.path.strip_prefix('.').unwrap_or(&self.0.path) {
+            "" => self.to_string(),
+            path => format!("{path}: {self}"),
+        }
+    }
+
+    /// Sets the place, unless that of a value further down is known.
+    #[cold]
+    pub(super) fn at(mut self, location: Location) -> Self {
+        if self.0.location == Location::default() {
+            self.0.location = location;
+        }
+        self
+    }
+
+    #[cold]
+    pub(super) fn below_key(mut self, key: &str, location: Location) -> Self {
+        self.0.path.insert_str(0, &format!(".{key}"));
+        self.at(location)
+    }
+
+    #[cold]
+    pub(super) fn below_index(mut self, index: usize, location: Location) -> Self {
+        self.0.path.insert_str(0, &format!("[{index}]"));
+        self.at(location)
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Details { message, location, excerpt, .. } = &*self.0;
+        match (excerpt, location.line) {
+            (Some(excerpt), _) => f.write_str(excerpt),
+            (None, 0) => f.write_str(message),
+            (None, line) => write!(f, "{message} at line {line}, column {}", location.column),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl serde::de::Error for Error {
+    fn custom<T: fmt::Display>(message: T) -> Self {
+        Self::new(message.to_string())
+    }
+
+    fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        let found = if found == Unexpected::Unit { Unexpected::Other("null") } else { found };
+        Self::new(format!("invalid type: {found}, expected {expected}"))
+    }
+}
+
+impl serde::ser::Error for Error {
+    fn custom<T: fmt::Display>(message: T) -> Self {
+        Self::new(message.to_string())
+    }
+}

@@ -1,0 +1,284 @@
+//! Texts as trees. Only this file uses the parser of YAML: it is large, and is compiled again for every type that it reads.
+
+use super::error::Error;
+use super::tree::{Kind, Location, Tree};
+use serde::de::{Deserialize, Deserializer, Error as _, Visitor};
+use serde_json::Value;
+use serde_saphyr::options::NonFiniteFloatPolicy;
+use serde_saphyr::{DuplicateKeyPolicy, Options, Spanned};
+use std::fmt;
+use std::ops::Range;
+
+/// Most bytes that [`with_deeper_quotes`] parses in all its attempts, and their number. Each parses the whole text.
+pub(super) const PARSED_BYTES_MAX: usize = 64 << 20;
+const MOVES_MAX: usize = 100;
+
+/// Spaces before lines that [`with_deeper_quotes`] moves.
+const INDENTATION: &str = "                                                                ";
+
+/// Parses a text with one document. An empty text is null.
+pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree, Error> {
+    let text = without_byte_order_mark(text);
+    if text.trim().is_empty() {
+        return Ok(Tree { location: Some(Location::default()), ..Kind::Null.into() });
+    }
+    with_deeper_quotes(text, |text| Ok(tree(root(text, repeated)?, text)))
+        .map_err(|error| Error::of_parser(&error))
+}
+
+/// Parses a text with any number of documents. Empty ones are left out.
+///
+/// # Errors
+/// The place of an error in the text.
+pub fn documents(text: &str) -> Result<Vec<Tree>, Error> {
+    let trees = with_deeper_quotes(without_byte_order_mark(text), |text| {
+        let roots = serde_saphyr::from_multiple_with_options(text, options(DuplicateKeyPolicy::Error))?;
+        Ok(roots.into_iter().map(|root| tree(root, text)).collect())
+    });
+    trees.map_err(|error| Error::of_parser(&error))
+}
+
+/// The value that YAML takes `text` for if it has no quotation marks.
+pub(super) fn infer(text: &str) -> Option<Kind> {
+    Some(tree(root(text, DuplicateKeyPolicy::Error).ok()?, text).kind)
+}
+
+/// The number that `text` stands for, which may be infinite or NaN.
+pub(super) fn float(text: &str) -> Option<f64> {
+    serde_saphyr::from_str(text).ok()
+}
+
+/// The places that the parser reports do not count the mark.
+fn without_byte_order_mark(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
+}
+
+fn options(repeated: DuplicateKeyPolicy) -> Options {
+    serde_saphyr::options! { non_finite_float_policy: NonFiniteFloatPolicy::AsString, duplicate_keys: repeated }
+}
+
+fn root(text: &str, repeated: DuplicateKeyPolicy) -> Result<Spanned<Node>, serde_saphyr::Error> {
+    serde_saphyr::from_str_with_options(text, options(repeated))
+}
+
+/// A scalar of a document, and its place in the text.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Scalar {
+    /// Its key after the keys above it. An item of a list has the keys of the list.
+    pub keys: Vec<String>,
+    /// Its value, with the type that YAML finds out.
+    pub value: Value,
+    /// Bytes in the text, with quotation marks, or with the `|` before a block. Where an alias stands for the scalar, those of the anchor.
+    pub range: Range<usize>,
+}
+
+/// Finds the scalars of a document that are not null, with the text in which they stand: quoted texts can have more spaces
+/// there than in `text`.
+///
+/// # Errors
+/// The place of an error in the text.
+pub fn scalars(text: &str) -> Result<(String, Vec<Scalar>), Error> {
+    with_deeper_quotes(text, |text| {
+        let mut scalars = Vec::new();
+        if !text.trim().is_empty() {
+            add_scalars(root(text, DuplicateKeyPolicy::Error)?, text, &mut Vec::new(), &mut scalars)?;
+        }
+        Ok((text.to_owned(), scalars))
+    })
+    .map_err(|error| Error::of_parser(&error))
+}
+
+fn add_scalars(
+    node: Spanned<Node>,
+    text: &str,
+    keys: &mut Vec<String>,
+    scalars: &mut Vec<Scalar>,
+) -> Result<(), serde_saphyr::Error> {
+    match node.value {
+        Node::Scalar(Value::Null) => {}
+        Node::Scalar(value) => {
+            let range = byte_range(&node.defined).and_then(|range| written_range(text, range));
+            let range = range.ok_or_else(|| {
+                serde_saphyr::Error::custom(format!("the value of {} has no place", keys.join(".")))
+            })?;
+            scalars.push(Scalar { keys: keys.clone(), value, range });
+        }
+        Node::List(items) => {
+            for item in items {
+                add_scalars(item, text, keys, scalars)?;
+            }
+        }
+        Node::Map(entries) => {
+            for (key, value) in entries {
+                keys.push(key.value);
+                add_scalars(value, text, keys, scalars)?;
+                keys.pop();
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The range of a scalar as people see it. That of the parser begins after the header of a block, and can have the line breaks after it.
+fn written_range(text: &str, range: Range<usize>) -> Option<Range<usize>> {
+    let end = range.start + text.get(range.clone())?.trim_end().len();
+    Some(start_with_header(text, range.start)..end)
+}
+
+/// Start of the scalar that the parser finds at `start`. Its place of a block begins after the header, such as `|` or `>-`.
+fn start_with_header(text: &str, start: usize) -> usize {
+    let before = text[..start].trim_end();
+    let line = before.rfind('\n').map_or(0, |end| end + 1);
+    if !text[before.len()..start].contains('\n') {
+        return start;
+    }
+    let header = before[line..].split(" #").next().unwrap_or_default().trim_end();
+    let indicators = header.trim_end_matches(|c: char| matches!(c, '+' | '-') || c.is_ascii_digit());
+    match indicators.ends_with(['|', '>']) {
+        true => line + indicators.len() - 1,
+        false => start,
+    }
+}
+
+fn byte_range(place: &serde_saphyr::Location) -> Option<Range<usize>> {
+    let span = place.span();
+    let start = usize::try_from(span.byte_offset()?).ok()?;
+    Some(start..start + usize::try_from(span.byte_len()?).ok()?)
+}
+
+/// Calls `parse`. Quoted texts may go on in the column of their key, or before it, as all other parsers of YAML
+/// allow it.
+pub(super) fn with_deeper_quotes<T>(
+    text: &str,
+    parse: impl Fn(&str) -> Result<T, serde_saphyr::Error>,
+) -> Result<T, serde_saphyr::Error> {
+    let mut result = parse(text);
+    let mut lines: Vec<String> = Vec::new();
+    let (mut length, mut parsed) = (text.len(), text.len());
+    for _ in 0..MOVES_MAX {
+        let Some(number) = result.as_ref().err().and_then(shallow_line) else { break };
+        if lines.is_empty() {
+            lines = text.lines().map(str::to_owned).collect();
+        }
+        // Without a quotation mark in a line, the next one belongs to the text, too. Spaces before them have no meaning.
+        for line in lines.iter_mut().skip(number - 1) {
+            length += INDENTATION.len();
+            if parsed + length > PARSED_BYTES_MAX {
+                return result;
+            }
+            let may_end = line.contains(['"', '\'']);
+            line.insert_str(0, INDENTATION);
+            if may_end {
+                break;
+            }
+        }
+        parsed += length;
+        result = parse(&lines.join("\n"));
+    }
+    result
+}
+
+/// Number of the line that the parser refuses only because it is a part of a quoted text and begins too far left.
+fn shallow_line(error: &serde_saphyr::Error) -> Option<usize> {
+    let is_shallow =
+        error.without_snippet().to_string().contains("invalid indentation in multiline quoted scalar");
+    let line = error.location().filter(|_| is_shallow)?.line();
+    usize::try_from(line).ok().filter(|line| *line > 0)
+}
+
+/// A part of a document with the types that YAML finds out.
+enum Node {
+    Scalar(Value),
+    List(Vec<Spanned<Node>>),
+    Map(Vec<(Spanned<String>, Spanned<Node>)>),
+}
+
+fn tree(node: Spanned<Node>, text: &str) -> Tree {
+    let at =
+        |place: &serde_saphyr::Location, tree| Tree { location: Some(Location::of_parser(place)), ..tree };
+    let part = match node.value {
+        Node::Scalar(value) => {
+            let written =
+                byte_range(&node.defined).and_then(|range| text.get(range)).unwrap_or_default().trim();
+            Tree { written: is_changed(&value, written).then(|| written.into()), ..Tree::of_value(value) }
+        }
+        Node::List(items) => Kind::List(items.into_iter().map(|item| tree(item, text)).collect()).into(),
+        Node::Map(entries) => {
+            let entries = entries.into_iter();
+            let entries = entries
+                .map(|(key, value)| (at(&key.referenced, Kind::Text(key.value).into()), tree(value, text)));
+            Kind::Map(entries.collect()).into()
+        }
+    };
+    at(&node.referenced, part)
+}
+
+/// Whether something of the text `written` is lost in the `value` that YAML has made of it.
+fn is_changed(value: &Value, written: &str) -> bool {
+    let is_guessed = match value {
+        Value::Bool(_) | Value::Number(_) => {
+            let read = value.to_string();
+            read != written
+        }
+        Value::String(text) => matches!(text.as_str(), ".nan" | ".inf" | "-.inf"),
+        _ => false,
+    };
+    let is_plain = !written.is_empty() && !written.starts_with(['"', '\'', '|', '>', '!', '&', '*']);
+    is_guessed && is_plain
+}
+
+impl<'de> Deserialize<'de> for Node {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(NodeVisitor)
+    }
+}
+
+struct NodeVisitor;
+
+impl<'de> Visitor<'de> for NodeVisitor {
+    type Value = Node;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Node, E> {
+        Ok(Node::Scalar(Value::Null))
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Node, E> {
+        Ok(Node::Scalar(value.into()))
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.into()))
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.into()))
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.into()))
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Node, E> {
+        Ok(Node::Scalar(value.into()))
+    }
+
+    fn visit_seq<A: serde::de::SeqAccess<'de>>(self, mut items: A) -> Result<Node, A::Error> {
+        let mut list = Vec::new();
+        while let Some(item) = items.next_element()? {
+            list.push(item);
+        }
+        Ok(Node::List(list))
+    }
+
+    fn visit_map<A: serde::de::MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
+        let mut keys = Vec::new();
+        while let Some(entry) = entries.next_entry()? {
+            keys.push(entry);
+        }
+        Ok(Node::Map(keys))
+    }
+}

@@ -1,0 +1,130 @@
+//! The tree between texts and declared types.
+
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+use std::borrow::Cow;
+
+/// A place in a text.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Location {
+    /// Line, from 1; 0 if it is unknown.
+    pub line: u32,
+    /// Column, from 1.
+    pub column: u32,
+}
+
+impl Location {
+    pub(super) fn of_parser(location: &serde_saphyr::Location) -> Self {
+        let narrow = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
+        Self { line: narrow(location.line()), column: narrow(location.column()) }
+    }
+}
+
+/// A document, or a part of it. Keys keep their order.
+#[derive(Debug)]
+pub struct Tree {
+    pub(super) kind: Kind,
+    /// The text of a scalar, if its value is written in another way: `1.10`, `no`.
+    pub(super) written: Option<Box<str>>,
+    /// Place in the text. That of an alias is where the alias stands.
+    pub(super) location: Option<Location>,
+}
+
+/// A value with the type that YAML infers.
+#[derive(Debug)]
+pub(super) enum Kind {
+    Null,
+    Bool(bool),
+    Signed(i64),
+    Unsigned(u64),
+    Float(f64),
+    Text(String),
+    List(Vec<Tree>),
+    Map(Vec<(Tree, Tree)>),
+}
+
+impl From<Kind> for Tree {
+    fn from(kind: Kind) -> Self {
+        Self { kind, written: None, location: None }
+    }
+}
+
+impl Tree {
+    pub(super) fn of_value(value: Value) -> Self {
+        Self::from(match value {
+            Value::Null => Kind::Null,
+            Value::Bool(value) => Kind::Bool(value),
+            Value::Number(number) => match (number.as_u64(), number.as_i64()) {
+                (Some(number), _) => Kind::Unsigned(number),
+                (_, Some(number)) => Kind::Signed(number),
+                _ => number.as_f64().map_or(Kind::Null, Kind::Float),
+            },
+            Value::String(text) => Kind::Text(text),
+            Value::Array(items) => Kind::List(items.into_iter().map(Self::of_value).collect()),
+            Value::Object(entries) => {
+                let entry = |(key, value)| (Kind::Text(key).into(), Self::of_value(value));
+                Kind::Map(entries.into_iter().map(entry).collect())
+            }
+        })
+    }
+
+    /// The same values with sorted keys. A scalar is a text if JSON would write its value in another way than it was written.
+    pub fn to_value(&self) -> Value {
+        if let Some(written) = &self.written {
+            return Value::from(&**written);
+        }
+        match &self.kind {
+            Kind::Null => Value::Null,
+            Kind::Bool(value) => Value::from(*value),
+            Kind::Signed(number) => Value::from(*number),
+            Kind::Unsigned(number) => Value::from(*number),
+            Kind::Float(number) => Value::from(*number),
+            Kind::Text(text) => Value::from(text.as_str()),
+            Kind::List(items) => items.iter().map(Self::to_value).collect(),
+            Kind::Map(entries) => {
+                let mut map = serde_json::Map::new();
+                for (key, value) in entries {
+                    map.insert(key.text().unwrap_or_default().into_owned(), value.to_value());
+                }
+                Value::Object(map)
+            }
+        }
+    }
+
+    /// A scalar other than null, as it was written.
+    pub(super) fn text(&self) -> Option<Cow<'_, str>> {
+        match (&self.written, &self.kind) {
+            (Some(written), _) => Some(Cow::Borrowed(written)),
+            (None, Kind::Text(text)) => Some(Cow::Borrowed(text)),
+            (None, Kind::Null | Kind::List(_) | Kind::Map(_)) => None,
+            (None, _) => Some(Cow::Owned(self.to_value().to_string())),
+        }
+    }
+
+    pub(super) fn is_null(&self) -> bool {
+        matches!(self.kind, Kind::Null)
+    }
+
+    pub(super) fn is_from_text(&self) -> bool {
+        self.location.is_some()
+    }
+
+    pub(super) fn location(&self) -> Location {
+        self.location.unwrap_or_default()
+    }
+}
+
+impl Serialize for Tree {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match &self.kind {
+            Kind::Null => serializer.serialize_unit(),
+            Kind::Bool(value) => serializer.serialize_bool(*value),
+            Kind::Signed(number) => serializer.serialize_i64(*number),
+            Kind::Unsigned(number) => serializer.serialize_u64(*number),
+            Kind::Float(number) => serializer.serialize_f64(*number),
+            Kind::Text(text) => serializer.serialize_str(text),
+            Kind::List(items) => serializer.collect_seq(items),
+            Kind::Map(entries) => serializer.collect_map(entries.iter().map(|(key, value)| (key, value))),
+        }
+    }
+}
