@@ -325,7 +325,7 @@ fn files(path: &Path) -> Result<Vec<PathBuf>> {
             .is_some_and(|extension| extension == "yaml" || extension == "yml" || alloy::is_file(path))
     };
     let mut files: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(is_yaml).collect();
-    files.sort();
+    files.sort_unstable();
     if files.is_empty() {
         bail!("there is no YAML file in {}", path.display());
     }

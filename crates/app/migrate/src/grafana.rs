@@ -35,7 +35,7 @@ pub struct Report {
 }
 
 /// Checks a rule in the keys of a rule file, and returns what is wrong with it.
-pub type RuleCheck<'a> = &'a dyn Fn(&Value) -> Result<(), String>;
+pub type RuleCheck<'a> = &'a dyn Fn(&Value) -> base::Result<()>;
 
 /// Returns the value of a variable of the environment.
 pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;

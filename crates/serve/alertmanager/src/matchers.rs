@@ -38,7 +38,7 @@ impl Matchers {
 impl std::fmt::Display for Matchers {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut texts: Vec<_> = self.0.iter().map(Matcher::to_string).collect();
-        texts.sort();
+        texts.sort_unstable();
         f.write_char('{')?;
         f.write_str(&texts.join(","))?;
         f.write_char('}')

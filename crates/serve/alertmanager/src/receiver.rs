@@ -225,15 +225,17 @@ impl Integration {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, otherwise [`base::ErrorKind::Invalid`].
-    pub async fn notify(
-        &self,
-        templates: &Templates,
-        message: &Message,
-        memory: &mut Memory,
-    ) -> Result<String> {
-        let format = &Formatter { templates, message };
-        let answer = self.receiver.notify(Delivery { format, client: &self.client, memory }).await?;
-        Ok(answer.summary)
+    pub fn notify<'a>(
+        &'a self,
+        templates: &'a Templates,
+        message: &'a Message,
+        memory: &'a mut Memory,
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            let format = &Formatter { templates, message };
+            let answer = self.receiver.notify(Delivery { format, client: &self.client, memory }).await?;
+            Ok(answer.summary)
+        })
     }
 
     /// Sends `letter` and returns the answer; `None` if the integration sends no mails. `message` fills templates in addresses.

@@ -56,14 +56,15 @@ pub struct Shift {
     pub person: String,
     pub starts_ns: i64,
     pub ends_ns: i64,
-    /// Identity of the cover by which this person stands in; empty for the usual turn.
-    pub cover: String,
+    /// Identity of the override by which this person stands in; empty for the usual turn.
+    #[serde(rename = "cover")]
+    pub override_id: String,
 }
 
 /// A person who stands in for whoever has the turn, for a holiday or a swap. Times are Unix nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Cover {
+pub struct Override {
     pub id: String,
     /// Name of the receiver with the schedule.
     pub schedule: String,
@@ -92,19 +93,19 @@ impl Schedule {
         Ok(Self { people: config.people.clone(), starts, shift_minutes, zone: zone(&config.location)? })
     }
 
-    /// Shifts that overlap the time from `start_ns` to `end_ns`, with those who stand in. Of several `covers` for one time the last
+    /// Shifts that overlap the time from `start_ns` to `end_ns`, with those who stand in. Of several `overrides` for one time the last
     /// counts.
-    pub fn shifts(&self, covers: &[Cover], start_ns: i64, end_ns: i64) -> Vec<Shift> {
+    pub fn shifts(&self, overrides: &[Override], start_ns: i64, end_ns: i64) -> Vec<Shift> {
         let first = self.turn_at(start_ns);
         let turns = (first..).map_while(|turn| self.turn(turn)).take_while(|shift| shift.starts_ns < end_ns);
         let mut shifts: Vec<Shift> = turns.take(SHIFTS_MAX).collect();
-        for cover in covers.iter().filter(|cover| cover.starts_ns < end_ns && cover.ends_ns > start_ns) {
-            shifts = shifts.into_iter().flat_map(|shift| without(shift, cover)).collect();
+        for entry in overrides.iter().filter(|entry| entry.starts_ns < end_ns && entry.ends_ns > start_ns) {
+            shifts = shifts.into_iter().flat_map(|shift| without(shift, entry)).collect();
             shifts.push(Shift {
-                person: cover.person.clone(),
-                starts_ns: cover.starts_ns,
-                ends_ns: cover.ends_ns,
-                cover: cover.id.clone(),
+                person: entry.person.clone(),
+                starts_ns: entry.starts_ns,
+                ends_ns: entry.ends_ns,
+                override_id: entry.id.clone(),
             });
         }
         shifts.retain(|shift| shift.starts_ns < end_ns && shift.ends_ns > start_ns);
@@ -113,8 +114,8 @@ impl Schedule {
     }
 
     /// Name of the receiver that gets notifications at `now_ns`.
-    pub fn person_at(&self, covers: &[Cover], now_ns: i64) -> Option<String> {
-        let shifts = self.shifts(covers, now_ns, now_ns.saturating_add(1));
+    pub fn person_at(&self, overrides: &[Override], now_ns: i64) -> Option<String> {
+        let shifts = self.shifts(overrides, now_ns, now_ns.saturating_add(1));
         shifts.into_iter().next().map(|shift| shift.person)
     }
 
@@ -138,15 +139,15 @@ impl Schedule {
             person: self.people.get(usize::try_from(person).ok()?)?.clone(),
             starts_ns: time_ns(turn)?,
             ends_ns: time_ns(turn.checked_add(1)?)?,
-            cover: String::new(),
+            override_id: String::new(),
         })
     }
 }
 
-/// The parts of `shift` in which `cover` does not stand in.
-fn without(shift: Shift, cover: &Cover) -> impl Iterator<Item = Shift> + use<> {
-    let before = Shift { ends_ns: shift.ends_ns.min(cover.starts_ns), ..shift.clone() };
-    let after = Shift { starts_ns: shift.starts_ns.max(cover.ends_ns), ..shift };
+/// The parts of `shift` in which `override` does not stand in.
+fn without(shift: Shift, entry: &Override) -> impl Iterator<Item = Shift> + use<> {
+    let before = Shift { ends_ns: shift.ends_ns.min(entry.starts_ns), ..shift.clone() };
+    let after = Shift { starts_ns: shift.starts_ns.max(entry.ends_ns), ..shift };
     [before, after].into_iter().filter(|part| part.starts_ns < part.ends_ns)
 }
 

@@ -2,7 +2,7 @@
 
 use crate::tenant::{Alertmanager, Environment, PostedAlert, Setup};
 use base::Result;
-use model::Tenant;
+use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -62,23 +62,25 @@ impl AlertmanagerService {
     ///
     /// # Errors
     /// Errors of the bucket.
-    pub async fn refresh(&self) -> Result<()> {
-        let tenants: Vec<_> = {
-            let mut state = self.state.lock();
-            state
-                .tenants
-                .retain(|_, alertmanager| Arc::strong_count(alertmanager) > 1 || !alertmanager.is_idle());
-            state.tenants.values().cloned().collect()
-        };
-        if tenants.is_empty() {
-            return Ok(());
-        }
-        let versions = self.environment.documents.watched_versions("").await?;
-        for alertmanager in tenants {
-            if let Err(error) = alertmanager.refresh(&versions).await {
-                tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager");
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let tenants: Vec<_> = {
+                let mut state = self.state.lock();
+                state
+                    .tenants
+                    .retain(|_, alertmanager| Arc::strong_count(alertmanager) > 1 || !alertmanager.is_idle());
+                state.tenants.values().cloned().collect()
+            };
+            if tenants.is_empty() {
+                return Ok(());
             }
-        }
-        Ok(())
+            let versions = self.environment.documents.watched_versions("").await?;
+            for alertmanager in tenants {
+                if let Err(error) = alertmanager.refresh(&versions).await {
+                    tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager");
+                }
+            }
+            Ok(())
+        })
     }
 }

@@ -4,6 +4,7 @@ use base::{Error, ErrorKind, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::client::TlsClientConfig;
 use md5::{Digest as _, Md5};
+use model::BoxFuture;
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,10 +69,12 @@ const ANSWER_BYTES_MAX: u64 = 64 << 10;
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed; [`base::ErrorKind::Invalid`] if the server refuses the
 /// mail, or does not offer what the settings require.
-pub async fn send(server: &MailServer, mail: &Mail) -> Result<String> {
-    let dialogue = tokio::time::timeout(TIMEOUT, connect_and_send(server, mail));
-    dialogue.await.unwrap_or_else(|_| {
-        Err(Error::unavailable(format!("the mail server {} takes too long", server.address)))
+pub fn send<'a>(server: &'a MailServer, mail: &'a Mail) -> BoxFuture<'a, Result<String>> {
+    Box::pin(async move {
+        let dialogue = tokio::time::timeout(TIMEOUT, connect_and_send(server, mail));
+        dialogue.await.unwrap_or_else(|_| {
+            Err(Error::unavailable(format!("the mail server {} takes too long", server.address)))
+        })
     })
 }
 

@@ -26,7 +26,7 @@ pub use snapshot::{AlertFilter, AlertStatus, GroupStatus};
 use crate::alert::{ALERTS_MAX, Alert, AlertStore, ServiceFailure};
 use crate::dispatch::Dispatcher;
 use crate::notification_log::{self, NotificationKey, NotificationLog};
-use crate::schedule::Cover;
+use crate::schedule::Override;
 use crate::silence::Silences;
 use base::metrics::Registry;
 use base::unit::MINUTE_NS;
@@ -116,7 +116,7 @@ struct State {
     own: DocumentState<Option<Arc<Setup>>>,
     silences: PerSilenceList<DocumentState<Silences>>,
     /// People who stand in for those on call.
-    covers: DocumentState<Vec<Cover>>,
+    overrides: DocumentState<Vec<Override>>,
     acknowledgements: DocumentState<Vec<Acknowledgement>>,
     alerts: AlertStore,
     dispatcher: Dispatcher,
@@ -154,7 +154,7 @@ impl Alertmanager {
             fallback,
             own: DocumentState::default(),
             silences: PerSilenceList::default(),
-            covers: DocumentState::default(),
+            overrides: DocumentState::default(),
             acknowledgements: DocumentState::default(),
             alerts: AlertStore::default(),
             dispatcher: Dispatcher::default(),
@@ -163,7 +163,8 @@ impl Alertmanager {
         };
         let (state, has_changed, is_ready) = (Mutex::new(state), Notify::new(), watch::Sender::new(false));
         let shared = Arc::new(AlertmanagerState { tenant, environment, state, has_changed, is_ready });
-        Self { task: tokio::spawn(shared.clone().run()), shared }
+        let state = shared.clone();
+        Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
     }
 
     /// Replaces the configuration of tenants that have set none.
@@ -288,12 +289,13 @@ impl AlertmanagerState {
                 let ringing = if is_muted { &[][..] } else { &alerts };
                 let receivers = state.receivers_to_tell(&setup, &group.id, ringing, now_ns);
                 if !is_muted {
-                    tokio::spawn(self.clone().notify(setup.clone(), group, alerts, receivers, now_ns));
+                    let notifying = self.clone().notify(setup.clone(), group, alerts, receivers, now_ns);
+                    task::spawn_job("notification", notifying);
                 }
             }
             for notification in state.new_held(held, now_ns) {
                 let shared = self.clone();
-                tokio::spawn(async move { shared.log(&notification).await });
+                task::spawn_job("notification_log", async move { shared.log(&notification).await });
             }
         }
         state.alerts.remove_ended_before(now_ns - RESOLVED_RETENTION_NS);
@@ -331,7 +333,7 @@ impl AlertmanagerState {
         self.read_log().await?;
         self.read_config().await?;
         self.read_all_silences().await?;
-        self.read_list(&on_call::COVERS).await?;
+        self.read_list(&on_call::OVERRIDES).await?;
         self.read_list(&acknowledgements::ACKNOWLEDGEMENTS).await?;
         self.take_known_alerts();
         self.is_ready.send_replace(true);

@@ -3,6 +3,7 @@
 use crate::expand::AlertTexts;
 use crate::failure::ServiceFailure;
 use base::unit::MINUTE_NS;
+use base::{Error, Result};
 use model::Labels;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -175,12 +176,12 @@ impl AlertTracker {
         ts_ns: i64,
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
-    ) -> Result<usize, String> {
+    ) -> Result<usize> {
         let mut found_by_labels = BTreeMap::new();
         for (texts, value) in found {
             if found_by_labels.insert(texts.labels.clone(), (texts, value)).is_some() {
                 let text = "vector contains metrics with the same labelset after applying alert labels";
-                return Err(text.to_owned());
+                return Err(Error::invalid(text));
             }
         }
         for alert in self.alerts.values_mut() {

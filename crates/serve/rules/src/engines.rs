@@ -10,8 +10,8 @@ use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use futures_util::StreamExt as _;
 use model::attribute::Value as Attribute;
 use model::{
-    Direction, Labels, LabelsBuilder, Limits, PerSignal, Projection, QueryResult, Select, Selection, Series,
-    Tenant, TenantLimits, TimeRange,
+    BoxFuture, Direction, Labels, LabelsBuilder, Limits, PerSignal, Projection, QueryResult, Select,
+    Selection, Series, Tenant, TenantLimits, TimeRange,
 };
 use query::logql::run::{InstantQuery, RangeQuery};
 use query::promql::MetricQuery;
@@ -123,136 +123,150 @@ impl Engines {
     ///
     /// # Errors
     /// Errors of the engines; [`base::ErrorKind::Cancelled`] after the tenant's `query_timeout`.
-    pub async fn instant(
-        &self,
-        scope: &Scope,
-        expression: &Expression,
+    pub fn instant<'a>(
+        &'a self,
+        scope: &'a Scope,
+        expression: &'a Expression,
         time_ns: i64,
-    ) -> Result<Vec<ResultSample>> {
-        let limits = self.limits(scope);
-        let engines = self.for_evaluation(&limits);
-        let evaluation = async {
-            match &expression.syntax {
-                Syntax::PromQl(expr) => {
-                    let times = Times::instant(time_ns, self.lookback_ns);
-                    into_samples(engines.promql(scope, expression, expr, times, &limits).await?)
+    ) -> BoxFuture<'a, Result<Vec<ResultSample>>> {
+        Box::pin(async move {
+            let limits = self.limits(scope);
+            let engines = self.for_evaluation(&limits);
+            let evaluation = async {
+                match &expression.syntax {
+                    Syntax::PromQl(expr) => {
+                        let times = Times::instant(time_ns, self.lookback_ns);
+                        into_samples(engines.promql(scope, expression, expr, times, &limits).await?)
+                    }
+                    Syntax::LogQl => {
+                        let query = InstantQuery {
+                            tenants: scope.tenants.clone(),
+                            query: expression.text.clone(),
+                            time_ns,
+                            partial: None,
+                            now_ns: self.clock.now_ns(),
+                        };
+                        Ok(points(engines.logs.instant(query, &limits).await?.answer))
+                    }
+                    Syntax::TraceQl(expr) => {
+                        let series =
+                            engines.traceql(scope, expr.as_ref().clone(), Steps::instant(time_ns), &limits);
+                        let last = |series: Series| {
+                            let value = series.points.last()?.1.into();
+                            Some(ResultSample { labels: plain_labels(&series.labels), value })
+                        };
+                        Ok(series.await?.into_iter().filter_map(last).collect())
+                    }
                 }
-                Syntax::LogQl => {
-                    let query = InstantQuery {
-                        tenants: scope.tenants.clone(),
-                        query: expression.text.clone(),
-                        time_ns,
-                        partial: None,
-                        now_ns: self.clock.now_ns(),
-                    };
-                    Ok(points(engines.logs.instant(query, &limits).await?.answer))
-                }
-                Syntax::TraceQl(expr) => {
-                    let series =
-                        engines.traceql(scope, expr.as_ref().clone(), Steps::instant(time_ns), &limits);
-                    let last = |series: Series| {
-                        let value = series.points.last()?.1.into();
-                        Some(ResultSample { labels: plain_labels(&series.labels), value })
-                    };
-                    Ok(series.await?.into_iter().filter_map(last).collect())
-                }
-            }
-        };
-        with_timeout(&limits, evaluation).await
+            };
+            with_timeout(&limits, evaluation).await
+        })
     }
 
     /// Evaluates `expression` at all `steps`.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn range(
-        &self,
-        scope: &Scope,
-        expression: &Expression,
+    pub fn range<'a>(
+        &'a self,
+        scope: &'a Scope,
+        expression: &'a Expression,
         steps: Steps,
-    ) -> Result<Vec<MetricSeries>> {
-        let limits = self.limits(scope);
-        let engines = self.for_evaluation(&limits);
-        let with_values = |series: Series| MetricSeries {
-            labels: series.labels,
-            points: series.points.into_iter().map(|(ts_ns, value)| (ts_ns, value.into())).collect(),
-        };
-        let evaluation = async {
-            match &expression.syntax {
-                Syntax::PromQl(expr) => {
-                    let times = Times { steps, instant: false, lookback_ns: self.lookback_ns };
-                    match engines.promql(scope, expression, expr, times, &limits).await? {
-                        MetricAnswer::Matrix(series) => Ok(series),
-                        _ => Err(Error::bug("a range query without a matrix")),
+    ) -> BoxFuture<'a, Result<Vec<MetricSeries>>> {
+        Box::pin(async move {
+            let limits = self.limits(scope);
+            let engines = self.for_evaluation(&limits);
+            let with_values = |series: Series| MetricSeries {
+                labels: series.labels,
+                points: series.points.into_iter().map(|(ts_ns, value)| (ts_ns, value.into())).collect(),
+            };
+            let evaluation = async {
+                match &expression.syntax {
+                    Syntax::PromQl(expr) => {
+                        let times = Times { steps, instant: false, lookback_ns: self.lookback_ns };
+                        match engines.promql(scope, expression, expr, times, &limits).await? {
+                            MetricAnswer::Matrix(series) => Ok(series),
+                            _ => Err(Error::bug("a range query without a matrix")),
+                        }
+                    }
+                    Syntax::LogQl => {
+                        let query = self.logql_range(scope, expression, steps);
+                        match engines.logs.range(query, &limits).await?.answer {
+                            QueryResult::Matrix(series) => Ok(series.into_iter().map(with_values).collect()),
+                            _ => Err(Error::bug("a metric query without a matrix")),
+                        }
+                    }
+                    Syntax::TraceQl(expr) => {
+                        let series = engines.traceql(scope, expr.as_ref().clone(), steps, &limits).await?;
+                        let plain =
+                            |series: Series| Series { labels: plain_labels(&series.labels), ..series };
+                        Ok(series.into_iter().map(plain).map(with_values).collect())
                     }
                 }
-                Syntax::LogQl => {
-                    let query = self.logql_range(scope, expression, steps);
-                    match engines.logs.range(query, &limits).await?.answer {
-                        QueryResult::Matrix(series) => Ok(series.into_iter().map(with_values).collect()),
-                        _ => Err(Error::bug("a metric query without a matrix")),
-                    }
-                }
-                Syntax::TraceQl(expr) => {
-                    let series = engines.traceql(scope, expr.as_ref().clone(), steps, &limits).await?;
-                    let plain = |series: Series| Series { labels: plain_labels(&series.labels), ..series };
-                    Ok(series.into_iter().map(plain).map(with_values).collect())
-                }
-            }
-        };
-        with_timeout(&limits, evaluation).await
+            };
+            with_timeout(&limits, evaluation).await
+        })
     }
 
     /// Newest samples of the series that `selector` selects, up to `lookback_ns` old. Series that have ended are left out.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn newest(
-        &self,
-        scope: &Scope,
-        selector: &Expression,
+    pub fn newest<'a>(
+        &'a self,
+        scope: &'a Scope,
+        selector: &'a Expression,
         time_ns: i64,
         lookback_ns: i64,
-    ) -> Result<Vec<ResultSample>> {
-        let Syntax::PromQl(expr) = &selector.syntax else {
-            return Err(Error::bug(format!("{selector} is no selector of metrics")));
-        };
-        let limits = self.limits(scope);
-        let engines = self.for_evaluation(&limits);
-        let answer = engines.promql(scope, selector, expr, Times::instant(time_ns, lookback_ns), &limits);
-        into_samples(with_timeout(&limits, answer).await?)
+    ) -> BoxFuture<'a, Result<Vec<ResultSample>>> {
+        Box::pin(async move {
+            let Syntax::PromQl(expr) = &selector.syntax else {
+                return Err(Error::bug(format!("{selector} is no selector of metrics")));
+            };
+            let limits = self.limits(scope);
+            let engines = self.for_evaluation(&limits);
+            let answer = engines.promql(scope, selector, expr, Times::instant(time_ns, lookback_ns), &limits);
+            into_samples(with_timeout(&limits, answer).await?)
+        })
     }
 
     /// Whether there are rows in `range` among those that `expression` reads.
     ///
     /// # Errors
     /// Errors of the stores.
-    pub async fn has_rows(&self, scope: &Scope, expression: &Expression, range: TimeRange) -> Result<bool> {
-        let limits = self.limits(scope);
-        for Source { signal, matchers } in sources(expression) {
-            let store = &self.stores[signal];
-            for tenant in &scope.tenants {
-                let mut runs = store.select(Selection {
-                    tenant: tenant.clone(),
-                    signal,
-                    range,
-                    matchers: matchers.clone(),
-                    predicates: Vec::new(),
-                    projection: Projection { body: false, metadata: false },
-                    reduction: None,
-                    direction: Direction::Backward,
-                    fields: Vec::new(),
-                    limit_hint: Some(1),
-                    row_limit: Some(1),
-                    budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
-                    stats: Arc::default(),
-                });
-                if with_timeout(&limits, async { runs.next().await.transpose() }).await?.is_some() {
-                    return Ok(true);
+    pub fn has_rows<'a>(
+        &'a self,
+        scope: &'a Scope,
+        expression: &'a Expression,
+        range: TimeRange,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let limits = self.limits(scope);
+            for Source { signal, matchers } in sources(expression) {
+                let store = &self.stores[signal];
+                for tenant in &scope.tenants {
+                    let mut runs = store.select(Selection {
+                        tenant: tenant.clone(),
+                        signal,
+                        range,
+                        matchers: matchers.clone(),
+                        predicates: Vec::new(),
+                        projection: Projection { body: false, metadata: false },
+                        reduction: None,
+                        direction: Direction::Backward,
+                        fields: Vec::new(),
+                        limit_hint: Some(1),
+                        row_limit: Some(1),
+                        budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
+                        stats: Arc::default(),
+                    });
+                    if with_timeout(&limits, async { runs.next().await.transpose() }).await?.is_some() {
+                        return Ok(true);
+                    }
                 }
             }
-        }
-        Ok(false)
+            Ok(false)
+        })
     }
 
     /// Limits of the tenants that are read, each with its strictest value.

@@ -18,7 +18,7 @@ use crate::recorder::Recorder;
 use base::metrics::Registry;
 use base::{Clock, Error, ErrorKind, Pool, Result};
 use missed::MissedSteps;
-use model::{Append, Labels, LabelsBuilder, Tenant};
+use model::{Append, BoxFuture, Labels, LabelsBuilder, Tenant};
 use query::promql::run::sample::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -151,58 +151,60 @@ impl GroupEvaluator {
     }
 
     /// Evaluates all rules for the time `ts_ns`.
-    pub async fn evaluate(&mut self, ts_ns: i64) {
-        let started = Instant::now();
-        let (group, environment) = (self.group.clone(), self.environment.clone());
-        let mut statuses = Vec::with_capacity(group.rules.len());
-        let mut is_postponed = false;
-        for (at, rule) in group.rules.iter().enumerate() {
-            let written = self.write_inputs_of(rule).await;
-            // The semaphore is never closed.
-            let _permit = environment.permits.acquire().await;
-            let rule_started = Instant::now();
-            let result = match written {
-                Ok(()) => self.evaluate_rule(at, rule, ts_ns).await,
-                Err(error) => Err(error),
-            };
-            let seconds = rule_started.elapsed().as_secs_f64();
-            self.metrics.count_evaluation(result.is_ok());
-            if let Err(error) = &result {
-                tracing::warn!(
-                    tenant = %group.key.tenant, group = %group.key, rule = rule.definition.name(), %error,
-                    "the evaluation of a rule failed"
-                );
-                is_postponed |= error.kind() == ErrorKind::Unavailable;
+    pub fn evaluate(&mut self, ts_ns: i64) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let started = Instant::now();
+            let (group, environment) = (self.group.clone(), self.environment.clone());
+            let mut statuses = Vec::with_capacity(group.rules.len());
+            let mut is_postponed = false;
+            for (at, rule) in group.rules.iter().enumerate() {
+                let written = self.write_inputs_of(rule).await;
+                // The semaphore is never closed.
+                let _permit = environment.permits.acquire().await;
+                let rule_started = Instant::now();
+                let result = match written {
+                    Ok(()) => self.evaluate_rule(at, rule, ts_ns).await,
+                    Err(error) => Err(error),
+                };
+                let seconds = rule_started.elapsed().as_secs_f64();
+                self.metrics.count_evaluation(result.is_ok());
+                if let Err(error) = &result {
+                    tracing::warn!(
+                        tenant = %group.key.tenant, group = %group.key, rule = rule.definition.name(), %error,
+                        "the evaluation of a rule failed"
+                    );
+                    is_postponed |= error.kind() == ErrorKind::Unavailable;
+                }
+                let alerts = self.rules.get(at).map(|state| state.alerts.active().cloned().collect());
+                statuses.push(RuleStatus {
+                    evaluated_ns: Some(ts_ns),
+                    seconds,
+                    error: result.err().map(|error| error.to_string()),
+                    alerts: alerts.unwrap_or_default(),
+                });
             }
-            let alerts = self.rules.get(at).map(|state| state.alerts.active().cloned().collect());
-            statuses.push(RuleStatus {
-                evaluated_ns: Some(ts_ns),
-                seconds,
-                error: result.err().map(|error| error.to_string()),
-                alerts: alerts.unwrap_or_default(),
-            });
-        }
-        if is_postponed {
-            self.postpone(ts_ns);
-        }
-        let group_label = group.key.to_string();
-        let labels =
-            Labels::from_pairs([(METRIC_NAME, GROUP_EVALUATION), ("rule_group", group_label.as_str())]);
-        self.recorder.add(labels, ts_ns, &Value::Float(ts_ns as f64 / 1e9));
-        if let Err(error) = self.recorder.flush(environment.clock.now_ns()).await {
-            tracing::warn!(%error, group = %group.key, "the results of rules were not stored");
-            for status in statuses.iter_mut().filter(|status| status.error.is_none()) {
-                status.error = Some(error.to_string());
+            if is_postponed {
+                self.postpone(ts_ns);
             }
-        }
-        let seconds = started.elapsed().as_secs_f64();
-        self.metrics.set_evaluation(ts_ns, seconds);
-        group.set_status(GroupStatus { evaluated_ns: Some(ts_ns), seconds, rules: statuses });
-        if self.add_evidence(ts_ns).await {
-            group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));
-        }
-        self.log_changes(ts_ns).await;
-        self.send_alerts(ts_ns);
+            let group_label = group.key.to_string();
+            let labels =
+                Labels::from_pairs([(METRIC_NAME, GROUP_EVALUATION), ("rule_group", group_label.as_str())]);
+            self.recorder.add(labels, ts_ns, &Value::Float(ts_ns as f64 / 1e9));
+            if let Err(error) = self.recorder.flush(environment.clock.now_ns()).await {
+                tracing::warn!(%error, group = %group.key, "the results of rules were not stored");
+                for status in statuses.iter_mut().filter(|status| status.error.is_none()) {
+                    status.error = Some(error.to_string());
+                }
+            }
+            let seconds = started.elapsed().as_secs_f64();
+            self.metrics.set_evaluation(ts_ns, seconds);
+            group.set_status(GroupStatus { evaluated_ns: Some(ts_ns), seconds, rules: statuses });
+            if self.add_evidence(ts_ns).await {
+                group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));
+            }
+            self.log_changes(ts_ns).await;
+            self.send_alerts(ts_ns);
+        })
     }
 
     /// Writes the results of earlier rules if `rule` may read them.
@@ -229,7 +231,7 @@ impl GroupEvaluator {
             false => engines.instant(&self.scope, &rule.expression, data_ns).await?,
         };
         let results = match &rule.templates {
-            None => self.recorded(rule, samples).map_err(Error::invalid)?,
+            None => self.recorded(rule, samples)?,
             Some(_) => self.update_alerts(at, rule, samples, ts_ns).await?,
         };
         let series: BTreeSet<Labels> = results.iter().map(|sample| sample.labels.clone()).collect();
@@ -255,20 +257,20 @@ impl GroupEvaluator {
     }
 
     /// Samples that a recording rule writes.
-    fn recorded(&self, rule: &ParsedRule, samples: Vec<ResultSample>) -> Result<Vec<ResultSample>, String> {
+    fn recorded(&self, rule: &ParsedRule, samples: Vec<ResultSample>) -> Result<Vec<ResultSample>> {
         let samples = samples
             .into_iter()
             .map(|sample| ResultSample { labels: rule.recorded_labels(&sample.labels), ..sample });
         let samples: Vec<_> = samples.collect();
         let series: BTreeSet<_> = samples.iter().map(|sample| &sample.labels).collect();
         if series.len() < samples.len() {
-            return Err(
-                "vector contains metrics with the same labelset after applying rule labels".to_owned()
-            );
+            return Err(Error::invalid(
+                "vector contains metrics with the same labelset after applying rule labels",
+            ));
         }
         let limit = self.group.definition.limit;
         if limit > 0 && samples.len() > limit {
-            return Err(format!("exceeded limit of {limit} with {} series", samples.len()));
+            return Err(Error::invalid(format!("exceeded limit of {limit} with {} series", samples.len())));
         }
         Ok(samples)
     }
@@ -285,7 +287,7 @@ impl GroupEvaluator {
         let texts = self.expand(rule, samples, ts_ns).await?;
         let Some(state) = self.rules.get_mut(at) else { return Ok(Vec::new()) };
         let found = texts.into_iter().zip(values).collect();
-        let count = state.alerts.update(ts_ns, rule.timing, found).map_err(Error::invalid)?;
+        let count = state.alerts.update(ts_ns, rule.timing, found)?;
         let limit = self.group.definition.limit;
         if limit > 0 && count > limit {
             state.alerts.clear();

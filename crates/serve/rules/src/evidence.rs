@@ -8,7 +8,7 @@ use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
 use model::trace::TraceMatch;
-use model::{Labels, ResultStream, TimeRange};
+use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr, RangeAggregation};
 use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate, MetricsExpr};
 use template::strings::url_encode;
@@ -75,18 +75,22 @@ impl Question {
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn answer(
-        &self,
-        engines: &Engines,
-        scope: &Scope,
+    pub fn answer<'a>(
+        &'a self,
+        engines: &'a Engines,
+        scope: &'a Scope,
         range: TimeRange,
         count: usize,
-    ) -> Result<String> {
-        Ok(match self.subject {
-            Subject::Lines => {
-                lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count)
-            }
-            Subject::Traces => traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count),
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            Ok(match self.subject {
+                Subject::Lines => {
+                    lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count)
+                }
+                Subject::Traces => {
+                    traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count)
+                }
+            })
         })
     }
 

@@ -7,6 +7,7 @@ mod functions;
 
 use crate::expression::{Ambiguous, Expression, Syntax};
 use base::Clock;
+use base::{Error, Result};
 use model::{Labels, LabelsBuilder};
 use query::promql::run::sample::Value as SampleValue;
 use serde::{Deserialize, Serialize};
@@ -107,7 +108,7 @@ impl AlertTemplates {
         alert: &str,
         labels: &BTreeMap<String, String>,
         annotations: &BTreeMap<String, String>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let name = format!("__alert_{alert}");
         let parse = |kind: &str, texts: &BTreeMap<String, String>| {
             let texts = texts.iter().map(|(key, text)| {
@@ -115,11 +116,12 @@ impl AlertTemplates {
                     return Ok((key.clone(), Text::Plain(text.clone())));
                 }
                 let template = Template::parse(&name, &format!("{VARIABLES}{text}"), functions::ALL);
-                let template =
-                    template.map_err(|error| format!("{kind} {}: {error}", template::go::quote(key)))?;
+                let template = template.map_err(|error| {
+                    Error::invalid(format!("{kind} {}: {error}", template::go::quote(key)))
+                })?;
                 Ok((key.clone(), Text::Template(Box::new(template))))
             });
-            texts.collect::<Result<Vec<_>, String>>()
+            texts.collect::<Result<Vec<_>>>()
         };
         Ok(Self {
             labels: parse("label", labels)?,

@@ -1,8 +1,8 @@
 //! Rule files of Prometheus, Loki and Mimir, and the groups that clients send to the API.
 
 mod check;
-mod objective;
 mod raw;
+mod slo;
 
 use base::unit::Period;
 use base::{Error, Result};
@@ -133,7 +133,7 @@ pub fn parse_file(text: &str) -> Result<RuleFile, Vec<RuleError>> {
     for document in documents {
         file.namespace = file.namespace.or(document.namespace);
         let mut groups = document.groups.unwrap_or_default();
-        groups.extend(document.slos.map(raw::Group::of_objectives));
+        groups.extend(document.slos.map(raw::Group::of_slos));
         file.groups.extend(check::groups(groups, &mut errors));
     }
     if errors.is_empty() { Ok(file) } else { Err(errors) }

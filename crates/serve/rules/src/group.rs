@@ -5,7 +5,7 @@ use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::{Statement, WAIT_FOR_CAUSE};
 use crate::file::{Rule, RuleGroup};
-use base::{Error, Result};
+use base::Result;
 use model::{Labels, LabelsBuilder, Tenant};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -208,10 +208,9 @@ impl ParsedRule {
         let mut annotations = definition.annotations.clone();
         annotations.remove(WAIT_FOR_CAUSE);
         let templates = match rule.is_alert() {
-            true => Some(Arc::new(
-                AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)
-                    .map_err(Error::invalid)?,
-            )),
+            true => {
+                Some(Arc::new(AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?))
+            }
             false => None,
         };
         let is_paused = is_set(PAUSED);

@@ -3,7 +3,7 @@
 use crate::alert::{AlertState, AlertTracker};
 use crate::expand::{External, QueryResults, ResultSample};
 use crate::group::ParsedRule;
-use base::{Error, Result};
+use base::Result;
 use model::Labels;
 use query::promql::run::MetricSeries;
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ pub fn alert_periods(rule: &ParsedRule, times: &[i64], series: &[MetricSeries]) 
         }
         let texts = templates.expand(&samples, &external, *ts_ns, &mut queries);
         let found = texts.into_iter().map(|texts| (texts, 0.0)).collect();
-        tracker.update(*ts_ns, rule.timing, found).map_err(Error::invalid)?;
+        tracker.update(*ts_ns, rule.timing, found)?;
         let mut active = BTreeMap::new();
         for alert in tracker.active() {
             let labels = alert.texts.labels.clone();
@@ -62,7 +62,7 @@ pub fn alert_periods(rule: &ParsedRule, times: &[i64], series: &[MetricSeries]) 
         ended.extend(before.into_values().map(|period| AlertPeriod { resolved_ns: Some(*ts_ns), ..period }));
     }
     ended.extend(current.into_values());
-    ended.sort_by(|a, b| (a.active_ns, &a.labels).cmp(&(b.active_ns, &b.labels)));
+    ended.sort_unstable_by(|a, b| (a.active_ns, &a.labels).cmp(&(b.active_ns, &b.labels)));
     Ok(ended)
 }
 

@@ -5,7 +5,9 @@ use base::unit::MINUTE_NS;
 use base::{ByteBudget, Error, ErrorKind, Result};
 use futures_util::StreamExt as _;
 use model::stream::fingerprint;
-use model::{Direction, Labels, MatchOp, Matcher, Projection, Select, Selection, Signal, Tenant, TimeRange};
+use model::{
+    BoxFuture, Direction, Labels, MatchOp, Matcher, Projection, Select, Selection, Signal, Tenant, TimeRange,
+};
 use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap};
 
@@ -47,40 +49,47 @@ type Change = (i64, u64, bool);
 ///
 /// # Errors
 /// Errors of the store, and [`ErrorKind::Limit`] for too many changes.
-pub async fn noise(select: &dyn Select, tenant: &Tenant, range: TimeRange) -> Result<Vec<RuleNoise>> {
-    let matchers = ALERT_HISTORY.iter().map(|(name, value)| Matcher::new(name, MatchOp::Equal, value));
-    let mut runs = select.select(Selection {
-        tenant: tenant.clone(),
-        signal: Signal::Line,
-        range,
-        matchers: matchers.collect::<Result<_>>()?,
-        predicates: Vec::new(),
-        projection: Projection { body: true, metadata: false },
-        reduction: None,
-        direction: Direction::Forward,
-        fields: Vec::new(),
-        limit_hint: None,
-        row_limit: None,
-        budget: ByteBudget::new("history of alerts", READ_BYTES_MAX),
-        stats: std::sync::Arc::default(),
-    });
-    let (mut changes, mut names) = (Vec::<Change>::new(), HashMap::<u64, String>::new());
-    while let Some(run) = runs.next().await {
-        for row in run?.rows.rows() {
-            // Other lines may have been pushed to the stream.
-            let Ok(HistoryLine { state, labels }) = serde_json::from_slice(row.body) else { continue };
-            let alert = fingerprint(labels.bytes());
-            names.entry(alert).or_insert_with(|| labels.get("alertname").unwrap_or_default().to_owned());
-            changes.push((row.ts_ns, alert, state == "firing"));
+pub fn noise<'a>(
+    select: &'a dyn Select,
+    tenant: &'a Tenant,
+    range: TimeRange,
+) -> BoxFuture<'a, Result<Vec<RuleNoise>>> {
+    Box::pin(async move {
+        let matchers = ALERT_HISTORY.iter().map(|(name, value)| Matcher::new(name, MatchOp::Equal, value));
+        let mut runs = select.select(Selection {
+            tenant: tenant.clone(),
+            signal: Signal::Line,
+            range,
+            matchers: matchers.collect::<Result<_>>()?,
+            predicates: Vec::new(),
+            projection: Projection { body: true, metadata: false },
+            reduction: None,
+            direction: Direction::Forward,
+            fields: Vec::new(),
+            limit_hint: None,
+            row_limit: None,
+            budget: ByteBudget::new("history of alerts", READ_BYTES_MAX),
+            stats: std::sync::Arc::default(),
+        });
+        let (mut changes, mut names) = (Vec::<Change>::new(), HashMap::<u64, String>::new());
+        while let Some(run) = runs.next().await {
+            for row in run?.rows.rows() {
+                // Other lines may have been pushed to the stream.
+                let Ok(HistoryLine { state, labels }) = serde_json::from_slice(row.body) else { continue };
+                let alert = fingerprint(labels.bytes());
+                names.entry(alert).or_insert_with(|| labels.get("alertname").unwrap_or_default().to_owned());
+                changes.push((row.ts_ns, alert, state == "firing"));
+            }
+            if changes.len() > CHANGES_MAX {
+                let text =
+                    format!("there are more than {CHANGES_MAX} changes of alerts; ask for a shorter time");
+                return Err(Error::new(ErrorKind::Limit, text));
+            }
         }
-        if changes.len() > CHANGES_MAX {
-            let text = format!("there are more than {CHANGES_MAX} changes of alerts; ask for a shorter time");
-            return Err(Error::new(ErrorKind::Limit, text));
-        }
-    }
-    // Runs come only roughly in order. An alert can end and begin again in one evaluation.
-    changes.sort_unstable();
-    Ok(count(&changes, &names))
+        // Runs come only roughly in order. An alert can end and begin again in one evaluation.
+        changes.sort_unstable();
+        Ok(count(&changes, &names))
+    })
 }
 
 fn count(changes: &[Change], names: &HashMap<u64, String>) -> Vec<RuleNoise> {
@@ -99,7 +108,7 @@ fn count(changes: &[Change], names: &HashMap<u64, String>) -> Vec<RuleNoise> {
         }
     }
     let mut rules: Vec<_> = rules.into_values().filter(|rule| rule.alerts > 0).collect();
-    rules.sort_by(|a, b| b.alerts.cmp(&a.alerts).then_with(|| a.name.cmp(&b.name)));
+    rules.sort_unstable_by(|a, b| b.alerts.cmp(&a.alerts).then_with(|| a.name.cmp(&b.name)));
     rules
 }
 

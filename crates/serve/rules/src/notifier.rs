@@ -98,7 +98,8 @@ impl Notifier {
             return Ok(None);
         }
         for group in &groups {
-            tokio::spawn(group.clone().discover());
+            let group = group.clone();
+            task::spawn_restarting("alertmanager_discovery", move || group.clone().discover());
         }
         Ok(Some(Arc::new(Self { labels: AlertLabels::new(config)?, groups })))
     }

@@ -3,6 +3,7 @@
 use crate::file::{RuleGroup, parse_file};
 use crate::group::{GroupKey, Origin};
 use crate::ruler::Ruler;
+use base::{Error, Result};
 use model::Tenant;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ impl GroupKey {
 ///
 /// # Errors
 /// All faults of its rules.
-pub fn parse(spec: &Value) -> Result<Vec<RuleGroup>, String> {
+pub fn parse(spec: &Value) -> Result<Vec<RuleGroup>> {
     let group = |group: &Value| {
         let mut group: Value =
             GROUP_FIELDS.iter().filter_map(|key| Some((*key, group.get(key)?.clone()))).collect();
@@ -40,7 +41,7 @@ pub fn parse(spec: &Value) -> Result<Vec<RuleGroup>, String> {
     let groups: Vec<Value> = spec["groups"].as_array().into_iter().flatten().map(group).collect();
     parse_file(&json!({"groups": groups}).to_string()).map(|file| file.groups).map_err(|errors| {
         let texts: Vec<_> = errors.into_iter().map(|error| error.message).collect();
-        texts.join("; ")
+        Error::invalid(texts.join("; "))
     })
 }
 

@@ -42,7 +42,17 @@ pub struct Ruler {
 struct GroupTask {
     group: Arc<Group>,
     stop: watch::Sender<bool>,
-    task: JoinHandle<GroupEvaluator>,
+    task: JoinHandle<()>,
+    /// State that the task leaves when it has stopped.
+    evaluator: Arc<Mutex<Option<GroupEvaluator>>>,
+}
+
+impl GroupTask {
+    /// Waits until the task has stopped, and takes its state.
+    async fn finish(self) -> Option<GroupEvaluator> {
+        self.task.await.ok()?;
+        self.evaluator.lock().take()
+    }
 }
 
 impl Ruler {
@@ -86,8 +96,8 @@ impl Ruler {
         for key in removed {
             if let Some(task) = groups.remove(&key) {
                 let _ = task.stop.send(true);
-                tokio::spawn(async move {
-                    if let Ok(evaluator) = task.task.await {
+                task::spawn_job("rule_group_end", async move {
+                    if let Some(evaluator) = task.finish().await {
                         evaluator.end().await;
                     }
                 });
@@ -109,10 +119,27 @@ impl Ruler {
         }
     }
 
-    fn start(&self, group: Arc<Group>, previous: Option<GroupTask>) -> GroupTask {
+    fn start(&self, group: Arc<Group>, mut previous: Option<GroupTask>) -> GroupTask {
         let (stop, stopped) = watch::channel(false);
-        let task = run(self.environment.clone(), self.is_owned.clone(), group.clone(), previous, stopped);
-        GroupTask { group, stop, task: tokio::spawn(task) }
+        let (environment, is_owned) = (self.environment.clone(), self.is_owned.clone());
+        let evaluator = Arc::new(Mutex::new(None));
+        let (own_group, result) = (group.clone(), evaluator.clone());
+        // After a panic the group begins as after a start of the process: it restores its alerts from the store.
+        let task = task::spawn_restarting("rule_group", move || {
+            let running = run(
+                environment.clone(),
+                is_owned.clone(),
+                own_group.clone(),
+                previous.take(),
+                stopped.clone(),
+            );
+            let result = result.clone();
+            async move {
+                let evaluator = running.await;
+                *result.lock() = Some(evaluator);
+            }
+        });
+        GroupTask { group, stop, task, evaluator }
     }
 
     /// Groups of `tenant`, sorted by key.
@@ -151,7 +178,7 @@ async fn run(
     let previous = match previous {
         Some(previous) => {
             let _ = previous.stop.send(true);
-            previous.task.await.ok()
+            previous.finish().await
         }
         None => None,
     };

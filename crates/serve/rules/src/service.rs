@@ -13,7 +13,7 @@ use graph::ServiceGraph;
 use message::Message;
 use model::labels::GoQuoted;
 use model::trace::TraceMatch;
-use model::{Labels, MatchOp, Matcher, Signal, TimeRange};
+use model::{BoxFuture, Labels, MatchOp, Matcher, Signal, TimeRange};
 use template::strings::url_encode;
 use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
@@ -59,27 +59,34 @@ impl Service {
     ///
     /// # Errors
     /// Errors of the stores.
-    pub async fn find(engines: &Engines, scope: &Scope, names: &Labels, now_ns: i64) -> Result<Option<Self>> {
-        let range = TimeRange::new(now_ns - KNOWN_NS, now_ns.saturating_add(1));
-        let has_rows = async |signal, name: &str, value: &str| -> Result<bool> {
-            let matcher = Matcher::new(name, MatchOp::Equal, value)?;
-            Ok(!engines.streams(scope, signal, range, &[matcher]).await?.is_empty())
-        };
-        for label in SERVICE_LABELS {
-            let Some(value) = names.get(label) else { continue };
-            // The job of OpenTelemetry's metrics begins with the namespace.
-            let name = if label == "job" { value.rsplit('/').next().unwrap_or(value) } else { value };
-            if has_rows(Signal::Line, "service_name", name).await?
-                || has_rows(Signal::Span, "resource.service.name", name).await?
-            {
-                return Ok(Some(Self::named(name)));
+    pub fn find<'a>(
+        engines: &'a Engines,
+        scope: &'a Scope,
+        names: &'a Labels,
+        now_ns: i64,
+    ) -> BoxFuture<'a, Result<Option<Self>>> {
+        Box::pin(async move {
+            let range = TimeRange::new(now_ns - KNOWN_NS, now_ns.saturating_add(1));
+            let has_rows = async |signal, name: &str, value: &str| -> Result<bool> {
+                let matcher = Matcher::new(name, MatchOp::Equal, value)?;
+                Ok(!engines.streams(scope, signal, range, &[matcher]).await?.is_empty())
+            };
+            for label in SERVICE_LABELS {
+                let Some(value) = names.get(label) else { continue };
+                // The job of OpenTelemetry's metrics begins with the namespace.
+                let name = if label == "job" { value.rsplit('/').next().unwrap_or(value) } else { value };
+                if has_rows(Signal::Line, "service_name", name).await?
+                    || has_rows(Signal::Span, "resource.service.name", name).await?
+                {
+                    return Ok(Some(Self::named(name)));
+                }
+                if has_rows(Signal::Line, label, value).await? {
+                    let lines = format!("{{{label}={}}}", GoQuoted(value));
+                    return Ok(Some(Self { name: name.to_owned(), lines }));
+                }
             }
-            if has_rows(Signal::Line, label, value).await? {
-                let lines = format!("{{{label}={}}}", GoQuoted(value));
-                return Ok(Some(Self { name: name.to_owned(), lines }));
-            }
-        }
-        Ok(None)
+            Ok(None)
+        })
     }
 }
 
@@ -119,29 +126,31 @@ pub struct Findings {
 
 impl Findings {
     /// Looks for everything at the same time, until `deadline`.
-    pub async fn find(
-        engines: &Engines,
-        scope: &Scope,
-        service: &Service,
+    pub fn find<'a>(
+        engines: &'a Engines,
+        scope: &'a Scope,
+        service: &'a Service,
         times: FailureTimes,
-        graph: &ServiceGraph,
+        graph: &'a ServiceGraph,
         deadline: Instant,
-    ) -> Self {
-        let (message, deployment, trace) = tokio::join!(
-            timeout_at(
-                deadline,
-                message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
-            ),
-            timeout_at(deadline, deployments::near(engines, scope, &service.name, times)),
-            timeout_at(deadline, worst_trace(engines, scope, &service.name, times.during())),
-        );
-        Self {
-            failed_share: graph.failed_share(&service.name),
-            because_of: graph.causes_of(&service.name),
-            message: found(message),
-            deployment: found(deployment),
-            trace: found(trace),
-        }
+    ) -> BoxFuture<'a, Self> {
+        Box::pin(async move {
+            let (message, deployment, trace) = tokio::join!(
+                timeout_at(
+                    deadline,
+                    message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
+                ),
+                timeout_at(deadline, deployments::near(engines, scope, &service.name, times)),
+                timeout_at(deadline, worst_trace(engines, scope, &service.name, times.during())),
+            );
+            Self {
+                failed_share: graph.failed_share(&service.name),
+                because_of: graph.causes_of(&service.name),
+                message: found(message),
+                deployment: found(deployment),
+                trace: found(trace),
+            }
+        })
     }
 
     /// Sentences about the service for people, one in each line.

@@ -5,7 +5,7 @@ use crate::group::{GroupKey, Origin};
 use crate::ruler::Ruler;
 use base::{Error, ErrorKind, Result};
 use bucket::Documents;
-use model::{Limits, Tenant, TenantLimits};
+use model::{BoxFuture, Limits, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,21 +47,25 @@ impl RuleStore {
     ///
     /// # Errors
     /// Errors of the bucket. Damaged documents are logged, and the others are read.
-    pub async fn refresh(&self) -> Result<()> {
-        for (name, version) in self.documents.watched_versions("").await? {
-            let Some(key) = document_key(&name) else { continue };
-            let known = self.loaded.lock().as_ref().and_then(|loaded| Some(loaded.get(&key)?.version));
-            if known.is_some_and(|known| known >= version) {
-                continue;
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            for (name, version) in self.documents.watched_versions("").await? {
+                let Some(key) = document_key(&name) else { continue };
+                let known = self.loaded.lock().as_ref().and_then(|loaded| Some(loaded.get(&key)?.version));
+                if known.is_some_and(|known| known >= version) {
+                    continue;
+                }
+                match self.read(&key).await {
+                    Ok(rules) => self.apply(&key, rules),
+                    Err(error) if error.kind() == ErrorKind::Unavailable => return Err(error),
+                    Err(error) => {
+                        tracing::error!(%error, document = name, "cannot read the rules of a tenant")
+                    }
+                }
             }
-            match self.read(&key).await {
-                Ok(rules) => self.apply(&key, rules),
-                Err(error) if error.kind() == ErrorKind::Unavailable => return Err(error),
-                Err(error) => tracing::error!(%error, document = name, "cannot read the rules of a tenant"),
-            }
-        }
-        self.loaded.lock().get_or_insert_default();
-        Ok(())
+            self.loaded.lock().get_or_insert_default();
+            Ok(())
+        })
     }
 
     /// Groups of `tenant` in the API `origin`.
@@ -78,66 +82,77 @@ impl RuleStore {
     ///
     /// # Errors
     /// [`ErrorKind::Limit`] beyond the tenant's limits, and errors of the bucket.
-    pub async fn set_group(
-        &self,
-        tenant: &Tenant,
+    pub fn set_group<'a>(
+        &'a self,
+        tenant: &'a Tenant,
         origin: Origin,
-        namespace: &str,
+        namespace: &'a str,
         group: RuleGroup,
-    ) -> Result<()> {
-        if !group.source_tenants.is_empty() && !self.allows_source_tenants {
-            return Err(Error::invalid(
-                "the group has source_tenants, but rules may not read other tenants; set \
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if !group.source_tenants.is_empty() && !self.allows_source_tenants {
+                return Err(Error::invalid(
+                    "the group has source_tenants, but rules may not read other tenants; set \
                  ruler.tenant_federation.enabled to allow it",
-            ));
-        }
-        let limits = (self.limits)(tenant);
-        check_rule_count(&limits, &group)?;
-        self.change(tenant, origin, |namespaces| {
-            let groups = namespaces.entry(namespace.to_owned()).or_default();
-            match groups.iter_mut().find(|known| known.name == group.name) {
-                Some(known) => *known = group.clone(),
-                None => groups.push(group.clone()),
+                ));
             }
-            check_group_count(&limits, namespaces)
+            let limits = (self.limits)(tenant);
+            check_rule_count(&limits, &group)?;
+            self.change(tenant, origin, |namespaces| {
+                let groups = namespaces.entry(namespace.to_owned()).or_default();
+                match groups.iter_mut().find(|known| known.name == group.name) {
+                    Some(known) => *known = group.clone(),
+                    None => groups.push(group.clone()),
+                }
+                check_group_count(&limits, namespaces)
+            })
+            .await
         })
-        .await
     }
 
     /// Removes a group.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] with the text of Loki, and errors of the bucket.
-    pub async fn delete_group(
-        &self,
-        tenant: &Tenant,
+    pub fn delete_group<'a>(
+        &'a self,
+        tenant: &'a Tenant,
         origin: Origin,
-        namespace: &str,
-        name: &str,
-    ) -> Result<()> {
-        self.change(tenant, origin, |namespaces| {
-            let missing = || Error::new(ErrorKind::Missing, "group does not exist");
-            let groups = namespaces.get_mut(namespace).ok_or_else(missing)?;
-            let at = groups.iter().position(|group| group.name == name).ok_or_else(missing)?;
-            groups.remove(at);
-            if groups.is_empty() {
-                namespaces.remove(namespace);
-            }
-            Ok(())
+        namespace: &'a str,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.change(tenant, origin, |namespaces| {
+                let missing = || Error::new(ErrorKind::Missing, "group does not exist");
+                let groups = namespaces.get_mut(namespace).ok_or_else(missing)?;
+                let at = groups.iter().position(|group| group.name == name).ok_or_else(missing)?;
+                groups.remove(at);
+                if groups.is_empty() {
+                    namespaces.remove(namespace);
+                }
+                Ok(())
+            })
+            .await
         })
-        .await
     }
 
     /// Removes all groups of a namespace.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] with the text of Loki, and errors of the bucket.
-    pub async fn delete_namespace(&self, tenant: &Tenant, origin: Origin, namespace: &str) -> Result<()> {
-        self.change(tenant, origin, |namespaces| match namespaces.remove(namespace) {
-            Some(_) => Ok(()),
-            None => Err(Error::new(ErrorKind::Missing, "group namespace does not exist")),
+    pub fn delete_namespace<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        origin: Origin,
+        namespace: &'a str,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.change(tenant, origin, |namespaces| match namespaces.remove(namespace) {
+                Some(_) => Ok(()),
+                None => Err(Error::new(ErrorKind::Missing, "group namespace does not exist")),
+            })
+            .await
         })
-        .await
     }
 
     /// Changes the groups of a tenant. If another process changes them first, `edit` is applied to its version.

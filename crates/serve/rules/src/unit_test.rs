@@ -10,6 +10,7 @@ use base::unit::Period;
 use base::{Error, Pool, Result};
 use file::{TestCase, TestFile};
 use fixture::Fixture;
+use model::BoxFuture;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -17,18 +18,35 @@ use std::path::Path;
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a malformed test file, and for rule files that cannot be read.
-pub async fn run(path: &Path, is_chosen: impl Fn(&str) -> bool, pool: &Pool) -> Result<Vec<String>> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))?;
-    let file = file::parse(&text)?;
-    let groups = load_groups(&file, path.parent().unwrap_or(Path::new("")))?;
-    let mut failures = Vec::new();
-    for case in file.tests.iter().filter(|case| is_chosen(&case.name)) {
-        let name = if case.name.is_empty() { String::new() } else { format!("    name: {},\n", case.name) };
-        let found = run_case(&file, case, &groups, pool).await?;
-        failures.extend(found.into_iter().map(|failure| format!("{name}{failure}")));
-    }
-    Ok(failures)
+pub fn run<'a>(
+    path: &'a Path,
+    is_chosen: impl Fn(&str) -> bool + Send + Sync + 'a,
+    pool: &'a Pool,
+) -> BoxFuture<'a, Result<Vec<String>>> {
+    run_chosen(path, Box::new(is_chosen), pool)
+}
+
+type Filter<'a> = Box<dyn Fn(&str) -> bool + Send + Sync + 'a>;
+
+fn run_chosen<'a>(
+    path: &'a Path,
+    is_chosen: Filter<'a>,
+    pool: &'a Pool,
+) -> BoxFuture<'a, Result<Vec<String>>> {
+    Box::pin(async move {
+        let text = std::fs::read_to_string(path)
+            .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))?;
+        let file = file::parse(&text)?;
+        let groups = load_groups(&file, path.parent().unwrap_or(Path::new("")))?;
+        let mut failures = Vec::new();
+        for case in file.tests.iter().filter(|case| is_chosen(&case.name)) {
+            let name =
+                if case.name.is_empty() { String::new() } else { format!("    name: {},\n", case.name) };
+            let found = run_case(&file, case, &groups, pool).await?;
+            failures.extend(found.into_iter().map(|failure| format!("{name}{failure}")));
+        }
+        Ok(failures)
+    })
 }
 
 /// Groups of the rule files, in the order in which they are evaluated. Paths are relative to the test file.

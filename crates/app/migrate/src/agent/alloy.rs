@@ -7,11 +7,11 @@ mod modules;
 mod operator;
 mod placeholder;
 mod processors;
+mod routes;
 mod sources;
 mod stages;
 mod syntax;
 mod values;
-mod ways;
 
 use super::network::{Network, UNUSED};
 use super::translation::Translation;
@@ -58,7 +58,7 @@ pub fn translate(blocks: &[Block], folder: &Path, surroundings: Surroundings<'_>
     let Modules { blocks, effects, remote, .. } = Modules::expand(blocks, folder, surroundings)?;
     let components: HashMap<String, &Block> = blocks.iter().map(|block| (id(block), block)).collect();
     let values = Values::new(&components, surroundings.machine);
-    let reached = ways::reached(&blocks, &values);
+    let reached = routes::reached(&blocks, &values);
     let mut translation = Translation { effects, modules: remote, ..Translation::default() };
     let mut network = Network::default();
     let is_helper = |block: &Block| HELPERS.iter().any(|helper| block.name.starts_with(helper));

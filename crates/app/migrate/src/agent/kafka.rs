@@ -5,6 +5,7 @@ use super::network::Kind;
 use super::translation::{Endpoint, NAMED_CLIENT};
 use crate::effect::{KeyEffect, used_as};
 use crate::tree;
+use base::{Error, Result};
 use model::Signal;
 use serde_json::{Map, Value, json};
 
@@ -45,23 +46,23 @@ fn list(value: &Value) -> Value {
 }
 
 /// Turns the reason why a component cannot be translated into its effect.
-fn outcome(result: Result<Kind, String>, key: &'static str) -> (Kind, KeyEffect) {
+fn outcome(result: Result<Kind>, key: &'static str) -> (Kind, KeyEffect) {
     match result {
         Ok(kind) => (kind, used_as(key)),
-        Err(reason) => (Kind::End, KeyEffect::Refused(reason.into())),
+        Err(reason) => (Kind::End, KeyEffect::Refused(reason.to_string().into())),
     }
 }
 
 /// Brokers, TLS and credentials. `file` has the extensions of the Collector.
-fn connection(settings: &Value, file: &Value) -> Result<Value, String> {
+fn connection(settings: &Value, file: &Value) -> Result<Value> {
     let is_used = |path: &&&str| {
         first(settings, &[path]).is_some_and(|value| *value != false && !tree::is_empty(value))
     };
     if let Some(path) = MISSING.iter().find(is_used) {
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "the agent has no {}, and would not do what the file says; remove it",
             path[1..].replace('/', ".")
-        ));
+        )));
     }
     let brokers = first(settings, &["/brokers"]).map_or(json!(["localhost:9092"]), list);
     let mut keys = json!({"brokers": brokers, "client_id": DEFAULT_NAME});
@@ -95,7 +96,7 @@ fn connection(settings: &Value, file: &Value) -> Result<Value, String> {
     Ok(keys)
 }
 
-fn sasl(credentials: &Value, use_tls: bool, file: &Value) -> Result<Value, String> {
+fn sasl(credentials: &Value, use_tls: bool, file: &Value) -> Result<Value> {
     let mut sasl = json!({"use_tls": use_tls});
     let keys: [(&str, &[&str]); 4] = [
         ("mechanism", &["/mechanism"]),
@@ -107,8 +108,9 @@ fn sasl(credentials: &Value, use_tls: bool, file: &Value) -> Result<Value, Strin
     if let Some(name) = first(credentials, &["/oauthbearer_token_source"]) {
         let source = json!({"auth": {"authenticator": name}});
         let oauth2 = client_options(&source, file).ok().and_then(|mut options| options.remove("oauth2"));
-        sasl["oauth2"] =
-            oauth2.ok_or_else(|| format!("the agent takes tokens from oauth2client, not from {name}"))?;
+        sasl["oauth2"] = oauth2.ok_or_else(|| {
+            Error::invalid(format!("the agent takes tokens from oauth2client, not from {name}"))
+        })?;
     }
     Ok(sasl)
 }
@@ -167,9 +169,9 @@ pub fn exporter(name: &str, settings: &Value, file: &Value) -> (Kind, KeyEffect)
         let mut passed =
             settings["include_metadata_keys"].as_array().into_iter().flatten().filter_map(Value::as_str);
         if let Some(key) = passed.find(|key| !key.eq_ignore_ascii_case("x-scope-orgid")) {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "the agent passes on the tenant, but not {key:?}; remove it from include_metadata_keys"
-            ));
+            )));
         }
         producer["compression"] = "none".into();
         let keys: [(&str, &[&str]); 3] = [

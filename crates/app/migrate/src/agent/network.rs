@@ -1,17 +1,17 @@
 //! The components of another collector as a graph, and the keys of the agent that stand for it.
 //!
-//! Data that go the usual way, from all sources of a signal to all its servers, need no names in the keys of the agent. Other ways are written
+//! Data that go the usual way, from all sources of a signal to all its servers, need no names in the keys of the agent. Other routes are written
 //! out, with `processors` and `send_to`.
 
-mod ways;
+mod routes;
 
 use super::translation::{Endpoint, Translation, receive_spans};
 use crate::effect::{KeyEffect, not_needed, refused, used_as};
 use indexmap::IndexMap;
 use model::{PerSignal, Signal};
+use routes::Routes;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use ways::Ways;
 
 /// Components by their names.
 #[derive(Default)]
@@ -111,7 +111,7 @@ impl Network {
     fn add_statements(&mut self) {
         let names: Vec<String> = self.parts.keys().cloned().collect();
         for name in names {
-            let reached = ways::reached(&self.parts, &name, Signal::Line);
+            let reached = routes::reached(&self.parts, &name, Signal::Line);
             let asks = |name: &String| matches!(&self.parts[name].kind, Kind::Step(kind, _) if !["stages", "loki"].contains(kind));
             let has_steps = reached.iter().any(asks);
             let Some(Part { kind: Kind::Lines(jobs), next }) = self.parts.get_mut(&name) else { continue };
@@ -142,8 +142,8 @@ impl Network {
     pub fn write(mut self, translation: &mut Translation) {
         self.add_statements();
         let get_spans: Vec<String> = self.parts.values().flat_map(|part| part.next.traces.clone()).collect();
-        let ways = Ways::new(&mut self.parts);
-        let mut writer = Writer { ways, parts: &self.parts, translation, clients: BTreeMap::new() };
+        let routes = Routes::new(&mut self.parts);
+        let mut writer = Writer { routes, parts: &self.parts, translation, clients: BTreeMap::new() };
         writer.write_clients();
         for (name, part) in &self.parts {
             writer.write_source(name, part);
@@ -188,7 +188,7 @@ fn pod_attributes() -> Vec<String> {
 /// Writes the keys of the agent.
 struct Writer<'n> {
     parts: &'n IndexMap<String, Part>,
-    ways: Ways,
+    routes: Routes,
     translation: &'n mut Translation,
     /// Places of the clients that send for a server, by its name and the signal.
     clients: BTreeMap<(String, Signal), Vec<usize>>,
@@ -200,7 +200,7 @@ impl Writer<'_> {
         let has_sources = self.parts.values().any(|part| part.kind.is_source());
         for (name, part) in self.parts {
             let Kind::Server(endpoints) = &part.kind else { continue };
-            let is_sent = |signal: &Signal| !has_sources || self.ways.is_reached(name, *signal);
+            let is_sent = |signal: &Signal| !has_sources || self.routes.is_reached(name, *signal);
             let signals: Vec<Signal> = Signal::ALL.into_iter().filter(is_sent).collect();
             for endpoint in endpoints {
                 for signal in signals.iter().filter(|signal| endpoint.signals.contains(signal)) {
@@ -215,7 +215,7 @@ impl Writer<'_> {
     fn write_source(&mut self, name: &str, part: &Part) {
         match &part.kind {
             Kind::Lines(jobs) => {
-                let (stages, next) = self.ways.fused(self.parts, name);
+                let (stages, next) = self.routes.fused(self.parts, name);
                 let to = self.send_to(&PerSignal { logs: next, ..PerSignal::default() }, part.kind.signals());
                 let has_several = jobs.len() > 1;
                 for (at, job) in jobs.iter().enumerate() {
@@ -232,7 +232,7 @@ impl Writer<'_> {
                 }
             }
             Kind::Samples(jobs) => {
-                let to = self.send_to(&self.ways.next[name].clone(), part.kind.signals());
+                let to = self.send_to(&self.routes.next[name].clone(), part.kind.signals());
                 for job in jobs {
                     let job = self.translation.add_metrics_job(job.clone());
                     if let Some(to) = &to {
@@ -242,14 +242,14 @@ impl Writer<'_> {
             }
             Kind::Monitors { key, section, common } => {
                 let mut section = section.clone();
-                if let Some(to) = self.send_to(&self.ways.next[name].clone(), part.kind.signals()) {
+                if let Some(to) = self.send_to(&self.routes.next[name].clone(), part.kind.signals()) {
                     section["send_to"] = to["metrics"].clone();
                 }
                 self.translation.add_monitors(key, section, common);
             }
             Kind::Exporter(key, settings) => {
                 let mut settings = settings.clone();
-                if let Some(to) = self.send_to(&self.ways.next[name].clone(), part.kind.signals()) {
+                if let Some(to) = self.send_to(&self.routes.next[name].clone(), part.kind.signals()) {
                     settings["send_to"] = to["metrics"].clone();
                 }
                 self.translation.add_section(key, &format!("{key}_jobs"), settings);
@@ -258,7 +258,7 @@ impl Writer<'_> {
                 self.write_consumer(name, settings)
             }
             Kind::Receiver { protocol, settings, default_host } => {
-                let next = self.ways.next[name].clone();
+                let next = self.routes.next[name].clone();
                 let signals: &[Signal] = if *protocol == "otlp" { &Signal::ALL } else { &[Signal::Span] };
                 let mut own = Map::new();
                 own.extend(self.send_to(&next, signals).map(|to| ("send_to".to_owned(), to)));
@@ -273,7 +273,7 @@ impl Writer<'_> {
 
     /// Adds a receiver for the topics of those signals that go somewhere.
     fn write_consumer(&mut self, name: &str, settings: &Value) {
-        let (next, mut consumer) = (self.ways.next[name].clone(), settings.clone());
+        let (next, mut consumer) = (self.routes.next[name].clone(), settings.clone());
         let (used, unused): (Vec<_>, Vec<_>) =
             Signal::ALL.into_iter().partition(|signal| !next[*signal].is_empty());
         if used.is_empty() {
@@ -332,7 +332,7 @@ impl Writer<'_> {
 
     /// Adds the steps that sources and other steps name.
     fn write_processors(&mut self) {
-        let mut wanted: Vec<String> = self.ways.entered.iter().cloned().collect();
+        let mut wanted: Vec<String> = self.routes.entered.iter().cloned().collect();
         let mut written = BTreeSet::new();
         let mut processors: Vec<(usize, Value)> = Vec::new();
         while let Some(name) = wanted.pop() {
@@ -341,7 +341,7 @@ impl Writer<'_> {
             if !written.insert(name.clone()) {
                 continue;
             }
-            let next = self.ways.next[&name].clone();
+            let next = self.routes.next[&name].clone();
             wanted.extend(next.values().into_iter().flatten().cloned());
             let mut to = self.named(&next);
             if let Some(to) = to.as_object_mut() {

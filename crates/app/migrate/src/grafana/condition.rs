@@ -6,6 +6,7 @@
 use super::math::Math;
 use super::{list, scalar_text, text};
 use base::unit::Period;
+use base::{Error, Result};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -16,8 +17,6 @@ const PARTS_MAX: usize = 300;
 const STEP_SECONDS_MIN: i64 = 15;
 
 const COMPARISONS: [&str; 6] = ["==", "!=", ">=", "<=", ">", "<"];
-
-type Result<T> = std::result::Result<T, String>;
 
 /// Translation of the `data` of one rule.
 pub struct Translator<'a> {
@@ -69,7 +68,7 @@ impl<'a> Translator<'a> {
             Math::Call(name, argument) => match name.as_str() {
                 "abs" | "ceil" | "floor" | "round" => Ok(format!("{name}({})", self.value(argument)?)),
                 "log" => Ok(format!("ln({})", self.value(argument)?)),
-                _ => Err(format!("the function {name} has no counterpart")),
+                _ => Err(Error::invalid(format!("the function {name} has no counterpart"))),
             },
             Math::Binary(left, operator @ ("&&" | "||"), right) => {
                 let truth = |math: &Math| Math::binary(math.clone(), "!=", Math::Number(0.0));
@@ -97,7 +96,9 @@ impl<'a> Translator<'a> {
                         let math = self.math(model)?;
                         self.value(&math)
                     }
-                    other => Err(format!("an expression of the type {other:?} has no counterpart here")),
+                    other => Err(Error::invalid(format!(
+                        "an expression of the type {other:?} has no counterpart here"
+                    ))),
                 }
             }
         }
@@ -106,7 +107,9 @@ impl<'a> Translator<'a> {
     fn count_part(&mut self) -> Result<()> {
         self.parts += 1;
         match self.parts > PARTS_MAX {
-            true => Err(format!("its expressions have more than {PARTS_MAX} parts, or refer to each other")),
+            true => Err(Error::invalid(format!(
+                "its expressions have more than {PARTS_MAX} parts, or refer to each other"
+            ))),
             false => Ok(()),
         }
     }
@@ -115,7 +118,7 @@ impl<'a> Translator<'a> {
         self.data
             .iter()
             .find(|node| text(node, "refId") == name)
-            .ok_or_else(|| format!("it has no query {name:?}"))
+            .ok_or_else(|| Error::invalid(format!("it has no query {name:?}")))
     }
 
     fn binary(&mut self, left: &Math, operator: &str, right: &Math) -> Result<String> {
@@ -136,7 +139,9 @@ impl<'a> Translator<'a> {
         if text(model, "type") == "math" {
             return Math::parse(text(model, "expression"));
         }
-        let first = list(model, "conditions").first().ok_or("a threshold has no condition")?;
+        let first = list(model, "conditions")
+            .first()
+            .ok_or_else(|| Error::invalid("a threshold has no condition"))?;
         if first.get("unloadEvaluator").is_some() {
             self.notes.insert("the recovery threshold is left out; keep_firing_for calms an alert, too");
         }
@@ -170,9 +175,9 @@ impl<'a> Translator<'a> {
         if is_expression(node) {
             return match reducer {
                 "last" => self.value(&Math::Reference(name.to_owned())),
-                _ => Err(format!(
+                _ => Err(Error::invalid(format!(
                     "the reducer {reducer:?} is applied to an expression; put that into the query"
-                )),
+                ))),
             };
         }
         let model = &node["model"];
@@ -187,7 +192,7 @@ impl<'a> Translator<'a> {
             || [node, model].iter().any(|it| text(it, "queryType") == "instant");
         let function = match reducer {
             "count" if is_instant => {
-                return Err("the reducer count is applied to an instant query".to_owned());
+                return Err(Error::invalid("the reducer count is applied to an instant query"));
             }
             "last" | "last_non_null" | "mean" | "avg" | "min" | "max" | "sum" | "median" if is_instant => {
                 "last_over_time("
@@ -199,15 +204,15 @@ impl<'a> Translator<'a> {
             "sum" => "sum_over_time(",
             "count" | "count_non_null" => "count_over_time(",
             "median" => "quantile_over_time(0.5, ",
-            other => return Err(format!("the reducer {other:?} has no counterpart")),
+            other => return Err(Error::invalid(format!("the reducer {other:?} has no counterpart"))),
         };
         if function == "last_over_time(" && to_seconds == 0 {
             return Ok(query);
         }
         if text(model, "datasource.type") == "loki" || query::promql::parse(&query).is_err() {
-            return Err(format!(
+            return Err(Error::invalid(format!(
                 "LogQL cannot take the {reducer} of a range query, nor look at an earlier time; give the query itself this range"
-            ));
+            )));
         }
         let offset = if to_seconds > 0 { format!(" offset {}", duration(to_seconds)) } else { String::new() };
         Ok(format!("{function}({query})[{}:{}]{offset})", duration(range_seconds), duration(step_seconds)))
@@ -225,9 +230,9 @@ fn query(node: &Value, range_seconds: i64, step_seconds: i64) -> Result<String> 
     let (kind, mut query) = (text(model, "datasource.type"), text(model, "expr").trim().to_owned());
     if query.is_empty() || !(kind.is_empty() || kind == "loki" || kind.contains("prometheus")) {
         let source = if kind.is_empty() { text(node, "datasourceUid") } else { kind };
-        return Err(format!(
+        return Err(Error::invalid(format!(
             "the query {name} asks the data source {source:?}, which is neither Prometheus nor Loki"
-        ));
+        )));
     }
     let is_instant = [node, model].iter().any(|it| text(it, "queryType") == "instant");
     for (variable, value) in [
@@ -260,14 +265,14 @@ fn bounds(evaluator: &Value) -> Result<(Vec<(&'static str, f64)>, &'static str)>
         "within_range_included" => (&[">=", "<="], "&&"),
         "outside_range" => (&["<", ">"], "||"),
         "outside_range_included" => (&["<=", ">="], "||"),
-        other => return Err(format!("the evaluator {other:?} is unknown")),
+        other => return Err(Error::invalid(format!("the evaluator {other:?} is unknown"))),
     };
     let numbers =
         list(evaluator, "params").iter().map_while(|number| scalar_text(number).parse::<f64>().ok());
     let bounds: Vec<_> = operators.iter().copied().zip(numbers).collect();
     match bounds.len() == operators.len() {
         true => Ok((bounds, join)),
-        false => Err("a threshold lacks its number".to_owned()),
+        false => Err(Error::invalid("a threshold lacks its number")),
     }
 }
 
@@ -278,7 +283,7 @@ fn comparison(values: &Math, evaluator: &Value) -> Result<Math> {
         .map(|(operator, number)| Math::binary(values.clone(), operator, Math::Number(number)));
     parts
         .reduce(|left, right| Math::binary(left, join, right))
-        .ok_or_else(|| "a threshold is empty".to_owned())
+        .ok_or_else(|| Error::invalid("a threshold is empty"))
 }
 
 fn with_bounds(values: &str, evaluator: &Value) -> Result<String> {

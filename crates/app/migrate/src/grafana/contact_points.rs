@@ -2,6 +2,7 @@
 
 use super::{Report, Variables, list, scalar_text, text};
 use crate::{tree, variables};
+use base::{Error, Result};
 use serde_json::{Value, json};
 
 /// A kind of integration.
@@ -96,9 +97,10 @@ fn integration(
     one: &Value,
     variables: Variables<'_>,
     unused: &mut Vec<String>,
-) -> Result<(&'static str, Value), String> {
+) -> Result<(&'static str, Value)> {
     let known = INTEGRATIONS.iter().find(|known| known.kind == text(one, "type"));
-    let known = known.ok_or("it is not translated; add a receiver of the Alertmanager by hand")?;
+    let known = known
+        .ok_or_else(|| Error::invalid("it is not translated; add a receiver of the Alertmanager by hand"))?;
     let mut config = json!({"send_resolved": one["disableResolveMessage"] != true});
     let settings =
         ["settings", "secureSettings"].into_iter().filter_map(|key| one[key].as_object()).flatten();
@@ -111,10 +113,10 @@ fn integration(
                 tree::set(&mut config, path, setting(name, path, value, variables)?)
             }
             None if PROTECTING.contains(&name.as_str()) => {
-                return Err(format!("{name} is not translated; add this receiver by hand"));
+                return Err(Error::invalid(format!("{name} is not translated; add this receiver by hand")));
             }
             None if name == "httpMethod" && written != "POST" => {
-                return Err(format!("webhooks are sent with POST, not {written}"));
+                return Err(Error::invalid(format!("webhooks are sent with POST, not {written}")));
             }
             None if name == "httpMethod" => {}
             _ => unused.push(name.clone()),
@@ -124,13 +126,13 @@ fn integration(
 }
 
 /// Value of the setting `name` for `path`.
-fn setting(name: &str, path: &str, value: &Value, variables: Variables<'_>) -> Result<Value, String> {
+fn setting(name: &str, path: &str, value: &Value, variables: Variables<'_>) -> Result<Value> {
     if value.is_array() || value.is_boolean() {
         return Ok(value.clone());
     }
     let mut written = scalar_text(value);
     if written == "[REDACTED]" {
-        return Err(format!("{name} is hidden in the export; export it with decrypt=true"));
+        return Err(Error::invalid(format!("{name} is hidden in the export; export it with decrypt=true")));
     }
     // Templates have variables of their own.
     if !written.contains("{{") {
@@ -143,7 +145,9 @@ fn setting(name: &str, path: &str, value: &Value, variables: Variables<'_>) -> R
             value
         });
         if let Some(variable) = unset {
-            return Err(format!("{name} needs the variable {variable}; set it for this command"));
+            return Err(Error::invalid(format!(
+                "{name} needs the variable {variable}; set it for this command"
+            )));
         }
     }
     Ok(match (name, path) {
@@ -156,9 +160,10 @@ fn setting(name: &str, path: &str, value: &Value, variables: Variables<'_>) -> R
             .into(),
         ("apiUrl", _) => written.trim_end_matches("v2/alerts").into(),
         ("parse_mode", _) if written == "None" => "".into(),
-        (_, path) if NUMBERS.contains(&path) => {
-            written.parse::<i64>().map_err(|_| format!("{name} is {written:?}, not a number"))?.into()
-        }
+        (_, path) if NUMBERS.contains(&path) => written
+            .parse::<i64>()
+            .map_err(|_| Error::invalid(format!("{name} is {written:?}, not a number")))?
+            .into(),
         _ => written.into(),
     })
 }

@@ -1,5 +1,7 @@
 //! Parses Grafana's math expressions, such as `$A / ${all requests} > 0.1 && $B > 5`.
 
+use base::{Error, Result};
+
 /// Deepest nesting of operators and parentheses.
 const DEPTH_MAX: usize = 50;
 
@@ -40,11 +42,14 @@ impl Math {
     ///
     /// # Errors
     /// The place from which it cannot be read.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self> {
         let mut parser = Parser { rest: text };
         match parser.expression(0, 0) {
             Some(math) if parser.rest.trim().is_empty() => Ok(math),
-            _ => Err(format!("the expression {text:?} cannot be read from {:?} on", parser.rest)),
+            _ => Err(Error::invalid(format!(
+                "the expression {text:?} cannot be read from {:?} on",
+                parser.rest
+            ))),
         }
     }
 }

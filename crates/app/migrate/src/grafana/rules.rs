@@ -3,6 +3,7 @@
 use super::condition::{Translator, absence};
 use super::math::Math;
 use super::{Report, RuleCheck, list, scalar_text, text};
+use base::{Error, Result};
 use regex::{Captures, Regex};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -70,13 +71,13 @@ fn rules_of(
     rule: &Value,
     labels: Map<String, Value>,
     notes: &mut BTreeSet<&'static str>,
-) -> Result<Vec<Value>, String> {
+) -> Result<Vec<Value>> {
     let mut translator = Translator::new(list(rule, "data"));
     if let metric @ [_, ..] = text(rule, "record.metric").as_bytes() {
         let expr = translator.value(&Math::Reference(text(rule, "record.from").to_owned()))?;
         notes.extend(translator.notes);
         return match rule["isPaused"] == true {
-            true => Err("it is paused, which a recording rule cannot be".to_owned()),
+            true => Err(Error::invalid("it is paused, which a recording rule cannot be")),
             false => {
                 Ok(vec![json!({"record": String::from_utf8_lossy(metric), "expr": expr, "labels": labels})])
             }

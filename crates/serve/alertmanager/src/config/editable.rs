@@ -4,6 +4,7 @@
 use super::masked::mask_of;
 use base::{Error, Result};
 use config::yaml::{self, Scalar, scalars};
+use serde_json::Value;
 use std::ops::Range;
 
 /// Start of a placeholder, before its number and `>`.

@@ -151,7 +151,7 @@ impl JiraConfig {
         }
         let labels = self.labels.iter().map(|label| format.text(label));
         let mut labels = labels.chain([Ok(group_label(format))]).collect::<Result<Vec<_>>>()?;
-        labels.sort();
+        labels.sort_unstable();
         fields.insert("labels".to_owned(), labels.into());
         fields.insert("project".to_owned(), json!({"key": format.text(&self.project)?}));
         fields.insert("issuetype".to_owned(), json!({"name": format.text(&self.issue_type)?}));

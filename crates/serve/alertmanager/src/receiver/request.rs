@@ -2,6 +2,7 @@
 
 use base::{Error, Result};
 use connect::HttpClient;
+use model::BoxFuture;
 use outbox::{Answer, Verdict};
 use reqwest::Method;
 use serde_json::Value;
@@ -90,29 +91,33 @@ impl Request {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, [`base::ErrorKind::Invalid`] if the service refuses
     /// the request.
-    pub async fn send(self, client: &HttpClient) -> Result<Receipt> {
-        let mut builder =
-            client.request(self.method, &self.url)?.header("content-type", self.content_type).body(self.body);
-        for (name, value) in self.headers {
-            builder = builder.header(name, value);
-        }
-        let answer = Answer::read(client.send(builder).await?).await;
-        let text = answer.text();
-        let found = self.find_failure.and_then(|find| find(answer.status, &text));
-        // A service that is busy in any respect is asked again.
-        match found.into_iter().chain(Failure::of_status(answer.status)).min() {
-            None => Ok(Receipt { text, summary: answer.reason() }),
-            Some(Failure::Refused) => {
-                Err(Error::invalid(format!("the service refuses the notification: {}", answer.reason())))
+    pub fn send(self, client: &HttpClient) -> BoxFuture<'_, Result<Receipt>> {
+        Box::pin(async move {
+            let mut builder = client
+                .request(self.method, &self.url)?
+                .header("content-type", self.content_type)
+                .body(self.body);
+            for (name, value) in self.headers {
+                builder = builder.header(name, value);
             }
-            Some(Failure::Busy) => {
-                let error = Error::unavailable(format!("the service is busy: {}", answer.reason()));
-                Err(match answer.wanted_pause() {
-                    Some(pause) => error.with_source(WantedPause(pause)),
-                    None => error,
-                })
+            let answer = Answer::read(client.send(builder).await?).await;
+            let text = answer.text();
+            let found = self.find_failure.and_then(|find| find(answer.status, &text));
+            // A service that is busy in any respect is asked again.
+            match found.into_iter().chain(Failure::of_status(answer.status)).min() {
+                None => Ok(Receipt { text, summary: answer.reason() }),
+                Some(Failure::Refused) => {
+                    Err(Error::invalid(format!("the service refuses the notification: {}", answer.reason())))
+                }
+                Some(Failure::Busy) => {
+                    let error = Error::unavailable(format!("the service is busy: {}", answer.reason()));
+                    Err(match answer.wanted_pause() {
+                        Some(pause) => error.with_source(WantedPause(pause)),
+                        None => error,
+                    })
+                }
             }
-        }
+        })
     }
 }
 

@@ -49,18 +49,18 @@ fn people_take_turns_at_the_same_time_of_the_day() {
 #[test]
 fn others_can_stand_in() {
     let schedule = schedule("{people: [anna, ben], starts: '2026-03-01 00:00', shift: 1d}").unwrap();
-    let cover = |id: &str, person: &str, start: &str, end: &str| Cover {
+    let entry = |id: &str, person: &str, start: &str, end: &str| Override {
         id: id.to_owned(),
         schedule: "s".to_owned(),
         person: person.to_owned(),
         starts_ns: ns(start),
         ends_ns: ns(end),
     };
-    let covers = [
-        cover("1", "carla", "2026-03-01T12:00:00Z", "2026-03-02T06:00:00Z"),
-        cover("2", "ben", "2026-03-01T18:00:00Z", "2026-03-01T20:00:00Z"),
+    let overrides = [
+        entry("1", "carla", "2026-03-01T12:00:00Z", "2026-03-02T06:00:00Z"),
+        entry("2", "ben", "2026-03-01T18:00:00Z", "2026-03-01T20:00:00Z"),
     ];
-    let found = schedule.shifts(&covers, ns("2026-03-01T00:00:00Z"), ns("2026-03-03T00:00:00Z"));
+    let found = schedule.shifts(&overrides, ns("2026-03-01T00:00:00Z"), ns("2026-03-03T00:00:00Z"));
     let expected = owned([
         ("anna", "2026-03-01T00:00:00Z", "2026-03-01T12:00:00Z"),
         ("carla", "2026-03-01T12:00:00Z", "2026-03-01T18:00:00Z"),
@@ -69,7 +69,7 @@ fn others_can_stand_in() {
         ("ben", "2026-03-02T06:00:00Z", "2026-03-03T00:00:00Z"),
     ]);
     assert_eq!(texts(&found), expected);
-    let person = |time: &str| schedule.person_at(&covers, ns(time)).unwrap();
+    let person = |time: &str| schedule.person_at(&overrides, ns(time)).unwrap();
     assert_eq!(person("2026-03-01T12:00:00Z"), "carla");
     assert_eq!(person("2026-03-02T05:59:59Z"), "carla");
     assert_eq!(person("2026-03-02T06:00:00Z"), "ben");

@@ -5,7 +5,7 @@ use super::lists::List;
 use super::{Alertmanager, State};
 use crate::alert::Alert;
 use base::{Error, ErrorKind, Result};
-use model::TimeRange;
+use model::{BoxFuture, TimeRange};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,54 +56,66 @@ impl Alertmanager {
     /// # Errors
     /// [`ErrorKind::Missing`] if none of them fires; [`ErrorKind::Invalid`] for a name that is empty or too long;
     /// [`ErrorKind::Limit`]; errors of the bucket.
-    pub async fn acknowledge(&self, fingerprints: &BTreeSet<u64>, by: &str) -> Result<()> {
-        if by.trim().is_empty() || by.chars().count() > NAME_CHARS_MAX {
-            return Err(Error::invalid(format!("by must be a name of 1 to {NAME_CHARS_MAX} characters")));
-        }
-        let (alerts, now_ns) = (self.firing(fingerprints)?, self.shared.environment.clock.now_ns());
-        let in_force: BTreeSet<(u64, i64)> = {
-            let state = self.shared.state.lock();
-            let found = state.firing_alerts(now_ns).filter_map(|alert| state.acknowledgement(alert));
-            found.map(|one| (one.alert, one.time_ns)).collect()
-        };
-        let add = |all: &mut Vec<Acknowledgement>| {
-            let new = alerts.iter().filter(|alert| find(all, alert).is_none()).map(|alert| Acknowledgement {
-                alert: alert.fingerprint(),
-                rule: alert.labels.get(RULE_LABEL).unwrap_or_default().to_owned(),
-                by: by.trim().to_owned(),
-                time_ns: now_ns.max(alert.starts_ns),
-            });
-            let new: Vec<_> = new.collect();
-            let (mut kept, mut past): (Vec<_>, Vec<_>) =
-                all.drain(..).partition(|one| in_force.contains(&(one.alert, one.time_ns)));
-            kept.extend(new);
-            let room = ACKNOWLEDGEMENTS_MAX.checked_sub(kept.len()).ok_or_else(|| {
-                let text = format!(
-                    "{ACKNOWLEDGEMENTS_MAX} alerts can be acknowledged at a time; silence so many instead"
-                );
-                Error::new(ErrorKind::Limit, text)
-            })?;
-            past.retain(|one| one.time_ns > now_ns - HISTORY_NS);
-            past.sort_by_key(|one| one.time_ns);
-            all.extend(kept.into_iter().chain(past.into_iter().rev().take(room)));
-            all.sort_by_key(|one| (one.alert, one.time_ns));
-            Ok(())
-        };
-        self.shared.change_list(&ACKNOWLEDGEMENTS, add).await
+    pub fn acknowledge<'a>(
+        &'a self,
+        fingerprints: &'a BTreeSet<u64>,
+        by: &'a str,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if by.trim().is_empty() || by.chars().count() > NAME_CHARS_MAX {
+                return Err(Error::invalid(format!("by must be a name of 1 to {NAME_CHARS_MAX} characters")));
+            }
+            let (alerts, now_ns) = (self.firing(fingerprints)?, self.shared.environment.clock.now_ns());
+            let in_force: BTreeSet<(u64, i64)> = {
+                let state = self.shared.state.lock();
+                let found = state.firing_alerts(now_ns).filter_map(|alert| state.acknowledgement(alert));
+                found.map(|one| (one.alert, one.time_ns)).collect()
+            };
+            let add = |all: &mut Vec<Acknowledgement>| {
+                let new =
+                    alerts.iter().filter(|alert| find(all, alert).is_none()).map(|alert| Acknowledgement {
+                        alert: alert.fingerprint(),
+                        rule: alert.labels.get(RULE_LABEL).unwrap_or_default().to_owned(),
+                        by: by.trim().to_owned(),
+                        time_ns: now_ns.max(alert.starts_ns),
+                    });
+                let new: Vec<_> = new.collect();
+                let (mut kept, mut past): (Vec<_>, Vec<_>) =
+                    all.drain(..).partition(|one| in_force.contains(&(one.alert, one.time_ns)));
+                kept.extend(new);
+                let room = ACKNOWLEDGEMENTS_MAX.checked_sub(kept.len()).ok_or_else(|| {
+                    let text = format!(
+                        "{ACKNOWLEDGEMENTS_MAX} alerts can be acknowledged at a time; silence so many instead"
+                    );
+                    Error::new(ErrorKind::Limit, text)
+                })?;
+                past.retain(|one| one.time_ns > now_ns - HISTORY_NS);
+                past.sort_by_key(|one| one.time_ns);
+                all.extend(kept.into_iter().chain(past.into_iter().rev().take(room)));
+                all.sort_by_key(|one| (one.alert, one.time_ns));
+                Ok(())
+            };
+            self.shared.change_list(&ACKNOWLEDGEMENTS, add).await
+        })
     }
 
     /// Takes back the acknowledgements of the alerts with `fingerprints`.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] if none of them fires; errors of the bucket.
-    pub async fn unacknowledge(&self, fingerprints: &BTreeSet<u64>) -> Result<()> {
-        let starts_ns: BTreeMap<u64, i64> =
-            self.firing(fingerprints)?.iter().map(|alert| (alert.fingerprint(), alert.starts_ns)).collect();
-        let remove = |all: &mut Vec<Acknowledgement>| {
-            all.retain(|one| starts_ns.get(&one.alert).is_none_or(|starts_ns| one.time_ns < *starts_ns));
-            Ok(())
-        };
-        self.shared.change_list(&ACKNOWLEDGEMENTS, remove).await
+    pub fn unacknowledge<'a>(&'a self, fingerprints: &'a BTreeSet<u64>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let starts_ns: BTreeMap<u64, i64> = self
+                .firing(fingerprints)?
+                .iter()
+                .map(|alert| (alert.fingerprint(), alert.starts_ns))
+                .collect();
+            let remove = |all: &mut Vec<Acknowledgement>| {
+                all.retain(|one| starts_ns.get(&one.alert).is_none_or(|starts_ns| one.time_ns < *starts_ns));
+                Ok(())
+            };
+            self.shared.change_list(&ACKNOWLEDGEMENTS, remove).await
+        })
     }
 
     /// Number of alerts of each rule that were acknowledged in `range`.

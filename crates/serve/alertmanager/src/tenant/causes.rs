@@ -157,7 +157,7 @@ impl State {
 
     fn candidates(&self, receiver: &str, inhibitors: &Inhibitors<'_>, now_ns: i64) -> Vec<Candidate<'_>> {
         let setup = self.setup();
-        let told = self.log.told(&setup.receivers_of(receiver, &self.covers.value, now_ns));
+        let told = self.log.told(&setup.receivers_of(receiver, &self.overrides.value, now_ns));
         let candidates = self.alerts.iter().filter_map(|alert| {
             let failure = alert.failure.as_ref()?;
             let routes = setup.config.route.matching(&alert.labels).into_iter();

@@ -12,7 +12,7 @@ use base::metrics::Metric;
 use base::unit::MINUTE_NS;
 use base::{Backoff, Error, ErrorKind, Result};
 use futures_util::future::join_all;
-use model::Labels;
+use model::{BoxFuture, Labels};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -207,21 +207,26 @@ impl Alertmanager {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] if there is no such address; errors of the mail server.
-    pub async fn send_letter(&self, name: &str, letter: &Letter) -> Result<String> {
-        let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
-        let receivers = setup.receivers_of(name, &self.shared.state.lock().covers.value, now_ns);
-        let mut answer = None;
-        for receiver in receivers {
-            let integrations = setup.receivers.get(&receiver).map_or(&[][..], Vec::as_slice);
-            let group = GroupId { receiver, route: letter.subject.clone(), labels: Labels::default() };
-            let message = self.shared.message(&setup, &group, &setup.config.route, Vec::new(), now_ns);
-            for integration in integrations {
-                answer =
-                    integration.send_letter(&setup.templates, &message, letter).await.transpose()?.or(answer);
+    pub fn send_letter<'a>(&'a self, name: &'a str, letter: &'a Letter) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let receivers = setup.receivers_of(name, &self.shared.state.lock().overrides.value, now_ns);
+            let mut answer = None;
+            for receiver in receivers {
+                let integrations = setup.receivers.get(&receiver).map_or(&[][..], Vec::as_slice);
+                let group = GroupId { receiver, route: letter.subject.clone(), labels: Labels::default() };
+                let message = self.shared.message(&setup, &group, &setup.config.route, Vec::new(), now_ns);
+                for integration in integrations {
+                    answer = integration
+                        .send_letter(&setup.templates, &message, letter)
+                        .await
+                        .transpose()?
+                        .or(answer);
+                }
             }
-        }
-        answer.ok_or_else(|| {
-            Error::invalid(format!("the Alertmanager has no receiver {name:?} with email_configs"))
+            answer.ok_or_else(|| {
+                Error::invalid(format!("the Alertmanager has no receiver {name:?} with email_configs"))
+            })
         })
     }
 
@@ -229,55 +234,60 @@ impl Alertmanager {
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] for an unknown receiver.
-    pub async fn test_receiver(&self, name: &str) -> Result<Vec<(String, Result<String>)>> {
-        let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
-        let missing = || Error::new(ErrorKind::Missing, format!("there is no receiver {name:?}"));
-        if !setup.receivers.contains_key(name) {
-            return Err(missing());
-        }
-        let receivers = setup.receivers_of(name, &self.shared.state.lock().covers.value, now_ns);
-        let labels = Labels::from_pairs([("alertname", "TestAlert"), ("severity", "none")]);
-        let alert = Alert {
-            annotations: Labels::from_pairs([("summary", "This is a test of the receiver")]),
-            starts_ns: now_ns,
-            ends_ns: now_ns + MINUTE_NS,
-            updated_ns: now_ns,
-            has_timeout: false,
-            generator_url: self.shared.environment.external_url.clone(),
-            failure: None,
-            labels: labels.clone(),
-        };
-        let message = Message {
-            receiver: name.to_owned(),
-            group_key: format!("{{}}:{labels}"),
-            group_labels: labels,
-            route_labels: Labels::default(),
-            reason: Reason::Unknown,
-            alerts: vec![alert],
-            external_url: self.shared.environment.external_url.clone(),
-            now_ns,
-        };
-        let mut results = Vec::new();
-        let mut integrations = Vec::new();
-        for receiver in &receivers {
-            let own = setup.receivers.get(receiver).into_iter().flatten();
-            integrations.extend(own.map(|integration| (receiver, integration)));
-        }
-        for (receiver, integration) in integrations {
-            let message = Message { receiver: receiver.clone(), ..message.clone() };
-            let notified = integration.notify(&setup.templates, &message, &mut Memory::new()).await;
-            let key = notification(integration, &message).key;
-            let mut entry = Notification { key, status: "test".to_owned(), ..Notification::default() };
-            match &notified {
-                Ok(answer) => entry.answer.clone_from(answer),
-                Err(error) => entry.error = error.to_string(),
+    pub fn test_receiver<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<(String, Result<String>)>>> {
+        Box::pin(async move {
+            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+            let missing = || Error::new(ErrorKind::Missing, format!("there is no receiver {name:?}"));
+            if !setup.receivers.contains_key(name) {
+                return Err(missing());
             }
-            self.shared.log(&entry).await;
-            let own = receiver == name;
-            let integration =
-                if own { integration.name.clone() } else { format!("{receiver}: {}", integration.name) };
-            results.push((integration, notified));
-        }
-        Ok(results)
+            let receivers = setup.receivers_of(name, &self.shared.state.lock().overrides.value, now_ns);
+            let labels = Labels::from_pairs([("alertname", "TestAlert"), ("severity", "none")]);
+            let alert = Alert {
+                annotations: Labels::from_pairs([("summary", "This is a test of the receiver")]),
+                starts_ns: now_ns,
+                ends_ns: now_ns + MINUTE_NS,
+                updated_ns: now_ns,
+                has_timeout: false,
+                generator_url: self.shared.environment.external_url.clone(),
+                failure: None,
+                labels: labels.clone(),
+            };
+            let message = Message {
+                receiver: name.to_owned(),
+                group_key: format!("{{}}:{labels}"),
+                group_labels: labels,
+                route_labels: Labels::default(),
+                reason: Reason::Unknown,
+                alerts: vec![alert],
+                external_url: self.shared.environment.external_url.clone(),
+                now_ns,
+            };
+            let mut results = Vec::new();
+            let mut integrations = Vec::new();
+            for receiver in &receivers {
+                let own = setup.receivers.get(receiver).into_iter().flatten();
+                integrations.extend(own.map(|integration| (receiver, integration)));
+            }
+            for (receiver, integration) in integrations {
+                let message = Message { receiver: receiver.clone(), ..message.clone() };
+                let notified = integration.notify(&setup.templates, &message, &mut Memory::new()).await;
+                let key = notification(integration, &message).key;
+                let mut entry = Notification { key, status: "test".to_owned(), ..Notification::default() };
+                match &notified {
+                    Ok(answer) => entry.answer.clone_from(answer),
+                    Err(error) => entry.error = error.to_string(),
+                }
+                self.shared.log(&entry).await;
+                let own = receiver == name;
+                let integration =
+                    if own { integration.name.clone() } else { format!("{receiver}: {}", integration.name) };
+                results.push((integration, notified));
+            }
+            Ok(results)
+        })
     }
 }

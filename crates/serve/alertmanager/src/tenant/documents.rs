@@ -1,11 +1,12 @@
 //! Configuration and silences that a tenant sets, kept as documents in the bucket.
 
 use super::acknowledgements::ACKNOWLEDGEMENTS;
-use super::on_call::COVERS;
+use super::on_call::OVERRIDES;
 use super::{Alertmanager, AlertmanagerState, ConfigFiles, Setup};
 use crate::silence::{Silence, Silences};
 use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
+use model::BoxFuture;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -48,17 +49,19 @@ impl Alertmanager {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for invalid files, and errors of the bucket.
-    pub async fn set_config_files(&self, files: Option<ConfigFiles>) -> Result<()> {
-        let own = files.map(|files| files.setup_without_files().map(Arc::new)).transpose()?;
-        self.shared.check_ready()?;
-        for _ in 0..CHANGE_ATTEMPTS {
-            let version = self.shared.state.lock().own.version;
-            if self.shared.replace_config(DocumentState { version, value: own.clone() }).await? {
-                return Ok(());
+    pub fn set_config_files(&self, files: Option<ConfigFiles>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let own = files.map(|files| files.setup_without_files().map(Arc::new)).transpose()?;
+            self.shared.check_ready()?;
+            for _ in 0..CHANGE_ATTEMPTS {
+                let version = self.shared.state.lock().own.version;
+                if self.shared.replace_config(DocumentState { version, value: own.clone() }).await? {
+                    return Ok(());
+                }
+                self.shared.read_config().await?;
             }
-            self.shared.read_config().await?;
-        }
-        Err(changes_too_often("the configuration"))
+            Err(changes_too_often("the configuration"))
+        })
     }
 
     /// All silences.
@@ -75,58 +78,64 @@ impl Alertmanager {
     ///
     /// # Errors
     /// Errors of [`Silences::set`] and of the bucket.
-    pub async fn set_silence(&self, silence: Silence) -> Result<String> {
-        let now_ns = self.shared.environment.clock.now_ns();
-        let known = self.shared.list_of(&silence.id);
-        let list = if silence.repeats.is_some() { REPEATED } else { LASTING };
-        if known == Some(REPEATED) && list == LASTING {
-            return Err(Error::invalid(format!(
-                "the silence {} repeats, but the change says nothing of it: name repeats as well, or make another silence",
-                silence.id
-            )));
-        }
-        // A lasting silence that shall repeat is ended, and another one takes its place.
-        let replaced = known.filter(|known| *known != list).map(|_| silence.id.clone());
-        let silence = if replaced.is_some() { Silence { id: String::new(), ..silence } } else { silence };
-        let set = |silences: &mut Silences| silences.set(silence.clone(), now_ns, new_id);
-        let id = self.shared.change_silences(list, set).await?;
-        if let Some(replaced) = replaced {
-            self.expire_silence(&replaced).await?;
-        }
-        Ok(id)
+    pub fn set_silence(&self, silence: Silence) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let now_ns = self.shared.environment.clock.now_ns();
+            let known = self.shared.list_of(&silence.id);
+            let list = if silence.repeats.is_some() { REPEATED } else { LASTING };
+            if known == Some(REPEATED) && list == LASTING {
+                return Err(Error::invalid(format!(
+                    "the silence {} repeats, but the change says nothing of it: name repeats as well, or make another silence",
+                    silence.id
+                )));
+            }
+            // A lasting silence that shall repeat is ended, and another one takes its place.
+            let replaced = known.filter(|known| *known != list).map(|_| silence.id.clone());
+            let silence = if replaced.is_some() { Silence { id: String::new(), ..silence } } else { silence };
+            let set = |silences: &mut Silences| silences.set(silence.clone(), now_ns, new_id);
+            let id = self.shared.change_silences(list, set).await?;
+            if let Some(replaced) = replaced {
+                self.expire_silence(&replaced).await?;
+            }
+            Ok(id)
+        })
     }
 
     /// Ends a silence.
     ///
     /// # Errors
     /// Errors of [`Silences::expire`] and of the bucket.
-    pub async fn expire_silence(&self, id: &str) -> Result<()> {
-        let now_ns = self.shared.environment.clock.now_ns();
-        let list = self.shared.list_of(id).unwrap_or(LASTING);
-        self.shared.change_silences(list, |silences| silences.expire(id, now_ns)).await
+    pub fn expire_silence<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let now_ns = self.shared.environment.clock.now_ns();
+            let list = self.shared.list_of(id).unwrap_or(LASTING);
+            self.shared.change_silences(list, |silences| silences.expire(id, now_ns)).await
+        })
     }
 
     /// Reads what other servers have changed. `versions` are the newest versions of all documents by name.
     ///
     /// # Errors
     /// Errors of the bucket, and damaged documents.
-    pub async fn refresh(&self, versions: &BTreeMap<String, u64>) -> Result<()> {
-        let version = |name: String| versions.get(&name).copied().unwrap_or(0);
-        let (config, silences) = {
-            let state = self.shared.state.lock();
-            (state.own.version, state.silences.each_ref().map(|silences| silences.version))
-        };
-        self.shared.refresh_list(&COVERS, versions).await?;
-        self.shared.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
-        if version(self.shared.config_name()) > config {
-            self.shared.read_config().await?;
-        }
-        for (list, known) in silences.into_iter().enumerate() {
-            if version(self.shared.silences_name(list)) > known {
-                self.shared.read_silences(list).await?;
+    pub fn refresh<'a>(&'a self, versions: &'a BTreeMap<String, u64>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let version = |name: String| versions.get(&name).copied().unwrap_or(0);
+            let (config, silences) = {
+                let state = self.shared.state.lock();
+                (state.own.version, state.silences.each_ref().map(|silences| silences.version))
+            };
+            self.shared.refresh_list(&OVERRIDES, versions).await?;
+            self.shared.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
+            if version(self.shared.config_name()) > config {
+                self.shared.read_config().await?;
             }
-        }
-        Ok(())
+            for (list, known) in silences.into_iter().enumerate() {
+                if version(self.shared.silences_name(list)) > known {
+                    self.shared.read_silences(list).await?;
+                }
+            }
+            Ok(())
+        })
     }
 }
 

@@ -4,6 +4,7 @@ use super::documents::DocumentState;
 use super::{Alertmanager, ConfigFiles, Setup};
 use crate::config::EditableText;
 use base::{Error, ErrorKind, Result};
+use model::BoxFuture;
 use std::sync::Arc;
 
 /// Configuration in force, for people who may change it.
@@ -56,15 +57,17 @@ impl Alertmanager {
     ///
     /// # Errors
     /// Errors of [`Alertmanager::check_config`] and of the bucket.
-    pub async fn change_config(&self, files: ConfigFiles, version: u64) -> Result<()> {
-        let value = Some(Arc::new(self.check_config(files, version)?));
-        match self.shared.replace_config(DocumentState { version, value }).await? {
-            true => Ok(()),
-            false => {
-                self.shared.read_config().await?;
-                Err(changed_meanwhile())
+    pub fn change_config(&self, files: ConfigFiles, version: u64) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let value = Some(Arc::new(self.check_config(files, version)?));
+            match self.shared.replace_config(DocumentState { version, value }).await? {
+                true => Ok(()),
+                false => {
+                    self.shared.read_config().await?;
+                    Err(changed_meanwhile())
+                }
             }
-        }
+        })
     }
 }
 

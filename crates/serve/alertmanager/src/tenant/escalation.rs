@@ -19,7 +19,7 @@ impl State {
         alerts: &[Alert],
         now_ns: i64,
     ) -> Vec<String> {
-        let mut receivers = setup.receivers_of(&group.receiver, &self.covers.value, now_ns);
+        let mut receivers = setup.receivers_of(&group.receiver, &self.overrides.value, now_ns);
         let steps = setup.config.receivers.get(&group.receiver).map_or(&[][..], |own| &own.escalation);
         if steps.is_empty() {
             return receivers;
@@ -36,7 +36,7 @@ impl State {
             if due_ns > now_ns {
                 self.dispatcher.hasten(group, due_ns);
             }
-            for receiver in setup.receivers_of(&step.receiver, &self.covers.value, now_ns) {
+            for receiver in setup.receivers_of(&step.receiver, &self.overrides.value, now_ns) {
                 // Whoever was woken learns of the end, also after an acknowledgement.
                 let is_told = due_ns <= now_ns || self.log.knows_any(&receiver, &key, &ended);
                 if is_told && !receivers.contains(&receiver) {

@@ -5,7 +5,7 @@ use crate::matchers::Matchers;
 use crate::notification_log::{Notification, newest, visit};
 use base::Result;
 use base::unit::DAY_NS;
-use model::{Labels, TimeRange};
+use model::{BoxFuture, Labels, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Time that the history covers.
@@ -48,8 +48,10 @@ pub struct HistoryEntry {
     pub resolved: Vec<Labels>,
     /// Number of alerts. Large groups have more than are listed.
     pub alerts: usize,
-    /// Answer of the service, or the reason why it does not know of the alerts.
-    pub answer: Result<String, String>,
+    /// Answer of the service, if it was notified.
+    pub answer: Option<String>,
+    /// Why the notification failed.
+    pub error: Option<String>,
 }
 
 impl HistoryFilter {
@@ -75,32 +77,36 @@ impl Alertmanager {
     ///
     /// # Errors
     /// Errors of the store.
-    pub async fn history(&self, filter: &HistoryFilter) -> Result<Vec<HistoryEntry>> {
-        let environment = &self.shared.environment;
-        let now_ns = environment.clock.now_ns();
-        let end_ns = filter.until_ns.unwrap_or(now_ns).saturating_add(1);
-        let range = TimeRange::new(now_ns - HISTORY_NS, end_ns);
-        let limit = filter.limit.min(HISTORY_LIMIT_MAX);
-        let is_wanted = |notification: &Notification| filter.accepts(notification);
-        let found = newest(&*environment.select, &self.shared.tenant, range, limit, is_wanted).await?;
-        Ok(found.into_iter().map(|(sent_ns, notification)| entry(sent_ns, notification)).collect())
+    pub fn history<'a>(&'a self, filter: &'a HistoryFilter) -> BoxFuture<'a, Result<Vec<HistoryEntry>>> {
+        Box::pin(async move {
+            let environment = &self.shared.environment;
+            let now_ns = environment.clock.now_ns();
+            let end_ns = filter.until_ns.unwrap_or(now_ns).saturating_add(1);
+            let range = TimeRange::new(now_ns - HISTORY_NS, end_ns);
+            let limit = filter.limit.min(HISTORY_LIMIT_MAX);
+            let is_wanted = |notification: &Notification| filter.accepts(notification);
+            let found = newest(&*environment.select, &self.shared.tenant, range, limit, is_wanted).await?;
+            Ok(found.into_iter().map(|(sent_ns, notification)| entry(sent_ns, notification)).collect())
+        })
     }
 
     /// Number of messages in `range` with alerts of each rule.
     ///
     /// # Errors
     /// Errors of the store.
-    pub async fn messages_by_rule(&self, range: TimeRange) -> Result<BTreeMap<String, u64>> {
-        let mut counts = BTreeMap::new();
-        let count = |notification: &Notification| {
-            if is_message(notification) {
-                let rules: BTreeSet<_> =
-                    alerts(notification).filter_map(|labels| labels.get(RULE_LABEL)).collect();
-                rules.into_iter().for_each(|rule| *counts.entry(rule.to_owned()).or_default() += 1);
-            }
-        };
-        visit(&*self.shared.environment.select, &self.shared.tenant, range, count).await?;
-        Ok(counts)
+    pub fn messages_by_rule(&self, range: TimeRange) -> BoxFuture<'_, Result<BTreeMap<String, u64>>> {
+        Box::pin(async move {
+            let mut counts = BTreeMap::new();
+            let count = |notification: &Notification| {
+                if is_message(notification) {
+                    let rules: BTreeSet<_> =
+                        alerts(notification).filter_map(|labels| labels.get(RULE_LABEL)).collect();
+                    rules.into_iter().for_each(|rule| *counts.entry(rule.to_owned()).or_default() += 1);
+                }
+            };
+            visit(&*self.shared.environment.select, &self.shared.tenant, range, count).await?;
+            Ok(counts)
+        })
     }
 }
 
@@ -116,6 +122,7 @@ fn entry(sent_ns: i64, notification: Notification) -> HistoryEntry {
         alerts: firing.len() + if ended.is_empty() { 0 } else { resolved.len() },
         firing: alerts.into_iter().map(|alert| alert.labels).collect(),
         resolved: ended,
-        answer: if error.is_empty() { Ok(answer) } else { Err(error) },
+        answer: error.is_empty().then_some(answer),
+        error: (!error.is_empty()).then_some(error),
     }
 }

@@ -3,7 +3,7 @@
 use crate::config::Config;
 use crate::message::Templates;
 use crate::receiver::Integration;
-use crate::schedule::Cover;
+use crate::schedule::Override;
 use base::{Error, Result};
 use config::yaml;
 use model::path_pattern::{file_name, matching_files};
@@ -180,10 +180,11 @@ impl Setup {
     }
 
     /// Names of the receivers that get notifications for `receiver` at `now_ns`: itself, and whoever is on call for it.
-    pub(super) fn receivers_of(&self, receiver: &str, covers: &[Cover], now_ns: i64) -> Vec<String> {
+    pub(super) fn receivers_of(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> Vec<String> {
         let schedule = self.config.schedules.get(receiver);
-        let covers: Vec<Cover> = covers.iter().filter(|cover| cover.schedule == receiver).cloned().collect();
-        let person = schedule.and_then(|schedule| schedule.person_at(&covers, now_ns));
+        let overrides: Vec<Override> =
+            overrides.iter().filter(|entry| entry.schedule == receiver).cloned().collect();
+        let person = schedule.and_then(|schedule| schedule.person_at(&overrides, now_ns));
         [receiver.to_owned()].into_iter().chain(person).collect()
     }
 

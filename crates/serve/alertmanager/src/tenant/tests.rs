@@ -1,6 +1,6 @@
 use super::*;
 use crate::matchers::Matchers;
-use crate::schedule::Cover;
+use crate::schedule::Override;
 use crate::silence::{Silence, SilenceMatcher, SilenceState};
 use crate::testing::{next, server, server_with};
 use base::ErrorKind;
@@ -37,9 +37,9 @@ pub(super) async fn settle(alertmanager: &Alertmanager) {
     let (shared, clock) = (&alertmanager.shared, &alertmanager.shared.environment.clock);
     let is_settled = || {
         let state = shared.state.lock();
-        // The Alertmanager and its task have the state, and each notification that is being sent.
+        // The Alertmanager, its task and the function that restarts the task have the state, and each notification that is being sent.
         state.dispatcher.next_ns().is_none_or(|next_ns| next_ns > clock.now_ns())
-            && Arc::strong_count(shared) == 2
+            && Arc::strong_count(shared) == 3
     };
     while !is_settled() {
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -373,14 +373,14 @@ async fn notifications_go_to_whoever_is_on_call() {
     alertmanager.put(vec![posted("A", "page")]).unwrap();
     assert!(next(&mut requests).await.0.contains("/ben"));
     settle(&alertmanager).await;
-    let cover = Cover {
+    let entry = Override {
         id: String::new(),
         schedule: "shop".to_owned(),
         person: "anna".to_owned(),
         starts_ns: START,
         ends_ns: START + 3600 * S,
     };
-    let id = alertmanager.add_cover(cover.clone()).await.unwrap();
+    let id = alertmanager.add_override(entry.clone()).await.unwrap();
     pass_interval(&alertmanager);
     let (head, body) = next(&mut requests).await;
     assert!(head.contains("/anna") && body.contains("\"firing\""), "who takes over learns of it: {head}");
@@ -394,20 +394,20 @@ async fn notifications_go_to_whoever_is_on_call() {
         schedules[0].shifts.iter().map(|shift| shift.person.clone()).collect::<Vec<_>>()
     };
     assert_eq!(people(&other), ["anna", "ben", "anna"]);
-    other.delete_cover(&id).await.unwrap();
+    other.delete_override(&id).await.unwrap();
     alertmanager.refresh(&environment.documents.versions("").await.unwrap()).await.unwrap();
     assert_eq!(people(&alertmanager), ["ben", "anna"]);
     for refused in [
-        Cover { schedule: "none".to_owned(), ..cover.clone() },
-        Cover { person: "carla".to_owned(), ..cover.clone() },
-        Cover { ends_ns: START, ..cover },
+        Override { schedule: "none".to_owned(), ..entry.clone() },
+        Override { person: "carla".to_owned(), ..entry.clone() },
+        Override { ends_ns: START, ..entry },
     ] {
-        assert!(alertmanager.add_cover(refused).await.is_err());
+        assert!(alertmanager.add_override(refused).await.is_err());
     }
 }
 
 #[tokio::test]
-async fn a_calendar_replaces_the_earlier_one_and_leaves_other_covers() {
+async fn a_calendar_replaces_the_earlier_one_and_leaves_other_overrides() {
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
     let config = "route: {receiver: shop}\nreceivers:\n\
         - {name: shop, schedule: {people: [anna], starts: '2023-11-13 09:00'}}\n- {name: anna}\n- {name: ben}\n- {name: carla}";
@@ -423,8 +423,8 @@ async fn a_calendar_replaces_the_earlier_one_and_leaves_other_covers() {
         schedules[0].shifts.iter().map(|shift| shift.person.clone()).collect::<Vec<_>>()
     };
     let (schedule, person) = ("shop".to_owned(), "carla".to_owned());
-    let cover = Cover { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + 600 * S };
-    alertmanager.add_cover(cover).await.unwrap();
+    let entry = Override { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + 600 * S };
+    alertmanager.add_override(entry).await.unwrap();
     assert_eq!(import("On call - Ben - shop").await.unwrap(), 1);
     assert_eq!(people(), ["carla", "ben", "anna"]);
     assert!(

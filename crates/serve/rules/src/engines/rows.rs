@@ -5,7 +5,8 @@ use crate::expression::{Expression, Syntax};
 use base::{ByteBudget, Result};
 use model::trace::TraceMatch;
 use model::{
-    Direction, Matcher, QueryResult, ResultStream, Signal, StreamQuery, StreamStats, TimeRange, Warnings,
+    BoxFuture, Direction, Matcher, QueryResult, ResultStream, Signal, StreamQuery, StreamStats, TimeRange,
+    Warnings,
 };
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
@@ -20,82 +21,88 @@ impl Engines {
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn streams(
-        &self,
-        scope: &Scope,
+    pub fn streams<'a>(
+        &'a self,
+        scope: &'a Scope,
         signal: Signal,
         range: TimeRange,
-        matchers: &[Matcher],
-    ) -> Result<Vec<StreamStats>> {
-        let (limits, mut streams) = (self.limits(scope), Vec::new());
-        for tenant in &scope.tenants {
-            let query = StreamQuery {
-                tenant: tenant.clone(),
-                signal,
-                range,
-                matchers: matchers.to_vec(),
-                warnings: Warnings::default(),
-                budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
-            };
-            streams.extend(with_timeout(&limits, self.stores[signal].streams(query)).await?);
-        }
-        Ok(streams)
+        matchers: &'a [Matcher],
+    ) -> BoxFuture<'a, Result<Vec<StreamStats>>> {
+        Box::pin(async move {
+            let (limits, mut streams) = (self.limits(scope), Vec::new());
+            for tenant in &scope.tenants {
+                let query = StreamQuery {
+                    tenant: tenant.clone(),
+                    signal,
+                    range,
+                    matchers: matchers.to_vec(),
+                    warnings: Warnings::default(),
+                    budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
+                };
+                streams.extend(with_timeout(&limits, self.stores[signal].streams(query)).await?);
+            }
+            Ok(streams)
+        })
     }
 
     /// The newest `count` lines in `range` of a LogQL query.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn newest_lines(
-        &self,
-        scope: &Scope,
-        query: &str,
+    pub fn newest_lines<'a>(
+        &'a self,
+        scope: &'a Scope,
+        query: &'a str,
         range: TimeRange,
         count: usize,
-    ) -> Result<Vec<ResultStream>> {
-        let limits = self.limits(scope);
-        let engines = self.for_evaluation(&limits);
-        let expression = Expression { text: query.to_owned(), syntax: Syntax::LogQl };
-        let steps =
-            Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: range.length_ns().max(1) };
-        let query = RangeQuery {
-            limit: count,
-            direction: Direction::Backward,
-            ..self.logql_range(scope, &expression, steps)
-        };
-        let search = async { Ok(engines.logs.range(query, &limits).await?.answer) };
-        match with_timeout(&limits, search).await? {
-            QueryResult::Streams(streams) => Ok(streams),
-            _ => Ok(Vec::new()),
-        }
+    ) -> BoxFuture<'a, Result<Vec<ResultStream>>> {
+        Box::pin(async move {
+            let limits = self.limits(scope);
+            let engines = self.for_evaluation(&limits);
+            let expression = Expression { text: query.to_owned(), syntax: Syntax::LogQl };
+            let steps =
+                Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: range.length_ns().max(1) };
+            let query = RangeQuery {
+                limit: count,
+                direction: Direction::Backward,
+                ..self.logql_range(scope, &expression, steps)
+            };
+            let search = async { Ok(engines.logs.range(query, &limits).await?.answer) };
+            match with_timeout(&limits, search).await? {
+                QueryResult::Streams(streams) => Ok(streams),
+                _ => Ok(Vec::new()),
+            }
+        })
     }
 
     /// The traces of a TraceQL query in `range`, the slowest of the newest ones first.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub async fn slowest_traces(
-        &self,
-        scope: &Scope,
-        query: &str,
+    pub fn slowest_traces<'a>(
+        &'a self,
+        scope: &'a Scope,
+        query: &'a str,
         range: TimeRange,
-    ) -> Result<Vec<TraceMatch>> {
-        let limits = self.limits(scope);
-        let engines = self.for_evaluation(&limits);
-        let Ok(TraceExpr::Spans(pipeline)) = query::traceql::parse(query).map(|query| query.expr) else {
-            return Ok(Vec::new());
-        };
-        let request = SearchRequest {
-            tenants: scope.tenants.clone(),
-            pipeline,
-            range,
-            duration_ns: 0..=i64::MAX,
-            limit: SLOWEST_OF,
-            spans_per_spanset: 1,
-        };
-        let search = async { Ok(engines.traces.search(&request, &limits).await?.traces) };
-        let mut traces = with_timeout(&limits, search).await?;
-        traces.sort_by_key(|trace| std::cmp::Reverse(trace.duration_ns));
-        Ok(traces)
+    ) -> BoxFuture<'a, Result<Vec<TraceMatch>>> {
+        Box::pin(async move {
+            let limits = self.limits(scope);
+            let engines = self.for_evaluation(&limits);
+            let Ok(TraceExpr::Spans(pipeline)) = query::traceql::parse(query).map(|query| query.expr) else {
+                return Ok(Vec::new());
+            };
+            let request = SearchRequest {
+                tenants: scope.tenants.clone(),
+                pipeline,
+                range,
+                duration_ns: 0..=i64::MAX,
+                limit: SLOWEST_OF,
+                spans_per_spanset: 1,
+            };
+            let search = async { Ok(engines.traces.search(&request, &limits).await?.traces) };
+            let mut traces = with_timeout(&limits, search).await?;
+            traces.sort_by_key(|trace| std::cmp::Reverse(trace.duration_ns));
+            Ok(traces)
+        })
     }
 }

@@ -14,7 +14,7 @@ fn expand_with(text: &str, queries: &mut QueryResults) -> String {
     };
     let templates = match AlertTemplates::parse(&rule.alert, &rule.labels, &rule.annotations) {
         Ok(templates) => templates,
-        Err(error) => return error,
+        Err(error) => return error.to_string(),
     };
     let external =
         External { labels: Labels::from_pairs([("dc", "eu")]), url: "http://trefoil:3100/logs".to_owned() };

@@ -1,10 +1,11 @@
 //! Checks of rule files, with the texts of Prometheus where it has the same check.
 
-use super::objective::Objective;
 use super::raw;
+use super::slo::Slo;
 use super::{Rule, RuleError, RuleGroup};
 use crate::expand::AlertTemplates;
 use crate::expression::{Ambiguous, Expression};
+use base::Error;
 use config::yaml::{Location, Spanned};
 use model::Tenant;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +40,7 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
         problems.map(|text| RuleError::at(location, format!("group {}: {text}", quote(&group.name)))),
     );
     let mut rules = group.rules.unwrap_or_default();
-    rules.extend(objective_rules(group.slos.unwrap_or_default(), errors));
+    rules.extend(slo_rules(group.slos.unwrap_or_default(), errors));
     let rules = (1..).zip(rules).map(|(number, rule)| {
         let location = rule.value.expr.as_ref().map_or(rule.location, |expr| expr.location);
         let (rule, problems) = check_rule(rule.value);
@@ -60,21 +61,19 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
     }
 }
 
-/// Makes the rules of `objectives`, and adds what is wrong to `errors`.
-fn objective_rules(
-    objectives: Vec<Spanned<Objective>>,
-    errors: &mut Vec<RuleError>,
-) -> Vec<Spanned<raw::Rule>> {
+/// Makes the rules of `SLOs`, and adds what is wrong to `errors`.
+fn slo_rules(slos: Vec<Spanned<Slo>>, errors: &mut Vec<RuleError>) -> Vec<Spanned<raw::Rule>> {
     let (mut names, mut all) = (BTreeSet::new(), Vec::new());
-    for Spanned { value: objective, location } in objectives {
-        let rules = match names.insert(objective.name()) {
-            true => objective.rules(location),
-            false => Err("another one has this name; set name".to_owned()),
+    for Spanned { value: slo, location } in slos {
+        let rules = match names.insert(slo.name()) {
+            true => slo.rules(location),
+            false => Err(Error::invalid("another one has this name; set name")),
         };
         match rules {
             Ok(rules) => all.extend(rules.into_iter().map(|rule| Spanned { value: rule, location })),
-            Err(text) => errors
-                .push(RuleError::at(location, format!("objective {}: {text}", quote(&objective.name())))),
+            Err(error) => {
+                errors.push(RuleError::at(location, format!("objective {}: {error}", quote(&slo.name()))))
+            }
         }
     }
     all
@@ -129,7 +128,7 @@ fn check_texts(rule: &Rule) -> Vec<String> {
     if rule.is_alert()
         && let Err(error) = AlertTemplates::parse(&rule.alert, &rule.labels, &rule.annotations)
     {
-        problems.push(error);
+        problems.push(error.to_string());
     }
     problems
 }

@@ -1,7 +1,7 @@
 //! Rule files as they are written, with the positions of their parts.
 
 use super::RuleError;
-use super::objective::Objective;
+use super::slo::Slo;
 use base::unit::Period;
 use config::yaml::{self, Location, Spanned};
 use serde::{Deserialize, Deserializer};
@@ -17,9 +17,9 @@ pub struct Document {
     /// Groups; `None` for a key without a value.
     #[serde(default)]
     pub groups: Option<Vec<Spanned<Group>>>,
-    /// Objectives, which form the group `slos`.
+    /// SLOs, which form the group `slos`.
     #[serde(default)]
-    pub slos: Option<Vec<Spanned<Objective>>>,
+    pub slos: Option<Vec<Spanned<Slo>>>,
 }
 
 /// A group as written.
@@ -36,18 +36,15 @@ pub struct Group {
     pub source_tenants: Option<Vec<String>>,
     pub align_evaluation_time_on_interval: Option<bool>,
     pub rules: Option<Vec<Spanned<Rule>>>,
-    /// Objectives, whose rules follow the others.
-    pub slos: Option<Vec<Spanned<Objective>>>,
+    /// SLOs, whose rules follow the others.
+    pub slos: Option<Vec<Spanned<Slo>>>,
 }
 
 impl Group {
-    /// The group for objectives that stand outside of groups.
-    pub fn of_objectives(objectives: Vec<Spanned<Objective>>) -> Spanned<Self> {
-        let location = objectives.first().map_or(Location::default(), |first| first.location);
-        Spanned {
-            value: Self { name: "slos".to_owned(), slos: Some(objectives), ..Self::default() },
-            location,
-        }
+    /// The group for SLOs that stand outside of groups.
+    pub fn of_slos(slos: Vec<Spanned<Slo>>) -> Spanned<Self> {
+        let location = slos.first().map_or(Location::default(), |first| first.location);
+        Spanned { value: Self { name: "slos".to_owned(), slos: Some(slos), ..Self::default() }, location }
     }
 }
 

@@ -93,7 +93,8 @@ impl Target {
         metrics.queue_capacity.add(queue_capacity as f64);
         let shared =
             Arc::new(TargetState { url, client, queue, queue_capacity, has_alerts: Notify::new(), metrics });
-        Self { task: tokio::spawn(deliver(shared.clone())), shared }
+        let state = shared.clone();
+        Self { task: task::spawn_restarting("alert_delivery", move || deliver(state.clone())), shared }
     }
 
     /// Adds an alert to the queue.

@@ -5,7 +5,7 @@ use super::versions::{VersionChange, VersionHistory};
 use crate::engines::{Engines, Scope};
 use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
-use model::{MatchOp, Matcher, Signal, StreamStats, TimeRange};
+use model::{BoxFuture, MatchOp, Matcher, Signal, StreamStats, TimeRange};
 
 /// Label that tells lines about deployments from others, and its value.
 pub const EVENT_LABEL: &str = "event";
@@ -73,34 +73,37 @@ impl Source {
 ///
 /// # Errors
 /// Errors of the stores.
-pub async fn near(
-    engines: &Engines,
-    scope: &Scope,
-    service: &str,
+pub fn near<'a>(
+    engines: &'a Engines,
+    scope: &'a Scope,
+    service: &'a str,
     FailureTimes { since_ns, until_ns }: FailureTimes,
-) -> Result<Option<VersionChange>> {
-    let (first_ns, last_ns) = (since_ns - BEFORE_NS, until_ns.min(since_ns + AFTER_NS));
-    let range = TimeRange::new(first_ns - HOUR_NS, last_ns.saturating_add(1));
-    let (mut history, mut reported) = (VersionHistory::default(), None);
-    for source in &SOURCES {
-        let mut matchers = source.matchers()?;
-        if source.metrics.is_none() {
-            matchers.push(Matcher::new(source.service, MatchOp::Equal, service)?);
-        }
-        for stats in engines.streams(scope, source.signal, range, &matchers).await? {
-            source.add(&stats, &mut history);
-            let labels = &stats.stream.labels;
-            if labels.get(EVENT_LABEL) == Some(EVENT) {
-                let newest_ns = stats.runs.iter().map(|run| run.max_ns).filter(|ns| *ns >= first_ns).max();
-                let version = labels.get(VERSION_LABEL).unwrap_or_default();
-                reported = reported.max(newest_ns.map(|at_ns| (at_ns, version.to_owned())));
+) -> BoxFuture<'a, Result<Option<VersionChange>>> {
+    Box::pin(async move {
+        let (first_ns, last_ns) = (since_ns - BEFORE_NS, until_ns.min(since_ns + AFTER_NS));
+        let range = TimeRange::new(first_ns - HOUR_NS, last_ns.saturating_add(1));
+        let (mut history, mut reported) = (VersionHistory::default(), None);
+        for source in &SOURCES {
+            let mut matchers = source.matchers()?;
+            if source.metrics.is_none() {
+                matchers.push(Matcher::new(source.service, MatchOp::Equal, service)?);
+            }
+            for stats in engines.streams(scope, source.signal, range, &matchers).await? {
+                source.add(&stats, &mut history);
+                let labels = &stats.stream.labels;
+                if labels.get(EVENT_LABEL) == Some(EVENT) {
+                    let newest_ns =
+                        stats.runs.iter().map(|run| run.max_ns).filter(|ns| *ns >= first_ns).max();
+                    let version = labels.get(VERSION_LABEL).unwrap_or_default();
+                    reported = reported.max(newest_ns.map(|at_ns| (at_ns, version.to_owned())));
+                }
             }
         }
-    }
-    let changes = history.changes(first_ns).into_iter().filter(|change| change.service == service);
-    let observed = changes.filter(|change| change.at_ns <= last_ns).max_by_key(|change| change.at_ns);
-    Ok(observed.or_else(|| {
-        let (at_ns, version) = reported?;
-        Some(VersionChange { service: service.to_owned(), version, previous: String::new(), at_ns })
-    }))
+        let changes = history.changes(first_ns).into_iter().filter(|change| change.service == service);
+        let observed = changes.filter(|change| change.at_ns <= last_ns).max_by_key(|change| change.at_ns);
+        Ok(observed.or_else(|| {
+            let (at_ns, version) = reported?;
+            Some(VersionChange { service: service.to_owned(), version, previous: String::new(), at_ns })
+        }))
+    })
 }

@@ -3,6 +3,7 @@
 use crate::engines::{Engines, Scope};
 use crate::expression::{Ambiguous, Expression};
 use base::Result;
+use model::BoxFuture;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Minutes that are looked at.
@@ -41,21 +42,23 @@ impl ServiceGraph {
     ///
     /// # Errors
     /// Errors of the stores.
-    pub async fn read(engines: &Engines, scope: &Scope, time_ns: i64) -> Result<Self> {
-        let seconds = 60 * i64::from(WINDOW_MINUTES);
-        let query = async |name: &str| {
-            let text = request_rate(name, "client, server", seconds);
-            engines.instant(scope, &Expression::parse(&text, Ambiguous::PromQl)?, time_ns).await
-        };
-        let (all, failed) = tokio::try_join!(query("total"), query("failed_total"))?;
-        let mut graph = Self::default();
-        let samples = all.iter().map(|sample| (sample, false));
-        for (sample, is_failed) in samples.chain(failed.iter().map(|sample| (sample, true))) {
-            let label = |name: &str| sample.labels.get(name).unwrap_or_default();
-            let count = sample.value.float().unwrap_or(0.0) * seconds as f64;
-            graph.add(label("client"), label("server"), count, is_failed);
-        }
-        Ok(graph)
+    pub fn read<'a>(engines: &'a Engines, scope: &'a Scope, time_ns: i64) -> BoxFuture<'a, Result<Self>> {
+        Box::pin(async move {
+            let seconds = 60 * i64::from(WINDOW_MINUTES);
+            let query = async |name: &str| {
+                let text = request_rate(name, "client, server", seconds);
+                engines.instant(scope, &Expression::parse(&text, Ambiguous::PromQl)?, time_ns).await
+            };
+            let (all, failed) = tokio::try_join!(query("total"), query("failed_total"))?;
+            let mut graph = Self::default();
+            let samples = all.iter().map(|sample| (sample, false));
+            for (sample, is_failed) in samples.chain(failed.iter().map(|sample| (sample, true))) {
+                let label = |name: &str| sample.labels.get(name).unwrap_or_default();
+                let count = sample.value.float().unwrap_or(0.0) * seconds as f64;
+                graph.add(label("client"), label("server"), count, is_failed);
+            }
+            Ok(graph)
+        })
     }
 
     fn add(&mut self, client: &str, server: &str, count: f64, is_failed: bool) {

@@ -5,7 +5,7 @@ use crate::expression::{Expression, Syntax};
 use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
-use model::{Labels, ResultStream, TimeRange};
+use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::patterns::Miner;
 
 /// Lines among which the most frequent message is searched.
@@ -37,25 +37,27 @@ pub struct Message {
 ///
 /// # Errors
 /// Errors of the stores.
-pub async fn most_frequent(
-    engines: &Engines,
-    scope: &Scope,
-    lines: &str,
+pub fn most_frequent<'a>(
+    engines: &'a Engines,
+    scope: &'a Scope,
+    lines: &'a str,
     during: TimeRange,
     before: TimeRange,
-) -> Result<Option<Message>> {
-    let errors = format!("{lines} | detected_level=~\"error|critical|fatal\"");
-    let streams = engines.newest_lines(scope, &errors, during, LINES).await?;
-    let Some((text, constant)) = most_frequent_text(&streams) else { return Ok(None) };
-    let query = format!("{lines} |= {}", GoQuoted(&constant));
-    let share = async |range| {
-        let (part, all) =
-            tokio::try_join!(count(engines, scope, &query, range), count(engines, scope, lines, range))?;
-        Ok::<_, base::Error>((all > 0.0).then(|| part / all))
-    };
-    let (share, before) = tokio::try_join!(share(during), share(before))?;
-    let share = share.filter(|share| *share > 0.0);
-    Ok(share.map(|share| Message { text, query, share, before }))
+) -> BoxFuture<'a, Result<Option<Message>>> {
+    Box::pin(async move {
+        let errors = format!("{lines} | detected_level=~\"error|critical|fatal\"");
+        let streams = engines.newest_lines(scope, &errors, during, LINES).await?;
+        let Some((text, constant)) = most_frequent_text(&streams) else { return Ok(None) };
+        let query = format!("{lines} |= {}", GoQuoted(&constant));
+        let share = async |range| {
+            let (part, all) =
+                tokio::try_join!(count(engines, scope, &query, range), count(engines, scope, lines, range))?;
+            Ok::<_, base::Error>((all > 0.0).then(|| part / all))
+        };
+        let (share, before) = tokio::try_join!(share(during), share(before))?;
+        let share = share.filter(|share| *share > 0.0);
+        Ok(share.map(|share| Message { text, query, share, before }))
+    })
 }
 
 async fn count(engines: &Engines, scope: &Scope, query: &str, range: TimeRange) -> Result<f64> {

@@ -38,7 +38,7 @@ impl VersionHistory {
             for (version, runs) in versions {
                 begins.extend(merged(runs).into_iter().map(|(min_ns, _)| (min_ns, version.clone())));
             }
-            begins.sort();
+            begins.sort_unstable();
             // Version that runs, as far as its begin tells.
             let mut present: Option<String> = None;
             for (at_ns, version) in begins {

@@ -32,8 +32,8 @@ pub fn alerts(test: &AlertTest, alerts: &[Alert]) -> Option<String> {
             (labels.collect(), alert.texts.annotations.iter().cloned().collect())
         })
         .collect();
-    expected.sort();
-    actual.sort();
+    expected.sort_unstable();
+    actual.sort_unstable();
     (expected != actual).then(|| {
         let (name, time) = (&test.alertname, test.eval_time);
         format!(

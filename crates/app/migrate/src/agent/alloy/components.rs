@@ -7,7 +7,7 @@ use super::super::network::{BUFFER, Kind, LOCAL, Network, OF_SPANS, STEP, missin
 use super::super::translation::{Endpoint, oauth2};
 use super::syntax::{Block, Expression};
 use super::values::Values;
-use super::{id, operator, processors, sources, stages, ways};
+use super::{id, operator, processors, routes, sources, stages};
 use crate::effect::{KeyEffect, ignored, used_as};
 use model::{PerSignal, Signal};
 use serde_json::{Map, Value, json};
@@ -63,7 +63,7 @@ pub fn unreached(block: &Block) -> Option<KeyEffect> {
 
 /// Adds a component to the network, and returns what became of it.
 pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> KeyEffect {
-    let (name, next) = (id(block), ways::next(block, values));
+    let (name, next) = (id(block), routes::next(block, values));
     let settings = || Value::Object(values.object(block));
     let (kind, effect) = match block.name.as_str() {
         source if source.starts_with("loki.source.") => return sources::lines(block, values, next, network),

@@ -376,7 +376,7 @@ fn read(path: &Path) -> Result<Vec<Block>> {
     if path.is_dir() {
         files = std::fs::read_dir(path)?.flatten().map(|entry| entry.path()).collect();
         files.retain(|file| super::is_file(file));
-        files.sort();
+        files.sort_unstable();
     }
     let mut blocks = Vec::new();
     for file in files {

@@ -1,4 +1,4 @@
-//! The ways of data between components.
+//! The routes of data between components.
 
 use super::id;
 use super::syntax::{Block, Expression};

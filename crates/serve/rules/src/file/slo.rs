@@ -1,7 +1,8 @@
-//! Service level objectives (SLOs). Each stands for rules that record its error budget and alert when it is used up too fast.
+//! SLOs. Each stands for rules that record its error budget and alert when it is used up too fast.
 
 use super::raw::{Rule, texts};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
+use base::{Error, Result};
 use config::yaml::{Location, Spanned};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -21,10 +22,10 @@ const SLOW_ALERT: &str = "ErrorBudgetBurnsSlowly";
 const FAST_BURNS: [(f64, i64); 2] = [(0.02, HOUR_NS), (0.05, 6 * HOUR_NS)];
 const SLOW_BURNS: [(f64, i64); 2] = [(0.1, DAY_NS), (0.1, 3 * DAY_NS)];
 
-/// An objective as written.
+/// An SLO as written.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Objective {
+pub struct Slo {
     /// Name of the service, as in its spans.
     service: String,
     /// Percentage of good requests.
@@ -36,7 +37,7 @@ pub struct Objective {
     errors: String,
     /// Time for which the target holds.
     window: Option<Period>,
-    /// Name, unique among the objectives of the tenant. Empty: that of the service, with `-latency` for such an objective.
+    /// Name, unique among the SLOs of the tenant. Empty: that of the service, with `-latency` for such an SLO.
     name: String,
     /// Labels and annotations of the alerts.
     #[serde(deserialize_with = "texts")]
@@ -45,7 +46,7 @@ pub struct Objective {
     annotations: Option<BTreeMap<String, String>>,
 }
 
-impl Objective {
+impl Slo {
     pub fn name(&self) -> String {
         match (self.name.as_str(), self.latency) {
             ("", None) => self.service.clone(),
@@ -54,11 +55,11 @@ impl Objective {
         }
     }
 
-    /// The rules for the objective, which stands at `location`.
+    /// The rules for the SLO, which stands at `location`.
     ///
     /// # Errors
     /// The key that is wrong.
-    pub fn rules(&self, location: Location) -> Result<Vec<Rule>, String> {
+    pub fn rules(&self, location: Location) -> Result<Vec<Rule>> {
         self.check()?;
         let (window, budget) = (self.window().prometheus_text(), self.budget());
         let own =
@@ -110,7 +111,7 @@ impl Objective {
         ])
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<()> {
         let problem = if self.service.is_empty() {
             "it needs service, the name of a service".to_owned()
         } else if !(50.0..100.0).contains(&self.target) {
@@ -126,7 +127,7 @@ impl Objective {
         } else {
             return Ok(());
         };
-        Err(problem)
+        Err(Error::invalid(problem))
     }
 
     fn window(&self) -> Period {

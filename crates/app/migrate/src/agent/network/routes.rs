@@ -1,4 +1,4 @@
-//! The ways of data through a network.
+//! The routes of data through a network.
 
 use super::{Kind, Part};
 use indexmap::IndexMap;
@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Names of components for each signal.
 type Next = PerSignal<Vec<String>>;
 
-/// Ways that lead to servers.
-pub struct Ways {
+/// Routes that lead to servers.
+pub struct Routes {
     /// Servers and steps that get the data of a source or step.
     pub next: BTreeMap<String, Next>,
     /// Steps to which sources send directly.
@@ -18,25 +18,25 @@ pub struct Ways {
     reached: BTreeSet<(String, Signal)>,
 }
 
-impl Ways {
-    /// The ways through `parts`. Steps that servers need are added.
+impl Routes {
+    /// The routes through `parts`. Steps that servers need are added.
     pub fn new(parts: &mut IndexMap<String, Part>) -> Self {
         let mut next: BTreeMap<String, Next> =
             parts.iter().map(|(name, part)| (name.clone(), without_links(parts, part))).collect();
         remove_ends(parts, &mut next);
         convert_samples(parts, &mut next);
-        let mut ways = Self { next, entered: BTreeSet::new(), reached: BTreeSet::new() };
+        let mut routes = Self { next, entered: BTreeSet::new(), reached: BTreeSet::new() };
         for (name, part) in parts.iter().filter(|(_, part)| part.kind.is_source()) {
             let next = match part.kind {
-                Kind::Lines(_) => PerSignal { logs: ways.fused(parts, name).1, ..PerSignal::default() },
-                _ => ways.next[name].clone(),
+                Kind::Lines(_) => PerSignal { logs: routes.fused(parts, name).1, ..PerSignal::default() },
+                _ => routes.next[name].clone(),
             };
-            ways.entered.extend(next.values().into_iter().flatten().cloned());
+            routes.entered.extend(next.values().into_iter().flatten().cloned());
             for signal in part.kind.signals() {
-                ways.follow(parts, name, *signal);
+                routes.follow(parts, name, *signal);
             }
         }
-        ways
+        routes
     }
 
     /// Whether data of a signal get to the component `name`.

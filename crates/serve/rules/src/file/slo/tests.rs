@@ -1,10 +1,10 @@
 use crate::file::{parse_file, parse_group, to_yaml};
 use crate::unit_test::tests::run_with_rules;
 
-/// Runs a unit test of rules for `objective`.
-async fn failures(objective: &str, test: &str) -> Vec<String> {
+/// Runs a unit test of rules for `SLO`.
+async fn failures(slo: &str, test: &str) -> Vec<String> {
     let file = format!("rule_files: [rules.yml]\nevaluation_interval: 1m\ntests:\n- interval: 1m\n{test}");
-    run_with_rules(&format!("slos: [{objective}]"), &file, |_| true).await
+    run_with_rules(&format!("slos: [{slo}]"), &file, |_| true).await
 }
 
 #[tokio::test]
@@ -45,8 +45,8 @@ async fn a_small_steady_loss_only_warns() {
     - exp_labels: {slo: shop, service: shop, severity: warning}
       exp_annotations: {summary: shop uses the error budget of its target of 99 % 2.0 times as fast as it may}
 "#;
-    let objective = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
-    assert_eq!(failures(objective, test).await, [""; 0]);
+    let slo = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
+    assert_eq!(failures(slo, test).await, [""; 0]);
 }
 
 #[tokio::test]
@@ -68,7 +68,7 @@ async fn slow_requests_count_and_quiet_times_do_not() {
 }
 
 #[test]
-fn a_group_of_the_api_keeps_the_rules_of_its_objectives() {
+fn a_group_of_the_api_keeps_the_rules_of_its_slos() {
     let group = parse_group("{name: shop, slos: [{service: payment, target: 99.95, window: 4w}]}").unwrap();
     assert_eq!(group.rules.len(), 6);
     assert!(group.rules[4].expr.contains("/ 0.0005 > 13.44"), "{}", group.rules[4].expr);
@@ -76,8 +76,8 @@ fn a_group_of_the_api_keeps_the_rules_of_its_objectives() {
 }
 
 #[test]
-fn errors_name_the_objective_and_the_key() {
-    for (objectives, expected) in [
+fn errors_name_the_slo_and_the_key() {
+    for (slos, expected) in [
         ("{service: a, target: 0.999}", "objective \"a\": target is 0.999, but must be a percentage"),
         ("{target: 99}", "it needs service"),
         ("{service: a, target: 99, window: 1d}", "at least 7d"),
@@ -85,7 +85,7 @@ fn errors_name_the_objective_and_the_key() {
         ("{service: a, target: 99, requests: 'sum(a', errors: b}", "could not parse expression"),
         ("{service: a, target: 99}, {service: a, target: 99.9}", "another one has this name"),
     ] {
-        let errors = parse_file(&format!("slos: [{objectives}]")).unwrap_err();
+        let errors = parse_file(&format!("slos: [{slos}]")).unwrap_err();
         assert!(errors[0].message.contains(expected) && errors[0].line == 1, "{errors:?}");
     }
 }
