@@ -283,8 +283,7 @@ fn collects_anything(config: &AgentConfig) -> bool {
 pub fn parse(file: &Value) -> Result<AgentFile> {
     let Translation { file, effects } = translate_keys(file);
     effect::check(&effects)?;
-    let config = serde_path_to_error::deserialize(config::yaml::Reader(file));
-    let config = config.map_err(|error| anyhow::anyhow!("{error}"))?;
+    let config = AgentConfig::from_value(file).map_err(|error| anyhow::anyhow!(error.with_path()))?;
     Ok(AgentFile { config, effects, unset: BTreeSet::new() })
 }
 
@@ -326,7 +325,7 @@ fn files(path: &Path) -> Result<Vec<PathBuf>> {
             .is_some_and(|extension| extension == "yaml" || extension == "yml" || alloy::is_file(path))
     };
     let mut files: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(is_yaml).collect();
-    files.sort();
+    files.sort_unstable();
     if files.is_empty() {
         bail!("there is no YAML file in {}", path.display());
     }

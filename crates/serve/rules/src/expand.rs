@@ -7,6 +7,7 @@ mod functions;
 
 use crate::expression::{Ambiguous, Expression, Syntax};
 use base::Clock;
+use base::{Error, Result};
 use model::{Labels, LabelsBuilder};
 use query::promql::run::sample::Value as SampleValue;
 use serde::{Deserialize, Serialize};
@@ -68,13 +69,13 @@ pub struct AlertTexts {
 /// Results of the queries in templates, by their text.
 #[derive(Debug, Default)]
 pub struct QueryResults {
-    results: BTreeMap<String, Result<Vec<ResultSample>, String>>,
+    results: BTreeMap<String, Result<Vec<ResultSample>>>,
     missing: BTreeSet<String>,
 }
 
 impl QueryResults {
     /// Adds the result of a query.
-    pub fn insert(&mut self, query: String, result: Result<Vec<ResultSample>, String>) {
+    pub fn insert(&mut self, query: String, result: Result<Vec<ResultSample>>) {
         self.results.insert(query, result);
     }
 
@@ -86,13 +87,13 @@ impl QueryResults {
 }
 
 impl Host for QueryResults {
-    fn query(&mut self, text: &str) -> Result<Value<'static>, String> {
+    fn query(&mut self, text: &str) -> Result<Value<'static>> {
         match self.results.get(text) {
             Some(Ok(samples)) => Ok(functions::query_result(samples)),
-            Some(Err(error)) => Err(error.clone()),
+            Some(Err(error)) => Err(Error::new(error.kind(), error.to_string())),
             None => {
                 self.missing.insert(text.to_owned());
-                Err("the result of the query is missing".to_owned())
+                Err(Error::invalid("the result of the query is missing"))
             }
         }
     }
@@ -107,7 +108,7 @@ impl AlertTemplates {
         alert: &str,
         labels: &BTreeMap<String, String>,
         annotations: &BTreeMap<String, String>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let name = format!("__alert_{alert}");
         let parse = |kind: &str, texts: &BTreeMap<String, String>| {
             let texts = texts.iter().map(|(key, text)| {
@@ -115,11 +116,12 @@ impl AlertTemplates {
                     return Ok((key.clone(), Text::Plain(text.clone())));
                 }
                 let template = Template::parse(&name, &format!("{VARIABLES}{text}"), functions::ALL);
-                let template =
-                    template.map_err(|error| format!("{kind} {}: {error}", template::go::quote(key)))?;
+                let template = template.map_err(|error| {
+                    Error::invalid(format!("{kind} {}: {error}", template::go::quote(key)))
+                })?;
                 Ok((key.clone(), Text::Template(Box::new(template))))
             });
-            texts.collect::<Result<Vec<_>, String>>()
+            texts.collect::<Result<Vec<_>>>()
         };
         Ok(Self {
             labels: parse("label", labels)?,
