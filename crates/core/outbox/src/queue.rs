@@ -132,7 +132,8 @@ impl Queue {
             end: watch::Sender::new(end),
             confirmed: watch::Sender::new(()),
         }));
-        tokio::spawn(maintain(Arc::downgrade(&queue.0)));
+        let weak = Arc::downgrade(&queue.0);
+        task::spawn_restarting("outbox_maintenance", move || maintain(weak.clone()));
         Ok(queue)
     }
 

@@ -86,8 +86,7 @@ impl Wal {
             writer.run();
             drop(end);
         };
-        let thread = std::thread::Builder::new().name("wal".to_owned()).spawn(run);
-        thread.map_err(|e| {
+        task::spawn_thread("wal", run).map_err(|e| {
             Error::unavailable("cannot start the writer thread of the write-ahead log").with_source(e)
         })?;
         let inner = Inner {

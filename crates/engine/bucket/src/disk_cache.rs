@@ -45,8 +45,7 @@ impl DiskCache {
     pub fn open(directory: &Path, bytes_max: u64, address: &str, metrics: BucketMetrics) -> Result<Self> {
         let cache = Self::open_empty(directory, bytes_max, address, metrics)?;
         let files = Arc::clone(&cache.files);
-        let thread =
-            std::thread::Builder::new().name("cache".to_owned()).spawn(move || files.load_existing());
+        let thread = task::spawn_job_thread("cache", move || files.load_existing());
         thread.map_err(|e| Error::unavailable("cannot start the thread of the disk cache").with_source(e))?;
         Ok(cache)
     }

@@ -25,7 +25,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::task::JoinSet;
 
 /// Name of the operation by which nodes exchange what they know.
 pub const OPERATION: &str = "gossip";
@@ -127,7 +126,7 @@ impl Gossip {
         let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
         round.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut conflict = self.conflict.subscribe();
-        let mut exchanges = JoinSet::new();
+        let mut exchanges = task::Group::new();
         let mut view = self.members.view();
         let mut search = std::pin::pin!(self.search());
         loop {
@@ -151,11 +150,11 @@ impl Gossip {
     }
 
     /// Counts the heartbeat, and starts exchanges with a few members.
-    fn begin_round(self: &Arc<Self>, exchanges: &mut JoinSet<()>) {
+    fn begin_round(self: &Arc<Self>, exchanges: &mut task::Group) {
         let begin = |membership: &mut Membership, now_ns| membership.begin_round(now_ns, &mut rand::rng());
         for peer in self.members.change(begin) {
             let gossip = self.clone();
-            exchanges.spawn(async move { gossip.exchange_with(&peer).await });
+            exchanges.spawn_job("gossip_exchange", async move { gossip.exchange_with(&peer).await });
         }
     }
 

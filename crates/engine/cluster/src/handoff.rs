@@ -217,7 +217,7 @@ impl Handoff {
         {
             tracing::info!("some rows are in too few write-ahead logs; writing all recent rows to blocks");
             let stores = self.stores.clone();
-            progress.own = Some(tokio::spawn(async move { flush(&stores).await }));
+            progress.own = Some(task::spawn_job("handoff_flush", async move { flush(&stores).await }));
         }
     }
 
@@ -241,7 +241,7 @@ impl Handoff {
                     tracing::warn!(%log, %error, "cannot write the rows of a node that is gone; will try again");
                 }
             };
-            progress.copies.insert(key, tokio::spawn(writing));
+            progress.copies.insert(key, task::spawn_job("handoff_copies", writing));
         }
         // Finds what the nodes before this one have written.
         if is_waiting {

@@ -187,7 +187,7 @@ impl Replicate for Replicator {
         let (enough, is_enough) = oneshot::channel();
         let position = RecordPosition { segment: record.segment, sequence: record.sequence };
         let record = Record { log: record.log, position, bytes: record.encode() };
-        tokio::spawn(self.0.clone().copy_to_followers(record, enough));
+        task::spawn_job("replicate_record", self.0.clone().copy_to_followers(record, enough));
         Box::pin(async move {
             is_enough.await.unwrap_or_else(|_| Err(Error::bug("the task that copies a record has ended")))
         })

@@ -133,7 +133,7 @@ impl Engine {
             }
             let (engine, tenant) = (self.clone(), tenant.clone());
             // A task, because a large flush takes longer than a client waits. The next request would begin it anew.
-            let flushing = tokio::spawn(async move {
+            let flushing = task::spawn_job("flush_unreplicated", async move {
                 let _turn = turn;
                 let _permits = engine.acquire_flush_permits(&tenant).await?;
                 engine.flush(&tenant, FlushReason::Copies).await
@@ -167,7 +167,7 @@ impl Engine {
         let replicate = self.replicate.get().filter(|replicate| replicate.is_needed())?.clone();
         let (log, batch) = (self.catalogue.writer().parse().ok()?, batch.bytes().clone());
         let (written, position) = oneshot::channel();
-        let copied = tokio::spawn(async move {
+        let copied = task::spawn_job("replicate_append", async move {
             let position: Position =
                 position.await.map_err(|_| Error::unavailable("the record was not written"))?;
             let Position { segment, sequence } = position;

@@ -3,8 +3,10 @@
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
 use crate::flush::FlushReason;
+use crate::on_drop::OnDrop;
 use crate::tenant::TenantState;
 use base::unit::{HOUR_NS, MINUTE_NS, Period};
+use model::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -52,18 +54,34 @@ pub async fn run(engine: Arc<Engine>) {
     if !served.is_ok_and(|phase| *phase == Phase::Ready) {
         return;
     }
-    // Separate loops, so that flushes continue while the bucket does not respond.
-    let ended = phase.wait_for(|phase| *phase != Phase::Ready);
-    let work_on_blocks = async {
-        read_older_blocks(&engine).await;
-        tokio::join!(run_retention_loop(&engine), run_compaction_loop(&engine), run_key_index_loop(&engine));
-    };
+    // Separate loops, so that flushes continue while the bucket does not respond. They end when the group is dropped.
+    let mut loops = task::Group::new();
+    spawn_loop(&mut loops, "flush", &engine, |engine| Box::pin(run_flush_loop(engine)));
+    spawn_loop(&mut loops, "copy_cleanup", &engine, |engine| Box::pin(run_copies_loop(engine)));
+    let mut ended = std::pin::pin!(async { drop(phase.wait_for(|phase| *phase != Phase::Ready).await) });
     tokio::select! {
-        () = run_flush_loop(&engine) => {}
-        () = work_on_blocks => {}
-        () = run_copies_loop(&engine) => {}
-        _ = ended => {}
+        () = read_older_blocks(&engine) => {}
+        () = &mut ended => return,
     }
+    spawn_loop(&mut loops, "retention", &engine, |engine| Box::pin(run_retention_loop(engine)));
+    spawn_loop(&mut loops, "compaction", &engine, |engine| Box::pin(run_compaction_loop(engine)));
+    spawn_loop(&mut loops, "key_index", &engine, |engine| Box::pin(run_key_index_loop(engine)));
+    ended.await;
+}
+
+/// Starts a loop that begins again after a panic. That is safe because each step of a loop may be dropped at any point, and no
+/// lock of the store is poisoned.
+fn spawn_loop(
+    loops: &mut task::Group,
+    name: &'static str,
+    engine: &Arc<Engine>,
+    run_loop: fn(&Arc<Engine>) -> BoxFuture<'_, ()>,
+) {
+    let engine = engine.clone();
+    loops.spawn_restarting(name, move || {
+        let engine = engine.clone();
+        async move { run_loop(&engine).await }
+    });
 }
 
 /// Returns when the catalogue has all blocks.
@@ -241,7 +259,7 @@ fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: 
         || log_bytes >= LOG_BYTES_MIN && engine.wal.free_bytes().is_some_and(has_little_space);
     if engine.wal_rejected_record.swap(false, Ordering::Relaxed) || is_space_short() {
         if !engine.is_emptying_log.swap(true, Ordering::Relaxed) {
-            tokio::spawn(empty_log(engine.clone()));
+            task::spawn_job("empty_log", empty_log(engine.clone()));
         }
     } else if log_bytes > engine.config.tuning.wal_size.0 {
         let oldest = tenants.iter().filter(has_rows).min_by_key(|tenant| tenant.active().log_extent().after);
@@ -253,6 +271,7 @@ fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: 
 
 /// Moves all rows of the log into blocks and removes its segments. Appends go on meanwhile, as far as there is space.
 async fn empty_log(engine: Arc<Engine>) {
+    let _done = OnDrop(|| engine.is_emptying_log.store(false, Ordering::Relaxed));
     let mut phase = engine.phase();
     let emptied = async {
         // Without a new segment, rows that arrive during the flush would keep the full one.
@@ -267,7 +286,6 @@ async fn empty_log(engine: Arc<Engine>) {
         }
         _ = phase.wait_for(|phase| *phase == Phase::Closed) => {}
     }
-    engine.is_emptying_log.store(false, Ordering::Relaxed);
 }
 
 /// Reason to flush the rows of `tenant`, or `None` if no flush is due.
@@ -293,7 +311,9 @@ fn spawn_flush(engine: &Arc<Engine>, tenant: &Arc<TenantState>, reason: FlushRea
         return;
     }
     let (engine, tenant) = (engine.clone(), tenant.clone());
-    tokio::spawn(async move {
+    task::spawn_job("flush_tenant", async move {
+        // Also after a panic, or the tenant would never be flushed again.
+        let _done = OnDrop(|| tenant.unschedule_flush());
         let mut phase = engine.phase();
         let flush = async {
             let _permits = engine.acquire_flush_permits(&tenant).await?;
@@ -307,6 +327,5 @@ fn spawn_flush(engine: &Arc<Engine>, tenant: &Arc<TenantState>, reason: FlushRea
             }
             _ = phase.wait_for(|phase| *phase == Phase::Closed) => {}
         }
-        tenant.unschedule_flush();
     });
 }

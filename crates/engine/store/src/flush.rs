@@ -18,6 +18,7 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Change, Checkpoint};
 use crate::engine::Engine;
 use crate::head::Head;
+use crate::on_drop::OnDrop;
 use crate::resources::FLUSH_PERMITS;
 use crate::sync_points::SyncPoint;
 use crate::tenant::TenantState;
@@ -142,9 +143,8 @@ impl Engine {
     pub async fn flush(&self, tenant: &TenantState, reason: FlushReason) -> Result<()> {
         let _flushing = tenant.flushing.lock().await;
         self.metrics.flush_queue.add(1.0);
-        let done = self.flush_in_turn(tenant, reason).await;
-        self.metrics.flush_queue.add(-1.0);
-        done
+        let _done = OnDrop(|| self.metrics.flush_queue.add(-1.0));
+        self.flush_in_turn(tenant, reason).await
     }
 
     async fn flush_in_turn(&self, tenant: &TenantState, reason: FlushReason) -> Result<()> {

@@ -54,7 +54,7 @@ impl Engine {
             && let Ok(turn) = slot.refreshing.clone().try_lock_owned()
         {
             let (engine, tenant) = (self.clone(), tenant.clone());
-            tokio::spawn(async move {
+            task::spawn_job("key_index_listing", async move {
                 if let Err(error) = engine.list_key_indexes(&tenant).await {
                     tracing::warn!(%tenant, %error, "cannot list the key indexes; will try again");
                 }

@@ -64,6 +64,7 @@ mod labels;
 mod loaded_indexes;
 mod log_copies;
 mod metrics;
+mod on_drop;
 mod recent;
 mod record_ranges;
 mod replay;

@@ -66,7 +66,7 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
         return Box::pin(futures_util::stream::iter([Err(error)]));
     }
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
-    let scan = tokio::spawn(async move {
+    let scan = ::task::spawn_job("scan", async move {
         let errors = sender.clone();
         let pieces = pieces::divide(&engine, &selection);
         let selected = match pieces.is_empty() {

@@ -334,7 +334,9 @@ impl Operate for Store {
         Box::pin(async move {
             engine.check_ready()?;
             // A separate task, so that the flush continues when the caller stops waiting.
-            let flushing = tokio::spawn(async move { flush_all(&engine, tenant, FlushReason::Forced).await });
+            let flushing = task::spawn_job("forced_flush", async move {
+                flush_all(&engine, tenant, FlushReason::Forced).await
+            });
             flushing.await.map_err(|e| Error::bug("a flush panicked").with_source(e))?
         })
     }
@@ -352,7 +354,8 @@ impl Operate for Store {
     fn compact(&self) -> BoxFuture<'_, Result<()>> {
         let store = self.clone();
         Box::pin(async move {
-            let merging = tokio::spawn(async move { store.compact_now().await.map(drop) });
+            let merging =
+                task::spawn_job("forced_compaction", async move { store.compact_now().await.map(drop) });
             merging.await.map_err(|e| Error::bug("a merge panicked").with_source(e))?
         })
     }
@@ -361,7 +364,8 @@ impl Operate for Store {
         let (engine, tenant) = (self.engine.clone(), tenant.clone());
         Box::pin(async move {
             engine.check_ready()?;
-            let separating = tokio::spawn(async move { engine.separate(&tenant, until_ns).await });
+            let separating =
+                task::spawn_job("separate_rows", async move { engine.separate(&tenant, until_ns).await });
             separating.await.map_err(|e| Error::bug("a separation panicked").with_source(e))?
         })
     }
@@ -381,7 +385,7 @@ impl Operate for Store {
         Box::pin(async move {
             let engine = self.engine.clone();
             engine.check_ready()?;
-            let deleting = tokio::spawn(async move {
+            let deleting = task::spawn_job("delete_rows", async move {
                 engine.flush_and_empty_log().await?;
                 engine.delete_rows(&deletion, CompactionMode::Background).await
             });
@@ -393,7 +397,7 @@ impl Operate for Store {
         let engine = self.engine.clone();
         Box::pin(async move {
             engine.check_ready()?;
-            let copying = tokio::spawn(async move {
+            let copying = task::spawn_job("snapshot", async move {
                 let target = folder_bucket(&folder)?;
                 copy_blocks(&engine.bucket, &target, engine.signal, Some(&tenant), |_, _| {}).await.map(drop)
             });
@@ -405,21 +409,20 @@ impl Operate for Store {
         let engine = self.engine.clone();
         Box::pin(async move {
             engine.check_ready()?;
-            let erasing = tokio::spawn(async move { engine.erase_logs(step).await });
+            let erasing = task::spawn_job("erase_logs", async move { engine.erase_logs(step).await });
             erasing.await.map_err(|e| Error::bug("erasing logs panicked").with_source(e))?
         })
     }
 
     fn ready(&self) -> Result<(), String> {
-        self.engine.readiness()
+        self.engine.readiness().map_err(|reason| reason.to_string())
     }
 }
 
-/// Starts everything that runs in the background. This is no part of an async function, so that the tasks are compiled in this
-/// crate and with its optimisation.
+/// Starts everything that runs in the background. A replay cannot begin again, so a panic in it ends the process.
 fn spawn_tasks(engine: &Arc<Engine>, replay: Replay) {
-    tokio::spawn(engine.clone().start(replay));
-    tokio::spawn(background::run(engine.clone()));
+    task::spawn("store_start", engine.clone().start(replay));
+    task::spawn("store_background", background::run(engine.clone()));
 }
 
 #[cfg(test)]

@@ -59,7 +59,10 @@ pub struct FollowAll {
 impl Follow for FollowAll {
     fn follow(&self, tenant: &Tenant) -> Events {
         let (sender, receiver) = mpsc::channel(QUEUED_EVENTS);
-        tokio::spawn(follow_peers(self.network.clone(), self.signal, tenant.clone(), sender));
+        task::spawn_job(
+            "follow_peers",
+            follow_peers(self.network.clone(), self.signal, tenant.clone(), sender),
+        );
         let others = stream::unfold(receiver, |mut receiver| async move {
             receiver.recv().await.map(|event| (event, receiver))
         });
@@ -93,8 +96,11 @@ async fn follow_peers(
         for address in addresses {
             if !followed.contains_key(address) {
                 let message = FollowMessage { tenant: tenant.clone(), signal, subscription: rand::random() };
-                let task = follow_node(network.clone(), address.to_owned(), message, sender.clone());
-                followed.insert(address.to_owned(), AbortOnDrop(tokio::spawn(task).abort_handle()));
+                let following = follow_node(network.clone(), address.to_owned(), message, sender.clone());
+                followed.insert(
+                    address.to_owned(),
+                    AbortOnDrop(task::spawn_job("follow_node", following).abort_handle()),
+                );
             }
         }
         tokio::select! {

@@ -203,7 +203,7 @@ impl Client {
         let handshake = builder.handshake::<TokioIo<ArrivalStream>, Full<Bytes>>(TokioIo::new(stream));
         let (sender, connection) = handshake.await.map_err(io::Error::other)?;
         let address = address.to_owned();
-        tokio::spawn(async move {
+        task::spawn_job("rpc_client_connection", async move {
             if let Err(error) = connection.await {
                 tracing::debug!(%address, %error, "connection to another node ended");
             }

@@ -88,7 +88,7 @@ impl Forwarder {
         let stream = self.security.connect(address, CONNECT_TIMEOUT).await?;
         let handshake = http1::handshake::<TokioIo<Box<dyn Stream>>, Body>(TokioIo::new(stream));
         let (sender, connection) = handshake.await.map_err(std::io::Error::other)?;
-        tokio::spawn(async move {
+        task::spawn_job("forward_connection", async move {
             if let Err(error) = connection.with_upgrades().await {
                 tracing::debug!(%error, "connection for forwarded requests ended");
             }
@@ -99,7 +99,7 @@ impl Forwarder {
     /// Keeps the connection for further requests once the response has been read.
     fn keep(&self, address: String, mut sender: SendRequest<Body>) {
         let idle = self.idle.clone();
-        tokio::spawn(async move {
+        task::spawn_job("forward_keep_alive", async move {
             // Fails when the connection has become a websocket or was closed.
             if sender.ready().await.is_ok() {
                 let mut idle = idle.lock();
@@ -146,7 +146,7 @@ fn finish(
         remove_connection_headers(response.headers_mut());
     } else if let Some(client) = client {
         let server = hyper::upgrade::on(&mut response);
-        tokio::spawn(async move {
+        task::spawn_job("forward_websocket", async move {
             let (client, server) = match tokio::try_join!(client, server) {
                 Ok((client, server)) => (client, server),
                 Err(error) => return tracing::debug!(%error, "a forwarded websocket did not open"),

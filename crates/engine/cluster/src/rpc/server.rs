@@ -170,7 +170,7 @@ async fn accept(
             }
         };
         let (security, router, watcher) = (security.clone(), router.clone(), graceful.watcher());
-        tokio::spawn(async move {
+        task::spawn_job("rpc_server_connection", async move {
             match security.accept(stream, ACCEPT_TIMEOUT).await {
                 Ok(stream) => serve(stream, router, watcher).await,
                 Err(error) => tracing::debug!(%peer, %error, "refused a connection between nodes"),

@@ -20,7 +20,6 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 
 /// Maximum number of parallel tasks.
 const TASKS_MAX: usize = 16;
@@ -85,7 +84,7 @@ pub struct Scan {
     parallel_tasks: usize,
     /// Upper limit for `parallel_tasks`.
     parallel_tasks_max: usize,
-    jobs: JoinSet<Result<JobOutput>>,
+    jobs: ::task::Group<Result<JobOutput>>,
     /// Tasks that only compute. They need no job, with which another thread would have to wake up.
     computing: FuturesUnordered<BoxFuture<'static, Result<JobOutput>>>,
     /// Memory of plans, and of runs that wait to be merged.
@@ -136,7 +135,7 @@ impl Scan {
             next_number: 0,
             parallel_tasks: if is_limited { LIMITED_TASKS } else { parallel_tasks_max },
             parallel_tasks_max,
-            jobs: JoinSet::new(),
+            jobs: ::task::Group::new(),
             computing: FuturesUnordered::new(),
             lease: selection.budget.lease(0)?,
             output,
@@ -287,7 +286,7 @@ impl Scan {
     fn open(&mut self, meta: Arc<BlockMeta>, source: u32, near: i64, other_sources: Option<Vec<KeyRange>>) {
         self.opening.insert(source, near);
         let (engine, plan) = (self.engine.clone(), self.plan.clone());
-        self.jobs.spawn(async move {
+        self.jobs.spawn_job("scan_plan", async move {
             let (skipped, warnings) = (&engine.metrics.damaged_reads, plan.stats.warnings.clone());
             match plan::plan_block(&engine, &meta, plan, other_sources).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
@@ -362,7 +361,7 @@ impl Scan {
             Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, lease })
         };
         match fetches {
-            true => drop(self.jobs.spawn(finished)),
+            true => drop(self.jobs.spawn_job("scan_fetch", finished)),
             false => self.computing.push(Box::pin(finished)),
         }
         Ok(true)
