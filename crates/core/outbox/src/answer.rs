@@ -1,5 +1,6 @@
 //! Answers of servers to data that were sent to them by HTTP.
 
+use futures_util::future::BoxFuture;
 use reqwest::Response;
 use reqwest::header::{HeaderMap, HeaderValue, RETRY_AFTER};
 use std::time::{Duration, SystemTime};
@@ -60,15 +61,17 @@ pub struct Answer {
 
 impl Answer {
     /// Reads an answer. What is missing of its body does not change its meaning.
-    pub async fn read(mut response: Response) -> Self {
-        let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
-        let mut body = Vec::new();
-        while body.len() < BODY_BYTES_MAX
-            && let Ok(Some(part)) = response.chunk().await
-        {
-            body.extend_from_slice(&part[..part.len().min(BODY_BYTES_MAX - body.len())]);
-        }
-        Self { status, headers, body }
+    pub fn read(mut response: Response) -> BoxFuture<'static, Self> {
+        Box::pin(async move {
+            let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
+            let mut body = Vec::new();
+            while body.len() < BODY_BYTES_MAX
+                && let Ok(Some(part)) = response.chunk().await
+            {
+                body.extend_from_slice(&part[..part.len().min(BODY_BYTES_MAX - body.len())]);
+            }
+            Self { status, headers, body }
+        })
     }
 
     /// The meaning of the answer: that of its status, unless a page for people takes the place of the server. A proxy may answer with a

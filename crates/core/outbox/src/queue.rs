@@ -5,6 +5,7 @@ use crate::reserve::Reserve;
 use base::metrics::Registry;
 use base::{ErrorKind, Result, masked};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -141,19 +142,21 @@ impl Queue {
     ///
     /// # Errors
     /// Errors of [`Wal::append`]. On a full disk, later attempts succeed when servers have confirmed older records.
-    pub async fn append(&self, payload: Bytes) -> Result<Position> {
-        let appended = self.0.wal.append(payload).await;
-        match &appended {
-            Ok(at) => self.set_end(Position { sequence: at.sequence + 1, ..*at }),
-            // Only closed segments can be removed, and the last one may be what fills the disk.
-            Err(error) if error.kind() == ErrorKind::Unavailable => {
-                if let Ok(next) = self.0.wal.rotate().await {
-                    self.set_end(next);
+    pub fn append(&self, payload: Bytes) -> BoxFuture<'_, Result<Position>> {
+        Box::pin(async move {
+            let appended = self.0.wal.append(payload).await;
+            match &appended {
+                Ok(at) => self.set_end(Position { sequence: at.sequence + 1, ..*at }),
+                // Only closed segments can be removed, and the last one may be what fills the disk.
+                Err(error) if error.kind() == ErrorKind::Unavailable => {
+                    if let Ok(next) = self.0.wal.rotate().await {
+                        self.set_end(next);
+                    }
                 }
+                Err(_) => {}
             }
-            Err(_) => {}
-        }
-        appended
+            appended
+        })
     }
 
     fn set_end(&self, end: Position) {
@@ -244,15 +247,17 @@ impl Queue {
     }
 
     /// Waits until all servers have everything, at most for `timeout`.
-    pub async fn wait_until_sent(&self, timeout: Duration) {
-        let mut confirmed = self.watch_confirmed();
-        let is_sent = || {
-            let end = self.end();
-            self.0.servers.lock().positions.values().all(|position| *position >= end)
-        };
-        let wait = async { while !is_sent() && confirmed.changed().await.is_ok() {} };
-        // Everything else is sent after the next start.
-        let _ = tokio::time::timeout(timeout, wait).await;
+    pub fn wait_until_sent(&self, timeout: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut confirmed = self.watch_confirmed();
+            let is_sent = || {
+                let end = self.end();
+                self.0.servers.lock().positions.values().all(|position| *position >= end)
+            };
+            let wait = async { while !is_sent() && confirmed.changed().await.is_ok() {} };
+            // Everything else is sent after the next start.
+            let _ = tokio::time::timeout(timeout, wait).await;
+        })
     }
 
     /// Size on the disk.
@@ -288,34 +293,38 @@ impl Queue {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when the disk fails.
-    pub async fn remove_confirmed(&self) -> Result<()> {
-        let first = {
-            let servers = self.0.servers.lock();
-            let first = servers.positions.values().map(|position| position.segment).min();
-            let first = first.unwrap_or(u64::MAX).min(servers.kept_from);
-            if !servers.are_known || first <= servers.removed_before {
-                return Ok(());
-            }
-            first
-        };
-        self.0.wal.truncate_before(Position { segment: first, sequence: 0 }).await?;
-        self.0.servers.lock().removed_before = first;
-        Ok(())
+    pub fn remove_confirmed(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let first = {
+                let servers = self.0.servers.lock();
+                let first = servers.positions.values().map(|position| position.segment).min();
+                let first = first.unwrap_or(u64::MAX).min(servers.kept_from);
+                if !servers.are_known || first <= servers.removed_before {
+                    return Ok(());
+                }
+                first
+            };
+            self.0.wal.truncate_before(Position { segment: first, sequence: 0 }).await?;
+            self.0.servers.lock().removed_before = first;
+            Ok(())
+        })
     }
 
     /// Removes the oldest segment, although servers may need it. Returns `false` if there is only one.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when the disk fails.
-    pub async fn remove_oldest(&self) -> Result<bool> {
-        let Some(second) = self.segment_sizes().into_keys().nth(1) else { return Ok(false) };
-        let start = Position { segment: second, sequence: 0 };
-        {
-            let mut reading = self.0.reading.lock();
-            reading.start = reading.start.max(start);
-        }
-        self.0.wal.truncate_before(start).await?;
-        Ok(true)
+    pub fn remove_oldest(&self) -> BoxFuture<'_, Result<bool>> {
+        Box::pin(async move {
+            let Some(second) = self.segment_sizes().into_keys().nth(1) else { return Ok(false) };
+            let start = Position { segment: second, sequence: 0 };
+            {
+                let mut reading = self.0.reading.lock();
+                reading.start = reading.start.max(start);
+            }
+            self.0.wal.truncate_before(start).await?;
+            Ok(true)
+        })
     }
 
     /// Replaces each record of `segment` by what `change` returns, to make it smaller. Returns `false` without a change if a server
@@ -343,12 +352,14 @@ impl Queue {
     }
 
     /// Saves the positions of servers, and waits until all records are on the disk and the directory can be opened again.
-    pub async fn close(&self) {
-        if let Err(error) = self.0.save_positions() {
-            tracing::warn!(%error, "cannot note what was sent; it is sent again after the next start");
-        }
-        self.0.disk.lock().is_closed = true;
-        self.0.wal.close().await;
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Err(error) = self.0.save_positions() {
+                tracing::warn!(%error, "cannot note what was sent; it is sent again after the next start");
+            }
+            self.0.disk.lock().is_closed = true;
+            self.0.wal.close().await;
+        })
     }
 }
 

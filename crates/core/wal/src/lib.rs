@@ -34,6 +34,7 @@ pub use segment::Position;
 use base::{Error, Result};
 use bytes::Bytes;
 use directory::Directory;
+use futures_util::future::BoxFuture;
 use queue::Queue;
 use std::path::Path;
 use std::sync::Arc;
@@ -108,8 +109,8 @@ impl Wal {
     /// [`base::ErrorKind::Unavailable`] when the disk is full or fails, or the log is closed. The record is
     /// not acknowledged then, but a later replay may still return it. [`base::ErrorKind::Limit`] when the
     /// payload is longer than [`segment::PAYLOAD_MAX_BYTES`].
-    pub async fn append(&self, payload: Bytes) -> Result<Position> {
-        self.append_noting(payload, None).await
+    pub fn append(&self, payload: Bytes) -> BoxFuture<'_, Result<Position>> {
+        self.append_noting(payload, None)
     }
 
     /// Like [`Wal::append`], and sends the position to `written` as soon as the record is written. It may not be durable
@@ -117,22 +118,24 @@ impl Wal {
     ///
     /// # Errors
     /// Errors of [`Wal::append`]. A position may have been sent all the same.
-    pub async fn append_noting(
+    pub fn append_noting(
         &self,
         payload: Bytes,
         written: Option<oneshot::Sender<Position>>,
-    ) -> Result<Position> {
-        if payload.len() > segment::PAYLOAD_MAX_BYTES {
-            return Err(Error::limit(format!(
-                "a record of {} bytes is too long, the write-ahead log takes at most {} bytes",
-                payload.len(),
-                segment::PAYLOAD_MAX_BYTES
-            )));
-        }
-        let payload_checksum = segment::payload_checksum(&payload);
-        let (reply, position) = oneshot::channel();
-        self.0.queue.append(payload, payload_checksum, reply, written).await?;
-        position.await.unwrap_or_else(|_| Err(stopped()))
+    ) -> BoxFuture<'_, Result<Position>> {
+        Box::pin(async move {
+            if payload.len() > segment::PAYLOAD_MAX_BYTES {
+                return Err(Error::limit(format!(
+                    "a record of {} bytes is too long, the write-ahead log takes at most {} bytes",
+                    payload.len(),
+                    segment::PAYLOAD_MAX_BYTES
+                )));
+            }
+            let payload_checksum = segment::payload_checksum(&payload);
+            let (reply, position) = oneshot::channel();
+            self.0.queue.append(payload, payload_checksum, reply, written).await?;
+            position.await.unwrap_or_else(|_| Err(stopped()))
+        })
     }
 
     /// Starts a new segment and returns its first position. Records acknowledged before the call are before
@@ -140,10 +143,12 @@ impl Wal {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
-    pub async fn rotate(&self) -> Result<Position> {
-        let (reply, position) = oneshot::channel();
-        self.0.queue.rotate(reply)?;
-        position.await.unwrap_or_else(|_| Err(stopped()))
+    pub fn rotate(&self) -> BoxFuture<'_, Result<Position>> {
+        Box::pin(async move {
+            let (reply, position) = oneshot::channel();
+            self.0.queue.rotate(reply)?;
+            position.await.unwrap_or_else(|_| Err(stopped()))
+        })
     }
 
     /// Returns all records that were acknowledged before the call, and perhaps later ones, oldest first. A segment that is
@@ -151,10 +156,12 @@ impl Wal {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
-    pub async fn read_again(&self) -> Result<Replay> {
-        // Closed segments do not change.
-        let end = self.rotate().await?;
-        Ok(Replay::of_segments_before(end.segment, Arc::clone(&self.0.directory), self.0.metrics.clone()))
+    pub fn read_again(&self) -> BoxFuture<'_, Result<Replay>> {
+        Box::pin(async move {
+            // Closed segments do not change.
+            let end = self.rotate().await?;
+            Ok(Replay::of_segments_before(end.segment, Arc::clone(&self.0.directory), self.0.metrics.clone()))
+        })
     }
 
     /// Reads the records from `from` on while others are appended. They may not be durable yet.
@@ -186,16 +193,20 @@ impl Wal {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails. The next call removes the remaining segments.
-    pub async fn truncate_before(&self, position: Position) -> Result<usize> {
-        let directory = Arc::clone(&self.0.directory);
-        let removed = tokio::task::spawn_blocking(move || {
-            let path = directory.path().display();
-            let failed = format!("cannot remove segments from wal directory {path}");
-            directory.remove_before(position.segment).map_err(|e| Error::unavailable(failed).with_source(e))
-        });
-        removed
-            .await
-            .unwrap_or_else(|e| Err(Error::bug("truncating the write-ahead log panicked").with_source(e)))
+    pub fn truncate_before(&self, position: Position) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            let directory = Arc::clone(&self.0.directory);
+            let removed = tokio::task::spawn_blocking(move || {
+                let path = directory.path().display();
+                let failed = format!("cannot remove segments from wal directory {path}");
+                directory
+                    .remove_before(position.segment)
+                    .map_err(|e| Error::unavailable(failed).with_source(e))
+            });
+            removed
+                .await
+                .unwrap_or_else(|e| Err(Error::bug("truncating the write-ahead log panicked").with_source(e)))
+        })
     }
 
     /// Deletes the bytes of removed segments, whose files are kept for later ones otherwise. A segment that was created before may
@@ -203,13 +214,17 @@ impl Wal {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.
-    pub async fn remove_spares(&self) -> Result<()> {
-        let directory = Arc::clone(&self.0.directory);
-        let removed = tokio::task::spawn_blocking(move || {
-            let failed = format!("cannot delete files in wal directory {}", directory.path().display());
-            directory.remove_spares().map_err(|e| Error::unavailable(failed).with_source(e))
-        });
-        removed.await.unwrap_or_else(|e| Err(Error::bug("deleting files of the log panicked").with_source(e)))
+    pub fn remove_spares(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let directory = Arc::clone(&self.0.directory);
+            let removed = tokio::task::spawn_blocking(move || {
+                let failed = format!("cannot delete files in wal directory {}", directory.path().display());
+                directory.remove_spares().map_err(|e| Error::unavailable(failed).with_source(e))
+            });
+            removed
+                .await
+                .unwrap_or_else(|e| Err(Error::bug("deleting files of the log panicked").with_source(e)))
+        })
     }
 
     /// Number and size of the segments on the disk.
@@ -230,10 +245,12 @@ impl Wal {
 
     /// Refuses new records, then waits until queued records are written and synced and the directory can be
     /// opened again.
-    pub async fn close(&self) {
-        self.0.queue.close();
-        // Nothing is ever sent on this channel; `changed` fails when the writer thread drops the sender.
-        while self.0.ended.clone().changed().await.is_ok() {}
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.0.queue.close();
+            // Nothing is ever sent on this channel; `changed` fails when the writer thread drops the sender.
+            while self.0.ended.clone().changed().await.is_ok() {}
+        })
     }
 }
 

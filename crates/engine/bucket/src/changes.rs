@@ -10,6 +10,7 @@
 use crate::{Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -93,13 +94,15 @@ impl Bucket {
     }
 
     /// Tells all processes that this one has changed something that they watch. After a failure, its own next look tries again.
-    pub async fn announce_change(&self) {
-        if self.local_directory().is_some() {
-            return;
-        }
-        self.inner.changes.known.lock().made += 1;
-        self.forget_listings();
-        self.announce_owed().await;
+    pub fn announce_change(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if self.local_directory().is_some() {
+                return;
+            }
+            self.inner.changes.known.lock().made += 1;
+            self.forget_listings();
+            self.announce_owed().await;
+        })
     }
 
     async fn announce_owed(&self) {
@@ -113,18 +116,20 @@ impl Bucket {
     ///
     /// # Errors
     /// Errors of [`Bucket::delete`].
-    pub async fn finish_announcements(&self) -> Result<()> {
-        let known = &self.inner.changes.known;
-        let Some(made) =
-            Some(known.lock()).filter(|known| known.announced < known.made).map(|known| known.made)
-        else {
-            return Ok(());
-        };
-        self.root().delete(NAME).await?;
-        self.forget_listings();
-        let mut known = known.lock();
-        known.announced = known.announced.max(made);
-        Ok(())
+    pub fn finish_announcements(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let known = &self.inner.changes.known;
+            let Some(made) =
+                Some(known.lock()).filter(|known| known.announced < known.made).map(|known| known.made)
+            else {
+                return Ok(());
+            };
+            self.root().delete(NAME).await?;
+            self.forget_listings();
+            let mut known = known.lock();
+            known.announced = known.announced.max(made);
+            Ok(())
+        })
     }
 
     /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.
@@ -140,61 +145,65 @@ impl Bucket {
     ///
     /// # Errors
     /// Errors of [`Bucket::list`].
-    pub async fn list_watched(&self, prefix: &str) -> Result<Vec<Object>> {
-        let changes = &self.inner.changes;
-        self.announce_owed().await;
-        let (generation, began) = (changes.known.lock().generation, Instant::now());
-        let (mark, listing_age) = match self.other_servers() {
-            OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
-            OtherServers::Announcing => (self.change_mark(Duration::ZERO).await, CLUSTER_LISTING_AGE),
-            OtherServers::Unknown => (None, Duration::ZERO),
-        };
-        let Some(mark) = mark else {
-            self.forget_listings();
-            return self.list(prefix).await;
-        };
-        let key = format!("{} {prefix}", self.prefix);
-        if let Some((known, listed_at, objects)) = changes.known.lock().listings.get(&key)
-            && *known == mark
-            && listed_at.elapsed() < listing_age
-        {
-            return Ok(objects.clone());
-        }
-        let objects = self.list(prefix).await?;
-        let mut known = changes.known.lock();
-        if known.generation == generation {
-            known.listings.insert(key, (mark, began, objects.clone()));
-        }
-        Ok(objects)
+    pub fn list_watched<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>>> {
+        Box::pin(async move {
+            let changes = &self.inner.changes;
+            self.announce_owed().await;
+            let (generation, began) = (changes.known.lock().generation, Instant::now());
+            let (mark, listing_age) = match self.other_servers() {
+                OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
+                OtherServers::Announcing => (self.change_mark(Duration::ZERO).await, CLUSTER_LISTING_AGE),
+                OtherServers::Unknown => (None, Duration::ZERO),
+            };
+            let Some(mark) = mark else {
+                self.forget_listings();
+                return self.list(prefix).await;
+            };
+            let key = format!("{} {prefix}", self.prefix);
+            if let Some((known, listed_at, objects)) = changes.known.lock().listings.get(&key)
+                && *known == mark
+                && listed_at.elapsed() < listing_age
+            {
+                return Ok(objects.clone());
+            }
+            let objects = self.list(prefix).await?;
+            let mut known = changes.known.lock();
+            if known.generation == generation {
+                known.listings.insert(key, (mark, began, objects.clone()));
+            }
+            Ok(objects)
+        })
     }
 
     /// The change mark as it was at most `age` ago; `None` if it cannot be read.
-    pub async fn change_mark(&self, age: Duration) -> Option<ChangeMark> {
-        let (changes, called) = (&self.inner.changes, Instant::now());
-        let _turn = changes.reading.lock().await;
-        let (generation, began) = {
-            let known = changes.known.lock();
-            if known.failed_at.is_some_and(|at| at.elapsed() < PAUSE) {
-                return None;
+    pub fn change_mark(&self, age: Duration) -> BoxFuture<'_, Option<ChangeMark>> {
+        Box::pin(async move {
+            let (changes, called) = (&self.inner.changes, Instant::now());
+            let _turn = changes.reading.lock().await;
+            let (generation, began) = {
+                let known = changes.known.lock();
+                if known.failed_at.is_some_and(|at| at.elapsed() < PAUSE) {
+                    return None;
+                }
+                if let Some((mark, _)) = known.mark.as_ref().filter(|(_, read_at)| *read_at + age > called) {
+                    return Some(mark.clone());
+                }
+                (known.generation, Instant::now())
+            };
+            let read = timeout(TIMEOUT, self.root().read_or_create_mark()).await;
+            let mut known = changes.known.lock();
+            match read.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
+                Ok(mark) => {
+                    known.mark = mark.filter(|_| known.generation == generation).map(|mark| (mark, began));
+                    known.mark.as_ref().map(|(mark, _)| mark.clone())
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "cannot read the change mark; listing the bucket instead");
+                    known.failed_at = Some(began);
+                    None
+                }
             }
-            if let Some((mark, _)) = known.mark.as_ref().filter(|(_, read_at)| *read_at + age > called) {
-                return Some(mark.clone());
-            }
-            (known.generation, Instant::now())
-        };
-        let read = timeout(TIMEOUT, self.root().read_or_create_mark()).await;
-        let mut known = changes.known.lock();
-        match read.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
-            Ok(mark) => {
-                known.mark = mark.filter(|_| known.generation == generation).map(|mark| (mark, began));
-                known.mark.as_ref().map(|(mark, _)| mark.clone())
-            }
-            Err(error) => {
-                tracing::debug!(%error, "cannot read the change mark; listing the bucket instead");
-                known.failed_at = Some(began);
-                None
-            }
-        }
+        })
     }
 
     /// Returns `None` if another process creates the mark at the same time.

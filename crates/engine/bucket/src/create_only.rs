@@ -4,6 +4,7 @@
 use crate::Bucket;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use futures_util::future::join_all;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -24,35 +25,38 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] when the store overwrites, refuses such puts, or has no such bucket; otherwise as [`Self::put`].
-    pub async fn check_create_only(&self) -> Result<()> {
-        const NAME: &str = "create-only-check";
-        if self.inner.backend.directory.is_some() {
-            return Ok(());
-        }
-        let address = self.address();
-        let first = self.put_new(NAME, Bytes::from_static(b"first")).await;
-        match first.as_ref().map_err(Error::kind) {
-            Ok(()) => {}
-            Err(ErrorKind::Conflict) => return Ok(()),
-            Err(ErrorKind::Missing) => {
-                return Err(Error::invalid(format!(
-                    "{address} does not exist; create it, or correct its name and endpoint"
-                )));
+    pub fn check_create_only(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            const NAME: &str = "create-only-check";
+            if self.inner.backend.directory.is_some() {
+                return Ok(());
             }
-            Err(ErrorKind::Invalid) => {
-                let text =
-                    format!("{address} refuses puts that must create an object (If-None-Match: *), {ADVICE}");
-                return first.map_err(|error| Error::invalid(text).with_source(error));
+            let address = self.address();
+            let first = self.put_new(NAME, Bytes::from_static(b"first")).await;
+            match first.as_ref().map_err(Error::kind) {
+                Ok(()) => {}
+                Err(ErrorKind::Conflict) => return Ok(()),
+                Err(ErrorKind::Missing) => {
+                    return Err(Error::invalid(format!(
+                        "{address} does not exist; create it, or correct its name and endpoint"
+                    )));
+                }
+                Err(ErrorKind::Invalid) => {
+                    let text = format!(
+                        "{address} refuses puts that must create an object (If-None-Match: *), {ADVICE}"
+                    );
+                    return first.map_err(|error| Error::invalid(text).with_source(error));
+                }
+                Err(_) => return first,
             }
-            Err(_) => return first,
-        }
-        match self.put_new(NAME, Bytes::from_static(b"second")).await {
-            Err(error) if error.kind() == ErrorKind::Conflict => return Ok(()),
-            second => second?,
-        }
-        Err(Error::invalid(format!(
-            "{address} overwrites objects that must be new (If-None-Match: * is ignored), {ADVICE}"
-        )))
+            match self.put_new(NAME, Bytes::from_static(b"second")).await {
+                Err(error) if error.kind() == ErrorKind::Conflict => return Ok(()),
+                second => second?,
+            }
+            Err(Error::invalid(format!(
+                "{address} overwrites objects that must be new (If-None-Match: * is ignored), {ADVICE}"
+            )))
+        })
     }
 
     /// Checks that only one of several writers that create an object at the same time succeeds. Some stores look first whether it
@@ -60,39 +64,41 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] when several succeed; otherwise as [`Self::put`].
-    pub async fn check_concurrent_creates(&self) -> Result<()> {
-        if self.inner.backend.directory.is_some() {
-            return Ok(());
-        }
-        match self.size(CONCURRENT_CHECK).await {
-            Err(error) if error.kind() == ErrorKind::Missing => {}
-            checked => return checked.map(drop),
-        }
-        for _ in 0..RACES {
-            // Other nodes may start at the same time.
-            let name = &format!("{CONCURRENT_CHECK}-{:016x}", rand::random::<u64>());
-            let writers = (0..WRITERS).map(|writer| async move {
-                let created = timeout(RACE_TIMEOUT, self.put_new(name, Bytes::from(vec![writer]))).await;
-                created.unwrap_or_else(|_| Err(Error::unavailable(format!("{} is slow", self.address()))))
-            });
-            let created = join_all(writers).await;
-            // An object that stays is small, and nobody reads it.
-            let _ = self.delete(name).await;
-            let winners = created.iter().filter(|created| created.is_ok()).count();
-            if winners > 1 {
-                let address = self.address();
-                return Err(Error::invalid(format!(
-                    "{address} lets several writers create one object at the same time (If-None-Match: * is not atomic), {ADVICE}"
-                )));
+    pub fn check_concurrent_creates(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if self.inner.backend.directory.is_some() {
+                return Ok(());
             }
-            // Google limits how often one object is written. That does not matter if one writer succeeds.
-            let mut failed = created.into_iter().filter_map(Result::err);
-            if winners == 0
-                && let Some(error) = failed.find(|error| error.kind() != ErrorKind::Conflict)
-            {
-                return Err(error);
+            match self.size(CONCURRENT_CHECK).await {
+                Err(error) if error.kind() == ErrorKind::Missing => {}
+                checked => return checked.map(drop),
             }
-        }
-        self.put(CONCURRENT_CHECK, Bytes::from_static(b"passed")).await
+            for _ in 0..RACES {
+                // Other nodes may start at the same time.
+                let name = &format!("{CONCURRENT_CHECK}-{:016x}", rand::random::<u64>());
+                let writers = (0..WRITERS).map(|writer| async move {
+                    let created = timeout(RACE_TIMEOUT, self.put_new(name, Bytes::from(vec![writer]))).await;
+                    created.unwrap_or_else(|_| Err(Error::unavailable(format!("{} is slow", self.address()))))
+                });
+                let created = join_all(writers).await;
+                // An object that stays is small, and nobody reads it.
+                let _ = self.delete(name).await;
+                let winners = created.iter().filter(|created| created.is_ok()).count();
+                if winners > 1 {
+                    let address = self.address();
+                    return Err(Error::invalid(format!(
+                        "{address} lets several writers create one object at the same time (If-None-Match: * is not atomic), {ADVICE}"
+                    )));
+                }
+                // Google limits how often one object is written. That does not matter if one writer succeeds.
+                let mut failed = created.into_iter().filter_map(Result::err);
+                if winners == 0
+                    && let Some(error) = failed.find(|error| error.kind() != ErrorKind::Conflict)
+                {
+                    return Err(error);
+                }
+            }
+            self.put(CONCURRENT_CHECK, Bytes::from_static(b"passed")).await
+        })
     }
 }

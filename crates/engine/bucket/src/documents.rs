@@ -6,6 +6,7 @@
 use crate::{Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -49,38 +50,43 @@ impl Documents {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn versions(&self, prefix: &str) -> Result<BTreeMap<String, u64>> {
-        Ok(newest_versions(self.bucket.list(prefix).await?))
+    pub fn versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
+        Box::pin(async move { Ok(newest_versions(self.bucket.list(prefix).await?)) })
     }
 
     /// The same for those who look for changes again and again, at the cost of [`Bucket::list_watched`].
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn watched_versions(&self, prefix: &str) -> Result<BTreeMap<String, u64>> {
-        Ok(newest_versions(self.bucket.list_watched(prefix).await?))
+    pub fn watched_versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
+        Box::pin(async move { Ok(newest_versions(self.bucket.list_watched(prefix).await?)) })
     }
 
     /// Reads the newest version; `None` if the document was never written.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`], [`ErrorKind::Corrupt`].
-    pub async fn read(&self, name: &str) -> Result<Option<Document>> {
-        for _ in 0..READ_ATTEMPTS {
-            let Some(version) = self.versions(name).await?.get(name).copied() else { return Ok(None) };
-            match self.bucket.get(&object_name(name, version)).await {
-                Ok(bytes) => {
-                    let content = decode(bytes).map_err(|problem| {
-                        Error::corrupt(format!("{}: document {name}: {problem}", self.bucket.address()))
-                    })?;
-                    return Ok(Some(Document { version, content }));
+    pub fn read<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<Document>>> {
+        Box::pin(async move {
+            for _ in 0..READ_ATTEMPTS {
+                let Some(version) = self.versions(name).await?.get(name).copied() else { return Ok(None) };
+                match self.bucket.get(&object_name(name, version)).await {
+                    Ok(bytes) => {
+                        let content = decode(bytes).map_err(|problem| {
+                            Error::corrupt(format!("{}: document {name}: {problem}", self.bucket.address()))
+                        })?;
+                        return Ok(Some(Document { version, content }));
+                    }
+                    // A newer version has just replaced it.
+                    Err(error) if error.kind() == ErrorKind::Missing => {}
+                    Err(error) => return Err(error),
                 }
-                // A newer version has just replaced it.
-                Err(error) if error.kind() == ErrorKind::Missing => {}
-                Err(error) => return Err(error),
             }
-        }
-        Err(Error::unavailable(format!("{}: document {name} changes all the time", self.bucket.address())))
+            Err(Error::unavailable(format!(
+                "{}: document {name} changes all the time",
+                self.bucket.address()
+            )))
+        })
     }
 
     /// Writes the version after `version`, which is 0 for a new document. Returns `false` if another writer has replaced
@@ -88,28 +94,35 @@ impl Documents {
     ///
     /// # Errors
     /// [`ErrorKind::Limit`] for content that is too large, [`ErrorKind::Unavailable`].
-    pub async fn replace(&self, name: &str, version: u64, content: &[u8]) -> Result<bool> {
-        if content.len() > CONTENT_BYTES_MAX {
-            let text =
-                format!("{name} would have {} bytes; the maximum is {CONTENT_BYTES_MAX}", content.len());
-            return Err(Error::limit(text));
-        }
-        let next = object_name(name, version + 1);
-        let created = self.bucket.create(&next, encode(content)).await;
-        // After an error it may exist, and after a lost race this process has an outdated listing.
-        if self.is_watched {
-            self.bucket.announce_change().await;
-        }
-        if !created? {
-            return Ok(false);
-        }
-        // The version before stays for readers that have just listed it.
-        if version > 1
-            && let Err(error) = self.bucket.delete(&object_name(name, version - 1)).await
-        {
-            tracing::warn!(%error, "an old version of a document stays in the bucket");
-        }
-        Ok(true)
+    pub fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        version: u64,
+        content: &'a [u8],
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            if content.len() > CONTENT_BYTES_MAX {
+                let text =
+                    format!("{name} would have {} bytes; the maximum is {CONTENT_BYTES_MAX}", content.len());
+                return Err(Error::limit(text));
+            }
+            let next = object_name(name, version + 1);
+            let created = self.bucket.create(&next, encode(content)).await;
+            // After an error it may exist, and after a lost race this process has an outdated listing.
+            if self.is_watched {
+                self.bucket.announce_change().await;
+            }
+            if !created? {
+                return Ok(false);
+            }
+            // The version before stays for readers that have just listed it.
+            if version > 1
+                && let Err(error) = self.bucket.delete(&object_name(name, version - 1)).await
+            {
+                tracing::warn!(%error, "an old version of a document stays in the bucket");
+            }
+            Ok(true)
+        })
     }
 }
 

@@ -41,6 +41,7 @@ use config::storage::FaultInjectionConfig;
 use disk_cache::DiskCache;
 use fetch::fetch_ranges;
 use futures_util::TryStreamExt as _;
+use futures_util::future::BoxFuture;
 use metrics::{BucketMetrics, Operation};
 use object_store::path::Path;
 use object_store::{
@@ -148,20 +149,22 @@ impl Bucket {
     /// # Errors
     /// [`ErrorKind::Unavailable`]; [`ErrorKind::Corrupt`] when there is an object of this name with another
     /// size.
-    pub async fn put(&self, name: &str, bytes: Bytes) -> Result<()> {
-        let size = bytes.len() as u64;
-        match self.put_new(name, bytes).await {
-            Err(e) if e.kind() == ErrorKind::Conflict => {}
-            result => return result,
-        }
-        let existing = self.size(name).await?;
-        if existing != size {
-            let address = self.address();
-            return Err(Error::corrupt(format!(
-                "{address}: {name} exists with {existing} bytes, but its content has {size}"
-            )));
-        }
-        Ok(())
+    pub fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let size = bytes.len() as u64;
+            match self.put_new(name, bytes).await {
+                Err(e) if e.kind() == ErrorKind::Conflict => {}
+                result => return result,
+            }
+            let existing = self.size(name).await?;
+            if existing != size {
+                let address = self.address();
+                return Err(Error::corrupt(format!(
+                    "{address}: {name} exists with {existing} bytes, but its content has {size}"
+                )));
+            }
+            Ok(())
+        })
     }
 
     /// Creates an object unless one of this name exists. Returns `true` to exactly one of all callers.
@@ -171,43 +174,49 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]; the object may have been created or not.
-    pub async fn create(&self, name: &str, bytes: Bytes) -> Result<bool> {
-        match self.put_new(name, bytes.clone()).await {
-            Ok(()) => return Ok(true),
-            Err(e) if e.kind() == ErrorKind::Conflict => {}
-            Err(e) => return Err(e),
-        }
-        match self.get(name).await {
-            Ok(existing) => Ok(existing == bytes),
-            // Another writer has deleted it meanwhile.
-            Err(e) if e.kind() == ErrorKind::Missing => {
-                let address = self.address();
-                Err(Error::unavailable(format!("{address}: another writer creates and deletes {name}")))
+    pub fn create<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            match self.put_new(name, bytes.clone()).await {
+                Ok(()) => return Ok(true),
+                Err(e) if e.kind() == ErrorKind::Conflict => {}
+                Err(e) => return Err(e),
             }
-            Err(e) => Err(e),
-        }
+            match self.get(name).await {
+                Ok(existing) => Ok(existing == bytes),
+                // Another writer has deleted it meanwhile.
+                Err(e) if e.kind() == ErrorKind::Missing => {
+                    let address = self.address();
+                    Err(Error::unavailable(format!("{address}: another writer creates and deletes {name}")))
+                }
+                Err(e) => Err(e),
+            }
+        })
     }
 
-    async fn put_new(&self, name: &str, bytes: Bytes) -> Result<()> {
-        let path = self.path(name)?;
-        let put = || async {
-            let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
-            let payload = PutPayload::from_bytes(bytes.clone());
-            self.inner.backend.store.put_opts(&path, payload, options).await.map(drop)
-        };
-        let size = bytes.len() as u64;
-        self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), size), put).await?;
-        self.inner.requests.count_bytes(Operation::Upload, size);
-        Ok(())
+    fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let path = self.path(name)?;
+            let put = || async {
+                let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
+                let payload = PutPayload::from_bytes(bytes.clone());
+                self.inner.backend.store.put_opts(&path, payload, options).await.map(drop)
+            };
+            let size = bytes.len() as u64;
+            self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), size), put).await?;
+            self.inner.requests.count_bytes(Operation::Upload, size);
+            Ok(())
+        })
     }
 
     /// Reads a whole object into memory, without the cache.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`], [`ErrorKind::Unavailable`].
-    pub async fn get(&self, name: &str) -> Result<Bytes> {
-        let path = self.path(name)?;
-        self.receive(Operation::Get, &path, GetOptions::default()).await
+    pub fn get<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(async move {
+            let path = self.path(name)?;
+            self.receive(Operation::Get, &path, GetOptions::default()).await
+        })
     }
 
     /// Reads what `options` ask for of the object at `path`.
@@ -229,9 +238,16 @@ impl Bucket {
     ///
     /// # Errors
     /// Errors of [`Bucket::get_ranges`].
-    pub async fn get_range(&self, name: &str, object_bytes: u64, range: Range<u64>) -> Result<Bytes> {
-        let mut bytes = self.get_ranges(name, object_bytes, std::slice::from_ref(&range)).await?;
-        bytes.pop().ok_or_else(|| Error::bug("a request for one range returned none"))
+    pub fn get_range<'a>(
+        &'a self,
+        name: &'a str,
+        object_bytes: u64,
+        range: Range<u64>,
+    ) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(async move {
+            let mut bytes = self.get_ranges(name, object_bytes, std::slice::from_ref(&range)).await?;
+            bytes.pop().ok_or_else(|| Error::bug("a request for one range returned none"))
+        })
     }
 
     /// Reads `ranges` of the object `name`, which has `object_bytes`, and returns them in their order. A
@@ -240,13 +256,13 @@ impl Bucket {
     /// # Errors
     /// [`ErrorKind::Missing`], [`ErrorKind::Unavailable`]; [`ErrorKind::Corrupt`] when the object has another
     /// size; [`ErrorKind::Bug`] when a range lies outside of the object.
-    pub async fn get_ranges(
-        &self,
-        name: &str,
+    pub fn get_ranges<'a>(
+        &'a self,
+        name: &'a str,
         object_bytes: u64,
-        ranges: &[Range<u64>],
-    ) -> Result<Vec<Bytes>> {
-        self.get_ranges_counted(name, object_bytes, ranges, &AtomicU64::new(0)).await
+        ranges: &'a [Range<u64>],
+    ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
+        Box::pin(async move { self.get_ranges_counted(name, object_bytes, ranges, &AtomicU64::new(0)).await })
     }
 
     /// Reads ranges like [`Bucket::get_ranges`] and adds the number of requests to the backend to `requests`.
@@ -254,48 +270,50 @@ impl Bucket {
     ///
     /// # Errors
     /// Errors of [`Bucket::get_ranges`].
-    pub async fn get_ranges_counted(
-        &self,
-        name: &str,
+    pub fn get_ranges_counted<'a>(
+        &'a self,
+        name: &'a str,
         object_bytes: u64,
-        ranges: &[Range<u64>],
-        requests: &AtomicU64,
-    ) -> Result<Vec<Bytes>> {
-        let path = self.path(name)?;
-        if let Some(range) = ranges.iter().find(|r| r.start > r.end || r.end > object_bytes) {
-            return Err(Error::bug(format!("range {range:?} of {path}, which has {object_bytes} bytes")));
-        }
-        let inner = &self.inner;
-        let fetch = |range: Range<u64>| {
-            requests.fetch_add(1, Ordering::Relaxed);
-            self.fetch(&path, range)
-        };
-        let result = match (&inner.backend.directory, &inner.cache) {
-            (Some(directory), _) => {
+        ranges: &'a [Range<u64>],
+        requests: &'a AtomicU64,
+    ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
+        Box::pin(async move {
+            let path = self.path(name)?;
+            if let Some(range) = ranges.iter().find(|r| r.start > r.end || r.end > object_bytes) {
+                return Err(Error::bug(format!("range {range:?} of {path}, which has {object_bytes} bytes")));
+            }
+            let inner = &self.inner;
+            let fetch = |range: Range<u64>| {
                 requests.fetch_add(1, Ordering::Relaxed);
-                self.read_local(directory, &path, ranges).await
+                self.fetch(&path, range)
+            };
+            let result = match (&inner.backend.directory, &inner.cache) {
+                (Some(directory), _) => {
+                    requests.fetch_add(1, Ordering::Relaxed);
+                    self.read_local(directory, &path, ranges).await
+                }
+                (None, Some(cache)) => cache.read(path.as_ref(), object_bytes, ranges, fetch).await,
+                (None, None) => {
+                    let joined = ranges::join(ranges, ranges::GAP_BYTES, ranges::FETCH_BYTES_MAX);
+                    fetch_ranges(joined, fetch).await.and_then(|fetched| {
+                        ranges::slice(ranges, &fetched)
+                            .ok_or_else(|| Error::bug("joined ranges do not contain the requested ones"))
+                    })
+                }
+            };
+            let Err(error) = result else { return result };
+            // Backends report a range beyond the end of an object in different ways, so its size is checked.
+            if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Corrupt)
+                && let Ok(size) = self.size(name).await
+                && size != object_bytes
+            {
+                let address = self.address();
+                return Err(Error::corrupt(format!(
+                    "{address}: {path} has {size} bytes instead of {object_bytes}"
+                )));
             }
-            (None, Some(cache)) => cache.read(path.as_ref(), object_bytes, ranges, fetch).await,
-            (None, None) => {
-                let joined = ranges::join(ranges, ranges::GAP_BYTES, ranges::FETCH_BYTES_MAX);
-                fetch_ranges(joined, fetch).await.and_then(|fetched| {
-                    ranges::slice(ranges, &fetched)
-                        .ok_or_else(|| Error::bug("joined ranges do not contain the requested ones"))
-                })
-            }
-        };
-        let Err(error) = result else { return result };
-        // Backends report a range beyond the end of an object in different ways, so its size is checked.
-        if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Corrupt)
-            && let Ok(size) = self.size(name).await
-            && size != object_bytes
-        {
-            let address = self.address();
-            return Err(Error::corrupt(format!(
-                "{address}: {path} has {size} bytes instead of {object_bytes}"
-            )));
-        }
-        Err(error)
+            Err(error)
+        })
     }
 
     /// Reads ranges of a local file. They are not joined: a seek costs little.
@@ -335,17 +353,19 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Missing`], [`ErrorKind::Unavailable`].
-    pub async fn size(&self, name: &str) -> Result<u64> {
-        Ok(self.attributes(name).await?.size)
+    pub fn size<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<u64>> {
+        Box::pin(async move { Ok(self.attributes(name).await?.size) })
     }
 
     /// Time at which an object was written, in Unix nanoseconds by the clock of the backend.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`], [`ErrorKind::Unavailable`].
-    pub async fn modified_ns(&self, name: &str) -> Result<i64> {
-        // Only a nonsensical time does not fit into 64 bits.
-        Ok(self.attributes(name).await?.last_modified.timestamp_nanos_opt().unwrap_or(i64::MAX))
+    pub fn modified_ns<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<i64>> {
+        Box::pin(async move {
+            // Only a nonsensical time does not fit into 64 bits.
+            Ok(self.attributes(name).await?.last_modified.timestamp_nanos_opt().unwrap_or(i64::MAX))
+        })
     }
 
     async fn attributes(&self, name: &str) -> Result<ObjectMeta> {
@@ -359,76 +379,90 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn list(&self, prefix: &str) -> Result<Vec<Object>> {
-        self.list_from(prefix, None).await
+    pub fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>>> {
+        Box::pin(async move { self.list_from(prefix, None).await })
     }
 
     /// Like [`Bucket::list`], for the objects whose names come after `name`. Some backends list the others, too.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn list_after(&self, prefix: &str, name: &str) -> Result<Vec<Object>> {
-        self.list_from(prefix, Some(&self.path(name)?)).await
+    pub fn list_after<'a>(&'a self, prefix: &'a str, name: &'a str) -> BoxFuture<'a, Result<Vec<Object>>> {
+        Box::pin(async move { self.list_from(prefix, Some(&self.path(name)?)).await })
     }
 
-    async fn list_from(&self, prefix: &str, after: Option<&Path>) -> Result<Vec<Object>> {
-        let directory = match prefix.is_empty() {
-            true => Path::from(self.prefix.trim_end_matches('/')),
-            false => self.path(prefix)?,
-        };
-        let list = || async {
-            let (store, directory) =
-                (&self.inner.backend.store, Some(&directory).filter(|path| !path.is_root()));
-            let mut listing =
-                after.map_or_else(|| store.list(directory), |after| store.list_with_offset(directory, after));
-            let mut objects = Vec::new();
-            while let Some(object) = next_object(&mut listing).await? {
-                let name = object.location.as_ref().strip_prefix(&*self.prefix);
-                objects.extend(name.map(|name| Object { name: name.to_owned(), bytes: object.size }));
-            }
-            objects.sort_unstable();
-            Ok(objects)
-        };
-        let request =
-            Request { operation: Operation::Iter, name: directory.as_ref(), transfer_time: LISTING_TIME };
-        self.inner.requests.execute(request, list).await
+    fn list_from<'a>(
+        &'a self,
+        prefix: &'a str,
+        after: Option<&'a Path>,
+    ) -> BoxFuture<'a, Result<Vec<Object>>> {
+        Box::pin(async move {
+            let directory = match prefix.is_empty() {
+                true => Path::from(self.prefix.trim_end_matches('/')),
+                false => self.path(prefix)?,
+            };
+            let list = || async {
+                let (store, directory) =
+                    (&self.inner.backend.store, Some(&directory).filter(|path| !path.is_root()));
+                let mut listing = after
+                    .map_or_else(|| store.list(directory), |after| store.list_with_offset(directory, after));
+                let mut objects = Vec::new();
+                while let Some(object) = next_object(&mut listing).await? {
+                    let name = object.location.as_ref().strip_prefix(&*self.prefix);
+                    objects.extend(name.map(|name| Object { name: name.to_owned(), bytes: object.size }));
+                }
+                objects.sort_unstable();
+                Ok(objects)
+            };
+            let request =
+                Request { operation: Operation::Iter, name: directory.as_ref(), transfer_time: LISTING_TIME };
+            self.inner.requests.execute(request, list).await
+        })
     }
 
     /// Lists what the names of objects have before their first `/`.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn folders(&self) -> Result<Vec<String>> {
-        let directory = Path::from(self.prefix.trim_end_matches('/'));
-        let list =
-            || self.inner.backend.store.list_with_delimiter(Some(&directory).filter(|path| !path.is_root()));
-        let request = Request::new(Operation::Iter, directory.as_ref(), 0);
-        let folders = self.inner.requests.execute(request, list).await?.common_prefixes;
-        Ok(folders.iter().filter_map(Path::filename).map(str::to_owned).collect())
+    pub fn folders(&self) -> BoxFuture<'_, Result<Vec<String>>> {
+        Box::pin(async move {
+            let directory = Path::from(self.prefix.trim_end_matches('/'));
+            let list = || {
+                self.inner.backend.store.list_with_delimiter(Some(&directory).filter(|path| !path.is_root()))
+            };
+            let request = Request::new(Operation::Iter, directory.as_ref(), 0);
+            let folders = self.inner.requests.execute(request, list).await?.common_prefixes;
+            Ok(folders.iter().filter_map(Path::filename).map(str::to_owned).collect())
+        })
     }
 
     /// Deletes an object. It is no error when there is none.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn delete(&self, name: &str) -> Result<()> {
-        let path = self.path(name)?;
-        let delete = || self.inner.backend.store.delete(&path);
-        let request = Request::new(Operation::Delete, path.as_ref(), 0);
-        match self.inner.requests.execute(request, delete).await {
-            Err(e) if e.kind() == ErrorKind::Missing => Ok(()),
-            result => result,
-        }
+    pub fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let path = self.path(name)?;
+            let delete = || self.inner.backend.store.delete(&path);
+            let request = Request::new(Operation::Delete, path.as_ref(), 0);
+            match self.inner.requests.execute(request, delete).await {
+                Err(e) if e.kind() == ErrorKind::Missing => Ok(()),
+                result => result,
+            }
+        })
     }
 
     /// Drops all objects from the cache on the local disk except for `names`, because the others were deleted.
     ///
     /// # Errors
     /// [`ErrorKind::Bug`]; [`ErrorKind::Invalid`] for something that is no name of an object.
-    pub async fn retain_cached(&self, names: impl Iterator<Item = &str>) -> Result<()> {
-        let Some(cache) = &self.inner.cache else { return Ok(()) };
-        let paths = names.map(|name| self.path(name).map(String::from)).collect::<Result<Vec<_>>>()?;
-        cache.retain(paths.into_iter()).await
+    pub fn retain_cached<'a>(&'a self, names: &'a [&'a str]) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let Some(cache) = &self.inner.cache else { return Ok(()) };
+            let paths =
+                names.iter().map(|name| self.path(name).map(String::from)).collect::<Result<Vec<_>>>()?;
+            cache.retain(paths.into_iter()).await
+        })
     }
 
     /// Removes the temporary files that puts left in a local directory when they were killed at least `min_age`
@@ -436,14 +470,16 @@ impl Bucket {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when the directory cannot be read.
-    pub async fn remove_temporary_files(&self, min_age: Duration) -> Result<usize> {
-        let Some(directory) = self.inner.backend.directory.clone() else { return Ok(0) };
-        let message = format!("cannot remove temporary files from {}", self.address());
-        match tokio::task::spawn_blocking(move || temporary_files::remove(&directory, min_age)).await {
-            Ok(Ok(count)) => Ok(count),
-            Ok(Err(e)) => Err(Error::unavailable(message).with_source(e)),
-            Err(e) => Err(Error::bug(message).with_source(e)),
-        }
+    pub fn remove_temporary_files(&self, min_age: Duration) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            let Some(directory) = self.inner.backend.directory.clone() else { return Ok(0) };
+            let message = format!("cannot remove temporary files from {}", self.address());
+            match tokio::task::spawn_blocking(move || temporary_files::remove(&directory, min_age)).await {
+                Ok(Ok(count)) => Ok(count),
+                Ok(Err(e)) => Err(Error::unavailable(message).with_source(e)),
+                Err(e) => Err(Error::bug(message).with_source(e)),
+            }
+        })
     }
 
     fn path(&self, name: &str) -> Result<Path> {

@@ -3,7 +3,7 @@
 use crate::disk_list::DiskList;
 use crate::disks::{CopySet, Disk};
 use crate::members::Members;
-use model::{LogName, RecordPosition};
+use model::{BoxFuture, LogName, RecordPosition};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -52,27 +52,29 @@ impl Announcements {
 
     /// Makes sure that the others know where the copies of a record are: on all of `disks`. If `planned` is true of it, that is told,
     /// because it holds for later records as well.
-    pub async fn announce(
-        &self,
+    pub fn announce<'a>(
+        &'a self,
         log: LogName,
         position: RecordPosition,
-        disks: &[Arc<str>],
-        planned: &CopySet,
-    ) {
-        let set = match planned.describes(disks) {
-            true => planned.clone(),
-            false => CopySet::complete(disks.to_vec()),
-        };
-        if self.note(log, position, &set) {
-            return;
-        }
-        let mut is_behind = self.writing.lock().await;
-        if self.note(log, position, &set) {
-            return;
-        }
-        let known: Vec<CopySet> = self.sets.lock().iter().map(|(set, _)| set.clone()).collect();
-        self.publish(known.into_iter().chain([set.clone()]).collect(), &mut is_behind).await;
-        self.sets.lock().push((set, BTreeMap::from([(log, position)])));
+        disks: &'a [Arc<str>],
+        planned: &'a CopySet,
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let set = match planned.describes(disks) {
+                true => planned.clone(),
+                false => CopySet::complete(disks.to_vec()),
+            };
+            if self.note(log, position, &set) {
+                return;
+            }
+            let mut is_behind = self.writing.lock().await;
+            if self.note(log, position, &set) {
+                return;
+            }
+            let known: Vec<CopySet> = self.sets.lock().iter().map(|(set, _)| set.clone()).collect();
+            self.publish(known.into_iter().chain([set.clone()]).collect(), &mut is_behind).await;
+            self.sets.lock().push((set, BTreeMap::from([(log, position)])));
+        })
     }
 
     /// Notes a record under `set`. Returns false if that is not announced.
@@ -131,34 +133,40 @@ impl Announcements {
     }
 
     /// Tells `planned` if this process has told nothing yet. That replaces what an earlier process with this disk has left in the list.
-    pub async fn begin_with(&self, planned: CopySet) {
-        let mut is_behind = self.writing.lock().await;
-        if self.members.own().copies_number == 0 {
-            self.publish(vec![planned.clone()], &mut is_behind).await;
-            self.sets.lock().push((planned, LastRecords::new()));
-        }
+    pub fn begin_with(&self, planned: CopySet) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut is_behind = self.writing.lock().await;
+            if self.members.own().copies_number == 0 {
+                self.publish(vec![planned.clone()], &mut is_behind).await;
+                self.sets.lock().push((planned, LastRecords::new()));
+            }
+        })
     }
 
     /// Notes that the list lacks the announcements.
-    pub async fn repeat(&self) {
-        let mut is_behind = self.writing.lock().await;
-        *is_behind = !self.sets.lock().is_empty();
+    pub fn repeat(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut is_behind = self.writing.lock().await;
+            *is_behind = !self.sets.lock().is_empty();
+        })
     }
 
     /// Removes this disk from the list, because all its rows are in blocks and it takes no more.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
-    pub async fn withdraw(&self) -> base::Result<()> {
-        let _turn = self.writing.lock().await;
-        self.sets.lock().clear();
-        self.listed.lock().clear();
-        self.members.update_own(|own| {
-            own.copies.clear();
-            own.copies_number = self.list.next_number(own.copies_number);
-        });
-        let own = self.members.own();
-        self.list.remove(&own.disk, own.copies_number).await
+    pub fn withdraw(&self) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(async move {
+            let _turn = self.writing.lock().await;
+            self.sets.lock().clear();
+            self.listed.lock().clear();
+            self.members.update_own(|own| {
+                own.copies.clear();
+                own.copies_number = self.list.next_number(own.copies_number);
+            });
+            let own = self.members.own();
+            self.list.remove(&own.disk, own.copies_number).await
+        })
     }
 
     async fn publish(&self, copies: Vec<CopySet>, is_behind: &mut bool) {

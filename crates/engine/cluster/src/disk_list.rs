@@ -9,6 +9,7 @@ use crate::members::Members;
 use crate::membership::MemberStatus;
 use base::{Clock, Error, ErrorKind, Result};
 use bucket::{Bucket, OtherServers};
+use model::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -60,64 +61,73 @@ impl DiskList {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. Then the object before it may still be there.
-    pub async fn write(&self, disk: &Disk) -> Result<()> {
-        let name = object_name(&disk.id, disk.number);
-        self.bucket.put(&name, encode(disk)?.into()).await.inspect_err(|_| self.bucket.forget_listings())?;
-        self.delete(&disk.id, |other| other != name).await
+    pub fn write<'a>(&'a self, disk: &'a Disk) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let name = object_name(&disk.id, disk.number);
+            self.bucket
+                .put(&name, encode(disk)?.into())
+                .await
+                .inspect_err(|_| self.bucket.forget_listings())?;
+            self.delete(&disk.id, |other| other != name).await
+        })
     }
 
     /// Reads the newest object of each disk.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]; [`ErrorKind::Invalid`] for an object of a newer program.
-    pub async fn read(&self) -> Result<Vec<Disk>> {
-        let mut newest: BTreeMap<String, String> = BTreeMap::new();
-        // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
-        let objects = match self.bucket.other_servers() {
-            OtherServers::None => self.bucket.list_watched(PREFIX).await?,
-            OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
-        };
-        // Objects come sorted by name, so the newest of a disk is the last.
-        for object in objects {
-            if let Some(id) = disk_of(&object.name) {
-                newest.insert(id.to_owned(), object.name);
-            }
-        }
-        let mut disks = BTreeMap::new();
-        for (id, name) in newest {
-            let known = self.known.lock().get(&name).cloned();
-            let disk = match known {
-                Some(disk) => Some(disk),
-                None => self.read_one(&id, &name).await?,
+    pub fn read(&self) -> BoxFuture<'_, Result<Vec<Disk>>> {
+        Box::pin(async move {
+            let mut newest: BTreeMap<String, String> = BTreeMap::new();
+            // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
+            let objects = match self.bucket.other_servers() {
+                OtherServers::None => self.bucket.list_watched(PREFIX).await?,
+                OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
             };
-            disks.extend(disk.map(|disk| (name, disk)));
-        }
-        *self.known.lock() = disks.clone();
-        Ok(disks.into_values().collect())
+            // Objects come sorted by name, so the newest of a disk is the last.
+            for object in objects {
+                if let Some(id) = disk_of(&object.name) {
+                    newest.insert(id.to_owned(), object.name);
+                }
+            }
+            let mut disks = BTreeMap::new();
+            for (id, name) in newest {
+                let known = self.known.lock().get(&name).cloned();
+                let disk = match known {
+                    Some(disk) => Some(disk),
+                    None => self.read_one(&id, &name).await?,
+                };
+                disks.extend(disk.map(|disk| (name, disk)));
+            }
+            *self.known.lock() = disks.clone();
+            Ok(disks.into_values().collect())
+        })
     }
 
     /// Reads the list, and tells `members` which disks are missing because no healthy member has them.
     ///
     /// # Errors
     /// Errors of [`DiskList::read`].
-    pub async fn find_missing(&self, members: &Members) -> Result<Listing> {
-        let view = members.view();
-        let listed = self.read().await?;
-        let is_removed = |status: &&MemberStatus| {
-            let member = &status.member;
-            // An ingester tells of its disk before it acknowledges anything.
-            let would_be_listed = member.reports() && (member.is_listed || member.copies_number == 0);
-            !status.is_healthy && would_be_listed && !listed.iter().any(|disk| member.has_disk(disk))
-        };
-        let removed = view.ingesters().filter(is_removed).map(|status| status.member.clone()).collect();
-        let view = members.view();
-        let has_member = |disk: &Disk| {
-            let mut members = view.members().iter().filter(|status| status.is_healthy);
-            members.any(|status| status.member.has_disk(disk))
-        };
-        let missing = listed.iter().filter(|disk| !has_member(disk));
-        members.set_missing_disks(missing.cloned().collect());
-        Ok(Listing { listed, removed })
+    pub fn find_missing<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, Result<Listing>> {
+        Box::pin(async move {
+            let view = members.view();
+            let listed = self.read().await?;
+            let is_removed = |status: &&MemberStatus| {
+                let member = &status.member;
+                // An ingester tells of its disk before it acknowledges anything.
+                let would_be_listed = member.reports() && (member.is_listed || member.copies_number == 0);
+                !status.is_healthy && would_be_listed && !listed.iter().any(|disk| member.has_disk(disk))
+            };
+            let removed = view.ingesters().filter(is_removed).map(|status| status.member.clone()).collect();
+            let view = members.view();
+            let has_member = |disk: &Disk| {
+                let mut members = view.members().iter().filter(|status| status.is_healthy);
+                members.any(|status| status.member.has_disk(disk))
+            };
+            let missing = listed.iter().filter(|disk| !has_member(disk));
+            members.set_missing_disks(missing.cloned().collect());
+            Ok(Listing { listed, removed })
+        })
     }
 
     /// Removes the oldest of the missing disks whose rows nobody else has, if there are more than [`LOST_MAX`]. For a server without a
@@ -125,16 +135,18 @@ impl DiskList {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn forget_oldest(&self, members: &Members) -> Result<()> {
-        let has_no_copies = |disk: &&Disk| disk.copies.iter().all(|set| set.disks.is_empty());
-        let view = members.view();
-        let mut lost: Vec<&Disk> = view.missing_disks().iter().filter(has_no_copies).collect();
-        lost.sort_by_key(|disk| std::cmp::Reverse(disk.number));
-        for disk in lost.into_iter().skip(LOST_MAX) {
-            self.remove(&disk.id, disk.number).await?;
-            members.release(&disk.node, &disk.id);
-        }
-        Ok(())
+    pub fn forget_oldest<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let has_no_copies = |disk: &&Disk| disk.copies.iter().all(|set| set.disks.is_empty());
+            let view = members.view();
+            let mut lost: Vec<&Disk> = view.missing_disks().iter().filter(has_no_copies).collect();
+            lost.sort_by_key(|disk| std::cmp::Reverse(disk.number));
+            for disk in lost.into_iter().skip(LOST_MAX) {
+                self.remove(&disk.id, disk.number).await?;
+                members.release(&disk.node, &disk.id);
+            }
+            Ok(())
+        })
     }
 
     /// Removes the disk called `id`, whose rows are all in blocks, or are given up. What it has told after the announcement `number`
@@ -142,8 +154,8 @@ impl DiskList {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn remove(&self, id: &str, number: u64) -> Result<()> {
-        self.delete(id, |object| number_of(object) <= number).await
+    pub fn remove<'a>(&'a self, id: &'a str, number: u64) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.delete(id, |object| number_of(object) <= number).await })
     }
 
     /// The disk in an object; `None` if it was replaced or removed meanwhile.

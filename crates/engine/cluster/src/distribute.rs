@@ -12,7 +12,7 @@
 
 mod ack;
 mod part;
-mod second_tries;
+mod retry_budget;
 mod service;
 mod widths;
 
@@ -25,7 +25,7 @@ use crate::view::{View, ViewReceiver};
 use base::{Error, ErrorKind, Result};
 use futures_util::future::{Either, join_all, select};
 use model::{Ack, Append, Batch, BoxFuture, RejectedStream};
-use second_tries::SecondTries;
+use retry_budget::RetryBudget;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -52,7 +52,7 @@ struct Inner {
     transport: Arc<dyn Transport>,
     view: ViewReceiver,
     suspects: Suspects,
-    second_tries: SecondTries,
+    retry_budget: RetryBudget,
     widths: Widths,
 }
 
@@ -66,12 +66,12 @@ struct Push {
 
 /// Ingesters that are passed over, and why the last of them was.
 #[derive(Clone)]
-struct PassedOver {
+struct SkippedIngesters {
     names: Vec<Arc<str>>,
     reason: String,
 }
 
-impl PassedOver {
+impl SkippedIngesters {
     fn with(&self, name: &Arc<str>, reason: String) -> Self {
         let mut names = self.names.clone();
         names.push(name.clone());
@@ -80,7 +80,7 @@ impl PassedOver {
 }
 
 impl Push {
-    fn leader(&self, token: Token, passed_over: &PassedOver) -> Option<Arc<str>> {
+    fn leader(&self, token: Token, passed_over: &SkippedIngesters) -> Option<Arc<str>> {
         self.view.ring().leader(token, |name| passed_over.names.contains(name)).cloned()
     }
 }
@@ -93,8 +93,8 @@ impl Distributor {
         view: ViewReceiver,
         suspects: Suspects,
     ) -> Self {
-        let (second_tries, widths) = (SecondTries::default(), Widths::default());
-        Self(Arc::new(Inner { local, transport, view, suspects, second_tries, widths }))
+        let (retry_budget, widths) = (RetryBudget::default(), Widths::default());
+        Self(Arc::new(Inner { local, transport, view, suspects, retry_budget, widths }))
     }
 }
 
@@ -110,7 +110,7 @@ impl Append for Distributor {
 
 impl Inner {
     async fn distribute(&self, view: Arc<View>, batch: Batch) -> Result<Ack> {
-        self.second_tries.allow_for(batch.bytes().len());
+        self.retry_budget.allow_for(batch.bytes().len());
         let width = self.widths.observe(&batch, &view);
         let leaders = (1u64 << width).min(view.ring().names().len() as u64);
         let batch = batch.with_leaders(leaders);
@@ -119,7 +119,7 @@ impl Inner {
         if push.view.ring().names().iter().all(|name| names.contains(name)) {
             names.clear();
         }
-        let passed_over = PassedOver { names, reason: "no ingester takes rows now".to_owned() };
+        let passed_over = SkippedIngesters { names, reason: "no ingester takes rows now".to_owned() };
         let sent = timeout_at(push.deadline, self.send(&push, batch, passed_over)).await;
         sent.unwrap_or_else(|_| {
             let seconds = APPEND_TIMEOUT.as_secs();
@@ -134,7 +134,7 @@ impl Inner {
         &'a self,
         push: &'a Push,
         batch: Batch,
-        passed_over: PassedOver,
+        passed_over: SkippedIngesters,
     ) -> BoxFuture<'a, Result<Ack>> {
         Box::pin(async move {
             let parts = batch.split(|stream| {
@@ -164,7 +164,7 @@ impl Inner {
         push: &Push,
         leader: &Arc<str>,
         batch: Batch,
-        passed_over: &PassedOver,
+        passed_over: &SkippedIngesters,
     ) -> Result<Ack> {
         let mut first = self.send_to(push, leader, batch.clone());
         match timeout(SECOND_TRY_AFTER, &mut first).await {
@@ -180,7 +180,7 @@ impl Inner {
             Ok(Err(error)) => return Err(error),
             Err(_) => self.suspects.add(leader),
         }
-        if !self.second_tries.take(batch.bytes().len()) {
+        if !self.retry_budget.take(batch.bytes().len()) {
             return first.await;
         }
         let reason = format!("ingester {leader} does not answer");

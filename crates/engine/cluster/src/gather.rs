@@ -18,7 +18,7 @@
 mod count;
 mod follow;
 mod message;
-mod question;
+mod peer_query;
 mod reader;
 mod service;
 
@@ -39,7 +39,7 @@ use model::{
     BoxFuture, Follow, PeerReader, PeerStreams, Peers, Recent, RecentQuery, Run, Selection, Signal,
     StreamQuery, TimeRange, Warnings,
 };
-use question::Question;
+use peer_query::PeerQuery;
 use reader::Reader;
 use std::sync::Arc;
 use std::time::Duration;
@@ -115,8 +115,8 @@ impl Gatherer {
         FollowAll { local, network: self.0.clone(), signal }
     }
 
-    /// Starts a question about the rows in `range`. `None` if there is nobody to ask.
-    fn question(&self, local: Arc<dyn Recent>, range: TimeRange, warnings: &Warnings) -> Option<Question> {
+    /// Starts a query about the rows in `range`. `None` if there is nobody to ask.
+    fn peer_query(&self, local: Arc<dyn Recent>, range: TimeRange, warnings: &Warnings) -> Option<PeerQuery> {
         let (view, has_others) = (self.0.view.borrow().clone(), self.0.transport.has_others());
         if !has_others
             && let Some(warning) = LostRows::of(&view).and_then(|lost| lost.warning(range.start_ns))
@@ -124,7 +124,7 @@ impl Gatherer {
             warnings.add(warning);
         }
         let is_alone = (!has_others || view.is_alone()) && local.logs().copied.is_empty();
-        (!is_alone).then(|| Question::new(self.0.clone(), local, view))
+        (!is_alone).then(|| PeerQuery::new(self.0.clone(), local, view))
     }
 }
 
@@ -135,8 +135,8 @@ impl Peers for Gatherer {
         query: RecentQuery,
         warnings: Warnings,
     ) -> Option<Box<dyn PeerReader>> {
-        let question = self.question(local, query.range, &warnings)?;
-        Some(Box::new(Reader::new(question, query, warnings)))
+        let peer_query = self.peer_query(local, query.range, &warnings)?;
+        Some(Box::new(Reader::new(peer_query, query, warnings)))
     }
 
     fn queriers(&self) -> usize {
@@ -150,23 +150,23 @@ impl Peers for Gatherer {
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>> {
         Box::pin(async move {
             let mut found = PeerStreams::default();
-            let Some(mut question) = self.question(local, query.range, &query.warnings) else {
+            let Some(mut peer_query) = self.peer_query(local, query.range, &query.warnings) else {
                 return Ok(found);
             };
-            let mut targets = question.ingesters();
+            let mut targets = peer_query.ingesters();
             while !targets.is_empty() {
                 let answers =
-                    join_all(targets.iter().map(|target| question.ask_streams(target, &query))).await;
+                    join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;
                 for (target, answer) in targets.iter().zip(answers) {
-                    let answer = question.accept(target, answer, |streams| &streams.logs)?;
+                    let answer = peer_query.accept(target, answer, |streams| &streams.logs)?;
                     found.streams.extend(answer.into_iter().flat_map(|answer| answer.streams));
                 }
-                targets = question.next_targets();
+                targets = peer_query.next_targets();
             }
-            if let Some(warning) = question.warning() {
+            if let Some(warning) = peer_query.warning() {
                 query.warnings.add(warning);
             }
-            found.catalogue_entry = question.catalogue_entry();
+            found.catalogue_entry = peer_query.catalogue_entry();
             Ok(found)
         })
     }

@@ -67,7 +67,7 @@ pub struct Contact {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Call {
-    from: Speaker,
+    from: SenderInfo,
     message: Message,
 }
 
@@ -81,13 +81,13 @@ enum Message {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Answer {
-    from: Speaker,
+    from: SenderInfo,
     reply: Reply,
 }
 
 /// The node that sends a message.
 #[derive(Debug, Serialize, Deserialize)]
-struct Speaker {
+struct SenderInfo {
     cluster: Identity,
     name: Arc<str>,
     incarnation: u64,
@@ -122,31 +122,33 @@ impl Gossip {
 
     /// Exchanges records once a second. Returns only when another process with this node's name has started later: then this
     /// one must stop.
-    pub async fn run(self: Arc<Self>) -> Error {
-        let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
-        round.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut conflict = self.conflict.subscribe();
-        let mut exchanges = task::Group::new();
-        let mut view = self.members.view();
-        let mut search = std::pin::pin!(self.search());
-        loop {
-            tokio::select! {
-                _ = round.tick() => {
-                    self.begin_round(&mut exchanges);
-                    let previous = std::mem::replace(&mut view, self.members.view());
-                    log_changes(&previous, &view);
-                    self.metrics.update(&view);
-                }
-                Some(_) = exchanges.join_next() => {}
-                () = &mut search => {}
-                Ok(()) = conflict.changed() => {
-                    let other = conflict.borrow_and_update().clone();
-                    if let Some(other) = other && self.is_alive(&other).await {
-                        return self.name_conflict(&other);
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, Error> {
+        Box::pin(async move {
+            let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
+            round.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            let mut conflict = self.conflict.subscribe();
+            let mut exchanges = task::Group::new();
+            let mut view = self.members.view();
+            let mut search = std::pin::pin!(self.search());
+            loop {
+                tokio::select! {
+                    _ = round.tick() => {
+                        self.begin_round(&mut exchanges);
+                        let previous = std::mem::replace(&mut view, self.members.view());
+                        log_changes(&previous, &view);
+                        self.metrics.update(&view);
+                    }
+                    Some(_) = exchanges.join_next() => {}
+                    () = &mut search => {}
+                    Ok(()) = conflict.changed() => {
+                        let other = conflict.borrow_and_update().clone();
+                        if let Some(other) = other && self.is_alive(&other).await {
+                            return self.name_conflict(&other);
+                        }
                     }
                 }
             }
-        }
+        })
     }
 
     /// Counts the heartbeat, and starts exchanges with a few members.
@@ -159,19 +161,21 @@ impl Gossip {
     }
 
     /// Tells all other members at once that this node leaves.
-    pub async fn leave(&self) {
-        self.members.update_own(|own| own.state = State::Leaving);
-        let own_name = self.members.own().name.clone();
-        let news = || {
-            self.members
-                .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own_name), now_ns))
-        };
-        let telling = self.others().into_iter().filter(|other| other.is_healthy).map(|other| {
-            let news = Message::News(news());
-            async move { self.call(&other.member.address, news).await }
-        });
-        // A member that does not hear it notices that the heartbeats end.
-        let _ = tokio::time::timeout(LEAVE_TIMEOUT, join_all(telling)).await;
+    pub fn leave(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.members.update_own(|own| own.state = State::Leaving);
+            let own_name = self.members.own().name.clone();
+            let news = || {
+                self.members
+                    .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own_name), now_ns))
+            };
+            let telling = self.others().into_iter().filter(|other| other.is_healthy).map(|other| {
+                let news = Message::News(news());
+                async move { self.call(&other.member.address, news).await }
+            });
+            // A member that does not hear it notices that the heartbeats end.
+            let _ = tokio::time::timeout(LEAVE_TIMEOUT, join_all(telling)).await;
+        })
     }
 
     fn others(&self) -> Vec<MemberStatus> {
@@ -290,9 +294,9 @@ impl Gossip {
         }
     }
 
-    fn speaker(&self) -> Speaker {
+    fn speaker(&self) -> SenderInfo {
         let own = self.members.own();
-        Speaker { cluster: self.identity(), name: own.name.clone(), incarnation: own.incarnation }
+        SenderInfo { cluster: self.identity(), name: own.name.clone(), incarnation: own.incarnation }
     }
 
     async fn call(&self, address: &str, message: Message) -> Result<Answer> {
@@ -303,7 +307,7 @@ impl Gossip {
         Ok(answer)
     }
 
-    fn check(&self, speaker: &Speaker) -> Result<()> {
+    fn check(&self, speaker: &SenderInfo) -> Result<()> {
         let identity = self.identity();
         identity.check(&self.members.own().name, &speaker.cluster, &speaker.name)
     }

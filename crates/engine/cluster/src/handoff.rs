@@ -24,7 +24,7 @@ use crate::report::{ReportService, Survey};
 use absence::Absences;
 use base::{Error, Result};
 use futures_util::future::join_all;
-use model::{Copies, LogState, Operate, Recent};
+use model::{BoxFuture, Copies, LogState, Operate, Recent};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -120,21 +120,25 @@ impl Handoff {
     }
 
     /// Asks all ingesters for the health of the cluster now.
-    pub async fn health(&self) -> Health {
-        let mut progress = self.progress.lock().await;
-        // A node that has a new disk since the last look tells nothing of the old one.
-        progress.list_read_at = None;
-        self.read_list(&mut progress).await;
-        let survey = Survey::of(&self.network, self.report.own()).await;
-        self.judge(&survey, &mut progress)
+    pub fn health(&self) -> BoxFuture<'_, Health> {
+        Box::pin(async move {
+            let mut progress = self.progress.lock().await;
+            // A node that has a new disk since the last look tells nothing of the old one.
+            progress.list_read_at = None;
+            self.read_list(&mut progress).await;
+            let survey = Survey::of(&self.network, self.report.own()).await;
+            self.judge(&survey, &mut progress)
+        })
     }
 
     /// Looks after the rows of all nodes. Runs until it is dropped.
-    pub async fn run(&self) {
-        loop {
-            let is_quiet = self.look().await;
-            sleep(if is_quiet { QUIET_INTERVAL } else { INTERVAL }).await;
-        }
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                let is_quiet = self.look().await;
+                sleep(if is_quiet { QUIET_INTERVAL } else { INTERVAL }).await;
+            }
+        })
     }
 
     /// Looks once, and does what is necessary. Returns whether the next look has time.
@@ -281,51 +285,56 @@ impl Handoff {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the bucket does not answer.
-    pub async fn confirm_loss(&self, name: Option<&str>) -> Result<bool> {
-        let survey = Survey::of(&self.network, self.report.own()).await;
-        let is_meant = |disk: &Disk| match name {
-            Some(name) => *disk.node == *name,
-            None => disk.may_miss_rows(|id| survey.has_disk(id)),
-        };
-        let mut is_known = false;
-        for disk in survey.absent_disks(self.network.copies).into_iter().filter(is_meant) {
-            self.list.remove(&disk.id, disk.number).await?;
-            self.members.release(&disk.node, &disk.id);
-            is_known = true;
-        }
-        Ok(is_known)
+    pub fn confirm_loss<'a>(&'a self, name: Option<&'a str>) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let survey = Survey::of(&self.network, self.report.own()).await;
+            let is_meant = |disk: &Disk| match name {
+                Some(name) => *disk.node == *name,
+                None => disk.may_miss_rows(|id| survey.has_disk(id)),
+            };
+            let mut is_known = false;
+            for disk in survey.absent_disks(self.network.copies).into_iter().filter(is_meant) {
+                self.list.remove(&disk.id, disk.number).await?;
+                self.members.release(&disk.node, &disk.id);
+                is_known = true;
+            }
+            Ok(is_known)
+        })
     }
 
     /// Writes all rows that this node has taken, and those that only it has copies of, to blocks, and waits until the others need no
     /// copies of this node. Call it when the members know that the node leaves. It ends only when that is done.
-    pub async fn leave(&self) {
-        let is_ingester = self.members.own().roles.contains(&Role::Ingester);
-        let mut was_done = false;
-        loop {
-            flush(&self.stores).await;
-            let survey = self.survey_before_end().await;
-            let own_name = self.members.own().name.clone();
-            let orphans = survey.orphans().into_iter().filter(|(_, holders)| holders.contains(&own_name));
-            let mut has_orphans = false;
-            for ((number, log), _) in orphans {
-                has_orphans = true;
-                if let Err(error) = self.stores[number].copies.write_copies(log).await {
-                    tracing::warn!(%error, "cannot write the rows of a node that is gone; will try again");
+    pub fn leave(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let is_ingester = self.members.own().roles.contains(&Role::Ingester);
+            let mut was_done = false;
+            loop {
+                flush(&self.stores).await;
+                let survey = self.survey_before_end().await;
+                let own_name = self.members.own().name.clone();
+                let orphans = survey.orphans().into_iter().filter(|(_, holders)| holders.contains(&own_name));
+                let mut has_orphans = false;
+                for ((number, log), _) in orphans {
+                    has_orphans = true;
+                    if let Err(error) = self.stores[number].copies.write_copies(log).await {
+                        tracing::warn!(%error, "cannot write the rows of a node that is gone; will try again");
+                    }
                 }
+                let is_done = !has_orphans
+                    && self.log_states().iter().all(LogState::is_stored)
+                    && !self.is_needed(&survey);
+                // A row that was accepted just before the others knew may still be on its way to the log.
+                if is_done && std::mem::replace(&mut was_done, is_done) {
+                    break;
+                }
+                was_done = is_done;
+                sleep(LEAVE_INTERVAL).await;
             }
-            let is_done =
-                !has_orphans && self.log_states().iter().all(LogState::is_stored) && !self.is_needed(&survey);
-            // A row that was accepted just before the others knew may still be on its way to the log.
-            if is_done && std::mem::replace(&mut was_done, is_done) {
-                break;
+            if is_ingester && let Err(error) = self.replicator.withdraw().await {
+                tracing::warn!(%error, "cannot remove this disk from the list of those that may have rows in no block");
             }
-            was_done = is_done;
-            sleep(LEAVE_INTERVAL).await;
-        }
-        if is_ingester && let Err(error) = self.replicator.withdraw().await {
-            tracing::warn!(%error, "cannot remove this disk from the list of those that may have rows in no block");
-        }
-        self.members.update_own(|own| own.has_written_all = true);
+            self.members.update_own(|own| own.has_written_all = true);
+        })
     }
 
     /// A look of a node that leaves.

@@ -84,7 +84,7 @@ impl Health {
         }
         let holders = survey.orphans().into_values().flatten();
         problems.extend(holders.map(Problem::Copies));
-        problems.sort();
+        problems.sort_unstable();
         problems.dedup();
         Self { problems }
     }

@@ -12,6 +12,7 @@ mod home;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
 use home::Home;
+use model::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::time::Duration;
@@ -86,33 +87,37 @@ impl Identity {
     /// # Errors
     /// [`ErrorKind::Conflict`] when the bucket belongs to another cluster; [`ErrorKind::Unavailable`] when it does not
     /// answer.
-    pub async fn read(self, bucket: &Bucket) -> Result<Self> {
-        match IdObject::read(bucket).await? {
-            Some(object) => self.with(object),
-            None => {
-                self.home.iter().try_for_each(|home| home.check(None, &self.bucket))?;
-                Ok(self)
+    pub fn read(self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(async move {
+            match IdObject::read(bucket).await? {
+                Some(object) => self.with(object),
+                None => {
+                    self.home.iter().try_for_each(|home| home.check(None, &self.bucket))?;
+                    Ok(self)
+                }
             }
-        }
+        })
     }
 
     /// Reads the id of the bucket. The first node of a cluster creates it.
     ///
     /// # Errors
     /// Errors of [`Identity::read`].
-    pub async fn complete(self, bucket: &Bucket) -> Result<Self> {
-        let mut identity = self.read(bucket).await?;
-        if identity.is_complete() {
-            return Ok(identity);
-        }
-        let object = IdObject {
-            format: FORMAT.to_owned(),
-            version: 1,
-            id: format!("{:032x}", rand::random::<u128>()),
-            label: identity.label.clone(),
-        };
-        identity.is_new = bucket.create(OBJECT, object.encode()?.into()).await?;
-        if identity.is_new { identity.with(object) } else { identity.read(bucket).await }
+    pub fn complete(self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(async move {
+            let mut identity = self.read(bucket).await?;
+            if identity.is_complete() {
+                return Ok(identity);
+            }
+            let object = IdObject {
+                format: FORMAT.to_owned(),
+                version: 1,
+                id: format!("{:032x}", rand::random::<u128>()),
+                label: identity.label.clone(),
+            };
+            identity.is_new = bucket.create(OBJECT, object.encode()?.into()).await?;
+            if identity.is_new { identity.with(object) } else { identity.read(bucket).await }
+        })
     }
 
     fn with(mut self, object: IdObject) -> Result<Self> {
@@ -136,25 +141,29 @@ impl Identity {
 
     /// Writes a mark to the bucket, by which others see that the node `own_name` uses the same one. Without an answer of the bucket there
     /// is none.
-    pub async fn with_mark(mut self, bucket: &Bucket, own_name: &str) -> Self {
-        let (name, content) = (mark_name(own_name), format!("{:032x}", rand::random::<u128>()));
-        let writing = async {
-            bucket.delete(&name).await?;
-            bucket.create(&name, content.clone().into()).await
-        };
-        if let Ok(Ok(true)) = tokio::time::timeout(MARK_TIMEOUT, writing).await {
-            self.mark = Some(content);
-        }
-        self
+    pub fn with_mark<'a>(mut self, bucket: &'a Bucket, own_name: &'a str) -> BoxFuture<'a, Self> {
+        Box::pin(async move {
+            let (name, content) = (mark_name(own_name), format!("{:032x}", rand::random::<u128>()));
+            let writing = async {
+                bucket.delete(&name).await?;
+                bucket.create(&name, content.clone().into()).await
+            };
+            if let Ok(Ok(true)) = tokio::time::timeout(MARK_TIMEOUT, writing).await {
+                self.mark = Some(content);
+            }
+            self
+        })
     }
 
     /// Removes the mark.
-    pub async fn without_mark(mut self, bucket: &Bucket, own_name: &str) -> Self {
-        if self.mark.take().is_some() {
-            // The next start replaces a mark that stays.
-            let _ = tokio::time::timeout(MARK_TIMEOUT, bucket.delete(&mark_name(own_name))).await;
-        }
-        self
+    pub fn without_mark<'a>(mut self, bucket: &'a Bucket, own_name: &'a str) -> BoxFuture<'a, Self> {
+        Box::pin(async move {
+            if self.mark.take().is_some() {
+                // The next start replaces a mark that stays.
+                let _ = tokio::time::timeout(MARK_TIMEOUT, bucket.delete(&mark_name(own_name))).await;
+            }
+            self
+        })
     }
 
     /// Checks that this node's bucket has an id, because that of the node `other_name` has one.
@@ -169,24 +178,26 @@ impl Identity {
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] with the way to correct it.
-    pub async fn check_mark(
-        &self,
-        own_name: &str,
-        other: &Self,
-        other_name: &str,
-        bucket: &Bucket,
-    ) -> Result<()> {
-        let Some(mark) = &other.mark else { return Ok(()) };
-        for is_last in [false, true] {
-            match bucket.get(&mark_name(other_name)).await {
-                Ok(found) if found == mark => return Ok(()),
-                // Only an answer can show that the buckets differ.
-                Err(error) if error.kind() != ErrorKind::Missing => return Ok(()),
-                _ if is_last => {}
-                _ => tokio::time::sleep(SECOND_LOOK_AFTER).await,
+    pub fn check_mark<'a>(
+        &'a self,
+        own_name: &'a str,
+        other: &'a Self,
+        other_name: &'a str,
+        bucket: &'a Bucket,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let Some(mark) = &other.mark else { return Ok(()) };
+            for is_last in [false, true] {
+                match bucket.get(&mark_name(other_name)).await {
+                    Ok(found) if found == mark => return Ok(()),
+                    // Only an answer can show that the buckets differ.
+                    Err(error) if error.kind() != ErrorKind::Missing => return Ok(()),
+                    _ if is_last => {}
+                    _ => tokio::time::sleep(SECOND_LOOK_AFTER).await,
+                }
             }
-        }
-        Err(self.different_places(own_name, other, other_name))
+            Err(self.different_places(own_name, other, other_name))
+        })
     }
 
     fn different_places(&self, own_name: &str, other: &Self, other_name: &str) -> Error {

@@ -141,16 +141,16 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
 }
 
 /// A store that takes no more rows when its node leaves: the sender finds another one.
-struct StayingAppend<S> {
+struct AppendUntilLeaving<S> {
     store: Arc<S>,
     members: Members,
 }
 
 fn staying<S: Append + 'static>(store: Arc<S>, members: Members) -> Arc<dyn Append> {
-    Arc::new(StayingAppend { store, members })
+    Arc::new(AppendUntilLeaving { store, members })
 }
 
-impl<S: Append> Append for StayingAppend<S> {
+impl<S: Append> Append for AppendUntilLeaving<S> {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
         if self.members.own().state == State::Leaving {
             return Box::pin(std::future::ready(Err(Error::unavailable("this ingester leaves the cluster"))));

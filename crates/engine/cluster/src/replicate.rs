@@ -131,18 +131,20 @@ impl Replicator {
     }
 
     /// Takes back what was announced about rows that are in blocks now.
-    pub async fn prune(&self, logs: &[LogState]) {
-        let stored =
-            logs.iter().filter_map(|state| Some((state.name.as_ref()?.parse().ok()?, state.stored_to)));
-        let planned = self.0.plan(&self.0.view.borrow().clone()).1;
-        if planned != CopySet::default() && self.may_have_unnoted_rows() {
-            return;
-        }
-        let copied = || {
-            let rows = logs.iter().flat_map(|state| self.0.ledger.rows_in_memory(state));
-            rows.collect::<BTreeSet<_>>().into_iter().collect()
-        };
-        self.0.announcements.prune(&stored.collect(), &planned, copied).await;
+    pub fn prune<'a>(&'a self, logs: &'a [LogState]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let stored =
+                logs.iter().filter_map(|state| Some((state.name.as_ref()?.parse().ok()?, state.stored_to)));
+            let planned = self.0.plan(&self.0.view.borrow().clone()).1;
+            if planned != CopySet::default() && self.may_have_unnoted_rows() {
+                return;
+            }
+            let copied = || {
+                let rows = logs.iter().flat_map(|state| self.0.ledger.rows_in_memory(state));
+                rows.collect::<BTreeSet<_>>().into_iter().collect()
+            };
+            self.0.announcements.prune(&stored.collect(), &planned, copied).await;
+        })
     }
 
     /// Whether rows were taken alone that are noted with the next report. What was announced about them must stay until then.
@@ -152,24 +154,29 @@ impl Replicator {
 
     /// Replaces what an earlier process with this disk has announced, once its rows are in blocks. Otherwise a node that gets no push
     /// would name followers that are long gone, and its own end would look like a loss of rows.
-    pub async fn replace_earlier_announcement(&self, logs: &[LogState]) {
-        let planned = self.0.plan(&self.0.view.borrow().clone()).1;
-        if planned.least > 0 && logs.iter().all(|state| state.name.is_some() && state.replayed.is_none()) {
-            self.0.announcements.begin_with(planned).await;
-        }
+    pub fn replace_earlier_announcement<'a>(&'a self, logs: &'a [LogState]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let planned = self.0.plan(&self.0.view.borrow().clone()).1;
+            if planned.least > 0 && logs.iter().all(|state| state.name.is_some() && state.replayed.is_none())
+            {
+                self.0.announcements.begin_with(planned).await;
+            }
+        })
     }
 
     /// Writes the list of disks again at the next opportunity.
-    pub async fn announce_again(&self) {
-        self.0.announcements.repeat().await;
+    pub fn announce_again(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.0.announcements.repeat().await;
+        })
     }
 
     /// Removes this disk from the list of those that may have rows in no block.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
-    pub async fn withdraw(&self) -> Result<()> {
-        self.0.announcements.withdraw().await
+    pub fn withdraw(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { self.0.announcements.withdraw().await })
     }
 }
 

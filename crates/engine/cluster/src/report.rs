@@ -113,16 +113,19 @@ pub struct Survey {
 
 impl Survey {
     /// Asks all ingesters in the view of `network`. `own` is the report of this node.
-    pub async fn of(network: &Network, own: Report) -> Self {
-        let view = network.view.borrow().clone();
-        let others = view.ingesters().filter(|status| !view.is_own(&status.member.name) && status.is_healthy);
-        let asked = others.map(|status| async {
-            let member = &status.member;
-            Some((member.name.clone(), ask(network, member).await.ok()?))
-        });
-        let mut reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
-        reports.insert(view.own_name().clone(), own);
-        Self { view, reports }
+    pub fn of(network: &Network, own: Report) -> BoxFuture<'_, Self> {
+        Box::pin(async move {
+            let view = network.view.borrow().clone();
+            let others =
+                view.ingesters().filter(|status| !view.is_own(&status.member.name) && status.is_healthy);
+            let asked = others.map(|status| async {
+                let member = &status.member;
+                Some((member.name.clone(), ask(network, member).await.ok()?))
+            });
+            let mut reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
+            reports.insert(view.own_name().clone(), own);
+            Self { view, reports }
+        })
     }
 
     /// Whether the disk called `id` can be read.

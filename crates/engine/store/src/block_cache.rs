@@ -314,7 +314,7 @@ impl BlockCache {
         self.blocks.retain(|name, _| names.contains(&**name));
         self.filters.retain(|name, _| names.contains(&**name));
         self.pages.retain(|(name, _), _| names.contains(&**name));
-        self.bucket.retain_cached(names.iter().copied()).await
+        self.bucket.retain_cached(&Vec::from_iter(names.iter().copied())).await
     }
 
     /// Removes a block whose object was deleted.

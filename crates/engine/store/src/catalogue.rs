@@ -33,7 +33,7 @@ use arc_swap::ArcSwap;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
 use bucket::{Bucket, ChangeMark, OtherServers};
-use model::Signal;
+use model::{BoxFuture, Signal};
 use parking_lot::RwLock;
 use std::sync::Arc;
 use std::time::Duration;
@@ -127,10 +127,12 @@ impl Catalogue {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]; [`base::ErrorKind::Invalid`] when a newer program wrote it.
-    pub async fn refresh(&self) -> Result<()> {
-        let mut log = self.log.lock().await;
-        self.catch_up(&mut log).await?;
-        self.rebuild_if_damaged(&mut log).await
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut log = self.log.lock().await;
+            self.catch_up(&mut log).await?;
+            self.rebuild_if_damaged(&mut log).await
+        })
     }
 
     /// Like [`Catalogue::refresh`], but the only server of a bucket does so only after a command has announced a change, and now
@@ -138,24 +140,26 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
-    pub async fn refresh_if_changed(&self) -> Result<()> {
-        if self.bucket.other_servers() != OtherServers::None {
-            return self.refresh().await;
-        }
-        let mark = self.bucket.change_mark(MARK_AGE).await;
-        let mut log = self.log.lock().await;
-        let is_recent = |read_ns: i64| (0..UNANNOUNCED_NS).contains(&(self.clock.now_ns() - read_ns));
-        if mark.is_some() && mark == log.mark && log.read_ns.is_some_and(is_recent) {
-            return Ok(());
-        }
-        let known = self.state().sequence;
-        self.catch_up(&mut log).await?;
-        log.mark = mark;
-        if self.state().sequence != known {
-            // An older program that has restored blocks may have restored requests to delete their rows, too.
-            self.bucket.forget_listings();
-        }
-        self.rebuild_if_damaged(&mut log).await
+    pub fn refresh_if_changed(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if self.bucket.other_servers() != OtherServers::None {
+                return self.refresh().await;
+            }
+            let mark = self.bucket.change_mark(MARK_AGE).await;
+            let mut log = self.log.lock().await;
+            let is_recent = |read_ns: i64| (0..UNANNOUNCED_NS).contains(&(self.clock.now_ns() - read_ns));
+            if mark.is_some() && mark == log.mark && log.read_ns.is_some_and(is_recent) {
+                return Ok(());
+            }
+            let known = self.state().sequence;
+            self.catch_up(&mut log).await?;
+            log.mark = mark;
+            if self.state().sequence != known {
+                // An older program that has restored blocks may have restored requests to delete their rows, too.
+                self.bucket.forget_listings();
+            }
+            self.rebuild_if_damaged(&mut log).await
+        })
     }
 
     /// Commits `change`. Repeating a commit is harmless.
@@ -164,14 +168,16 @@ impl Catalogue {
     /// [`base::ErrorKind::Unavailable`], in which case the change may or may not be committed.
     /// [`base::ErrorKind::Conflict`] when an added block has a tombstone; it must be put again later. Errors
     /// of [`Catalogue::refresh`].
-    pub async fn commit(&self, change: &Change) -> Result<()> {
-        match self.commit_when(change, |_| true).await? {
-            true => Ok(()),
-            false => Err(Error::new(
-                ErrorKind::Conflict,
-                "a new block is marked for deletion because it was uncommitted for too long; put it again later",
-            )),
-        }
+    pub fn commit<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            match self.commit_when(change, |_| true).await? {
+                true => Ok(()),
+                false => Err(Error::new(
+                    ErrorKind::Conflict,
+                    "a new block is marked for deletion because it was uncommitted for too long; put it again later",
+                )),
+            }
+        })
     }
 
     /// Commits `change` if `condition` holds for the state before it, and no added block has a tombstone.
@@ -224,19 +230,26 @@ impl Catalogue {
     }
 
     /// Creates the next entry. Returns false if another writer has created one with its number.
-    async fn create_entry(&self, log: &mut LogStatus, change: &Change, nonce: u64) -> Result<bool> {
-        let (began_ns, sequence) = (self.clock.now_ns(), self.state().sequence + 1);
-        let header = Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), nonce);
-        let name = object_name(self.signal, sequence, ObjectKind::Entry);
-        if !self.bucket.create(&name, encode(&header, change)?).await? {
-            return Ok(false);
-        }
-        if self.clock.now_ns() - began_ns > STALE_NS {
-            log.read_ns = None;
-            return Err(Error::unavailable(format!("writing catalogue entry {sequence} took too long")));
-        }
-        self.apply_entry(log, sequence, change);
-        Ok(true)
+    fn create_entry<'a>(
+        &'a self,
+        log: &'a mut LogStatus,
+        change: &'a Change,
+        nonce: u64,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let (began_ns, sequence) = (self.clock.now_ns(), self.state().sequence + 1);
+            let header = Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), nonce);
+            let name = object_name(self.signal, sequence, ObjectKind::Entry);
+            if !self.bucket.create(&name, encode(&header, change)?).await? {
+                return Ok(false);
+            }
+            if self.clock.now_ns() - began_ns > STALE_NS {
+                log.read_ns = None;
+                return Err(Error::unavailable(format!("writing catalogue entry {sequence} took too long")));
+            }
+            self.apply_entry(log, sequence, change);
+            Ok(true)
+        })
     }
 
     fn is_stale(&self, log: &LogStatus) -> bool {
@@ -261,24 +274,26 @@ impl Catalogue {
 
     /// Writes an outline and a snapshot if they are due, and deletes replaced objects. Errors are only logged, because a later commit
     /// tries again.
-    async fn maintain_log(&self, log: &mut LogStatus) {
-        let state = self.state();
-        if !state.is_complete() {
-            return;
-        }
-        if !log.is_damaged
-            && let Err(error) = self.write_outline(&state).await
-        {
-            tracing::warn!(%error, "cannot write an outline of the catalogue; will try again");
-        }
-        if log.entries < SNAPSHOT_ENTRIES_MIN || log.lines * SNAPSHOT_RATIO < state.line_count() {
-            return;
-        }
-        if let Err(error) = self.write_snapshot(log, &state).await {
-            tracing::warn!(%error, "cannot write a snapshot of the catalogue; will try again");
-        } else if let Err(error) = self.delete_superseded(log).await {
-            tracing::warn!(%error, "cannot delete old entries of the catalogue; will try again");
-        }
+    fn maintain_log<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let state = self.state();
+            if !state.is_complete() {
+                return;
+            }
+            if !log.is_damaged
+                && let Err(error) = self.write_outline(&state).await
+            {
+                tracing::warn!(%error, "cannot write an outline of the catalogue; will try again");
+            }
+            if log.entries < SNAPSHOT_ENTRIES_MIN || log.lines * SNAPSHOT_RATIO < state.line_count() {
+                return;
+            }
+            if let Err(error) = self.write_snapshot(log, &state).await {
+                tracing::warn!(%error, "cannot write a snapshot of the catalogue; will try again");
+            } else if let Err(error) = self.delete_superseded(log).await {
+                tracing::warn!(%error, "cannot delete old entries of the catalogue; will try again");
+            }
+        })
     }
 
     async fn write_snapshot(&self, log: &mut LogStatus, state: &Arc<State>) -> Result<()> {

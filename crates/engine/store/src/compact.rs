@@ -22,7 +22,7 @@ pub use block_cursor::BlockCursor;
 use hashbrown::HashSet;
 pub use merger::MergeError;
 use merger::{MergeStep, MergeTarget, Merger};
-use model::{Deletion, ScanStats, Tenant};
+use model::{BoxFuture, Deletion, ScanStats, Tenant};
 use plan::CompactionPolicy;
 use std::sync::Arc;
 use std::time::Instant;
@@ -65,20 +65,22 @@ impl Engine {
     /// # Errors
     /// [`ErrorKind::Unavailable`]. Finished merges stay. Blocks that cannot be read are logged and left as
     /// they are.
-    pub async fn compact(&self, mode: CompactionMode) -> Result<CompactionStats> {
-        let mut unmergeable = self.unmergeable_blocks.lock().await;
-        let mut done = CompactionStats::default();
-        match mode {
-            CompactionMode::Background => self.catalogue.refresh_if_changed().await?,
-            CompactionMode::Forced => self.catalogue.refresh().await?,
-        }
-        let tenants: Vec<Tenant> = self.catalogue.state().tenants().cloned().collect();
-        for tenant in tenants {
-            while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {
-                self.merge(&inputs, mode, &mut unmergeable, &mut done).await?;
+    pub fn compact(&self, mode: CompactionMode) -> BoxFuture<'_, Result<CompactionStats>> {
+        Box::pin(async move {
+            let mut unmergeable = self.unmergeable_blocks.lock().await;
+            let mut done = CompactionStats::default();
+            match mode {
+                CompactionMode::Background => self.catalogue.refresh_if_changed().await?,
+                CompactionMode::Forced => self.catalogue.refresh().await?,
             }
-        }
-        Ok(done)
+            let tenants: Vec<Tenant> = self.catalogue.state().tenants().cloned().collect();
+            for tenant in tenants {
+                while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {
+                    self.merge(&inputs, mode, &mut unmergeable, &mut done).await?;
+                }
+            }
+            Ok(done)
+        })
     }
 
     async fn next_merge(
@@ -164,92 +166,102 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`], in which case the blocks may or may not be replaced.
-    pub async fn replace(&self, inputs: &[Arc<BlockMeta>], mut outputs: Vec<BlockMeta>) -> Result<bool> {
-        let at_ns = self.clock.now_ns();
-        // If one input contains all rows of the others, it equals an output and must not be removed.
-        let output_names: HashSet<String> = outputs.iter().map(|meta| meta.name.clone()).collect();
-        let replaced = inputs.iter().filter(|meta| !output_names.contains(&meta.name));
-        let removed = replaced
-            .map(|meta| Tombstone { tenant: meta.tenant.clone(), name: meta.name.clone(), at_ns })
-            .collect();
-        outputs.retain(|output| !inputs.iter().any(|input| input.name == output.name));
-        if let Some(first) =
-            inputs.first().filter(|first| inputs.iter().all(|input| input.downsampled == first.downsampled))
-        {
-            outputs
-                .iter_mut()
-                .for_each(|output| output.downsampled = output.downsampled.or(first.downsampled));
-        }
-        let change = Change { added: outputs, removed, ..Change::default() };
-        let all_listed =
-            |state: &crate::catalogue::State| inputs.iter().all(|meta| state.has(&meta.tenant, &meta.name));
-        self.catalogue.commit_when(&change, all_listed).await
+    pub fn replace<'a>(
+        &'a self,
+        inputs: &'a [Arc<BlockMeta>],
+        mut outputs: Vec<BlockMeta>,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let at_ns = self.clock.now_ns();
+            // If one input contains all rows of the others, it equals an output and must not be removed.
+            let output_names: HashSet<String> = outputs.iter().map(|meta| meta.name.clone()).collect();
+            let replaced = inputs.iter().filter(|meta| !output_names.contains(&meta.name));
+            let removed = replaced
+                .map(|meta| Tombstone { tenant: meta.tenant.clone(), name: meta.name.clone(), at_ns })
+                .collect();
+            outputs.retain(|output| !inputs.iter().any(|input| input.name == output.name));
+            if let Some(first) = inputs
+                .first()
+                .filter(|first| inputs.iter().all(|input| input.downsampled == first.downsampled))
+            {
+                outputs
+                    .iter_mut()
+                    .for_each(|output| output.downsampled = output.downsampled.or(first.downsampled));
+            }
+            let change = Change { added: outputs, removed, ..Change::default() };
+            let all_listed = |state: &crate::catalogue::State| {
+                inputs.iter().all(|meta| state.has(&meta.tenant, &meta.name))
+            };
+            self.catalogue.commit_when(&change, all_listed).await
+        })
     }
 
     /// Merges `inputs` and puts the resulting blocks one by one, so that at most one is in memory.
     ///
     /// # Errors
     /// [`MergeError`]. Nothing has changed then.
-    pub async fn write_merged(
+    pub fn write_merged(
         &self,
         inputs: Vec<BlockCursor>,
         mode: CompactionMode,
-    ) -> Result<MergeOutput, MergeError> {
-        self.write_remaining(inputs, None, mode).await
+    ) -> BoxFuture<'_, Result<MergeOutput, MergeError>> {
+        Box::pin(async move { self.write_remaining(inputs, None, mode).await })
     }
 
     /// The same as [`Engine::write_merged`], without the rows of `deletion`.
     ///
     /// # Errors
     /// [`MergeError`]. Nothing has changed then.
-    pub async fn write_remaining(
+    pub fn write_remaining(
         &self,
         inputs: Vec<BlockCursor>,
         deletion: Option<Arc<dyn Deletion>>,
         mode: CompactionMode,
-    ) -> Result<MergeOutput, MergeError> {
-        let before: u64 = inputs.iter().map(BlockCursor::row_count).sum();
-        let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
-        let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
-        let mut metas: Vec<BlockMeta> = Vec::new();
-        loop {
-            let began = Instant::now();
-            let (next, step) = self.pool.run(move || merger.step()).await?;
-            merger = next;
-            let took = began.elapsed();
-            match step? {
-                MergeStep::Continue => {}
-                MergeStep::Fetch(number, ranges) => {
-                    let meta = merger
-                        .input(number)
-                        .ok_or_else(|| Error::bug("a merge refers to an unknown input"))?;
-                    let fetched = self
-                        .block_cache
-                        .fetch_ranges(meta, &ranges, &ScanStats::default(), &RoundTrips::default())
-                        .await;
-                    let parts = fetched.map_err(|error| input_error(number, error))?;
-                    merger.add_fetched(number, parts);
+    ) -> BoxFuture<'_, Result<MergeOutput, MergeError>> {
+        Box::pin(async move {
+            let before: u64 = inputs.iter().map(BlockCursor::row_count).sum();
+            let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
+            let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
+            let mut metas: Vec<BlockMeta> = Vec::new();
+            loop {
+                let began = Instant::now();
+                let (next, step) = self.pool.run(move || merger.step()).await?;
+                merger = next;
+                let took = began.elapsed();
+                match step? {
+                    MergeStep::Continue => {}
+                    MergeStep::Fetch(number, ranges) => {
+                        let meta = merger
+                            .input(number)
+                            .ok_or_else(|| Error::bug("a merge refers to an unknown input"))?;
+                        let fetched = self
+                            .block_cache
+                            .fetch_ranges(meta, &ranges, &ScanStats::default(), &RoundTrips::default())
+                            .await;
+                        let parts = fetched.map_err(|error| input_error(number, error))?;
+                        merger.add_fetched(number, parts);
+                    }
+                    MergeStep::Block(meta, bytes) => {
+                        self.put_block(&meta, bytes).await?;
+                        self.sync_points.reach(SyncPoint::BlockPut).await;
+                        metas.push(*meta);
+                    }
+                    MergeStep::End => break,
                 }
-                MergeStep::Block(meta, bytes) => {
-                    self.put_block(&meta, bytes).await?;
-                    self.sync_points.reach(SyncPoint::BlockPut).await;
-                    metas.push(*meta);
+                if mode == CompactionMode::Background {
+                    tokio::time::sleep(took).await;
                 }
-                MergeStep::End => break,
             }
-            if mode == CompactionMode::Background {
-                tokio::time::sleep(took).await;
+            let after: u64 = metas.iter().map(|meta| meta.rows).sum();
+            let (duplicates, deleted) = (merger.duplicates(), merger.deleted());
+            if before != after + duplicates + deleted {
+                let what = format!(
+                    "a merge of {before} rows returned {after} rows, {duplicates} duplicates and {deleted} deleted rows"
+                );
+                return Err(Error::bug(what).into());
             }
-        }
-        let after: u64 = metas.iter().map(|meta| meta.rows).sum();
-        let (duplicates, deleted) = (merger.duplicates(), merger.deleted());
-        if before != after + duplicates + deleted {
-            let what = format!(
-                "a merge of {before} rows returned {after} rows, {duplicates} duplicates and {deleted} deleted rows"
-            );
-            return Err(Error::bug(what).into());
-        }
-        Ok(MergeOutput { metas, duplicates, deleted })
+            Ok(MergeOutput { metas, duplicates, deleted })
+        })
     }
 
     /// Opens `inputs` with all their streams.

@@ -11,7 +11,7 @@ use base::{Clock, Error, ErrorKind, Result};
 use bucket::Bucket;
 use config::Config;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use model::{Signal, Tenant, TimeRange};
+use model::{BoxFuture, Signal, Tenant, TimeRange};
 use std::cmp::Reverse;
 use std::collections::{HashSet, VecDeque};
 use std::path::Path;
@@ -46,7 +46,7 @@ pub async fn copy_blocks(
     to: &Bucket,
     signal: Signal,
     tenant: Option<&Tenant>,
-    mut on_progress: impl FnMut(u64, u64),
+    mut on_progress: impl FnMut(u64, u64) + Send,
 ) -> Result<CopyStats> {
     let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
     while copy.missing_range().is_some() {
@@ -77,28 +77,35 @@ impl BlockCopy {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn new(from: &Bucket, to: &Bucket, signal: Signal, tenant: Option<&Tenant>) -> Result<Self> {
-        let catalogue = |bucket: &Bucket| {
-            let writer = format!("{:032x}", rand::random::<u128>());
-            Catalogue::new(bucket.clone(), signal, writer, Clock::System)
-        };
-        let (source, target) = (catalogue(from), catalogue(to));
-        source.open().await?;
-        target.open().await?;
-        let mut copy = Self {
-            from: from.clone(),
-            to: to.clone(),
-            tenant: tenant.cloned(),
-            source,
-            target,
-            missing: VecDeque::new(),
-            gone: HashSet::new(),
-            is_outdated: false,
-            total_bytes: 0,
-            stats: CopyStats::default(),
-        };
-        copy.stats.present = copy.find_missing();
-        Ok(copy)
+    pub fn new<'a>(
+        from: &'a Bucket,
+        to: &'a Bucket,
+        signal: Signal,
+        tenant: Option<&'a Tenant>,
+    ) -> BoxFuture<'a, Result<Self>> {
+        Box::pin(async move {
+            let catalogue = |bucket: &Bucket| {
+                let writer = format!("{:032x}", rand::random::<u128>());
+                Catalogue::new(bucket.clone(), signal, writer, Clock::System)
+            };
+            let (source, target) = (catalogue(from), catalogue(to));
+            source.open().await?;
+            target.open().await?;
+            let mut copy = Self {
+                from: from.clone(),
+                to: to.clone(),
+                tenant: tenant.cloned(),
+                source,
+                target,
+                missing: VecDeque::new(),
+                gone: HashSet::new(),
+                is_outdated: false,
+                total_bytes: 0,
+                stats: CopyStats::default(),
+            };
+            copy.stats.present = copy.find_missing();
+            Ok(copy)
+        })
     }
 
     /// Lists the blocks that the target lacks. Returns the number of those that it has.
@@ -135,43 +142,52 @@ impl BlockCopy {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. The same blocks are then next again.
-    pub async fn copy_next(&mut self, mut on_progress: impl FnMut(u64, u64)) -> Result<()> {
-        let mut group_bytes = 0;
-        let fits = |meta: &&Arc<BlockMeta>| {
-            let is_first = group_bytes == 0;
-            group_bytes += meta.size_bytes;
-            is_first || group_bytes <= COMMIT_BYTES
-        };
-        let group: Vec<_> = self.missing.iter().take(COMMIT_BLOCKS).take_while(fits).cloned().collect();
-        let copies =
-            futures_util::stream::iter(group.clone()).map(|meta| copy_block(&self.from, &self.to, meta));
-        let mut copies = copies.buffered(PARALLEL_BLOCKS);
-        let (mut added, mut stats) = (Vec::with_capacity(group.len()), self.stats);
-        let mut gone = Vec::new();
-        while let Some((meta, is_there)) = copies.try_next().await? {
-            if !is_there {
-                gone.push(meta.name.clone());
-                continue;
+    pub async fn copy_next(&mut self, mut on_progress: impl FnMut(u64, u64) + Send) -> Result<()> {
+        self.copy_group(&mut on_progress).await
+    }
+
+    fn copy_group<'a>(
+        &'a mut self,
+        on_progress: &'a mut (dyn FnMut(u64, u64) + Send),
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let mut group_bytes = 0;
+            let fits = |meta: &&Arc<BlockMeta>| {
+                let is_first = group_bytes == 0;
+                group_bytes += meta.size_bytes;
+                is_first || group_bytes <= COMMIT_BYTES
+            };
+            let group: Vec<_> = self.missing.iter().take(COMMIT_BLOCKS).take_while(fits).cloned().collect();
+            let copies =
+                futures_util::stream::iter(group.clone()).map(|meta| copy_block(&self.from, &self.to, meta));
+            let mut copies = copies.buffered(PARALLEL_BLOCKS);
+            let (mut added, mut stats) = (Vec::with_capacity(group.len()), self.stats);
+            let mut gone = Vec::new();
+            while let Some((meta, is_there)) = copies.try_next().await? {
+                if !is_there {
+                    gone.push(meta.name.clone());
+                    continue;
+                }
+                stats.blocks += 1;
+                stats.bytes += meta.size_bytes;
+                on_progress(stats.bytes, self.total_bytes);
+                added.push((*meta).clone());
             }
-            stats.blocks += 1;
-            stats.bytes += meta.size_bytes;
-            on_progress(stats.bytes, self.total_bytes);
-            added.push((*meta).clone());
-        }
-        drop(copies);
-        self.target.commit(&Change { added, ..Change::default() }).await?;
-        self.to.announce_change().await;
-        self.missing.drain(..group.len());
-        self.stats = stats;
-        self.is_outdated |= !gone.is_empty();
-        self.gone.extend(gone);
-        // Blocks that were merged meanwhile are in others that were not listed.
-        if self.missing.is_empty() && self.is_outdated {
-            self.source.refresh().await?;
-            self.is_outdated = false;
-            self.find_missing();
-        }
-        Ok(())
+            drop(copies);
+            self.target.commit(&Change { added, ..Change::default() }).await?;
+            self.to.announce_change().await;
+            self.missing.drain(..group.len());
+            self.stats = stats;
+            self.is_outdated |= !gone.is_empty();
+            self.gone.extend(gone);
+            // Blocks that were merged meanwhile are in others that were not listed.
+            if self.missing.is_empty() && self.is_outdated {
+                self.source.refresh().await?;
+                self.is_outdated = false;
+                self.find_missing();
+            }
+            Ok(())
+        })
     }
 }
 

@@ -16,7 +16,7 @@ use crate::head::Head;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use hashbrown::HashSet;
-use model::{Deletion, EraseStep, ScanStats, Tenant};
+use model::{BoxFuture, Deletion, EraseStep, ScanStats, Tenant};
 use std::sync::Arc;
 
 /// Rows of this time before a request may be outside of its time range: people and clocks are not exact.
@@ -27,44 +27,50 @@ impl Engine {
     ///
     /// # Errors
     /// Errors of the flush and of the log.
-    pub async fn flush_and_empty_log(&self) -> Result<()> {
-        // Later appends go to a file without older bytes. The rows of all tenants keep the segments before it.
-        self.wal.remove_spares().await?;
-        self.rotate_log().await?;
-        self.flush_tenants(self.all_tenants(), FlushReason::Forced).await?;
-        self.truncate_log().await?;
-        self.wal.remove_spares().await
+    pub fn flush_and_empty_log(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            // Later appends go to a file without older bytes. The rows of all tenants keep the segments before it.
+            self.wal.remove_spares().await?;
+            self.rotate_log().await?;
+            self.flush_tenants(self.all_tenants(), FlushReason::Forced).await?;
+            self.truncate_log().await?;
+            self.wal.remove_spares().await
+        })
     }
 
     /// Does one step of erasing earlier rows from the logs of all nodes.
     ///
     /// # Errors
     /// Errors of the flush and of the logs.
-    pub async fn erase_logs(&self, step: EraseStep) -> Result<()> {
-        match (step, self.copies.get()) {
-            (EraseStep::Flush, _) => self.flush_and_empty_log().await,
-            (EraseStep::Rotate, Some(copies)) => copies.start_new_file().await,
-            (EraseStep::Clean, Some(copies)) => {
-                self.catalogue.refresh().await?;
-                copies.erase_stored(&self.catalogue.state()).await
+    pub fn erase_logs(&self, step: EraseStep) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            match (step, self.copies.get()) {
+                (EraseStep::Flush, _) => self.flush_and_empty_log().await,
+                (EraseStep::Rotate, Some(copies)) => copies.start_new_file().await,
+                (EraseStep::Clean, Some(copies)) => {
+                    self.catalogue.refresh().await?;
+                    copies.erase_stored(&self.catalogue.state()).await
+                }
+                (EraseStep::Rotate | EraseStep::Clean, None) => Ok(()),
             }
-            (EraseStep::Rotate | EraseStep::Clean, None) => Ok(()),
-        }
+        })
     }
 
     /// Stores the rows of `tenant` that were received until `until_ns` apart from later ones.
     ///
     /// # Errors
     /// Errors of the flush.
-    pub async fn separate(&self, tenant: &Tenant, until_ns: i64) -> Result<()> {
-        // Created if it does not exist, because its first rows may be on their way.
-        let tenant = self.tenant(tenant);
-        let is_separate = |head: &Head| head.received_after_ns() >= until_ns;
-        if is_separate(&tenant.active()) {
-            return Ok(());
-        }
-        let _permits = self.acquire_flush_permits(&tenant).await?;
-        self.flush(&tenant, FlushReason::Separation(until_ns)).await
+    pub fn separate<'a>(&'a self, tenant: &'a Tenant, until_ns: i64) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            // Created if it does not exist, because its first rows may be on their way.
+            let tenant = self.tenant(tenant);
+            let is_separate = |head: &Head| head.received_after_ns() >= until_ns;
+            if is_separate(&tenant.active()) {
+                return Ok(());
+            }
+            let _permits = self.acquire_flush_permits(&tenant).await?;
+            self.flush(&tenant, FlushReason::Separation(until_ns)).await
+        })
     }
 
     /// Ends the streams that `deletion` leaves without a recent row: they leave room for others at once, not when they have been idle
@@ -72,40 +78,43 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when a block cannot be read.
-    pub async fn end_streams(&self, deletion: &Arc<dyn Deletion>) -> Result<()> {
-        let until_ns = deletion.received_until_ns();
-        let active_ns = self.config.ingester.chunk_idle_period.ns();
-        let since_ns = self.clock.now_ns().saturating_sub(active_ns);
-        let Some(tenant) = self.existing_tenant(deletion.tenant()) else { return Ok(()) };
-        let covers_recent = deletion.range().covers(since_ns, until_ns.saturating_sub(RECENT_NS));
-        if !deletion.removes_streams() || !covers_recent || until_ns < since_ns {
-            return Ok(());
-        }
-        let (heads, wanted) = (tenant.heads(), deletion.clone());
-        let in_heads =
-            move || heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>();
-        let mut ended = tenant.admission.remove(&self.pool.run(in_heads).await?, until_ns);
-        let mut blocks =
-            self.catalogue.state_of(deletion.range()).await?.blocks(&tenant.name, deletion.range());
-        blocks.retain(|meta| meta.received_max_ns >= since_ns);
-        for meta in &blocks {
-            let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
-            let wanted = deletion.clone();
-            let in_block = move || {
-                let (fingerprints, range) = (block.fingerprints()?, wanted.range());
-                let ordinals = block.matching_streams(wanted.matchers(), range)?;
-                let found =
-                    ordinals.iter().filter_map(|ordinal| fingerprints.get(*ordinal as usize).copied());
-                Ok::<Vec<u64>, Error>(found.collect())
+    pub fn end_streams<'a>(&'a self, deletion: &'a Arc<dyn Deletion>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let until_ns = deletion.received_until_ns();
+            let active_ns = self.config.ingester.chunk_idle_period.ns();
+            let since_ns = self.clock.now_ns().saturating_sub(active_ns);
+            let Some(tenant) = self.existing_tenant(deletion.tenant()) else { return Ok(()) };
+            let covers_recent = deletion.range().covers(since_ns, until_ns.saturating_sub(RECENT_NS));
+            if !deletion.removes_streams() || !covers_recent || until_ns < since_ns {
+                return Ok(());
+            }
+            let (heads, wanted) = (tenant.heads(), deletion.clone());
+            let in_heads = move || {
+                heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>()
             };
-            ended += tenant.admission.remove(&self.pool.run(in_block).await??, until_ns);
-        }
-        if ended > 0 {
-            tenant.metrics.streams_removed.add(ended as f64);
-            tenant.metrics.streams.set(tenant.admission.len() as f64);
-            tracing::info!(tenant = %tenant.name, streams = ended, "ended streams whose rows are deleted");
-        }
-        Ok(())
+            let mut ended = tenant.admission.remove(&self.pool.run(in_heads).await?, until_ns);
+            let mut blocks =
+                self.catalogue.state_of(deletion.range()).await?.blocks(&tenant.name, deletion.range());
+            blocks.retain(|meta| meta.received_max_ns >= since_ns);
+            for meta in &blocks {
+                let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+                let wanted = deletion.clone();
+                let in_block = move || {
+                    let (fingerprints, range) = (block.fingerprints()?, wanted.range());
+                    let ordinals = block.matching_streams(wanted.matchers(), range)?;
+                    let found =
+                        ordinals.iter().filter_map(|ordinal| fingerprints.get(*ordinal as usize).copied());
+                    Ok::<Vec<u64>, Error>(found.collect())
+                };
+                ended += tenant.admission.remove(&self.pool.run(in_block).await??, until_ns);
+            }
+            if ended > 0 {
+                tenant.metrics.streams_removed.add(ended as f64);
+                tenant.metrics.streams.set(tenant.admission.len() as f64);
+                tracing::info!(tenant = %tenant.name, streams = ended, "ended streams whose rows are deleted");
+            }
+            Ok(())
+        })
     }
 
     /// Times of `tenant` until which rows are stored apart from later ones.
@@ -121,28 +130,35 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`]. Blocks that were already rewritten stay so.
-    pub async fn delete_rows(&self, deletion: &Arc<dyn Deletion>, mode: CompactionMode) -> Result<u64> {
-        let (mut clean, mut deleted): (HashSet<String>, u64) = Default::default();
-        loop {
-            // Meanwhile, another process may have merged blocks that still had such rows.
-            self.catalogue.refresh().await?;
-            let mut blocks =
-                self.catalogue.complete_state().await?.blocks(deletion.tenant(), deletion.range());
-            let concerns = |meta: &BlockMeta| deletion.concerns(meta.received_min_ns, meta.received_max_ns);
-            blocks.retain(|meta| !clean.contains(&meta.name) && concerns(meta));
-            if blocks.is_empty() {
-                return Ok(deleted);
+    pub fn delete_rows<'a>(
+        &'a self,
+        deletion: &'a Arc<dyn Deletion>,
+        mode: CompactionMode,
+    ) -> BoxFuture<'a, Result<u64>> {
+        Box::pin(async move {
+            let (mut clean, mut deleted): (HashSet<String>, u64) = Default::default();
+            loop {
+                // Meanwhile, another process may have merged blocks that still had such rows.
+                self.catalogue.refresh().await?;
+                let mut blocks =
+                    self.catalogue.complete_state().await?.blocks(deletion.tenant(), deletion.range());
+                let concerns =
+                    |meta: &BlockMeta| deletion.concerns(meta.received_min_ns, meta.received_max_ns);
+                blocks.retain(|meta| !clean.contains(&meta.name) && concerns(meta));
+                if blocks.is_empty() {
+                    return Ok(deleted);
+                }
+                for meta in &blocks {
+                    let result = self.delete_from_block(meta, deletion, mode, &mut clean).await;
+                    deleted += result.map_err(|error| match error {
+                        MergeError::Input(_, error) | MergeError::Other(error) => {
+                            let text = format!("cannot delete rows from the block {}", meta.name);
+                            Error::new(error.kind(), text).with_source(error)
+                        }
+                    })?;
+                }
             }
-            for meta in &blocks {
-                let result = self.delete_from_block(meta, deletion, mode, &mut clean).await;
-                deleted += result.map_err(|error| match error {
-                    MergeError::Input(_, error) | MergeError::Other(error) => {
-                        let text = format!("cannot delete rows from the block {}", meta.name);
-                        Error::new(error.kind(), text).with_source(error)
-                    }
-                })?;
-            }
-        }
+        })
     }
 
     /// Rewrites a block if it has rows of `deletion`, and returns their number. Adds blocks without such rows to `clean`.
@@ -184,29 +200,35 @@ impl Engine {
     }
 
     /// Whether `deletion` removes any of the rows that `cursor` reads.
-    pub async fn has_rows_of(&self, mut cursor: BlockCursor, deletion: &Arc<dyn Deletion>) -> Result<bool> {
-        loop {
-            let ranges = cursor.ranges_to_fetch()?;
-            if !ranges.is_empty() {
-                let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
-                let meta = cursor.block.meta();
-                let parts = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?;
-                cursor.add_fetched(parts.into());
+    pub fn has_rows_of<'a>(
+        &'a self,
+        mut cursor: BlockCursor,
+        deletion: &'a Arc<dyn Deletion>,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            loop {
+                let ranges = cursor.ranges_to_fetch()?;
+                if !ranges.is_empty() {
+                    let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+                    let meta = cursor.block.meta();
+                    let parts = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?;
+                    cursor.add_fetched(parts.into());
+                }
+                let deletion = deletion.clone();
+                let step = move || {
+                    cursor.decode_next()?;
+                    let Some((stream, _)) = cursor.next_stream() else { return Ok((cursor, Some(false))) };
+                    let stream = stream.clone();
+                    let removed =
+                        cursor.next_run().and_then(|rows| deletion.apply(stream.labels.as_ref(), &rows));
+                    Ok::<_, Error>((cursor, removed.map(|_| true)))
+                };
+                let (next, answer) = self.pool.run(step).await??;
+                if let Some(answer) = answer {
+                    return Ok(answer);
+                }
+                cursor = next;
             }
-            let deletion = deletion.clone();
-            let step = move || {
-                cursor.decode_next()?;
-                let Some((stream, _)) = cursor.next_stream() else { return Ok((cursor, Some(false))) };
-                let stream = stream.clone();
-                let removed =
-                    cursor.next_run().and_then(|rows| deletion.apply(stream.labels.as_ref(), &rows));
-                Ok::<_, Error>((cursor, removed.map(|_| true)))
-            };
-            let (next, answer) = self.pool.run(step).await??;
-            if let Some(answer) = answer {
-                return Ok(answer);
-            }
-            cursor = next;
-        }
+        })
     }
 }

@@ -10,6 +10,7 @@ use base::Result;
 use base::disk::DiskSpace;
 use base::metrics::Metric;
 use base::unit::{DAY_NS, Period};
+use model::BoxFuture;
 use std::sync::Arc;
 
 /// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
@@ -31,63 +32,67 @@ static TOTAL_BYTES: Metric = Metric::gauge("trefoil_disk_size_bytes", "Size of a
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
-pub async fn check(engines: &[&Arc<Engine>]) -> Result<()> {
-    let Some(first) = engines.first() else { return Ok(()) };
-    let observe = |disk, space: Option<DiskSpace>| {
-        let space = space?;
-        first.registry.gauge(&FREE_BYTES, &[disk]).set(space.free_bytes as f64);
-        first.registry.gauge(&TOTAL_BYTES, &[disk]).set(space.total_bytes as f64);
-        Some(space)
-    };
-    observe("wal", DiskSpace::of(&first.config.wal_directory()));
-    let blocks = observe("blocks", first.bucket.local_directory().and_then(DiskSpace::of));
-    let wanted_bytes = first.config.compactor.retention_free_space.0;
-    match blocks {
-        Some(space) if space.free_bytes < wanted_bytes => {
-            free(engines, wanted_bytes - space.free_bytes).await
+pub fn check<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        let Some(first) = engines.first() else { return Ok(()) };
+        let observe = |disk, space: Option<DiskSpace>| {
+            let space = space?;
+            first.registry.gauge(&FREE_BYTES, &[disk]).set(space.free_bytes as f64);
+            first.registry.gauge(&TOTAL_BYTES, &[disk]).set(space.total_bytes as f64);
+            Some(space)
+        };
+        observe("wal", DiskSpace::of(&first.config.wal_directory()));
+        let blocks = observe("blocks", first.bucket.local_directory().and_then(DiskSpace::of));
+        let wanted_bytes = first.config.compactor.retention_free_space.0;
+        match blocks {
+            Some(space) if space.free_bytes < wanted_bytes => {
+                free(engines, wanted_bytes - space.free_bytes).await
+            }
+            _ => Ok(()),
         }
-        _ => Ok(()),
-    }
+    })
 }
 
 /// Removes the oldest blocks until `missing_bytes` are free, or will be when the objects of removed blocks are deleted.
 ///
 /// # Errors
 /// Errors of [`check`].
-pub async fn free(engines: &[&Arc<Engine>], missing_bytes: u64) -> Result<()> {
-    let engines = engines.iter().filter(|engine| (engine.maintains)(engine.signal));
-    let (mut blocks, mut freed_bytes) = (Vec::new(), 0);
-    for engine in engines {
-        let now_ns = engine.clock.now_ns();
-        engine.catalogue.complete_state().await?;
-        engine.catalogue.refresh().await?;
-        // Before the deletion: the missing bytes were counted when these objects were there.
-        for tombstone in engine.catalogue.state().tombstones() {
-            freed_bytes += engine.bucket.size(&tombstone.name).await.unwrap_or(0);
+pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        let engines = engines.iter().filter(|engine| (engine.maintains)(engine.signal));
+        let (mut blocks, mut freed_bytes) = (Vec::new(), 0);
+        for engine in engines {
+            let now_ns = engine.clock.now_ns();
+            engine.catalogue.complete_state().await?;
+            engine.catalogue.refresh().await?;
+            // Before the deletion: the missing bytes were counted when these objects were there.
+            for tombstone in engine.catalogue.state().tombstones() {
+                freed_bytes += engine.bucket.size(&tombstone.name).await.unwrap_or(0);
+            }
+            engine.delete_removed_after(now_ns, DELETE_DELAY).await?;
+            let state = engine.catalogue.state();
+            let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < now_ns.saturating_sub(KEPT_NS);
+            blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
         }
-        engine.delete_removed_after(now_ns, DELETE_DELAY).await?;
-        let state = engine.catalogue.state();
-        let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < now_ns.saturating_sub(KEPT_NS);
-        blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
-    }
-    blocks.sort_by_key(|(meta, _)| meta.max_ns);
-    let mut removed: Vec<(Arc<BlockMeta>, _)> = Vec::new();
-    for (meta, engine) in blocks {
-        if freed_bytes >= missing_bytes {
-            break;
+        blocks.sort_by_key(|(meta, _)| meta.max_ns);
+        let mut removed: Vec<(Arc<BlockMeta>, _)> = Vec::new();
+        for (meta, engine) in blocks {
+            if freed_bytes >= missing_bytes {
+                break;
+            }
+            freed_bytes += meta.size_bytes;
+            removed.push((meta, engine));
         }
-        freed_bytes += meta.size_bytes;
-        removed.push((meta, engine));
-    }
-    for (meta, engine) in removed {
-        let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.now_ns());
-        tracing::warn!(
-            %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
-            "removing the oldest block, because less than compactor.retention_free_space is free"
-        );
-        let removed = vec![Tombstone { tenant, name, at_ns }];
-        engine.catalogue.commit(&Change { removed, ..Change::default() }).await?;
-        engine.metrics.blocks_retired.inc();
-    }
-    Ok(())
+        for (meta, engine) in removed {
+            let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.now_ns());
+            tracing::warn!(
+                %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
+                "removing the oldest block, because less than compactor.retention_free_space is free"
+            );
+            let removed = vec![Tombstone { tenant, name, at_ns }];
+            engine.catalogue.commit(&Change { removed, ..Change::default() }).await?;
+            engine.metrics.blocks_retired.inc();
+        }
+        Ok(())
+    })
 }

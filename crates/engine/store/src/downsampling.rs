@@ -14,6 +14,7 @@ use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
 use crate::retention_rules::SelectorParser;
 use base::{ErrorKind, Result};
+use model::BoxFuture;
 use model::limits::DownsamplingRule;
 use model::{Deletion, LabelsRef, Matcher, RowColumns, ScanStats, Tenant, TimeRange};
 use std::sync::Arc;
@@ -32,7 +33,7 @@ struct Rule {
 }
 
 /// Samples of one block that its rules leave out.
-struct Thinning {
+struct DroppedSamples {
     tenant: Tenant,
     rules: Vec<Rule>,
 }
@@ -69,7 +70,7 @@ impl DownsamplingRules {
     }
 }
 
-impl Deletion for Thinning {
+impl Deletion for DroppedSamples {
     fn tenant(&self) -> &Tenant {
         &self.tenant
     }
@@ -99,58 +100,62 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
-    pub async fn downsample(&self, now_ns: i64, mode: CompactionMode) -> Result<usize> {
-        let (state, mut rewritten) = (self.catalogue.state(), 0);
-        for tenant in state.tenants().filter(|_| self.signal.has_floats()) {
-            let limits = (self.limits)(tenant);
-            let rules = match DownsamplingRules::new(&limits.downsampling, self.parse_selector) {
-                Ok(rules) => rules,
-                Err(error) => {
-                    tracing::error!(%tenant, %error, "invalid rules for downsampling; the samples of this tenant stay as they are");
-                    continue;
+    pub fn downsample(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            let (state, mut rewritten) = (self.catalogue.state(), 0);
+            for tenant in state.tenants().filter(|_| self.signal.has_floats()) {
+                let limits = (self.limits)(tenant);
+                let rules = match DownsamplingRules::new(&limits.downsampling, self.parse_selector) {
+                    Ok(rules) => rules,
+                    Err(error) => {
+                        tracing::error!(%tenant, %error, "invalid rules for downsampling; the samples of this tenant stay as they are");
+                        continue;
+                    }
+                };
+                for meta in state.blocks(tenant, TimeRange::ALL) {
+                    let Some((due, downsampled)) = rules.due(&meta, now_ns) else { continue };
+                    let dropped = Arc::new(DroppedSamples { tenant: tenant.clone(), rules: due });
+                    rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
                 }
-            };
-            for meta in state.blocks(tenant, TimeRange::ALL) {
-                let Some((due, downsampled)) = rules.due(&meta, now_ns) else { continue };
-                let thinning = Arc::new(Thinning { tenant: tenant.clone(), rules: due });
-                rewritten += usize::from(self.thin_out(&meta, thinning, downsampled, mode).await?);
             }
-        }
-        Ok(rewritten)
+            Ok(rewritten)
+        })
     }
 
-    /// Rewrites one block without the rows of `thinning`, and notes that as `downsampled`. Returns false if nothing had to be removed,
+    /// Rewrites one block without the rows of `dropped`, and notes that as `downsampled`. Returns false if nothing had to be removed,
     /// or if it has failed for good.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn thin_out(
-        &self,
-        meta: &Arc<BlockMeta>,
-        thinning: Arc<dyn Deletion>,
+    pub fn rewrite_rows<'a>(
+        &'a self,
+        meta: &'a Arc<BlockMeta>,
+        dropped: Arc<dyn Deletion>,
         downsampled: Downsampling,
         mode: CompactionMode,
-    ) -> Result<bool> {
-        match self.try_thin_out(meta, thinning, downsampled, mode).await {
-            Ok(is_rewritten) => Ok(is_rewritten),
-            Err(MergeError::Other(error))
-                if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-            {
-                Err(error)
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            match self.try_rewrite_rows(meta, dropped, downsampled, mode).await {
+                Ok(is_rewritten) => Ok(is_rewritten),
+                Err(MergeError::Other(error))
+                    if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
+                {
+                    Err(error)
+                }
+                Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
+                    let (tenant, block) = (&meta.tenant, &meta.name);
+                    tracing::error!(%tenant, block, %error, "cannot thin out the rows of a block; will try again");
+                    self.metrics.compaction_failures.inc();
+                    Ok(false)
+                }
             }
-            Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                let (tenant, block) = (&meta.tenant, &meta.name);
-                tracing::error!(%tenant, block, %error, "cannot thin out the rows of a block; will try again");
-                self.metrics.compaction_failures.inc();
-                Ok(false)
-            }
-        }
+        })
     }
 
-    async fn try_thin_out(
+    async fn try_rewrite_rows(
         &self,
         meta: &Arc<BlockMeta>,
-        thinning: Arc<dyn Deletion>,
+        dropped: Arc<dyn Deletion>,
         downsampled: Downsampling,
         mode: CompactionMode,
     ) -> Result<bool, MergeError> {
@@ -167,14 +172,14 @@ impl Engine {
             };
             self.pool.run(open).await?
         };
-        if !self.has_rows_of(open().await?, &thinning).await? {
+        if !self.has_rows_of(open().await?, &dropped).await? {
             // Only the catalogue changes, so that the block is not read again.
             let added = vec![BlockMeta { downsampled: Some(downsampled), ..(**meta).clone() }];
             let is_listed = |state: &crate::catalogue::State| state.has(&meta.tenant, &meta.name);
             self.catalogue.commit_when(&Change { added, ..Change::default() }, is_listed).await?;
             return Ok(false);
         }
-        let mut output = self.write_remaining(vec![open().await?], Some(thinning), mode).await?;
+        let mut output = self.write_remaining(vec![open().await?], Some(dropped), mode).await?;
         output.metas.iter_mut().for_each(|meta| meta.downsampled = Some(downsampled));
         let size_bytes: u64 = output.metas.iter().map(|meta| meta.size_bytes).sum();
         if !self.replace(std::slice::from_ref(meta), output.metas).await? {

@@ -12,7 +12,7 @@ use crate::sync_points::SyncPoints;
 use crate::tenant::TenantState;
 use base::{Error, ErrorKind, Result};
 use hashbrown::HashMap;
-use model::{Peers, Replicate, SeparationTimes, Signal, Tenant};
+use model::{BoxFuture, Peers, Replicate, SeparationTimes, Signal, Tenant};
 use parking_lot::{Mutex, RwLock};
 use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
@@ -191,16 +191,18 @@ impl Engine {
     }
 
     /// Returns the reason in one line if the store is not ready.
-    pub fn readiness(&self) -> Result<(), String> {
+    pub fn readiness(&self) -> Result<()> {
         match &*self.phase.borrow() {
             Phase::Ready => Ok(()),
-            Phase::Opening => Err("reading the catalogue".to_owned()),
+            Phase::Opening => Err(Error::unavailable("reading the catalogue")),
             Phase::Replaying { done_bytes, total_bytes } => {
                 let percent = done_bytes * 100 / (*total_bytes).max(1);
-                Err(format!("replaying the write-ahead log: {percent} % of {total_bytes} bytes"))
+                Err(Error::unavailable(format!(
+                    "replaying the write-ahead log: {percent} % of {total_bytes} bytes"
+                )))
             }
-            Phase::Failed(reason) => Err(reason.clone()),
-            Phase::Draining | Phase::Closed => Err("shutting down".to_owned()),
+            Phase::Failed(reason) => Err(Error::unavailable(reason.clone())),
+            Phase::Draining | Phase::Closed => Err(Error::unavailable("shutting down")),
         }
     }
 
@@ -252,10 +254,12 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn rotate_log(&self) -> Result<Position> {
-        let start = self.wal.rotate().await?;
-        self.advance_last_position(start);
-        Ok(start)
+    pub fn rotate_log(&self) -> BoxFuture<'_, Result<Position>> {
+        Box::pin(async move {
+            let start = self.wal.rotate().await?;
+            self.advance_last_position(start);
+            Ok(start)
+        })
     }
 
     /// Position of a record: the rows of all records up to it are in blocks.
@@ -272,27 +276,29 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. The next flush removes the remaining segments.
-    pub async fn truncate_log(&self) -> Result<()> {
-        // During a replay, records that were not read yet may still be needed.
-        if !matches!(*self.phase.borrow(), Phase::Ready | Phase::Draining) {
-            return Ok(());
-        }
-        let needed = || {
-            let heads = self.all_tenants().into_iter().map(|tenant| tenant.heads());
-            heads.flat_map(|heads| heads.iter().filter_map(|head| head.log_extent().after).min()).min()
-        };
-        // The end of the log is read after the heads. An append that starts later writes behind this end, and
-        // an append that started earlier has noted its position in a head.
-        let end = match needed() {
-            None => self.rotate_log().await?,
-            Some(_) => self.last_position(),
-        };
-        let keep_from = needed().map_or(end, |needed| needed.min(end));
-        let removed = self.wal.truncate_before(keep_from).await?;
-        if removed > 0 {
-            tracing::debug!(removed, %keep_from, "removed segments of the write-ahead log");
-        }
-        Ok(())
+    pub fn truncate_log(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            // During a replay, records that were not read yet may still be needed.
+            if !matches!(*self.phase.borrow(), Phase::Ready | Phase::Draining) {
+                return Ok(());
+            }
+            let needed = || {
+                let heads = self.all_tenants().into_iter().map(|tenant| tenant.heads());
+                heads.flat_map(|heads| heads.iter().filter_map(|head| head.log_extent().after).min()).min()
+            };
+            // The end of the log is read after the heads. An append that starts later writes behind this end, and
+            // an append that started earlier has noted its position in a head.
+            let end = match needed() {
+                None => self.rotate_log().await?,
+                Some(_) => self.last_position(),
+            };
+            let keep_from = needed().map_or(end, |needed| needed.min(end));
+            let removed = self.wal.truncate_before(keep_from).await?;
+            if removed > 0 {
+                tracing::debug!(removed, %keep_from, "removed segments of the write-ahead log");
+            }
+            Ok(())
+        })
     }
 
     /// Repeats `step` with growing pauses until it succeeds. `what` completes "failed to …" in log messages.

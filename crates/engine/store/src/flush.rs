@@ -26,7 +26,7 @@ use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use encoder::{EncodeStep, HeadEncoder};
 use futures_util::StreamExt as _;
-use model::Tenant;
+use model::{BoxFuture, Tenant};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -89,18 +89,24 @@ impl Engine {
     ///
     /// # Errors
     /// Errors of [`Engine::flush`].
-    pub async fn flush_tenants(&self, tenants: Vec<Arc<TenantState>>, reason: FlushReason) -> Result<()> {
-        let with_rows = tenants.into_iter().filter(|tenant| tenant.needs_flush());
-        let flushes = futures_util::stream::iter(with_rows).map(|tenant| async move {
-            let _permits = self.acquire_flush_permits(&tenant).await?;
-            self.flush(&tenant, reason).await
-        });
-        let mut flushes = flushes.buffer_unordered(FLUSH_PERMITS);
-        while let Some(flushed) = flushes.next().await {
-            flushed?;
-        }
-        self.try_truncate_log().await;
-        Ok(())
+    pub fn flush_tenants(
+        &self,
+        tenants: Vec<Arc<TenantState>>,
+        reason: FlushReason,
+    ) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let with_rows = tenants.into_iter().filter(|tenant| tenant.needs_flush());
+            let flushes = futures_util::stream::iter(with_rows).map(|tenant| async move {
+                let _permits = self.acquire_flush_permits(&tenant).await?;
+                self.flush(&tenant, reason).await
+            });
+            let mut flushes = flushes.buffer_unordered(FLUSH_PERMITS);
+            while let Some(flushed) = flushes.next().await {
+                flushed?;
+            }
+            self.try_truncate_log().await;
+            Ok(())
+        })
     }
 
     /// Waits until `tenant` can be flushed beside the flushes in progress.
@@ -140,11 +146,13 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Cancelled`] when the store is closed before the flush is done.
-    pub async fn flush(&self, tenant: &TenantState, reason: FlushReason) -> Result<()> {
-        let _flushing = tenant.flushing.lock().await;
-        self.metrics.flush_queue.add(1.0);
-        let _done = OnDrop(|| self.metrics.flush_queue.add(-1.0));
-        self.flush_in_turn(tenant, reason).await
+    pub fn flush<'a>(&'a self, tenant: &'a TenantState, reason: FlushReason) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let _flushing = tenant.flushing.lock().await;
+            self.metrics.flush_queue.add(1.0);
+            let _done = OnDrop(|| self.metrics.flush_queue.add(-1.0));
+            self.flush_in_turn(tenant, reason).await
+        })
     }
 
     async fn flush_in_turn(&self, tenant: &TenantState, reason: FlushReason) -> Result<()> {
@@ -216,48 +224,56 @@ impl Engine {
 
     /// Encodes the blocks of a frozen head and puts them one by one, so that at most one is in memory.
     /// Returns their catalogue data and the number of duplicate rows.
-    pub async fn write_blocks(&self, tenant: &Tenant, head: &Arc<Head>) -> Result<(Vec<BlockMeta>, u64)> {
-        let received = head.log_extent().received_ns.unwrap_or_default();
-        let limit_bytes = self.config.tuning.block_bytes.0;
-        let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
-        let new = move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes);
-        let mut encoder = self.pool.run(new).await?;
-        let mut metas = Vec::new();
-        loop {
-            let (next, step) = self.pool.run(move || encoder.step()).await?;
-            match step? {
-                EncodeStep::Continue => {}
-                EncodeStep::Block(meta, bytes) => {
-                    let what = format!("put block {}", meta.name);
-                    self.retry_until_done(&what, || self.put_block(&meta, bytes.clone())).await?;
-                    self.sync_points.reach(SyncPoint::BlockPut).await;
-                    metas.push(*meta);
+    pub fn write_blocks<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        head: &'a Arc<Head>,
+    ) -> BoxFuture<'a, Result<(Vec<BlockMeta>, u64)>> {
+        Box::pin(async move {
+            let received = head.log_extent().received_ns.unwrap_or_default();
+            let limit_bytes = self.config.tuning.block_bytes.0;
+            let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
+            let new = move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes);
+            let mut encoder = self.pool.run(new).await?;
+            let mut metas = Vec::new();
+            loop {
+                let (next, step) = self.pool.run(move || encoder.step()).await?;
+                match step? {
+                    EncodeStep::Continue => {}
+                    EncodeStep::Block(meta, bytes) => {
+                        let what = format!("put block {}", meta.name);
+                        self.retry_until_done(&what, || self.put_block(&meta, bytes.clone())).await?;
+                        self.sync_points.reach(SyncPoint::BlockPut).await;
+                        metas.push(*meta);
+                    }
+                    EncodeStep::End => return Ok((metas, next.duplicates())),
                 }
-                EncodeStep::End => return Ok((metas, next.duplicates())),
+                encoder = next;
             }
-            encoder = next;
-        }
+        })
     }
 
     /// Puts a block into the bucket.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn put_block(&self, meta: &BlockMeta, bytes: Bytes) -> Result<()> {
-        match self.bucket.put(&meta.name, bytes.clone()).await {
-            // The name contains a hash of the content, so an object with this name and other content is
-            // damaged.
-            Err(e) if e.kind() == ErrorKind::Corrupt => {
-                tracing::error!(error = %e, "the object of a block is damaged in the bucket; replacing it");
-                self.bucket.delete(&meta.name).await?;
-                self.bucket.put(&meta.name, bytes).await?;
+    pub fn put_block<'a>(&'a self, meta: &'a BlockMeta, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            match self.bucket.put(&meta.name, bytes.clone()).await {
+                // The name contains a hash of the content, so an object with this name and other content is
+                // damaged.
+                Err(e) if e.kind() == ErrorKind::Corrupt => {
+                    tracing::error!(error = %e, "the object of a block is damaged in the bucket; replacing it");
+                    self.bucket.delete(&meta.name).await?;
+                    self.bucket.put(&meta.name, bytes).await?;
+                }
+                put => put?,
             }
-            put => put?,
-        }
-        self.metrics.blocks_written.inc();
-        self.metrics.block_raw_bytes.add(meta.raw_bytes as f64);
-        self.metrics.block_stored_bytes.add(meta.size_bytes as f64);
-        tracing::debug!(block = meta.name, rows = meta.rows, bytes = meta.size_bytes, "put a block");
-        Ok(())
+            self.metrics.blocks_written.inc();
+            self.metrics.block_raw_bytes.add(meta.raw_bytes as f64);
+            self.metrics.block_stored_bytes.add(meta.size_bytes as f64);
+            tracing::debug!(block = meta.name, rows = meta.rows, bytes = meta.size_bytes, "put a block");
+            Ok(())
+        })
     }
 }

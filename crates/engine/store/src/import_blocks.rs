@@ -5,7 +5,7 @@ use crate::catalogue::{Catalogue, Change};
 use base::{ByteBudget, Clock, Error, Lease, Result};
 use bucket::Bucket;
 use bytes::Bytes;
-use model::{ScanStats, Signal, Tenant, TimeRange};
+use model::{BoxFuture, ScanStats, Signal, Tenant, TimeRange};
 use page::ScanRequest;
 
 /// Most memory of the tables and labels of all blocks together, and of one decoded page.
@@ -21,36 +21,42 @@ const DECODED_BYTES_MAX: u64 = 16 << 30;
 /// # Errors
 /// [`base::ErrorKind::Corrupt`] for a damaged block and for one of another tenant, [`base::ErrorKind::Limit`] for blocks that
 /// unpack to too much. Nothing is added then.
-pub async fn import_blocks(bucket: &Bucket, tenant: &Tenant, blocks: &[Bytes]) -> Result<Vec<BlockMeta>> {
-    let tables = ByteBudget::new("block index", TABLE_BYTES_MAX);
-    let rows = ByteBudget::new("unpacked block", DECODED_BYTES_MAX);
-    let (mut tables, mut rows) = (tables.lease(0)?, rows.lease(0)?);
-    let mut metas = Vec::new();
-    for bytes in blocks {
-        let block = open(bytes)?;
-        if block.meta().tenant != *tenant {
-            return Err(Error::corrupt(format!("a block belongs to the tenant {}", block.meta().tenant)));
+pub fn import_blocks<'a>(
+    bucket: &'a Bucket,
+    tenant: &'a Tenant,
+    blocks: &'a [Bytes],
+) -> BoxFuture<'a, Result<Vec<BlockMeta>>> {
+    Box::pin(async move {
+        let tables = ByteBudget::new("block index", TABLE_BYTES_MAX);
+        let rows = ByteBudget::new("unpacked block", DECODED_BYTES_MAX);
+        let (mut tables, mut rows) = (tables.lease(0)?, rows.lease(0)?);
+        let mut metas = Vec::new();
+        for bytes in blocks {
+            let block = open(bytes)?;
+            if block.meta().tenant != *tenant {
+                return Err(Error::corrupt(format!("a block belongs to the tenant {}", block.meta().tenant)));
+            }
+            tables.grow(block.held_bytes())?;
+            // An index has each value once, however many streams have it.
+            for ordinal in 0..block.meta().streams {
+                tables.grow(block.stream(ordinal)?.labels.bytes().len() as u64)?;
+            }
+            read_rows(&block, bytes, &mut rows)?;
+            metas.push(block.meta().clone());
         }
-        tables.grow(block.held_bytes())?;
-        // An index has each value once, however many streams have it.
-        for ordinal in 0..block.meta().streams {
-            tables.grow(block.stream(ordinal)?.labels.bytes().len() as u64)?;
+        for (meta, bytes) in metas.iter().zip(blocks) {
+            bucket.put(&meta.name, bytes.clone()).await?;
         }
-        read_rows(&block, bytes, &mut rows)?;
-        metas.push(block.meta().clone());
-    }
-    for (meta, bytes) in metas.iter().zip(blocks) {
-        bucket.put(&meta.name, bytes.clone()).await?;
-    }
-    for signal in Signal::ALL {
-        let writer = format!("{:032x}", rand::random::<u128>());
-        let catalogue = Catalogue::new(bucket.clone(), signal, writer, Clock::System);
-        catalogue.refresh().await?;
-        let added = metas.iter().filter(|meta| meta.signal == signal).cloned().collect();
-        catalogue.commit(&Change { added, ..Change::default() }).await?;
-    }
-    bucket.announce_change().await;
-    Ok(metas)
+        for signal in Signal::ALL {
+            let writer = format!("{:032x}", rand::random::<u128>());
+            let catalogue = Catalogue::new(bucket.clone(), signal, writer, Clock::System);
+            catalogue.refresh().await?;
+            let added = metas.iter().filter(|meta| meta.signal == signal).cloned().collect();
+            catalogue.commit(&Change { added, ..Change::default() }).await?;
+        }
+        bucket.announce_change().await;
+        Ok(metas)
+    })
 }
 
 fn open(bytes: &Bytes) -> Result<Block> {

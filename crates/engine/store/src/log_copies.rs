@@ -18,7 +18,7 @@ use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
 use index::Index;
-use model::{Batch, LogCopy, LogName, Tenant};
+use model::{Batch, BoxFuture, LogCopy, LogName, Tenant};
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -179,28 +179,30 @@ impl OpenCopyLog {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk cannot be read.
-    pub async fn heads(
-        &self,
-        catalogue: &Catalogue,
-        tenant: &Tenant,
-        logs: &[LogName],
-    ) -> Result<Vec<Arc<Head>>> {
-        let _loading = self.loading.lock().await;
-        let is_missing = |log: &&LogName| !self.loaded.lock().contains_key(*log);
-        let missing: Vec<LogName> = logs.iter().filter(is_missing).copied().collect();
-        if !missing.is_empty()
-            && let Err(error) = self.load(catalogue, &missing).await
-        {
-            missing.iter().for_each(|log| drop(self.loaded.lock().remove(log)));
-            return Err(error);
-        }
-        let loaded = self.loaded.lock();
-        let heads = logs.iter().filter_map(|log| {
-            let log = loaded.get(log)?;
-            *log.used_at.lock() = Instant::now();
-            log.heads.lock().get(tenant).cloned()
-        });
-        Ok(heads.collect())
+    pub fn heads<'a>(
+        &'a self,
+        catalogue: &'a Catalogue,
+        tenant: &'a Tenant,
+        logs: &'a [LogName],
+    ) -> BoxFuture<'a, Result<Vec<Arc<Head>>>> {
+        Box::pin(async move {
+            let _loading = self.loading.lock().await;
+            let is_missing = |log: &&LogName| !self.loaded.lock().contains_key(*log);
+            let missing: Vec<LogName> = logs.iter().filter(is_missing).copied().collect();
+            if !missing.is_empty()
+                && let Err(error) = self.load(catalogue, &missing).await
+            {
+                missing.iter().for_each(|log| drop(self.loaded.lock().remove(log)));
+                return Err(error);
+            }
+            let loaded = self.loaded.lock();
+            let heads = logs.iter().filter_map(|log| {
+                let log = loaded.get(log)?;
+                *log.used_at.lock() = Instant::now();
+                log.heads.lock().get(tenant).cloned()
+            });
+            Ok(heads.collect())
+        })
     }
 
     async fn load(&self, catalogue: &Catalogue, logs: &[LogName]) -> Result<()> {
@@ -231,20 +233,22 @@ impl OpenCopyLog {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. The next call removes the remaining segments.
-    pub async fn clean(&self, state: &State) -> Result<()> {
-        self.loaded.lock().retain(|_, log| log.used_at.lock().elapsed() < UNUSED_AFTER);
-        let taken = self.index.lock().forget_stored(state);
-        for log in taken {
-            self.count_again(log, state).await?;
-        }
-        let gate = self.gate.write().await;
-        let first = self.index.lock().first_segment();
-        let keep_from = match first {
-            Some(segment) => Position { segment, sequence: 0 },
-            None => self.wal.rotate().await?,
-        };
-        drop(gate);
-        self.wal.truncate_before(keep_from).await.map(drop)
+    pub fn clean<'a>(&'a self, state: &'a State) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.loaded.lock().retain(|_, log| log.used_at.lock().elapsed() < UNUSED_AFTER);
+            let taken = self.index.lock().forget_stored(state);
+            for log in taken {
+                self.count_again(log, state).await?;
+            }
+            let gate = self.gate.write().await;
+            let first = self.index.lock().first_segment();
+            let keep_from = match first {
+                Some(segment) => Position { segment, sequence: 0 },
+                None => self.wal.rotate().await?,
+            };
+            drop(gate);
+            self.wal.truncate_before(keep_from).await.map(drop)
+        })
     }
 
     /// Writes later copies to files without bytes of earlier ones.
@@ -263,38 +267,45 @@ impl OpenCopyLog {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when some are not, or when the disk fails.
-    pub async fn erase_stored(&self, state: &State) -> Result<()> {
-        self.clean(state).await?;
-        let needed = self.index.lock().first_segment();
-        if needed.is_some_and(|segment| segment < self.erase_before.load(Ordering::Relaxed)) {
-            return Err(Error::unavailable("rows of an ingester that does not answer are in no block yet"));
-        }
-        self.wal.remove_spares().await
+    pub fn erase_stored<'a>(&'a self, state: &'a State) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.clean(state).await?;
+            let needed = self.index.lock().first_segment();
+            if needed.is_some_and(|segment| segment < self.erase_before.load(Ordering::Relaxed)) {
+                return Err(Error::unavailable(
+                    "rows of an ingester that does not answer are in no block yet",
+                ));
+            }
+            self.wal.remove_spares().await
+        })
     }
 
     /// Finds out which copies of `log` are needed, after other nodes have taken some of its records. Damaged ones are not.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk cannot be read.
-    pub async fn count_again(&self, log: LogName, state: &State) -> Result<()> {
-        let (replay, state) = (self.read().await?, state.clone());
-        let count = move || -> Result<(Index, u64)> {
-            let (mut needed, mut last) = (Index::default(), 0);
-            for record in replay {
-                let record = record?;
-                last = last.max(record.position.segment);
-                let Ok(copy) = LogCopy::decode(record.payload) else { continue };
-                let is_needed = || is_stored(&state, &copy).is_ok_and(|is_stored| !is_stored);
-                if copy.log == log && is_needed() && Batch::decode(copy.batch.clone()).is_ok() {
-                    needed.add(record.position.segment, &copy, copy.owner()?.1);
+    pub fn count_again<'a>(&'a self, log: LogName, state: &'a State) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (replay, state) = (self.read().await?, state.clone());
+            let count = move || -> Result<(Index, u64)> {
+                let (mut needed, mut last) = (Index::default(), 0);
+                for record in replay {
+                    let record = record?;
+                    last = last.max(record.position.segment);
+                    let Ok(copy) = LogCopy::decode(record.payload) else { continue };
+                    let is_needed = || is_stored(&state, &copy).is_ok_and(|is_stored| !is_stored);
+                    if copy.log == log && is_needed() && Batch::decode(copy.batch.clone()).is_ok() {
+                        needed.add(record.position.segment, &copy, copy.owner()?.1);
+                    }
                 }
-            }
-            Ok((needed, last))
-        };
-        let counted = tokio::task::spawn_blocking(count).await;
-        let (needed, last) = counted.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
-        self.index.lock().replace(log, needed, last);
-        Ok(())
+                Ok((needed, last))
+            };
+            let counted = tokio::task::spawn_blocking(count).await;
+            let (needed, last) =
+                counted.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
+            self.index.lock().replace(log, needed, last);
+            Ok(())
+        })
     }
 }
 

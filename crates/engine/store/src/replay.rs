@@ -8,7 +8,7 @@ use crate::sample_log::{self, SeriesLogReader};
 use crate::writer_name;
 use base::{Error, Result};
 use bytes::Bytes;
-use model::Batch;
+use model::{Batch, BoxFuture};
 use std::sync::Arc;
 use std::time::Instant;
 use wal::{Position, Record, Replay};
@@ -154,13 +154,15 @@ impl Engine {
 
     /// Starts the store: reads the catalogue, replays the log and enters [`Phase::Ready`]. An error ends in
     /// [`Phase::Failed`].
-    pub async fn start(self: Arc<Self>, replay: Replay) {
-        if let Err(error) = self.try_start(replay).await
-            && error.kind() != base::ErrorKind::Cancelled
-        {
-            tracing::error!(%error, "the store cannot start");
-            self.enter_phase(Phase::Failed(error.to_string()));
-        }
+    pub fn start(self: Arc<Self>, replay: Replay) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            if let Err(error) = self.try_start(replay).await
+                && error.kind() != base::ErrorKind::Cancelled
+            {
+                tracing::error!(%error, "the store cannot start");
+                self.enter_phase(Phase::Failed(error.to_string()));
+            }
+        })
     }
 
     /// Commits the checkpoints of the log under its new name. Without them the next start replays rows that are in blocks.

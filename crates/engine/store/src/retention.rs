@@ -15,7 +15,7 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::Period;
-use model::{PerSignal, TimeRange};
+use model::{BoxFuture, PerSignal, TimeRange};
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
 
@@ -53,39 +53,41 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
-    pub async fn retain(&self, now_ns: i64) -> Result<RetentionStats> {
-        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-        let mut removed: Vec<Tombstone> = Vec::new();
-        let mut kept = Vec::new();
-        let tombstone = |meta: &BlockMeta| Tombstone {
-            tenant: meta.tenant.clone(),
-            name: meta.name.clone(),
-            at_ns: now_ns,
-        };
-        for tenant in state.tenants() {
-            let rules = rules_by_tenant.get(tenant);
-            for meta in state.blocks(tenant, TimeRange::ALL) {
-                match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                    true => removed.push(tombstone(&meta)),
-                    false => kept.push(meta),
+    pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
+        Box::pin(async move {
+            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+            let mut removed: Vec<Tombstone> = Vec::new();
+            let mut kept = Vec::new();
+            let tombstone = |meta: &BlockMeta| Tombstone {
+                tenant: meta.tenant.clone(),
+                name: meta.name.clone(),
+                at_ns: now_ns,
+            };
+            for tenant in state.tenants() {
+                let rules = rules_by_tenant.get(tenant);
+                for meta in state.blocks(tenant, TimeRange::ALL) {
+                    match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
+                        true => removed.push(tombstone(&meta)),
+                        false => kept.push(meta),
+                    }
                 }
             }
-        }
-        let size_max = PerSignal::from(self.config.compactor.retention_sizes())[self.signal].0;
-        if size_max > 0 {
-            removed.extend(beyond_size(kept, size_max).iter().map(|meta| tombstone(meta)));
-        }
-        let mut done = RetentionStats { removed: removed.len(), ..RetentionStats::default() };
-        if !removed.is_empty() {
-            tracing::info!(
-                blocks = removed.len(),
-                "removing blocks that are beyond their retention period or size"
-            );
-            self.catalogue.commit(&Change { removed, ..Change::default() }).await?;
-            self.metrics.blocks_retired.add(done.removed as f64);
-        }
-        done.deleted = self.delete_removed(now_ns).await?;
-        Ok(done)
+            let size_max = PerSignal::from(self.config.compactor.retention_sizes())[self.signal].0;
+            if size_max > 0 {
+                removed.extend(beyond_size(kept, size_max).iter().map(|meta| tombstone(meta)));
+            }
+            let mut done = RetentionStats { removed: removed.len(), ..RetentionStats::default() };
+            if !removed.is_empty() {
+                tracing::info!(
+                    blocks = removed.len(),
+                    "removing blocks that are beyond their retention period or size"
+                );
+                self.catalogue.commit(&Change { removed, ..Change::default() }).await?;
+                self.metrics.blocks_retired.add(done.removed as f64);
+            }
+            done.deleted = self.delete_removed(now_ns).await?;
+            Ok(done)
+        })
     }
 
     /// Deletes the objects of blocks that were removed at least `compactor.retention_delete_delay` before
@@ -93,36 +95,40 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. The next call deletes the remaining objects.
-    pub async fn delete_removed(&self, now_ns: i64) -> Result<usize> {
-        self.delete_removed_after(now_ns, self.config.compactor.retention_delete_delay).await
+    pub fn delete_removed(&self, now_ns: i64) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            self.delete_removed_after(now_ns, self.config.compactor.retention_delete_delay).await
+        })
     }
 
     /// The same for blocks that were removed at least `delay` ago.
     ///
     /// # Errors
     /// Errors of [`Engine::delete_removed`].
-    pub async fn delete_removed_after(&self, now_ns: i64, delay: Period) -> Result<usize> {
-        let delay_ns = delay.min(self.config.compactor.retention_delete_delay).ns();
-        let is_due = |tombstone: &&Tombstone| now_ns.saturating_sub(tombstone.at_ns) >= delay_ns;
-        let is_alone = self.bucket.other_servers() == bucket::OtherServers::None;
-        if is_alone && !self.catalogue.state().tombstones().any(|tombstone| is_due(&tombstone)) {
-            return Ok(0);
-        }
-        // Another process may have deleted the object and put the same block again. Without the refresh, this
-        // would delete the new object.
-        self.catalogue.refresh().await?;
-        let state = self.catalogue.state();
-        let mut deleted = Vec::new();
-        for tombstone in state.tombstones().filter(is_due) {
-            self.bucket.delete(&tombstone.name).await?;
-            self.block_cache.remove(&tombstone.name);
-            deleted.push(tombstone.name.clone());
-        }
-        let count = deleted.len();
-        if count > 0 {
-            self.sync_points.reach(SyncPoint::ObjectDeleted).await;
-            self.catalogue.commit(&Change { deleted, ..Change::default() }).await?;
-        }
-        Ok(count)
+    pub fn delete_removed_after(&self, now_ns: i64, delay: Period) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            let delay_ns = delay.min(self.config.compactor.retention_delete_delay).ns();
+            let is_due = |tombstone: &&Tombstone| now_ns.saturating_sub(tombstone.at_ns) >= delay_ns;
+            let is_alone = self.bucket.other_servers() == bucket::OtherServers::None;
+            if is_alone && !self.catalogue.state().tombstones().any(|tombstone| is_due(&tombstone)) {
+                return Ok(0);
+            }
+            // Another process may have deleted the object and put the same block again. Without the refresh, this
+            // would delete the new object.
+            self.catalogue.refresh().await?;
+            let state = self.catalogue.state();
+            let mut deleted = Vec::new();
+            for tombstone in state.tombstones().filter(is_due) {
+                self.bucket.delete(&tombstone.name).await?;
+                self.block_cache.remove(&tombstone.name);
+                deleted.push(tombstone.name.clone());
+            }
+            let count = deleted.len();
+            if count > 0 {
+                self.sync_points.reach(SyncPoint::ObjectDeleted).await;
+                self.catalogue.commit(&Change { deleted, ..Change::default() }).await?;
+            }
+            Ok(count)
+        })
     }
 }

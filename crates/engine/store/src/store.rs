@@ -73,13 +73,15 @@ impl Store {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for invalid settings or a log of a newer program;
     /// [`base::ErrorKind::Unavailable`] when the directory of the log cannot be used.
-    pub async fn open(signal: Signal, shared: SharedResources) -> Result<Self> {
-        validate(&shared.config)?;
-        let (wal, replay, writer) = open_log(signal, &shared).await?;
-        let copies = open_copies(signal, &shared).await?;
-        let engine = Arc::new(Engine::new(EngineParts { signal, shared, wal, writer, copies }));
-        spawn_tasks(&engine, replay);
-        Ok(Self { _close_on_drop: Arc::new(CloseOnDrop(engine.clone())), engine })
+    pub fn open(signal: Signal, shared: SharedResources) -> BoxFuture<'static, Result<Self>> {
+        Box::pin(async move {
+            validate(&shared.config)?;
+            let (wal, replay, writer) = open_log(signal, &shared).await?;
+            let copies = open_copies(signal, &shared).await?;
+            let engine = Arc::new(Engine::new(EngineParts { signal, shared, wal, writer, copies }));
+            spawn_tasks(&engine, replay);
+            Ok(Self { _close_on_drop: Arc::new(CloseOnDrop(engine.clone())), engine })
+        })
     }
 
     /// Current phase of the store, for progress bars and status pages.
@@ -91,12 +93,14 @@ impl Store {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the reason when the store cannot start.
-    pub async fn started(&self) -> Result<()> {
-        let mut phase = self.engine.phase();
-        let started =
-            phase.wait_for(|phase| !matches!(phase, Phase::Opening | Phase::Replaying { .. })).await;
-        drop(started.map_err(|e| Error::bug("the phase channel of the store is closed").with_source(e))?);
-        self.engine.check_ready()
+    pub fn started(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut phase = self.engine.phase();
+            let started =
+                phase.wait_for(|phase| !matches!(phase, Phase::Opening | Phase::Replaying { .. })).await;
+            drop(started.map_err(|e| Error::bug("the phase channel of the store is closed").with_source(e))?);
+            self.engine.check_ready()
+        })
     }
 
     /// Tenants that have blocks. Shortly after a start, those with only old blocks may be missing.
@@ -129,26 +133,30 @@ impl Store {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
-    pub async fn retain(&self, now_ns: i64) -> Result<RetentionStats> {
-        self.engine.check_ready()?;
-        self.engine.catalogue.complete_state().await?;
-        let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
-        let rewritten = self.engine.drop_expired_rows(now_ns, CompactionMode::Forced).await?;
-        let blocks = self.engine.retain(now_ns).await?;
-        let removed = blocks.removed + streams.removed;
-        Ok(RetentionStats { removed, rewritten: streams.rewritten + rewritten, deleted: blocks.deleted })
+    pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
+        Box::pin(async move {
+            self.engine.check_ready()?;
+            self.engine.catalogue.complete_state().await?;
+            let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
+            let rewritten = self.engine.drop_expired_rows(now_ns, CompactionMode::Forced).await?;
+            let blocks = self.engine.retain(now_ns).await?;
+            let removed = blocks.removed + streams.removed;
+            Ok(RetentionStats { removed, rewritten: streams.rewritten + rewritten, deleted: blocks.deleted })
+        })
     }
 
     /// Merges small blocks at once, even if a merge saves little, and adds all blocks to the key indexes.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Finished merges stay.
-    pub async fn compact_now(&self) -> Result<CompactionStats> {
-        self.engine.check_ready()?;
-        self.engine.catalogue.complete_state().await?;
-        let stats = self.engine.compact(CompactionMode::Forced).await?;
-        self.engine.maintain_key_indexes(CompactionMode::Forced).await?;
-        Ok(stats)
+    pub fn compact_now(&self) -> BoxFuture<'_, Result<CompactionStats>> {
+        Box::pin(async move {
+            self.engine.check_ready()?;
+            self.engine.catalogue.complete_state().await?;
+            let stats = self.engine.compact(CompactionMode::Forced).await?;
+            self.engine.maintain_key_indexes(CompactionMode::Forced).await?;
+            Ok(stats)
+        })
     }
 
     /// Drops the blocks from memory and from the cache on the disk whose objects were deleted, by this process or by others.
@@ -156,18 +164,21 @@ impl Store {
     ///
     /// # Errors
     /// Errors of [`Bucket::retain_cached`].
-    pub async fn clean_caches(stores: &[&Self]) -> Result<()> {
-        let Some(first) = stores.first() else { return Ok(()) };
-        let states = stores.iter().map(|store| store.engine.catalogue.complete_state());
-        let states = futures_util::future::try_join_all(states).await?;
-        let parts = stores.iter().flat_map(|store| store.engine.key_indexes.part_names(store.engine.signal));
-        let parts: Vec<String> = parts.collect();
-        let mut names: HashSet<&str> = parts.iter().map(String::as_str).collect();
-        for state in &states {
-            names.extend(state.all_blocks().map(|meta| &*meta.name));
-            names.extend(state.tombstones().map(|tombstone| &*tombstone.name));
-        }
-        first.engine.block_cache.retain(&names).await
+    pub fn clean_caches<'a>(stores: &'a [&'a Self]) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let Some(first) = stores.first() else { return Ok(()) };
+            let states = stores.iter().map(|store| store.engine.catalogue.complete_state());
+            let states = futures_util::future::try_join_all(states).await?;
+            let parts =
+                stores.iter().flat_map(|store| store.engine.key_indexes.part_names(store.engine.signal));
+            let parts: Vec<String> = parts.collect();
+            let mut names: HashSet<&str> = parts.iter().map(String::as_str).collect();
+            for state in &states {
+                names.extend(state.all_blocks().map(|meta| &*meta.name));
+                names.extend(state.tombstones().map(|tombstone| &*tombstone.name));
+            }
+            first.engine.block_cache.retain(&names).await
+        })
     }
 
     /// Updates the metrics about the disks of this process, and removes the oldest blocks while too little space is free. `stores` are
@@ -175,41 +186,47 @@ impl Store {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
-    pub async fn check_disks(stores: &[&Self]) -> Result<()> {
-        let engines: Vec<_> = stores.iter().map(|store| &store.engine).collect();
-        disk_space::check(&engines).await
+    pub fn check_disks<'a>(stores: &'a [&'a Self]) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let engines: Vec<_> = stores.iter().map(|store| &store.engine).collect();
+            disk_space::check(&engines).await
+        })
     }
 
     /// Rebuilds the catalogue from the blocks in the bucket.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
-    pub async fn rebuild_catalogue(&self) -> Result<()> {
-        self.engine.catalogue.rebuild().await
+    pub fn rebuild_catalogue(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { self.engine.catalogue.rebuild().await })
     }
 
     /// Stops the store: refuses new requests, flushes all rows if the settings ask for it, and closes the
     /// log. The next start replays rows that were not flushed.
-    pub async fn shutdown(&self) {
-        let was_ready = self.engine.readiness().is_ok();
-        self.engine.enter_phase(Phase::Draining);
-        if was_ready && self.engine.config.ingester.wal.flush_on_shutdown {
-            let flushed =
-                tokio::time::timeout(SHUTDOWN_TIMEOUT, flush_all(&self.engine, None, FlushReason::Shutdown))
-                    .await;
-            match flushed
-                .map_err(|_| Error::unavailable("the time limit of the shutdown has passed"))
-                .flatten()
-            {
-                Ok(()) => tracing::info!("flushed all rows into blocks"),
-                Err(error) => {
-                    tracing::warn!(%error, "could not flush all rows; the next start replays them from the write-ahead log")
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let was_ready = self.engine.readiness().is_ok();
+            self.engine.enter_phase(Phase::Draining);
+            if was_ready && self.engine.config.ingester.wal.flush_on_shutdown {
+                let flushed = tokio::time::timeout(
+                    SHUTDOWN_TIMEOUT,
+                    flush_all(&self.engine, None, FlushReason::Shutdown),
+                )
+                .await;
+                match flushed
+                    .map_err(|_| Error::unavailable("the time limit of the shutdown has passed"))
+                    .flatten()
+                {
+                    Ok(()) => tracing::info!("flushed all rows into blocks"),
+                    Err(error) => {
+                        tracing::warn!(%error, "could not flush all rows; the next start replays them from the write-ahead log")
+                    }
                 }
             }
-        }
-        self.engine.enter_phase(Phase::Closed);
-        self.engine.wal.close().await;
-        self.engine.copies.close().await;
+            self.engine.enter_phase(Phase::Closed);
+            self.engine.wal.close().await;
+            self.engine.copies.close().await;
+        })
     }
 }
 

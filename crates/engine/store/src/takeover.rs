@@ -48,27 +48,31 @@ impl Engine {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. The next call goes on.
-    pub async fn take_over(&self, log: LogName) -> Result<()> {
-        let Some(copies) = self.copies.get() else { return Ok(()) };
-        self.catalogue.refresh().await?;
-        let (mut replay, mut has_damage) = (copies.read().await?, false);
-        loop {
-            let (state, budget) = (self.catalogue.state(), copies.budget.clone());
-            let dir = copies.damaged_dir.clone();
-            let read = move || Part::read(&mut replay, log, &state, &budget, &dir).map(|part| (part, replay));
-            let read = tokio::task::spawn_blocking(read).await;
-            let (part, rest) = read.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
-            replay = rest;
-            has_damage |= part.has_damage;
-            if part.heads.is_empty() {
-                break;
+    pub fn take_over(&self, log: LogName) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Some(copies) = self.copies.get() else { return Ok(()) };
+            self.catalogue.refresh().await?;
+            let (mut replay, mut has_damage) = (copies.read().await?, false);
+            loop {
+                let (state, budget) = (self.catalogue.state(), copies.budget.clone());
+                let dir = copies.damaged_dir.clone();
+                let read =
+                    move || Part::read(&mut replay, log, &state, &budget, &dir).map(|part| (part, replay));
+                let read = tokio::task::spawn_blocking(read).await;
+                let (part, rest) =
+                    read.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
+                replay = rest;
+                has_damage |= part.has_damage;
+                if part.heads.is_empty() {
+                    break;
+                }
+                self.write_part(log, &part).await?;
             }
-            self.write_part(log, &part).await?;
-        }
-        if has_damage {
-            copies.count_again(log, &self.catalogue.state()).await?;
-        }
-        copies.clean(&self.catalogue.state()).await
+            if has_damage {
+                copies.count_again(log, &self.catalogue.state()).await?;
+            }
+            copies.clean(&self.catalogue.state()).await
+        })
     }
 
     async fn write_part(&self, log: LogName, part: &Part) -> Result<()> {

@@ -6,7 +6,7 @@ use crate::tenant::{TenantCounts, TenantMetrics};
 use base::Clock;
 use base::metrics::{Metric, Registry};
 use hashbrown::HashMap;
-use model::{Append, Batch, Tenant, TenantLimits};
+use model::{Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,19 +102,23 @@ impl SpanMetrics {
     }
 
     /// Writes the samples of each tenant when they are due. Never returns.
-    pub async fn run(&self) {
-        let collects = async {
-            loop {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-                self.collect(|metrics, now_ns| metrics.is_due(now_ns)).await;
-            }
-        };
-        tokio::join!(collects, self.run_moves());
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let collects = async {
+                loop {
+                    tokio::time::sleep(CHECK_INTERVAL).await;
+                    self.collect(|metrics, now_ns| metrics.is_due(now_ns)).await;
+                }
+            };
+            tokio::join!(collects, self.run_moves());
+        })
     }
 
     /// Writes the samples of all tenants, before the process ends.
-    pub async fn flush(&self) {
-        self.collect(|_, _| true).await;
+    pub fn flush(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.collect(|_, _| true).await;
+        })
     }
 
     async fn collect(&self, is_due: impl Fn(&TenantMetrics, i64) -> bool) {

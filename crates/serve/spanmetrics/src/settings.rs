@@ -118,7 +118,7 @@ impl Settings {
 /// The bounds that a tenant has set, ascending, or else `default`.
 fn bounds(configured: &[f64], default: &[f64]) -> Vec<f64> {
     let mut bounds: Vec<f64> = configured.iter().copied().filter(|bound| bound.is_finite()).collect();
-    bounds.sort_by(f64::total_cmp);
+    bounds.sort_unstable_by(f64::total_cmp);
     bounds.dedup();
     if bounds.is_empty() { default.to_vec() } else { bounds }
 }

@@ -208,7 +208,7 @@ fn a_part_of_a_push_keeps_what_limits_need() {
 
 #[test]
 fn second_tries_are_a_small_share() {
-    let tries = SecondTries::default();
+    let tries = RetryBudget::default();
     assert!(tries.take(16 << 20) && !tries.take(1));
     tries.allow_for(100);
     assert!(!tries.take(6) && tries.take(5));

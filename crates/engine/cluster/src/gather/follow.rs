@@ -1,7 +1,7 @@
 //! Following what all ingesters append.
 //!
 //! Each node is asked again and again for the batches since the last answer (long polling). The ingester keeps a subscription
-//! between the questions and drops it when they stop.
+//! between the queries and drops it when they stop.
 
 use super::Network;
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Service};
@@ -27,7 +27,7 @@ const POLL: Duration = Duration::from_secs(5);
 const POLL_MARGIN: Duration = Duration::from_secs(5);
 /// Pause before a node that does not answer is asked again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Time without a question after which a subscription ends.
+/// Time without a query after which a subscription ends.
 const EXPIRY: Duration = Duration::from_secs(30);
 /// Most subscriptions of a node.
 const SUBSCRIPTIONS_MAX: usize = 10_000;

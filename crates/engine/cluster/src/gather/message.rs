@@ -1,6 +1,6 @@
-//! Encoding of questions about recent rows and of their answers.
+//! Encoding of queries about recent rows and of their answers.
 //!
-//! A question is JSON. An answer begins with the length of its header (u32, little-endian) and the header as JSON; a batch
+//! A query is JSON. An answer begins with the length of its header (u32, little-endian) and the header as JSON; a batch
 //! follows. For statistics of streams, each row of the batch stands for a run: its time is the start of the run, its body has
 //! the length in ns, the number of rows and their bytes as varints.
 
@@ -75,7 +75,7 @@ struct AnswerHeader {
     scanned: (u64, u64, u64),
 }
 
-/// Encodes a question for rows.
+/// Encodes a query for rows.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`].
@@ -83,7 +83,7 @@ pub fn encode_query(query: &RecentQuery) -> Result<Bytes> {
     to_json(&QueryMessage::new(query))
 }
 
-/// Decodes a question for rows.
+/// Decodes a query for rows.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`].
@@ -126,7 +126,7 @@ impl QueryMessage {
     }
 }
 
-/// Encodes a question for streams.
+/// Encodes a query for streams.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`].
@@ -147,7 +147,7 @@ pub fn encode_stream_query(query: &StreamQuery, source: &RecentSource) -> Result
     })
 }
 
-/// Decodes a question for streams.
+/// Decodes a query for streams.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`].
@@ -357,7 +357,7 @@ fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|e| Error::invalid(invalid).with_source(e))
 }
 
-/// Question for counts.
+/// PeerQuery for counts.
 #[derive(Serialize, Deserialize)]
 pub struct CountMessage {
     rows: QueryMessage,
@@ -415,7 +415,7 @@ pub fn encode_count(selection: &Selection) -> Result<Bytes> {
     })
 }
 
-/// Decodes a question for counts.
+/// Decodes a query for counts.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`].

@@ -1,6 +1,6 @@
 //! Reading of recent rows part by part.
 
-use super::question::{Question, Target};
+use super::peer_query::{PeerQuery, Target};
 use base::Result;
 use futures_util::future::join_all;
 use model::{BoxFuture, Direction, PeerReader, PeerRows, RecentPosition, RecentQuery, Warnings};
@@ -12,7 +12,7 @@ const PARTS_BYTES_MAX: u64 = 64 << 20;
 
 /// Reads the rows of one query.
 pub struct Reader {
-    question: Question,
+    peer_query: PeerQuery,
     query: RecentQuery,
     warnings: Warnings,
     progress: Vec<Progress>,
@@ -30,9 +30,9 @@ struct Progress {
 
 impl Reader {
     /// Starts to read the rows of `query`.
-    pub fn new(mut question: Question, query: RecentQuery, warnings: Warnings) -> Self {
-        let targets = question.ingesters();
-        let mut reader = Self { question, query, warnings, progress: Vec::new(), next: None };
+    pub fn new(mut peer_query: PeerQuery, query: RecentQuery, warnings: Warnings) -> Self {
+        let targets = peer_query.ingesters();
+        let mut reader = Self { peer_query, query, warnings, progress: Vec::new(), next: None };
         reader.add(targets);
         reader
     }
@@ -67,13 +67,13 @@ impl Reader {
     async fn ask(&mut self, numbers: &[usize], part: &mut PeerRows) -> Result<()> {
         let asked = numbers.iter().filter_map(|number| self.progress.get(*number)).map(|progress| {
             let (target, from) = (&progress.target, progress.next);
-            self.question
-                .ask_rows(target, RecentQuery { from, source: target.source.clone(), ..self.query.clone() })
+            self.peer_query
+                .fetch_rows(target, RecentQuery { from, source: target.source.clone(), ..self.query.clone() })
         });
         let answered = join_all(asked).await;
         for (number, answer) in numbers.iter().zip(answered) {
             let Some(progress) = self.progress.get_mut(*number) else { continue };
-            let answer = self.question.accept(&progress.target, answer, |rows| &rows.logs)?;
+            let answer = self.peer_query.accept(&progress.target, answer, |rows| &rows.logs)?;
             progress.next = answer.as_ref().and_then(|rows| rows.next);
             progress.is_complete = progress.next.is_none();
             if let Some(answer) = answer {
@@ -91,18 +91,18 @@ impl Reader {
             self.ask(&due, &mut part).await?;
             // The answers, and nodes that gave none, may show that copies are needed.
             let known = self.progress.len();
-            let targets = self.question.next_targets();
+            let targets = self.peer_query.next_targets();
             self.add(targets);
             due = (known..self.progress.len()).collect();
         }
-        if let Some(warning) = self.question.warning() {
+        if let Some(warning) = self.peer_query.warning() {
             self.warnings.add(warning);
         }
         let pending = self.progress.iter().filter(|progress| !progress.is_complete);
         self.next = pending.filter_map(|progress| progress.next).min_by_key(|next| self.order(Some(*next)));
         let part_bytes_max = PARTS_BYTES_MAX / self.progress.len().max(1) as u64;
         self.query.bytes_enough = (self.query.bytes_enough * GROWTH).min(part_bytes_max);
-        part.catalogue_entry = self.question.catalogue_entry();
+        part.catalogue_entry = self.peer_query.catalogue_entry();
         part.end_ns = self.next.map(|next| next.ts_ns);
         Ok(part)
     }

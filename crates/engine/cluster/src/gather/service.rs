@@ -1,4 +1,4 @@
-//! The ingester's side: answers questions of other nodes about its recent rows.
+//! The ingester's side: answers queries of other nodes about its recent rows.
 
 use super::message;
 use crate::transport::Service;

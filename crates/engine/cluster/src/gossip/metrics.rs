@@ -4,6 +4,7 @@ use crate::health::Health;
 use crate::member::{Role, State};
 use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
+use model::BoxFuture;
 use tokio::sync::watch;
 
 static MEMBERS: Metric = Metric::gauge(
@@ -54,13 +55,15 @@ impl MemberMetrics {
     }
 
     /// Shows `health` and each change of it. Never returns.
-    pub async fn show_health(&self, mut health: watch::Receiver<Health>) {
-        loop {
-            self.healthy.set(f64::from(u8::from(health.borrow_and_update().is_healthy())));
-            if health.changed().await.is_err() {
-                std::future::pending::<()>().await;
+    pub fn show_health(&self, mut health: watch::Receiver<Health>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                self.healthy.set(f64::from(u8::from(health.borrow_and_update().is_healthy())));
+                if health.changed().await.is_err() {
+                    std::future::pending::<()>().await;
+                }
             }
-        }
+        })
     }
 
     /// Shows `view`.

@@ -9,6 +9,7 @@ use crate::membership::Digest;
 use crate::rpc::{is_refused, is_rejected};
 use base::{Error, ErrorKind, Result};
 use futures_util::future::join_all;
+use model::BoxFuture;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,27 +26,30 @@ impl Gossip {
     /// # Errors
     /// [`ErrorKind::Conflict`] when this node must not start: its name is taken, or all nodes that were found belong to another
     /// cluster or use another bucket.
-    pub async fn join(&self) -> Result<()> {
-        let (own_name, bucket) = (self.members.own().name.clone(), &self.bucket);
-        // The first node creates the id. If there are others, and the bucket has none, it is not theirs.
-        let read = self.identity().read(bucket).await;
-        let has_bucket = read.is_ok();
-        self.keep(read)?;
-        if has_bucket {
-            self.keep(Ok(self.identity().with_mark(bucket, &own_name).await))?;
-        }
-        let looked = self.look_for_others().await;
-        self.keep(Ok(self.identity().without_mark(bucket, &own_name).await))?;
-        let looked = looked?;
-        if !has_bucket || self.identity().is_complete() {
-            return Ok(());
-        }
-        if let Some(other) = looked {
-            // It may have been the first node a moment ago.
+    pub fn join(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (own_name, bucket) = (self.members.own().name.clone(), &self.bucket);
+            // The first node creates the id. If there are others, and the bucket has none, it is not theirs.
             let read = self.identity().read(bucket).await;
-            read.iter().try_for_each(|read| read.check_existence(&own_name, &other.cluster, &other.name))?;
-        }
-        self.complete_identity().await
+            let has_bucket = read.is_ok();
+            self.keep(read)?;
+            if has_bucket {
+                self.keep(Ok(self.identity().with_mark(bucket, &own_name).await))?;
+            }
+            let looked = self.look_for_others().await;
+            self.keep(Ok(self.identity().without_mark(bucket, &own_name).await))?;
+            let looked = looked?;
+            if !has_bucket || self.identity().is_complete() {
+                return Ok(());
+            }
+            if let Some(other) = looked {
+                // It may have been the first node a moment ago.
+                let read = self.identity().read(bucket).await;
+                read.iter()
+                    .try_for_each(|read| read.check_existence(&own_name, &other.cluster, &other.name))?;
+            }
+            self.complete_identity().await
+        })
     }
 
     /// Asks the nodes at all join addresses what they know. Returns one that knows the id of its bucket.
@@ -77,37 +81,39 @@ impl Gossip {
     }
 
     /// Tells all members of this node. Returns when they know it; or when there are no others, as far as can be found out.
-    pub async fn announce(&self) {
-        let (started, mut told) = (Instant::now(), BTreeSet::new());
-        loop {
-            // The cluster is new, or the join addresses would have led to others. Who starts now finds this node.
-            let is_first = !self.search_once().await.may_be_outdated || self.identity.lock().is_new();
-            // Each answer may name further members.
+    pub fn announce(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let (started, mut told) = (Instant::now(), BTreeSet::new());
             loop {
-                let others = self.others().into_iter().filter(|other| other.is_healthy);
-                let new: Vec<_> = others.filter(|other| told.insert(other.member.name.clone())).collect();
-                if new.is_empty() {
-                    break;
+                // The cluster is new, or the join addresses would have led to others. Who starts now finds this node.
+                let is_first = !self.search_once().await.may_be_outdated || self.identity.lock().is_new();
+                // Each answer may name further members.
+                loop {
+                    let others = self.others().into_iter().filter(|other| other.is_healthy);
+                    let new: Vec<_> = others.filter(|other| told.insert(other.member.name.clone())).collect();
+                    if new.is_empty() {
+                        break;
+                    }
+                    join_all(new.iter().map(|other| self.exchange_with(&other.member))).await;
                 }
-                join_all(new.iter().map(|other| self.exchange_with(&other.member))).await;
+                let has_waited = started.elapsed() >= OTHERS_WAIT;
+                match self.others().len() {
+                    0 if has_waited || is_first => {
+                        tracing::info!("no other member yet, serving alone");
+                        return;
+                    }
+                    0 if started.elapsed() < SEARCH_PAUSE => {
+                        tracing::info!(timeout = ?OTHERS_WAIT, "waiting for other members");
+                    }
+                    0 => {}
+                    members => {
+                        tracing::info!(members, "joined the cluster");
+                        return;
+                    }
+                }
+                tokio::time::sleep(SEARCH_PAUSE).await;
             }
-            let has_waited = started.elapsed() >= OTHERS_WAIT;
-            match self.others().len() {
-                0 if has_waited || is_first => {
-                    tracing::info!("no other member yet, serving alone");
-                    return;
-                }
-                0 if started.elapsed() < SEARCH_PAUSE => {
-                    tracing::info!(timeout = ?OTHERS_WAIT, "waiting for other members");
-                }
-                0 => {}
-                members => {
-                    tracing::info!(members, "joined the cluster");
-                    return;
-                }
-            }
-            tokio::time::sleep(SEARCH_PAUSE).await;
-        }
+        })
     }
 
     /// Asks the node at `address` what it knows, without telling of this one. Returns who answered.

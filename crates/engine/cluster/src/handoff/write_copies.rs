@@ -28,27 +28,29 @@ impl Handoff {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the names of ingesters whose rows may be missing all the same.
-    pub async fn write_all_copies(&self, signal: Signal) -> Result<()> {
-        let survey = Survey::of(&self.network, self.report.own()).await;
-        for ((number, log), holders) in survey.orphans() {
-            if number != usize::from(signal.tag()) {
-                continue;
+    pub fn write_all_copies(&self, signal: Signal) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let survey = Survey::of(&self.network, self.report.own()).await;
+            for ((number, log), holders) in survey.orphans() {
+                if number != usize::from(signal.tag()) {
+                    continue;
+                }
+                // One after the other: the second finds what the first has written.
+                for holder in holders {
+                    self.write_copies_at(&survey, &holder, signal, &log).await?;
+                }
             }
-            // One after the other: the second finds what the first has written.
-            for holder in holders {
-                self.write_copies_at(&survey, &holder, signal, &log).await?;
+            let mut disks = survey.absent_disks(self.network.copies);
+            disks.retain(|disk| disk.may_miss_rows(|id| survey.has_disk(id)));
+            let names: Vec<Arc<str>> = disks.into_iter().map(|disk| disk.node).collect();
+            match names.is_empty() {
+                true => Ok(()),
+                false => Err(Error::unavailable(format!(
+                    "the newest rows of these ingesters are in no block, because they do not answer: {}; start them, and try again",
+                    names_text(&names)
+                ))),
             }
-        }
-        let mut disks = survey.absent_disks(self.network.copies);
-        disks.retain(|disk| disk.may_miss_rows(|id| survey.has_disk(id)));
-        let names: Vec<Arc<str>> = disks.into_iter().map(|disk| disk.node).collect();
-        match names.is_empty() {
-            true => Ok(()),
-            false => Err(Error::unavailable(format!(
-                "the newest rows of these ingesters are in no block, because they do not answer: {}; start them, and try again",
-                names_text(&names)
-            ))),
-        }
+        })
     }
 
     async fn write_copies_at(

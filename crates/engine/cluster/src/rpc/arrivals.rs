@@ -12,9 +12,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Arrivals on a connection. Clones share them.
 #[derive(Clone)]
-pub struct Arrivals(Arc<Mutex<Facts>>);
+pub struct Arrivals(Arc<Mutex<ArrivalState>>);
 
-struct Facts {
+struct ArrivalState {
     first_byte: Option<u8>,
     /// Time at which something has arrived last, or at which the connection was opened.
     last: Instant,
@@ -22,7 +22,7 @@ struct Facts {
 
 impl Arrivals {
     fn new() -> Self {
-        Self(Arc::new(Mutex::new(Facts { first_byte: None, last: Instant::now() })))
+        Self(Arc::new(Mutex::new(ArrivalState { first_byte: None, last: Instant::now() })))
     }
 
     fn note(&self, bytes: &[u8]) {

@@ -7,6 +7,7 @@ use base::Error;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri, Version, header};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
+use model::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -42,46 +43,48 @@ impl Forwarder {
     ///
     /// # Errors
     /// The node is not reached.
-    pub async fn forward(
-        &self,
-        address: &str,
+    pub fn forward<'a>(
+        &'a self,
+        address: &'a str,
         mut request: Request<Body>,
-    ) -> Result<Response<Body>, Box<Unsent>> {
-        let is_upgrade = request.headers().contains_key(header::UPGRADE);
-        let client = is_upgrade.then(|| hyper::upgrade::on(&mut request));
-        prepare(&mut request, is_upgrade);
-        loop {
-            let idle = self.idle.lock().get_mut(address).and_then(Vec::pop);
-            let is_new = idle.is_none();
-            let mut sender = match idle {
-                Some(sender) if !sender.is_ready() => continue,
-                Some(sender) => sender,
-                None => match self.connect(address).await {
-                    Ok(sender) => sender,
-                    Err(error) => {
-                        let error = unreachable(address, error);
-                        return Err(Box::new(Unsent { request: Some(request), error }));
+    ) -> BoxFuture<'a, Result<Response<Body>, Box<Unsent>>> {
+        Box::pin(async move {
+            let is_upgrade = request.headers().contains_key(header::UPGRADE);
+            let client = is_upgrade.then(|| hyper::upgrade::on(&mut request));
+            prepare(&mut request, is_upgrade);
+            loop {
+                let idle = self.idle.lock().get_mut(address).and_then(Vec::pop);
+                let is_new = idle.is_none();
+                let mut sender = match idle {
+                    Some(sender) if !sender.is_ready() => continue,
+                    Some(sender) => sender,
+                    None => match self.connect(address).await {
+                        Ok(sender) => sender,
+                        Err(error) => {
+                            let error = unreachable(address, error);
+                            return Err(Box::new(Unsent { request: Some(request), error }));
+                        }
+                    },
+                };
+                let mut failure = match sender.try_send_request(request).await {
+                    Ok(response) => {
+                        self.keep(address.to_owned(), sender);
+                        return Ok(finish(response, client));
                     }
-                },
-            };
-            let mut failure = match sender.try_send_request(request).await {
-                Ok(response) => {
-                    self.keep(address.to_owned(), sender);
-                    return Ok(finish(response, client));
-                }
-                Err(failure) => failure,
-            };
-            match failure.take_message() {
-                // The other node closed the idle connection at this moment.
-                Some(unsent) if !is_new => request = unsent,
-                request => {
-                    return Err(Box::new(Unsent {
-                        request,
-                        error: unreachable(address, failure.into_error()),
-                    }));
+                    Err(failure) => failure,
+                };
+                match failure.take_message() {
+                    // The other node closed the idle connection at this moment.
+                    Some(unsent) if !is_new => request = unsent,
+                    request => {
+                        return Err(Box::new(Unsent {
+                            request,
+                            error: unreachable(address, failure.into_error()),
+                        }));
+                    }
                 }
             }
-        }
+        })
     }
 
     async fn connect(&self, address: &str) -> std::io::Result<SendRequest<Body>> {

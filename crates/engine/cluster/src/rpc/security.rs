@@ -8,6 +8,7 @@ mod secret;
 use base::{Error, ErrorKind, Result};
 use config::Config;
 use config::cluster::MemberlistConfig;
+use model::BoxFuture;
 use parking_lot::Mutex;
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::aws_lc_rs as provider;
@@ -144,56 +145,66 @@ impl Security {
 
     /// Whether the node at `address` expects encrypted connections, for which this one has no keys. `first_byte` is the first one that
     /// arrived over a connection to it.
-    pub async fn is_missing_at(&self, address: &str, first_byte: Option<u8>) -> bool {
-        if !matches!(self.0, Protection::Plain) {
-            return false;
-        }
-        match first_byte {
-            Some(byte) => byte == TLS_ALERT,
-            // The system drops an alert when the other node closes the connection before it has read everything.
-            None => answers_with_alert(address).await,
-        }
+    pub fn is_missing_at<'a>(&'a self, address: &'a str, first_byte: Option<u8>) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            if !matches!(self.0, Protection::Plain) {
+                return false;
+            }
+            match first_byte {
+                Some(byte) => byte == TLS_ALERT,
+                // The system drops an alert when the other node closes the connection before it has read everything.
+                None => answers_with_alert(address).await,
+            }
+        })
     }
 
     /// Opens a connection to `address` (`host:port`) within `timeout`.
     ///
     /// # Errors
     /// The node is not reached, or does not prove that it belongs to the cluster.
-    pub async fn connect(&self, address: &str, timeout: Duration) -> io::Result<Box<dyn Stream>> {
-        let connecting = async {
-            let (tls, name) = match &self.0 {
-                Protection::Plain => return Ok(Box::new(open_stream(address).await?) as Box<dyn Stream>),
-                Protection::Secret(tls) => return tls.connect(address).await,
-                Protection::Files(files) => (files.current(), files.server_name(address)),
+    pub fn connect<'a>(
+        &'a self,
+        address: &'a str,
+        timeout: Duration,
+    ) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            let connecting = async {
+                let (tls, name) = match &self.0 {
+                    Protection::Plain => return Ok(Box::new(open_stream(address).await?) as Box<dyn Stream>),
+                    Protection::Secret(tls) => return tls.connect(address).await,
+                    Protection::Files(files) => (files.current(), files.server_name(address)),
+                };
+                let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
+                let stream = open_stream(address).await?;
+                let stream = TlsConnector::from(tls.client.clone()).connect(name, stream).await;
+                let stream = stream.map_err(|error| explain("its certificate was not accepted", &error))?;
+                Ok(Box::new(stream) as Box<dyn Stream>)
             };
-            let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
-            let stream = open_stream(address).await?;
-            let stream = TlsConnector::from(tls.client.clone()).connect(name, stream).await;
-            let stream = stream.map_err(|error| explain("its certificate was not accepted", &error))?;
-            Ok(Box::new(stream) as Box<dyn Stream>)
-        };
-        tokio::time::timeout(timeout, connecting).await?
+            tokio::time::timeout(timeout, connecting).await?
+        })
     }
 
     /// Accepts a connection within `timeout`.
     ///
     /// # Errors
     /// The other side does not prove that it belongs to the cluster, or sends nothing.
-    pub async fn accept(&self, stream: TcpStream, timeout: Duration) -> io::Result<Box<dyn Stream>> {
-        set_options(&stream)?;
-        let accepting = async {
-            let tls = match &self.0 {
-                Protection::Plain => {
-                    stream.readable().await?;
-                    return Ok(Box::new(stream) as Box<dyn Stream>);
-                }
-                Protection::Secret(tls) => return tls.accept(stream).await,
-                Protection::Files(files) => files.current(),
+    pub fn accept(&self, stream: TcpStream, timeout: Duration) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            set_options(&stream)?;
+            let accepting = async {
+                let tls = match &self.0 {
+                    Protection::Plain => {
+                        stream.readable().await?;
+                        return Ok(Box::new(stream) as Box<dyn Stream>);
+                    }
+                    Protection::Secret(tls) => return tls.accept(stream).await,
+                    Protection::Files(files) => files.current(),
+                };
+                let stream = TlsAcceptor::from(tls.server.clone()).accept(stream).await?;
+                Ok(Box::new(stream) as Box<dyn Stream>)
             };
-            let stream = TlsAcceptor::from(tls.server.clone()).accept(stream).await?;
-            Ok(Box::new(stream) as Box<dyn Stream>)
-        };
-        tokio::time::timeout(timeout, accepting).await?
+            tokio::time::timeout(timeout, accepting).await?
+        })
     }
 }
 
@@ -316,8 +327,10 @@ fn versions<S: rustls::ConfigSide>(
     builder.map_err(|e| Error::new(ErrorKind::Bug, "TLS 1.3 is missing").with_source(e))
 }
 
-fn read_certificates(file: &str) -> std::result::Result<Vec<CertificateDer<'static>>, String> {
-    let certificates = CertificateDer::pem_file_iter(file).map_err(|e| e.to_string())?;
-    let certificates = certificates.collect::<std::result::Result<Vec<_>, _>>().map_err(|e| e.to_string())?;
-    if certificates.is_empty() { Err("it holds no certificate".to_owned()) } else { Ok(certificates) }
+fn read_certificates(file: &str) -> Result<Vec<CertificateDer<'static>>> {
+    let certificates = CertificateDer::pem_file_iter(file).map_err(|e| Error::invalid(e.to_string()))?;
+    let certificates = certificates
+        .collect::<std::result::Result<Vec<_>, _>>()
+        .map_err(|e| Error::invalid(e.to_string()))?;
+    if certificates.is_empty() { Err(Error::invalid("it holds no certificate")) } else { Ok(certificates) }
 }

@@ -20,6 +20,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
+use model::BoxFuture;
 use parking_lot::RwLock;
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -107,16 +108,19 @@ impl Server {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when an address cannot be bound.
-    pub async fn bind(addresses: &[String], security: Security) -> Result<Self> {
-        let mut sockets = Vec::new();
-        for address in addresses {
-            let socket = TcpListener::bind(address).await;
-            sockets.push(
-                socket
-                    .map_err(|e| Error::unavailable(format!("cannot listen on {address}")).with_source(e))?,
-            );
-        }
-        Ok(Self { sockets, security })
+    pub fn bind(addresses: &[String], security: Security) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(async move {
+            let mut sockets = Vec::new();
+            for address in addresses {
+                let socket = TcpListener::bind(address).await;
+                sockets.push(
+                    socket.map_err(|e| {
+                        Error::unavailable(format!("cannot listen on {address}")).with_source(e)
+                    })?,
+                );
+            }
+            Ok(Self { sockets, security })
+        })
     }
 
     /// Bound addresses in the order in which they were given.
@@ -125,29 +129,39 @@ impl Server {
     }
 
     /// Answers requests until `shutdown` returns.
-    pub async fn run(self, services: Services, shutdown: impl Future<Output = ()>) {
-        let handlers = Handlers {
-            services,
-            memory: ByteBudget::with_refusal("requests of other nodes", REQUEST_MEMORY_BYTES, BUSY),
-        };
-        let router = Router::new()
-            .route(&format!("{PATH}{{operation}}"), post(answer))
-            .route(HEALTH_CHECK, post(health))
-            .fallback(http)
-            .with_state(handlers);
-        let graceful = GracefulShutdown::new();
-        let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        let accepting = self
-            .sockets
-            .iter()
-            .map(|socket| accept(socket, &self.security, &router, connections.clone(), &graceful));
-        tokio::select! {
-            () = shutdown => {}
-            _ = futures_util::future::join_all(accepting) => {}
-        }
-        drop(self.sockets);
-        // Whoever is cut off asks another node.
-        let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, graceful.shutdown()).await;
+    pub fn run(
+        self,
+        services: Services,
+        shutdown: impl Future<Output = ()> + Send + 'static,
+    ) -> BoxFuture<'static, ()> {
+        self.run_until(services, Box::pin(shutdown))
+    }
+
+    fn run_until(self, services: Services, shutdown: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let handlers = Handlers {
+                services,
+                memory: ByteBudget::with_refusal("requests of other nodes", REQUEST_MEMORY_BYTES, BUSY),
+            };
+            let router = Router::new()
+                .route(&format!("{PATH}{{operation}}"), post(answer))
+                .route(HEALTH_CHECK, post(health))
+                .fallback(http)
+                .with_state(handlers);
+            let graceful = GracefulShutdown::new();
+            let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+            let accepting = self
+                .sockets
+                .iter()
+                .map(|socket| accept(socket, &self.security, &router, connections.clone(), &graceful));
+            tokio::select! {
+                () = shutdown => {}
+                _ = futures_util::future::join_all(accepting) => {}
+            }
+            drop(self.sockets);
+            // Whoever is cut off asks another node.
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, graceful.shutdown()).await;
+        })
     }
 }
 

@@ -4,7 +4,7 @@ use crate::deletes::condition::RowDeletion;
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
 use bucket::{Bucket, Document, Documents};
-use model::{Deletion, Operate, PerSignal, Signal, Tenant, TimeRange};
+use model::{BoxFuture, Deletion, Operate, PerSignal, Signal, Tenant, TimeRange};
 use parking_lot::{Mutex, RwLock};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -132,39 +132,44 @@ impl DeleteRequests {
     ///
     /// # Errors
     /// Errors of the store. Until this succeeds, later rows may be hidden, too.
-    pub async fn separate(&self) -> Result<()> {
-        let Some(stores) = &self.stores else { return Ok(()) };
-        let waiting = self.waiting.lock().clone();
-        for key in waiting {
-            let (tenant, signal, until_ns) = &key;
-            stores[*signal].separate(tenant, *until_ns).await?;
-            self.waiting.lock().remove(&key);
-        }
-        Ok(())
+    pub fn separate(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Some(stores) = &self.stores else { return Ok(()) };
+            let waiting = self.waiting.lock().clone();
+            for key in waiting {
+                let (tenant, signal, until_ns) = &key;
+                stores[*signal].separate(tenant, *until_ns).await?;
+                self.waiting.lock().remove(&key);
+            }
+            Ok(())
+        })
     }
 
     /// Lets the streams of new requests leave room for others on this node, also if another one has taken the request.
     ///
     /// # Errors
     /// Errors of the store. The next call tries again.
-    pub async fn end_streams(&self) -> Result<()> {
-        let Some(stores) = &self.stores else { return Ok(()) };
-        let pending = self.due(0);
-        let key = |(tenant, request, _): &(Tenant, DeleteRequest, _)| (tenant.clone(), request.id.clone());
-        let known = {
-            let mut ended = self.ended.lock();
-            let keys: BTreeSet<_> = pending.iter().map(key).collect();
-            ended.retain(|key| keys.contains(key));
-            ended.clone()
-        };
-        let mut new = Vec::new();
-        for pending in pending.into_iter().filter(|pending| !known.contains(&key(pending))) {
-            new.push(key(&pending));
-            let (_, request, deletion) = pending;
-            stores[request.signal].end_streams(deletion).await?;
-        }
-        self.ended.lock().extend(new);
-        Ok(())
+    pub fn end_streams(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Some(stores) = &self.stores else { return Ok(()) };
+            let pending = self.due(0);
+            let key =
+                |(tenant, request, _): &(Tenant, DeleteRequest, _)| (tenant.clone(), request.id.clone());
+            let known = {
+                let mut ended = self.ended.lock();
+                let keys: BTreeSet<_> = pending.iter().map(key).collect();
+                ended.retain(|key| keys.contains(key));
+                ended.clone()
+            };
+            let mut new = Vec::new();
+            for pending in pending.into_iter().filter(|pending| !known.contains(&key(pending))) {
+                new.push(key(&pending));
+                let (_, request, deletion) = pending;
+                stores[request.signal].end_streams(deletion).await?;
+            }
+            self.ended.lock().extend(new);
+            Ok(())
+        })
     }
 
     fn separate_later(&self, tenant: &Tenant, requests: &[ParsedRequest]) {
@@ -178,22 +183,24 @@ impl DeleteRequests {
     ///
     /// # Errors
     /// Errors of the bucket, and [`ErrorKind::Corrupt`]: rows that should be hidden would become visible otherwise.
-    pub async fn refresh(&self) -> Result<()> {
-        let versions = self.documents.watched_versions("").await?;
-        let mut changed = Vec::new();
-        for (name, version) in versions {
-            let tenant = Tenant::new(&name)?;
-            let known = self.loaded.read().as_ref().and_then(|loaded| Some(loaded.get(&tenant)?.version));
-            if known.is_none_or(|known| known < version) {
-                changed.push((tenant.clone(), self.read(&tenant).await?));
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let versions = self.documents.watched_versions("").await?;
+            let mut changed = Vec::new();
+            for (name, version) in versions {
+                let tenant = Tenant::new(&name)?;
+                let known = self.loaded.read().as_ref().and_then(|loaded| Some(loaded.get(&tenant)?.version));
+                if known.is_none_or(|known| known < version) {
+                    changed.push((tenant.clone(), self.read(&tenant).await?));
+                }
             }
-        }
-        let mut loaded = self.loaded.write();
-        let loaded = loaded.get_or_insert_default();
-        for (tenant, requests) in changed {
-            apply(loaded, tenant, requests);
-        }
-        Ok(())
+            let mut loaded = self.loaded.write();
+            let loaded = loaded.get_or_insert_default();
+            for (tenant, requests) in changed {
+                apply(loaded, tenant, requests);
+            }
+            Ok(())
+        })
     }
 
     /// Tenants with requests that were read.
@@ -214,41 +221,50 @@ impl DeleteRequests {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for an invalid query, [`ErrorKind::Limit`] with too many requests, and errors of the bucket.
-    pub async fn add(&self, tenant: &Tenant, queries: &[(Signal, &str)], range: TimeRange) -> Result<String> {
-        let (id, created_ns) = (format!("{:08x}", rand::random::<u32>()), self.clock.now_ns());
-        let parsed = queries.iter().map(|(signal, query)| {
-            let request = DeleteRequest {
-                id: id.clone(),
-                signal: *signal,
-                query: (*query).to_owned(),
-                start_ns: range.start_ns,
-                end_ns: range.end_ns,
-                created_ns,
-                received_until_ns: None,
-                finished_ns: None,
-                deleted_rows: 0,
-            };
-            parse(tenant, request)
-        });
-        let parsed = parsed.collect::<Result<Vec<_>>>()?;
-        self.change(tenant, |requests| {
-            let pending = requests.iter().filter(|parsed| parsed.request.finished_ns.is_none()).count();
-            if pending + parsed.len() > PENDING_MAX {
-                return Err(Error::limit(format!("{pending} requests to delete rows are waiting already")));
+    pub fn add<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        queries: &'a [(Signal, &'a str)],
+        range: TimeRange,
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            let (id, created_ns) = (format!("{:08x}", rand::random::<u32>()), self.clock.now_ns());
+            let parsed = queries.iter().map(|(signal, query)| {
+                let request = DeleteRequest {
+                    id: id.clone(),
+                    signal: *signal,
+                    query: (*query).to_owned(),
+                    start_ns: range.start_ns,
+                    end_ns: range.end_ns,
+                    created_ns,
+                    received_until_ns: None,
+                    finished_ns: None,
+                    deleted_rows: 0,
+                };
+                parse(tenant, request)
+            });
+            let parsed = parsed.collect::<Result<Vec<_>>>()?;
+            self.change(tenant, |requests| {
+                let pending = requests.iter().filter(|parsed| parsed.request.finished_ns.is_none()).count();
+                if pending + parsed.len() > PENDING_MAX {
+                    return Err(Error::limit(format!(
+                        "{pending} requests to delete rows are waiting already"
+                    )));
+                }
+                requests.extend(parsed.iter().cloned());
+                Ok(())
+            })
+            .await?;
+            self.separate_later(tenant, &parsed);
+            let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
+            if let Err(error) = separated.unwrap_or_else(|_| Err(Error::unavailable("it takes too long"))) {
+                tracing::warn!(%tenant, request = id, %error, "new rows may be hidden until those to delete are stored apart; will try again");
             }
-            requests.extend(parsed.iter().cloned());
-            Ok(())
+            if let Err(error) = self.end_streams().await {
+                tracing::warn!(%tenant, request = id, %error, "deleted streams count as active for now; will try again");
+            }
+            Ok(id)
         })
-        .await?;
-        self.separate_later(tenant, &parsed);
-        let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
-        if let Err(error) = separated.unwrap_or_else(|_| Err(Error::unavailable("it takes too long"))) {
-            tracing::warn!(%tenant, request = id, %error, "new rows may be hidden until those to delete are stored apart; will try again");
-        }
-        if let Err(error) = self.end_streams().await {
-            tracing::warn!(%tenant, request = id, %error, "deleted streams count as active for now; will try again");
-        }
-        Ok(id)
     }
 
     /// Cancels the requests with an identity as far as they are not finished. Their rows become visible again, without those
@@ -257,40 +273,54 @@ impl DeleteRequests {
     /// # Errors
     /// [`ErrorKind::Missing`] for an unknown identity; [`ErrorKind::Invalid`] for finished requests, and for those that were
     /// created more than `period_ns` ago.
-    pub async fn cancel(&self, tenant: &Tenant, id: &str, period_ns: i64) -> Result<()> {
-        let now_ns = self.clock.now_ns();
-        self.change(tenant, |requests| {
-            if !requests.iter().any(|parsed| parsed.request.id == id) {
-                return Err(missing());
-            }
-            let before = requests.len();
-            requests.retain(|ParsedRequest { request, .. }| {
-                let is_late = now_ns.saturating_sub(request.created_ns) > period_ns;
-                request.id != id || request.finished_ns.is_some() || is_late
-            });
-            if requests.len() == before {
-                return Err(Error::invalid(
-                    "deletion of request past the deadline of its cancel period is not allowed",
-                ));
-            }
-            Ok(())
+    pub fn cancel<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        id: &'a str,
+        period_ns: i64,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let now_ns = self.clock.now_ns();
+            self.change(tenant, |requests| {
+                if !requests.iter().any(|parsed| parsed.request.id == id) {
+                    return Err(missing());
+                }
+                let before = requests.len();
+                requests.retain(|ParsedRequest { request, .. }| {
+                    let is_late = now_ns.saturating_sub(request.created_ns) > period_ns;
+                    request.id != id || request.finished_ns.is_some() || is_late
+                });
+                if requests.len() == before {
+                    return Err(Error::invalid(
+                        "deletion of request past the deadline of its cancel period is not allowed",
+                    ));
+                }
+                Ok(())
+            })
+            .await
         })
-        .await
     }
 
     /// Notes that the rows of `finished` were removed from all blocks.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] if it was cancelled meanwhile, and errors of the bucket.
-    pub async fn finish(&self, tenant: &Tenant, finished: &DeleteRequest, deleted_rows: u64) -> Result<()> {
-        let now_ns = self.clock.now_ns();
-        self.change(tenant, |requests| {
-            let found = requests.iter_mut().find(|parsed| parsed.request == *finished);
-            let request = &mut found.ok_or_else(missing)?.request;
-            (request.finished_ns, request.deleted_rows) = (Some(now_ns), deleted_rows);
-            Ok(())
+    pub fn finish<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        finished: &'a DeleteRequest,
+        deleted_rows: u64,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let now_ns = self.clock.now_ns();
+            self.change(tenant, |requests| {
+                let found = requests.iter_mut().find(|parsed| parsed.request == *finished);
+                let request = &mut found.ok_or_else(missing)?.request;
+                (request.finished_ns, request.deleted_rows) = (Some(now_ns), deleted_rows);
+                Ok(())
+            })
+            .await
         })
-        .await
     }
 
     /// Adds the requests of a backup, and applies all requests of the tenant again, finished ones included: blocks of the
@@ -299,29 +329,37 @@ impl DeleteRequests {
     ///
     /// # Errors
     /// Errors of the bucket.
-    pub async fn restore(&self, tenant: &Tenant, backup: Vec<DeleteRequest>) -> Result<()> {
-        let backup = backup.into_iter().map(|request| parse(tenant, request)).collect::<Result<Vec<_>>>()?;
-        let now_ns = self.clock.now_ns();
-        self.change(tenant, |requests| {
-            for parsed in &backup {
-                if !requests.iter().any(|known| known.request.is_same(&parsed.request)) {
-                    let received_until_ns = Some(parsed.request.received_until_ns());
-                    let (finished_ns, request) = (None, parsed.request.clone());
-                    let added =
-                        DeleteRequest { received_until_ns, created_ns: now_ns, finished_ns, ..request };
-                    requests.push(parse(tenant, added)?);
+    pub fn restore<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        backup: Vec<DeleteRequest>,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let backup =
+                backup.into_iter().map(|request| parse(tenant, request)).collect::<Result<Vec<_>>>()?;
+            let now_ns = self.clock.now_ns();
+            self.change(tenant, |requests| {
+                for parsed in &backup {
+                    if !requests.iter().any(|known| known.request.is_same(&parsed.request)) {
+                        let received_until_ns = Some(parsed.request.received_until_ns());
+                        let (finished_ns, request) = (None, parsed.request.clone());
+                        let added =
+                            DeleteRequest { received_until_ns, created_ns: now_ns, finished_ns, ..request };
+                        requests.push(parse(tenant, added)?);
+                    }
                 }
-            }
-            for parsed in requests.iter_mut().filter(|parsed| parsed.request.finished_ns.is_some()) {
-                let received_until_ns = Some(parsed.request.received_until_ns());
-                let request = parsed.request.clone();
-                *parsed = parse(tenant, DeleteRequest { received_until_ns, finished_ns: None, ..request })?;
-            }
+                for parsed in requests.iter_mut().filter(|parsed| parsed.request.finished_ns.is_some()) {
+                    let received_until_ns = Some(parsed.request.received_until_ns());
+                    let request = parsed.request.clone();
+                    *parsed =
+                        parse(tenant, DeleteRequest { received_until_ns, finished_ns: None, ..request })?;
+                }
+                Ok(())
+            })
+            .await?;
+            self.separate_later(tenant, &backup);
             Ok(())
         })
-        .await?;
-        self.separate_later(tenant, &backup);
-        Ok(())
     }
 
     /// Deletions whose rows queries for `signal` must not see.

@@ -2,7 +2,7 @@
 
 use crate::deletes::requests::DeleteRequests;
 use base::ErrorKind;
-use model::{Operate, PerSignal, Signal, Tenant};
+use model::{BoxFuture, Operate, PerSignal, Signal, Tenant};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,21 +20,27 @@ pub struct WorkerConfig {
 }
 
 /// Removes the rows of due requests from `stores`. Never returns.
-pub async fn run(requests: Arc<DeleteRequests>, stores: PerSignal<Arc<dyn Operate>>, config: WorkerConfig) {
-    loop {
-        if let Err(error) = requests.refresh().await {
-            tracing::warn!(%error, "cannot read the requests to delete rows; will try again");
-        } else {
-            if let Err(error) = requests.separate().await {
-                tracing::debug!(%error, "rows to delete are not stored apart from later ones yet");
+pub fn run(
+    requests: Arc<DeleteRequests>,
+    stores: PerSignal<Arc<dyn Operate>>,
+    config: WorkerConfig,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            if let Err(error) = requests.refresh().await {
+                tracing::warn!(%error, "cannot read the requests to delete rows; will try again");
+            } else {
+                if let Err(error) = requests.separate().await {
+                    tracing::debug!(%error, "rows to delete are not stored apart from later ones yet");
+                }
+                if let Err(error) = requests.end_streams().await {
+                    tracing::debug!(%error, "deleted streams count as active for now");
+                }
+                delete_due(&requests, &stores, &config).await;
             }
-            if let Err(error) = requests.end_streams().await {
-                tracing::debug!(%error, "deleted streams count as active for now");
-            }
-            delete_due(&requests, &stores, &config).await;
+            tokio::time::sleep(INTERVAL).await;
         }
-        tokio::time::sleep(INTERVAL).await;
-    }
+    })
 }
 
 async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {

@@ -5,6 +5,7 @@ use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Result};
 use bucket::Documents;
 use futures_util::StreamExt as _;
+use model::BoxFuture;
 use model::span::{RESOURCE, SpanHead, trace_id_of};
 use model::{
     Deletion, LabelsRef, Limits, Matcher, Operate, Projection, RowColumns, RowRef, ScanStats, Select,
@@ -72,13 +73,15 @@ impl Sampler {
     }
 
     /// Samples windows when they are old enough, for ever.
-    pub async fn run(&self) {
-        loop {
-            tokio::time::sleep(INTERVAL).await;
-            if (self.0.is_active)() {
-                self.sample_all().await;
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                tokio::time::sleep(INTERVAL).await;
+                if (self.0.is_active)() {
+                    self.sample_all().await;
+                }
             }
-        }
+        })
     }
 
     async fn sample_all(&self) {

@@ -6,6 +6,7 @@
 use super::entry::Change;
 use super::{Catalogue, LogStatus, RACES_MAX, too_many_races};
 use base::{Error, Result};
+use model::BoxFuture;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -68,27 +69,29 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::commit`].
-    pub async fn commit_flush(&self, change: &Arc<Change>) -> Result<bool> {
-        loop {
-            let (reply, mut outcome) = oneshot::channel();
-            self.flushes.waiting.lock().push(WaitingChange { change: change.clone(), reply });
-            self.flushes.changed.notify_one();
-            let mut log = self.log.lock().await;
-            match outcome.try_recv() {
-                Ok(outcome) => return outcome,
-                // The task that was committing this change was cancelled.
-                Err(TryRecvError::Closed) => continue,
-                Err(TryRecvError::Empty) => {}
+    pub fn commit_flush<'a>(&'a self, change: &'a Arc<Change>) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            loop {
+                let (reply, mut outcome) = oneshot::channel();
+                self.flushes.waiting.lock().push(WaitingChange { change: change.clone(), reply });
+                self.flushes.changed.notify_one();
+                let mut log = self.log.lock().await;
+                match outcome.try_recv() {
+                    Ok(outcome) => return outcome,
+                    // The task that was committing this change was cancelled.
+                    Err(TryRecvError::Closed) => continue,
+                    Err(TryRecvError::Empty) => {}
+                }
+                self.flushes.wait_for_announced().await;
+                let waiting = std::mem::take(&mut *self.flushes.waiting.lock());
+                self.commit_waiting(&mut log, waiting).await;
+                self.maintain_log(&mut log).await;
+                self.rebuild_if_damaged(&mut log).await?;
+                if let Ok(outcome) = outcome.try_recv() {
+                    return outcome;
+                }
             }
-            self.flushes.wait_for_announced().await;
-            let waiting = std::mem::take(&mut *self.flushes.waiting.lock());
-            self.commit_waiting(&mut log, waiting).await;
-            self.maintain_log(&mut log).await;
-            self.rebuild_if_damaged(&mut log).await?;
-            if let Ok(outcome) = outcome.try_recv() {
-                return outcome;
-            }
-        }
+        })
     }
 
     async fn commit_waiting(&self, log: &mut LogStatus, mut waiting: Vec<WaitingChange>) {

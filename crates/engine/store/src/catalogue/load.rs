@@ -4,6 +4,7 @@ use super::entry::{Change, ObjectKind, decode};
 use super::{Catalogue, LogStatus, State, key_prefix, object_name, parse_name, run_snapshot_job};
 use base::{Error, ErrorKind, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::BoxFuture;
 use std::sync::Arc;
 
 /// Number of entries that are fetched in parallel.
@@ -25,63 +26,67 @@ pub(super) struct LoadedLog {
 
 impl Catalogue {
     /// Reads new entries one by one, or the whole log if the state is outdated.
-    pub(super) async fn catch_up(&self, log: &mut LogStatus) -> Result<()> {
-        if self.is_stale(log) {
-            return self.reload(log).await;
-        }
-        loop {
-            let now_ns = self.clock.now_ns();
-            let sequence = self.state().sequence + 1;
-            match self.read_entry(sequence).await {
-                Ok(change) => self.apply_entry(log, sequence, &change),
-                Err(e) if e.kind() == ErrorKind::Missing => {
-                    log.read_ns = Some(now_ns);
-                    return Ok(());
-                }
-                Err(e) if e.kind() == ErrorKind::Corrupt => {
-                    tracing::error!(sequence, error = %e, "an entry of the catalogue is damaged; reading the whole log");
-                    return self.reload(log).await;
-                }
-                Err(e) => return Err(e),
+    pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if self.is_stale(log) {
+                return self.reload(log).await;
             }
-        }
+            loop {
+                let now_ns = self.clock.now_ns();
+                let sequence = self.state().sequence + 1;
+                match self.read_entry(sequence).await {
+                    Ok(change) => self.apply_entry(log, sequence, &change),
+                    Err(e) if e.kind() == ErrorKind::Missing => {
+                        log.read_ns = Some(now_ns);
+                        return Ok(());
+                    }
+                    Err(e) if e.kind() == ErrorKind::Corrupt => {
+                        tracing::error!(sequence, error = %e, "an entry of the catalogue is damaged; reading the whole log");
+                        return self.reload(log).await;
+                    }
+                    Err(e) => return Err(e),
+                }
+            }
+        })
     }
 
     /// Reads entries of other writers up to `sequence`, which exists, or up to the newest for `u64::MAX`.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
-    pub async fn read_up_to(&self, sequence: u64) -> Result<()> {
-        if sequence == u64::MAX {
-            return self.refresh().await;
-        }
-        if self.state().sequence >= sequence {
-            return Ok(());
-        }
-        let mut log = self.log.lock().await;
-        while self.state().sequence < sequence {
-            let (next, read_ns) = (self.state().sequence + 1, log.read_ns);
-            match self.read_entry(next).await {
-                Ok(change) if !self.is_stale(&log) => {
-                    self.apply_entry(&mut log, next, &change);
-                    // There may be newer entries, so the state is not known to be the newest.
-                    log.read_ns = read_ns;
-                }
-                Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => return Err(e),
-                // A snapshot has replaced the entry, or it is damaged.
-                _ => {
-                    self.reload(&mut log).await?;
-                    self.rebuild_if_damaged(&mut log).await?;
-                    break;
+    pub fn read_up_to(&self, sequence: u64) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if sequence == u64::MAX {
+                return self.refresh().await;
+            }
+            if self.state().sequence >= sequence {
+                return Ok(());
+            }
+            let mut log = self.log.lock().await;
+            while self.state().sequence < sequence {
+                let (next, read_ns) = (self.state().sequence + 1, log.read_ns);
+                match self.read_entry(next).await {
+                    Ok(change) if !self.is_stale(&log) => {
+                        self.apply_entry(&mut log, next, &change);
+                        // There may be newer entries, so the state is not known to be the newest.
+                        log.read_ns = read_ns;
+                    }
+                    Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => return Err(e),
+                    // A snapshot has replaced the entry, or it is damaged.
+                    _ => {
+                        self.reload(&mut log).await?;
+                        self.rebuild_if_damaged(&mut log).await?;
+                        break;
+                    }
                 }
             }
-        }
-        match self.state().sequence >= sequence {
-            true => Ok(()),
-            false => Err(Error::unavailable(format!(
-                "catalogue entry {sequence} of another node cannot be read yet"
-            ))),
-        }
+            match self.state().sequence >= sequence {
+                true => Ok(()),
+                false => Err(Error::unavailable(format!(
+                    "catalogue entry {sequence} of another node cannot be read yet"
+                ))),
+            }
+        })
     }
 
     pub(super) async fn read_entry(&self, sequence: u64) -> Result<Change> {
@@ -113,12 +118,14 @@ impl Catalogue {
         .await
     }
 
-    async fn reload(&self, log: &mut LogStatus) -> Result<()> {
-        let now_ns = self.clock.now_ns();
-        let loaded = self.load_log().await?;
-        log.read_ns = Some(now_ns);
-        self.use_loaded(log, loaded);
-        Ok(())
+    fn reload<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let now_ns = self.clock.now_ns();
+            let loaded = self.load_log().await?;
+            log.read_ns = Some(now_ns);
+            self.use_loaded(log, loaded);
+            Ok(())
+        })
     }
 
     /// Makes `loaded` the current state.
@@ -136,15 +143,17 @@ impl Catalogue {
     }
 
     /// Reads the newest snapshot and the entries behind it.
-    pub(super) async fn load_log(&self) -> Result<LoadedLog> {
-        for _ in 0..READS_MAX {
-            match self.load_listed().await {
-                // A listed object was deleted because a newer snapshot has replaced it.
-                Err(e) if e.kind() == ErrorKind::Missing => {}
-                loaded => return loaded,
+    pub(super) fn load_log(&self) -> BoxFuture<'_, Result<LoadedLog>> {
+        Box::pin(async move {
+            for _ in 0..READS_MAX {
+                match self.load_listed().await {
+                    // A listed object was deleted because a newer snapshot has replaced it.
+                    Err(e) if e.kind() == ErrorKind::Missing => {}
+                    loaded => return loaded,
+                }
             }
-        }
-        Err(Error::unavailable("the catalogue changes faster than it can be read"))
+            Err(Error::unavailable("the catalogue changes faster than it can be read"))
+        })
     }
 
     async fn load_listed(&self) -> Result<LoadedLog> {

@@ -11,7 +11,7 @@ use super::entry::{Header, ObjectKind, decode, encode};
 use super::{Catalogue, State, key_prefix, object_name, parse_name};
 use base::{Error, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use model::TimeRange;
+use model::{BoxFuture, TimeRange};
 use std::sync::Arc;
 
 /// An outline follows each entry whose number is a multiple of this.
@@ -35,20 +35,22 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::open`].
-    pub async fn open_recent(&self) -> Result<()> {
-        let mut log = self.log.lock().await;
-        let now_ns = self.clock.now_ns();
-        match self.read_outline().await {
-            Ok(Some(state)) => {
-                log.read_ns = Some(now_ns);
-                self.state.store(Arc::new(state));
-                return Ok(());
+    pub fn open_recent(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut log = self.log.lock().await;
+            let now_ns = self.clock.now_ns();
+            match self.read_outline().await {
+                Ok(Some(state)) => {
+                    log.read_ns = Some(now_ns);
+                    self.state.store(Arc::new(state));
+                    return Ok(());
+                }
+                Ok(None) => {}
+                Err(error) => tracing::debug!(%error, "cannot start from an outline of the catalogue"),
             }
-            Ok(None) => {}
-            Err(error) => tracing::debug!(%error, "cannot start from an outline of the catalogue"),
-        }
-        drop(log);
-        self.open().await
+            drop(log);
+            self.open().await
+        })
     }
 
     /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
@@ -110,26 +112,28 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
-    pub async fn complete_state(&self) -> Result<Arc<State>> {
-        let _turn = self.completing.lock().await;
-        if self.state().is_complete() {
-            return Ok(self.state());
-        }
-        let mut loaded = self.load_log().await?;
-        let mut log = self.log.lock().await;
-        if loaded.is_damaged && !self.state().is_complete() {
-            // The checkpoints of the current state are right.
-            log.is_damaged = true;
-            self.rebuild_if_damaged(&mut log).await?;
-        }
-        if !self.state().is_complete() {
-            // Rows have left the heads for blocks of these entries.
-            for sequence in loaded.state.sequence + 1..=self.state().sequence {
-                loaded.state.apply(sequence, &self.read_entry(sequence).await?);
+    pub fn complete_state(&self) -> BoxFuture<'_, Result<Arc<State>>> {
+        Box::pin(async move {
+            let _turn = self.completing.lock().await;
+            if self.state().is_complete() {
+                return Ok(self.state());
             }
-            self.use_loaded(&mut log, loaded);
-        }
-        Ok(self.state())
+            let mut loaded = self.load_log().await?;
+            let mut log = self.log.lock().await;
+            if loaded.is_damaged && !self.state().is_complete() {
+                // The checkpoints of the current state are right.
+                log.is_damaged = true;
+                self.rebuild_if_damaged(&mut log).await?;
+            }
+            if !self.state().is_complete() {
+                // Rows have left the heads for blocks of these entries.
+                for sequence in loaded.state.sequence + 1..=self.state().sequence {
+                    loaded.state.apply(sequence, &self.read_entry(sequence).await?);
+                }
+                self.use_loaded(&mut log, loaded);
+            }
+            Ok(self.state())
+        })
     }
 }
 

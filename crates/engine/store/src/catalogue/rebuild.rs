@@ -6,6 +6,7 @@ use crate::block::{self, BlockMeta, FOOTER_BYTES};
 use base::{Error, ErrorKind, Result};
 use bucket::Object;
 use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::BoxFuture;
 use std::cmp::Reverse;
 
 /// Number of blocks whose tails are read in parallel.
@@ -20,13 +21,15 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
-    pub async fn open(&self) -> Result<()> {
-        self.refresh().await?;
-        if self.state().sequence > 0 || self.listed_blocks().await?.is_empty() {
-            return Ok(());
-        }
-        tracing::warn!("the bucket has blocks but no catalogue; rebuilding it");
-        self.rebuild().await
+    pub fn open(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            self.refresh().await?;
+            if self.state().sequence > 0 || self.listed_blocks().await?.is_empty() {
+                return Ok(());
+            }
+            tracing::warn!("the bucket has blocks but no catalogue; rebuilding it");
+            self.rebuild().await
+        })
     }
 
     /// Objects of all blocks of this signal. The folders of few tenants are listed one by one, so that the blocks of other signals
@@ -52,26 +55,31 @@ impl Catalogue {
     ///
     /// # Errors
     /// Errors of [`Catalogue::commit`]. Blocks that cannot be read are left out and logged.
-    pub async fn rebuild(&self) -> Result<()> {
-        let mut log = self.log.lock().await;
-        self.catch_up(&mut log).await?;
-        self.rebuild_with_lock(&mut log).await
+    pub fn rebuild(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut log = self.log.lock().await;
+            self.catch_up(&mut log).await?;
+            self.rebuild_with_lock(&mut log).await
+        })
     }
 
-    pub(super) async fn rebuild_with_lock(&self, log: &mut LogStatus) -> Result<()> {
-        let blocks = self.listed_blocks().await?;
-        let described = futures_util::stream::iter(blocks).map(|object| self.read_meta(object));
-        let described: Vec<Option<BlockMeta>> = described.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
-        let mut added: Vec<BlockMeta> = described.into_iter().flatten().collect();
-        // If blocks have the same start, the largest comes first. A merged block has the rows of its inputs
-        // in their right order.
-        let order = |meta: &BlockMeta| (meta.received_min_ns, Reverse(meta.rows));
-        added.sort_by(|a, b| (order(a), &a.name).cmp(&(order(b), &b.name)));
-        tracing::info!(blocks = added.len(), "rebuilding the catalogue from the blocks in the bucket");
-        let state = self.state();
-        let (checkpoints, taken) = (state.checkpoints(), state.taken().cloned().collect());
-        let change = Change { reset: true, added, checkpoints, taken, ..Change::default() };
-        self.commit_with_lock(log, &change, |_| true).await.map(drop)
+    pub(super) fn rebuild_with_lock<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let blocks = self.listed_blocks().await?;
+            let described = futures_util::stream::iter(blocks).map(|object| self.read_meta(object));
+            let described: Vec<Option<BlockMeta>> =
+                described.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
+            let mut added: Vec<BlockMeta> = described.into_iter().flatten().collect();
+            // If blocks have the same start, the largest comes first. A merged block has the rows of its inputs
+            // in their right order.
+            let order = |meta: &BlockMeta| (meta.received_min_ns, Reverse(meta.rows));
+            added.sort_unstable_by(|a, b| (order(a), &a.name).cmp(&(order(b), &b.name)));
+            tracing::info!(blocks = added.len(), "rebuilding the catalogue from the blocks in the bucket");
+            let state = self.state();
+            let (checkpoints, taken) = (state.checkpoints(), state.taken().cloned().collect());
+            let change = Change { reset: true, added, checkpoints, taken, ..Change::default() };
+            self.commit_with_lock(log, &change, |_| true).await.map(drop)
+        })
     }
 
     /// Catalogue data of a block, or `None` if it is damaged.

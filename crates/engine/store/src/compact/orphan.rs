@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use base::unit::DAY_NS;
 use base::{ErrorKind, Result};
 use hashbrown::HashSet;
-use model::Tenant;
+use model::{BoxFuture, Tenant};
 use std::time::Duration;
 
 /// Minimum age of an object to count as an orphan.
@@ -22,38 +22,40 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub async fn mark_orphans(&self, now_ns: i64) -> Result<usize> {
-        self.bucket.remove_temporary_files(Duration::from_nanos(ORPHAN_AGE_NS as u64)).await?;
-        self.catalogue.refresh().await?;
-        let state = self.catalogue.state();
-        let listed: HashSet<&str> = state.all_blocks().map(|meta| meta.name.as_str()).collect();
-        let mut removed = Vec::new();
-        for object in self.bucket.list("").await? {
-            let Some(tenant) = self.tenant_of(&object.name) else { continue };
-            if listed.contains(object.name.as_str()) || state.has_tombstone(&object.name) {
-                continue;
+    pub fn mark_orphans(&self, now_ns: i64) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            self.bucket.remove_temporary_files(Duration::from_nanos(ORPHAN_AGE_NS as u64)).await?;
+            self.catalogue.refresh().await?;
+            let state = self.catalogue.state();
+            let listed: HashSet<&str> = state.all_blocks().map(|meta| meta.name.as_str()).collect();
+            let mut removed = Vec::new();
+            for object in self.bucket.list("").await? {
+                let Some(tenant) = self.tenant_of(&object.name) else { continue };
+                if listed.contains(object.name.as_str()) || state.has_tombstone(&object.name) {
+                    continue;
+                }
+                let written_ns = match self.bucket.modified_ns(&object.name).await {
+                    Err(error) if error.kind() == ErrorKind::Missing => continue,
+                    written_ns => written_ns?,
+                };
+                if now_ns.saturating_sub(written_ns) >= ORPHAN_AGE_NS {
+                    removed.push(Tombstone { tenant, name: object.name, at_ns: now_ns });
+                }
             }
-            let written_ns = match self.bucket.modified_ns(&object.name).await {
-                Err(error) if error.kind() == ErrorKind::Missing => continue,
-                written_ns => written_ns?,
-            };
-            if now_ns.saturating_sub(written_ns) >= ORPHAN_AGE_NS {
-                removed.push(Tombstone { tenant, name: object.name, at_ns: now_ns });
+            let count = removed.len();
+            if count == 0 {
+                return Ok(0);
             }
-        }
-        let count = removed.len();
-        if count == 0 {
-            return Ok(0);
-        }
-        let names: HashSet<String> = removed.iter().map(|tombstone| tombstone.name.clone()).collect();
-        let still_orphans = |state: &State| !state.all_blocks().any(|meta| names.contains(&meta.name));
-        let change = Change { removed, ..Change::default() };
-        if !self.catalogue.commit_when(&change, still_orphans).await? {
-            return Ok(0);
-        }
-        tracing::info!(objects = count, "marked orphaned objects for deletion");
-        self.metrics.orphans.add(count as f64);
-        Ok(count)
+            let names: HashSet<String> = removed.iter().map(|tombstone| tombstone.name.clone()).collect();
+            let still_orphans = |state: &State| !state.all_blocks().any(|meta| names.contains(&meta.name));
+            let change = Change { removed, ..Change::default() };
+            if !self.catalogue.commit_when(&change, still_orphans).await? {
+                return Ok(0);
+            }
+            tracing::info!(objects = count, "marked orphaned objects for deletion");
+            self.metrics.orphans.add(count as f64);
+            Ok(count)
+        })
     }
 
     /// Tenant of the block `name`, or `None` if the object is not a block of this store.

@@ -7,7 +7,7 @@ use crate::engine::Engine;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use index::keys::{IndexedBlock, KeyMerger, MergeStep, entry};
-use model::{ScanStats, Tenant};
+use model::{BoxFuture, ScanStats, Tenant};
 use page::ScanRequest;
 use page::index_keys::BlockKeys;
 use std::sync::Arc;
@@ -115,38 +115,41 @@ impl Engine {
     }
 
     /// Puts the parts of `merger`, which merges `inputs`, then the label summary and the manifest, whose name it returns.
-    async fn write_index(
-        &self,
-        tenant: &Tenant,
+    fn write_index<'a>(
+        &'a self,
+        tenant: &'a Tenant,
         mut merger: KeyMerger,
-        inputs: &[Arc<KeyIndex>],
+        inputs: &'a [Arc<KeyIndex>],
         mode: CompactionMode,
-    ) -> Result<String> {
-        loop {
-            let step;
-            (step, merger) = self.work(mode, move || (merger.step(), merger)).await?;
-            match step? {
-                MergeStep::Fetch(input, part) => {
-                    let bytes = self.bucket.get(&part_name(self.signal, tenant, &part)).await?;
-                    merger.add_part(input, bytes.into())?;
-                }
-                MergeStep::Part(part, bytes) => {
-                    self.bucket.put(&part_name(self.signal, tenant, &part), bytes.into()).await?;
-                }
-                MergeStep::End(mut manifest) => {
-                    manifest.written_ns = self.clock.now_ns();
-                    let folder = manifest_folder(self.signal, tenant);
-                    let encode = move || {
-                        let bytes = manifest.encode();
-                        let name = format!("{folder}/{:032x}.manifest", xxhash_rust::xxh3::xxh3_128(&bytes));
-                        (Arc::new(KeyIndex::new(name, manifest)), bytes)
-                    };
-                    let (index, bytes) = self.work(mode, encode).await?;
-                    self.write_label_summary(tenant, &index, inputs, mode).await?;
-                    return self.bucket.put(&index.name, bytes.into()).await.map(|()| index.name.clone());
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            loop {
+                let step;
+                (step, merger) = self.work(mode, move || (merger.step(), merger)).await?;
+                match step? {
+                    MergeStep::Fetch(input, part) => {
+                        let bytes = self.bucket.get(&part_name(self.signal, tenant, &part)).await?;
+                        merger.add_part(input, bytes.into())?;
+                    }
+                    MergeStep::Part(part, bytes) => {
+                        self.bucket.put(&part_name(self.signal, tenant, &part), bytes.into()).await?;
+                    }
+                    MergeStep::End(mut manifest) => {
+                        manifest.written_ns = self.clock.now_ns();
+                        let folder = manifest_folder(self.signal, tenant);
+                        let encode = move || {
+                            let bytes = manifest.encode();
+                            let name =
+                                format!("{folder}/{:032x}.manifest", xxhash_rust::xxh3::xxh3_128(&bytes));
+                            (Arc::new(KeyIndex::new(name, manifest)), bytes)
+                        };
+                        let (index, bytes) = self.work(mode, encode).await?;
+                        self.write_label_summary(tenant, &index, inputs, mode).await?;
+                        return self.bucket.put(&index.name, bytes.into()).await.map(|()| index.name.clone());
+                    }
                 }
             }
-        }
+        })
     }
 
     /// Runs `job` on the compute threads. In the background it then pauses as long.

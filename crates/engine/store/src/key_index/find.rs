@@ -164,7 +164,7 @@ impl Lookup<'_> {
 
 fn union(sets: impl Iterator<Item = Numbers>) -> Numbers {
     let mut all = sets.collect::<Option<Vec<_>>>()?.concat();
-    all.sort();
+    all.sort_unstable();
     all.dedup();
     Some(all)
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use index::keys::{LabelSummary, SummaryWriter};
-use model::{Tenant, TimeRange};
+use model::{BoxFuture, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -115,60 +115,63 @@ impl Engine {
     }
 
     /// Writes the summary of `index`: from those of the indexes `inputs`, and from the blocks that they lack.
-    pub(super) async fn write_label_summary(
-        &self,
-        tenant: &Tenant,
-        index: &Arc<KeyIndex>,
-        inputs: &[Arc<KeyIndex>],
+    pub(super) fn write_label_summary<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        index: &'a Arc<KeyIndex>,
+        inputs: &'a [Arc<KeyIndex>],
         mode: CompactionMode,
-    ) -> Result<()> {
-        // A block leaves this list when its labels are added.
-        let mut lacking = self.listed_metas(tenant, index, mode).await?;
-        let mut writer = SummaryWriter::default();
-        (0..)
-            .zip(&lacking)
-            .filter(|(_, meta)| meta.is_none())
-            .for_each(|(number, _)| writer.add_unknown(number));
-        for input in inputs {
-            let bytes = match self.label_summary(input).await {
-                Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => continue,
-                bytes => bytes?,
-            };
-            let (index, input) = (index.clone(), input.clone());
-            let add = move || -> Result<_> {
-                let numbers = input.manifest.blocks.iter().map(|block| index.number_of(&block.name));
-                let numbers: Vec<_> = numbers
-                    .map(|number| number.filter(|at| lacking[*at as usize].take().is_some()))
-                    .collect();
-                writer.add_summary(LabelSummary::open(&bytes)?, &numbers);
-                Ok((writer, lacking))
-            };
-            (writer, lacking) = self.work(mode, add).await??;
-        }
-        let lacking: Vec<_> = (0..).zip(lacking).filter_map(|(number, meta)| Some((number, meta?))).collect();
-        let tails = futures_util::stream::iter(lacking).map(|(number, meta)| async move {
-            (number, self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await, meta)
-        });
-        let mut tails = tails.buffered(PARALLEL_BLOCKS);
-        while let Some((number, tail, meta)) = tails.next().await {
-            let add = move || {
-                match tail.and_then(|tail| Block::open((*meta).clone(), &tail)) {
-                    Ok(block) => block
-                        .index()
-                        .names()
-                        .for_each(|name| writer.add_label(number, name, block.index().values(name))),
-                    Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
-                        writer.add_unknown(number)
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            // A block leaves this list when its labels are added.
+            let mut lacking = self.listed_metas(tenant, index, mode).await?;
+            let mut writer = SummaryWriter::default();
+            (0..)
+                .zip(&lacking)
+                .filter(|(_, meta)| meta.is_none())
+                .for_each(|(number, _)| writer.add_unknown(number));
+            for input in inputs {
+                let bytes = match self.label_summary(input).await {
+                    Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => continue,
+                    bytes => bytes?,
+                };
+                let (index, input) = (index.clone(), input.clone());
+                let add = move || -> Result<_> {
+                    let numbers = input.manifest.blocks.iter().map(|block| index.number_of(&block.name));
+                    let numbers: Vec<_> = numbers
+                        .map(|number| number.filter(|at| lacking[*at as usize].take().is_some()))
+                        .collect();
+                    writer.add_summary(LabelSummary::open(&bytes)?, &numbers);
+                    Ok((writer, lacking))
+                };
+                (writer, lacking) = self.work(mode, add).await??;
+            }
+            let lacking: Vec<_> =
+                (0..).zip(lacking).filter_map(|(number, meta)| Some((number, meta?))).collect();
+            let tails = futures_util::stream::iter(lacking).map(|(number, meta)| async move {
+                (number, self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await, meta)
+            });
+            let mut tails = tails.buffered(PARALLEL_BLOCKS);
+            while let Some((number, tail, meta)) = tails.next().await {
+                let add = move || {
+                    match tail.and_then(|tail| Block::open((*meta).clone(), &tail)) {
+                        Ok(block) => block
+                            .index()
+                            .names()
+                            .for_each(|name| writer.add_label(number, name, block.index().values(name))),
+                        Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
+                            writer.add_unknown(number)
+                        }
+                        Err(error) => return Err(error),
                     }
-                    Err(error) => return Err(error),
-                }
-                Ok(writer)
-            };
-            writer = self.work(mode, add).await??;
-        }
-        let (name, bytes) = (index.summary_name(), self.work(mode, move || writer.finish()).await?);
-        self.bucket.delete(&name).await?;
-        self.block_cache.remove_label_summary(&name);
-        self.bucket.create(&name, bytes.into()).await.map(drop)
+                    Ok(writer)
+                };
+                writer = self.work(mode, add).await??;
+            }
+            let (name, bytes) = (index.summary_name(), self.work(mode, move || writer.finish()).await?);
+            self.bucket.delete(&name).await?;
+            self.block_cache.remove_label_summary(&name);
+            self.bucket.create(&name, bytes.into()).await.map(drop)
+        })
     }
 }

@@ -13,7 +13,7 @@ use base::unit::DAY_NS;
 use bucket::Object;
 use hashbrown::{HashMap, HashSet};
 use index::keys::BLOCKS_MAX;
-use model::{Tenant, TimeRange};
+use model::{BoxFuture, Tenant, TimeRange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -34,51 +34,55 @@ impl Engine {
     ///
     /// # Errors
     /// The last error of a tenant; the others are done nevertheless. Finished indexes stay.
-    pub async fn maintain_key_indexes(&self, mode: CompactionMode) -> Result<()> {
-        let mut maintenance = self.key_indexes.maintenance.lock().await;
-        let state = self.catalogue.state();
-        let is_large = |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
-        let mut tenants: BTreeMap<Tenant, Vec<Object>> =
-            state.tenants().filter(is_large).map(|tenant| (tenant.clone(), Vec::new())).collect();
-        let now_ns = self.clock.now_ns();
-        let is_current =
-            |(entry, at_ns): (u64, i64)| entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns));
-        let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
-        if tenants.is_empty() && maintenance.was_empty || is_quiet && !self.key_indexes.has_damage() {
-            return Ok(());
-        }
-        maintenance.finished = None;
-        for object in self.bucket.list(&prefix(self.signal)).await? {
-            // A tenant may be called like the prefix, and have its blocks here.
-            let is_ours =
-                [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
-            if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
-                tenants.entry(tenant).or_default().push(object);
-            }
-        }
-        maintenance.was_empty = tenants.is_empty();
-        let (unused, mut result) = (std::mem::take(&mut maintenance.unused), Ok(()));
-        for (tenant, objects) in tenants {
-            let maintained = async {
-                let set = self.intact_indexes(&tenant, &objects).await?;
-                if !set.newer.is_empty() {
-                    tracing::warn!(%tenant, "key indexes are of a newer program, and none are written; update, or delete keys/ in the bucket");
-                    return Ok(());
-                }
-                for index in &set.indexes {
-                    let name = index.summary_name();
-                    let is_stored = objects.iter().any(|object| object.name == name);
-                    self.renew_label_summary(&tenant, index, is_stored, mode).await?;
-                }
-                let set = self.update_indexes(&tenant, set, mode).await?;
-                maintenance.unused.extend(self.delete_unused(&tenant, &set, objects, &unused).await?);
-                Ok(())
+    pub fn maintain_key_indexes(&self, mode: CompactionMode) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut maintenance = self.key_indexes.maintenance.lock().await;
+            let state = self.catalogue.state();
+            let is_large =
+                |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
+            let mut tenants: BTreeMap<Tenant, Vec<Object>> =
+                state.tenants().filter(is_large).map(|tenant| (tenant.clone(), Vec::new())).collect();
+            let now_ns = self.clock.now_ns();
+            let is_current = |(entry, at_ns): (u64, i64)| {
+                entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns))
             };
-            result = maintained.await.and(result);
-        }
-        maintenance.finished =
-            (result.is_ok() && maintenance.unused.is_empty()).then_some((state.sequence, now_ns));
-        result
+            let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
+            if tenants.is_empty() && maintenance.was_empty || is_quiet && !self.key_indexes.has_damage() {
+                return Ok(());
+            }
+            maintenance.finished = None;
+            for object in self.bucket.list(&prefix(self.signal)).await? {
+                // A tenant may be called like the prefix, and have its blocks here.
+                let is_ours =
+                    [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
+                if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
+                    tenants.entry(tenant).or_default().push(object);
+                }
+            }
+            maintenance.was_empty = tenants.is_empty();
+            let (unused, mut result) = (std::mem::take(&mut maintenance.unused), Ok(()));
+            for (tenant, objects) in tenants {
+                let maintained = async {
+                    let set = self.intact_indexes(&tenant, &objects).await?;
+                    if !set.newer.is_empty() {
+                        tracing::warn!(%tenant, "key indexes are of a newer program, and none are written; update, or delete keys/ in the bucket");
+                        return Ok(());
+                    }
+                    for index in &set.indexes {
+                        let name = index.summary_name();
+                        let is_stored = objects.iter().any(|object| object.name == name);
+                        self.renew_label_summary(&tenant, index, is_stored, mode).await?;
+                    }
+                    let set = self.update_indexes(&tenant, set, mode).await?;
+                    maintenance.unused.extend(self.delete_unused(&tenant, &set, objects, &unused).await?);
+                    Ok(())
+                };
+                result = maintained.await.and(result);
+            }
+            maintenance.finished =
+                (result.is_ok() && maintenance.unused.is_empty()).then_some((state.sequence, now_ns));
+            result
+        })
     }
 
     /// Reads the manifests among `objects`, and deletes those that are damaged or lack a part.

@@ -7,7 +7,7 @@ use crate::retention_rules::{BlockRetention, RetentionRules, SelectorParser};
 use base::{Clock, Error, Result};
 use bucket::Bucket;
 use hashbrown::HashSet;
-use model::{RunStats, Signal, Tenant, TenantLimits, TimeRange};
+use model::{BoxFuture, RunStats, Signal, Tenant, TenantLimits, TimeRange};
 
 /// Rows of a tenant that have expired.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,34 +29,36 @@ pub struct ExpiredRows {
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
-pub async fn expired_rows(
-    bucket: &Bucket,
+pub fn expired_rows<'a>(
+    bucket: &'a Bucket,
     signal: Signal,
-    limits: &TenantLimits,
+    limits: &'a TenantLimits,
     parse_selector: SelectorParser,
     now_ns: i64,
-) -> Result<Vec<ExpiredRows>> {
-    let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), Clock::System);
-    catalogue.open().await?;
-    let (state, mut rules_by_tenant) =
-        (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));
-    let mut found = Vec::new();
-    for tenant in state.tenants() {
-        let Some(rules) = rules_by_tenant.get(tenant) else { continue };
-        let mut expired =
-            ExpiredRows { tenant: tenant.clone(), rows: 0, bytes: 0, min_ns: i64::MAX, max_ns: i64::MIN };
-        for meta in state.blocks(tenant, TimeRange::ALL) {
-            if rules.has_expired(&meta, now_ns) {
-                expired.add(meta.rows, meta.raw_bytes, meta.min_ns, meta.max_ns);
-            } else if rules.has_stream_rules() && rules.first_expiry_ns(&meta) <= now_ns {
-                for run in expired_runs(bucket, &meta, &rules, now_ns).await? {
-                    expired.add(run.rows, run.bytes, run.min_ns, run.max_ns);
+) -> BoxFuture<'a, Result<Vec<ExpiredRows>>> {
+    Box::pin(async move {
+        let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), Clock::System);
+        catalogue.open().await?;
+        let (state, mut rules_by_tenant) =
+            (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));
+        let mut found = Vec::new();
+        for tenant in state.tenants() {
+            let Some(rules) = rules_by_tenant.get(tenant) else { continue };
+            let mut expired =
+                ExpiredRows { tenant: tenant.clone(), rows: 0, bytes: 0, min_ns: i64::MAX, max_ns: i64::MIN };
+            for meta in state.blocks(tenant, TimeRange::ALL) {
+                if rules.has_expired(&meta, now_ns) {
+                    expired.add(meta.rows, meta.raw_bytes, meta.min_ns, meta.max_ns);
+                } else if rules.has_stream_rules() && rules.first_expiry_ns(&meta) <= now_ns {
+                    for run in expired_runs(bucket, &meta, &rules, now_ns).await? {
+                        expired.add(run.rows, run.bytes, run.min_ns, run.max_ns);
+                    }
                 }
             }
+            found.extend(Some(expired).filter(|expired| expired.rows > 0));
         }
-        found.extend(Some(expired).filter(|expired| expired.rows > 0));
-    }
-    Ok(found)
+        Ok(found)
+    })
 }
 
 /// Runs of the expired streams of a block.

@@ -14,7 +14,7 @@ use crate::engine::Engine;
 use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, TenantSchedule};
 use crate::sync_points::SyncPoint;
 use base::{ErrorKind, Result};
-use model::{ScanStats, TimeRange};
+use model::{BoxFuture, ScanStats, TimeRange};
 use std::sync::Arc;
 
 impl Engine {
@@ -23,29 +23,36 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
-    pub async fn drop_expired_streams(&self, now_ns: i64, mode: CompactionMode) -> Result<RetentionStats> {
-        let mut schedule = self.retention_schedule.lock().await;
-        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-        let mut done = RetentionStats::default();
-        let mut before = std::mem::take(&mut schedule.0);
-        for tenant in state.tenants() {
-            let Some(rules) = rules_by_tenant.get(tenant).filter(|rules| rules.has_stream_rules()) else {
-                continue;
-            };
-            let before = before.remove(tenant).filter(|before| before.rules == rules);
-            let mut before_ns = before.map(|before| before.due_ns).unwrap_or_default();
-            let tenant_schedule = schedule.0.entry(tenant.clone());
-            let due_ns = &mut tenant_schedule.or_insert_with(|| TenantSchedule::new(rules.clone())).due_ns;
-            for meta in state.blocks(tenant, TimeRange::ALL) {
-                let known_ns = before_ns.remove(&meta.name);
-                let mut next_ns = known_ns.unwrap_or_else(|| rules.first_expiry_ns(&meta));
-                if next_ns <= now_ns {
-                    next_ns = self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await?;
+    pub fn drop_expired_streams(
+        &self,
+        now_ns: i64,
+        mode: CompactionMode,
+    ) -> BoxFuture<'_, Result<RetentionStats>> {
+        Box::pin(async move {
+            let mut schedule = self.retention_schedule.lock().await;
+            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+            let mut done = RetentionStats::default();
+            let mut before = std::mem::take(&mut schedule.0);
+            for tenant in state.tenants() {
+                let Some(rules) = rules_by_tenant.get(tenant).filter(|rules| rules.has_stream_rules()) else {
+                    continue;
+                };
+                let before = before.remove(tenant).filter(|before| before.rules == rules);
+                let mut before_ns = before.map(|before| before.due_ns).unwrap_or_default();
+                let tenant_schedule = schedule.0.entry(tenant.clone());
+                let due_ns =
+                    &mut tenant_schedule.or_insert_with(|| TenantSchedule::new(rules.clone())).due_ns;
+                for meta in state.blocks(tenant, TimeRange::ALL) {
+                    let known_ns = before_ns.remove(&meta.name);
+                    let mut next_ns = known_ns.unwrap_or_else(|| rules.first_expiry_ns(&meta));
+                    if next_ns <= now_ns {
+                        next_ns = self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await?;
+                    }
+                    due_ns.insert(meta.name.clone(), next_ns);
                 }
-                due_ns.insert(meta.name.clone(), next_ns);
             }
-        }
-        Ok(done)
+            Ok(done)
+        })
     }
 
     /// Removes rows that have expired by rules for single rows at `now_ns`. Returns the number of rewritten blocks. The future can be
@@ -53,21 +60,23 @@ impl Engine {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
-    pub async fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> Result<usize> {
-        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-        let mut rewritten = 0;
-        for tenant in state.tenants() {
-            let Some(rules) = rules_by_tenant.get(tenant) else { continue };
-            for meta in state.blocks(tenant, TimeRange::ALL) {
-                let Some((expired, rules)) = RowRetention::new(&rules, &meta, now_ns) else { continue };
-                let applied = Downsampling { interval_ns: 0, rules };
-                if meta.downsampled != Some(applied) {
-                    let is_rewritten = self.thin_out(&meta, Arc::new(expired), applied, mode).await?;
-                    rewritten += usize::from(is_rewritten);
+    pub fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(async move {
+            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+            let mut rewritten = 0;
+            for tenant in state.tenants() {
+                let Some(rules) = rules_by_tenant.get(tenant) else { continue };
+                for meta in state.blocks(tenant, TimeRange::ALL) {
+                    let Some((expired, rules)) = RowRetention::new(&rules, &meta, now_ns) else { continue };
+                    let applied = Downsampling { interval_ns: 0, rules };
+                    if meta.downsampled != Some(applied) {
+                        let is_rewritten = self.rewrite_rows(&meta, Arc::new(expired), applied, mode).await?;
+                        rewritten += usize::from(is_rewritten);
+                    }
                 }
             }
-        }
-        Ok(rewritten)
+            Ok(rewritten)
+        })
     }
 
     /// Removes the expired streams of one block. Returns the time at which it has to be looked at again.

@@ -13,7 +13,7 @@ use model::{Batch, RowRef, decode_float};
 pub struct LoggedSeries {
     segment: u64,
     /// In the order in which their labels were written.
-    series: Vec<LoggedOne>,
+    series: Vec<NumberedSeries>,
     /// Positions in `series`, by fingerprint.
     positions: HashTable<u32>,
     next_number: u32,
@@ -21,14 +21,14 @@ pub struct LoggedSeries {
 
 /// Series with its number. Fingerprint and check together identify its labels.
 #[derive(Clone, Copy, Debug)]
-struct LoggedOne {
+struct NumberedSeries {
     fingerprint: u64,
     /// [`BatchStream::label_check`].
     label_check: u64,
     number: u32,
 }
 
-impl LoggedOne {
+impl NumberedSeries {
     fn is_same(&self, other: &Self) -> bool {
         (self.fingerprint, self.label_check) == (other.fingerprint, other.label_check)
     }
@@ -43,7 +43,7 @@ pub struct EncodedRecord {
     segment: u64,
     has_references: bool,
     /// Series whose labels the record has.
-    new: Vec<LoggedOne>,
+    new: Vec<NumberedSeries>,
 }
 
 impl LoggedSeries {
@@ -96,9 +96,9 @@ impl LoggedSeries {
     /// Position and number of a series in the current segment. If its labels are not there, a new number for them. Senders repeat
     /// their series in the same order, so the position is mostly the `likely` one.
     #[inline]
-    fn find(&mut self, stream: &BatchStream<'_>, likely: u32) -> Result<(u32, u32), LoggedOne> {
+    fn find(&mut self, stream: &BatchStream<'_>, likely: u32) -> Result<(u32, u32), NumberedSeries> {
         let (fingerprint, label_check) = (stream.fingerprint(), stream.label_check());
-        let new = LoggedOne { fingerprint, label_check, number: self.next_number };
+        let new = NumberedSeries { fingerprint, label_check, number: self.next_number };
         if let Some(position) = self.position(&new, likely)
             && let Some(known) = self.series.get(position as usize)
         {
@@ -110,7 +110,7 @@ impl LoggedSeries {
 
     /// Position of a series with the same labels.
     #[inline]
-    fn position(&self, one: &LoggedOne, likely: u32) -> Option<u32> {
+    fn position(&self, one: &NumberedSeries, likely: u32) -> Option<u32> {
         let is_same =
             |position: &u32| self.series.get(*position as usize).is_some_and(|known| known.is_same(one));
         if is_same(&likely) {
@@ -135,7 +135,7 @@ impl LoggedSeries {
         true
     }
 
-    fn add(&mut self, one: LoggedOne) {
+    fn add(&mut self, one: NumberedSeries) {
         let position = self.series.len() as u32;
         // A record that was encoded at the same time may have the labels, too.
         if self.position(&one, position).is_none() {

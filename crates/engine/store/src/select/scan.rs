@@ -111,50 +111,52 @@ impl Scan {
     /// # Errors
     /// Errors of reading blocks; [`base::ErrorKind::Limit`] when the memory budget of the selection is used
     /// up.
-    pub async fn run(
+    pub fn run<'a>(
         engine: Arc<Engine>,
         selection: Selection,
-        deletions: &Deletions,
-        heads: &[Arc<Head>],
+        deletions: &'a Deletions,
+        heads: &'a [Arc<Head>],
         before: ScanEnd,
         output: mpsc::Sender<Result<Vec<Run>>>,
-    ) -> Result<ScanEnd> {
-        let Some(plan) = ReadPlan::new(&selection) else { return Ok(before) };
-        let is_limited = plan.is_limited;
-        let parallel_tasks_max = engine.pool.threads().saturating_mul(2).clamp(4, TASKS_MAX);
-        let mut scan = Self {
-            full_request: plan.request.with_projection(Projection::ALL),
-            merger: RunMerger::new(plan.order, before.returned),
-            plan,
-            source_keys: Vec::new(),
-            deletions: HashMap::new(),
-            unopened: Vec::new(),
-            opening: BTreeMap::new(),
-            tasks: BinaryHeap::new(),
-            running: BTreeMap::new(),
-            next_number: 0,
-            parallel_tasks: if is_limited { LIMITED_TASKS } else { parallel_tasks_max },
-            parallel_tasks_max,
-            jobs: ::task::Group::new(),
-            computing: FuturesUnordered::new(),
-            lease: selection.budget.lease(0)?,
-            output,
-            sent_rows: before.sent_rows,
-            engine,
-            selection,
-        };
-        scan.find_sources(heads, deletions).await?;
-        loop {
-            scan.start_jobs()?;
-            let Some(job) = scan.next_output().await? else { break };
-            if is_limited {
-                scan.parallel_tasks = (scan.parallel_tasks + 1).min(parallel_tasks_max);
+    ) -> BoxFuture<'a, Result<ScanEnd>> {
+        Box::pin(async move {
+            let Some(plan) = ReadPlan::new(&selection) else { return Ok(before) };
+            let is_limited = plan.is_limited;
+            let parallel_tasks_max = engine.pool.threads().saturating_mul(2).clamp(4, TASKS_MAX);
+            let mut scan = Self {
+                full_request: plan.request.with_projection(Projection::ALL),
+                merger: RunMerger::new(plan.order, before.returned),
+                plan,
+                source_keys: Vec::new(),
+                deletions: HashMap::new(),
+                unopened: Vec::new(),
+                opening: BTreeMap::new(),
+                tasks: BinaryHeap::new(),
+                running: BTreeMap::new(),
+                next_number: 0,
+                parallel_tasks: if is_limited { LIMITED_TASKS } else { parallel_tasks_max },
+                parallel_tasks_max,
+                jobs: ::task::Group::new(),
+                computing: FuturesUnordered::new(),
+                lease: selection.budget.lease(0)?,
+                output,
+                sent_rows: before.sent_rows,
+                engine,
+                selection,
+            };
+            scan.find_sources(heads, deletions).await?;
+            loop {
+                scan.start_jobs()?;
+                let Some(job) = scan.next_output().await? else { break };
+                if is_limited {
+                    scan.parallel_tasks = (scan.parallel_tasks + 1).min(parallel_tasks_max);
+                }
+                if !scan.handle(job).await? {
+                    break;
+                }
             }
-            if !scan.handle(job).await? {
-                break;
-            }
-        }
-        Ok(ScanEnd { returned: scan.merger.into_returned(), sent_rows: scan.sent_rows })
+            Ok(ScanEnd { returned: scan.merger.into_returned(), sent_rows: scan.sent_rows })
+        })
     }
 
     /// Result of the job that ends next; `None` if none is running.

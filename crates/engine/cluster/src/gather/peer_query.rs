@@ -1,4 +1,4 @@
-//! A question to all ingesters: whom to ask, and what their answers say about rows that are still missing.
+//! A query to all ingesters: whom to ask, and what their answers say about rows that are still missing.
 
 use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
 use crate::disks::names_text;
@@ -30,8 +30,8 @@ pub struct Target {
     timeout: Duration,
 }
 
-/// Question to all ingesters, and what is known from their answers.
-pub struct Question {
+/// PeerQuery to all ingesters, and what is known from their answers.
+pub struct PeerQuery {
     network: Arc<Network>,
     local: Arc<dyn Recent>,
     view: Arc<View>,
@@ -50,11 +50,11 @@ pub struct Question {
     lacks_entries: bool,
 }
 
-impl Question {
-    /// A question to the ingesters in `view`.
+impl PeerQuery {
+    /// A query to the ingesters in `view`.
     pub fn new(network: Arc<Network>, local: Arc<dyn Recent>, view: Arc<View>) -> Self {
         let (led, copied, asked, silent, left_out) = Default::default();
-        let mut question = Self {
+        let mut peer_query = Self {
             network,
             local,
             view,
@@ -66,9 +66,9 @@ impl Question {
             catalogue_entry: 0,
             lacks_entries: false,
         };
-        let (own_name, logs) = (question.view.own_name().clone(), question.local.logs());
-        question.accept_logs(&own_name, &logs);
-        question
+        let (own_name, logs) = (peer_query.view.own_name().clone(), peer_query.local.logs());
+        peer_query.accept_logs(&own_name, &logs);
+        peer_query
     }
 
     /// All other ingesters, to be asked for their own rows. Nodes that are known not to answer are left out at first, if
@@ -237,7 +237,7 @@ impl Question {
     ///
     /// # Errors
     /// Errors of the node and of the way to it.
-    pub async fn ask_rows(&self, target: &Target, query: RecentQuery) -> Result<RecentRows> {
+    pub async fn fetch_rows(&self, target: &Target, query: RecentQuery) -> Result<RecentRows> {
         let Some(address) = &target.address else { return self.local.recent_rows(query).await };
         let request =
             Request { operation: RECENT, body: message::encode_query(&query)?, timeout: target.timeout };
@@ -249,7 +249,7 @@ impl Question {
     ///
     /// # Errors
     /// Errors of the node and of the way to it.
-    pub async fn ask_streams(&self, target: &Target, query: &StreamQuery) -> Result<RecentStreams> {
+    pub async fn fetch_streams(&self, target: &Target, query: &StreamQuery) -> Result<RecentStreams> {
         let (query, source) = (query.clone(), target.source.clone());
         let Some(address) = &target.address else { return self.local.recent_streams(query, source).await };
         let body = message::encode_stream_query(&query, &source)?;

@@ -9,15 +9,15 @@ const SAVED_BYTES_MAX: usize = 16 << 20;
 
 /// Bytes that may be sent a second time.
 #[derive(Debug)]
-pub struct SecondTries(Mutex<usize>);
+pub struct RetryBudget(Mutex<usize>);
 
-impl Default for SecondTries {
+impl Default for RetryBudget {
     fn default() -> Self {
         Self(Mutex::new(SAVED_BYTES_MAX))
     }
 }
 
-impl SecondTries {
+impl RetryBudget {
     /// Counts `bytes` that are sent for the first time.
     pub fn allow_for(&self, bytes: usize) {
         let mut allowed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
