@@ -1,0 +1,230 @@
+//! Benchmark: costs of storing and querying lines, compared to yardsticks measured in the same run (zstd for
+//! size and encoding, memmem for searching). It measures the CPU time of the server, so that other load on the
+//! machine has little influence.
+//!
+//! `cargo x bench [--mb 200] [--streams 1000] [--lines FOLDER] [--keep] [--write-path] [--trefoil PROGRAM]`; see
+//! `docs/design/speed.md`.
+
+mod measure;
+mod queries;
+mod server;
+
+use anyhow::{Context, Result};
+use bench::corpus::Corpus;
+use bench::row::Row;
+use bench::{corpus, pushes, write_path};
+use measure::Yardsticks;
+use server::Server;
+use std::path::{Path, PathBuf};
+
+/// The write path runs in this process, so it needs the allocator of the server.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+struct Options {
+    mb: usize,
+    streams: usize,
+    lines: Option<PathBuf>,
+    /// Keep the data directory.
+    keep: bool,
+    /// Measure only the write path.
+    write_path: bool,
+    /// The measured server. The write path is always that of this build.
+    trefoil: PathBuf,
+}
+
+fn options() -> Result<Options> {
+    let mut options = Options {
+        mb: 200,
+        streams: 1000,
+        lines: default_lines(),
+        keep: false,
+        write_path: false,
+        trefoil: bench::built_server()?,
+    };
+    let mut args = std::env::args().skip(1);
+    while let Some(arg) = args.next() {
+        let mut value = || args.next().with_context(|| format!("{arg} needs a value"));
+        match arg.as_str() {
+            "--mb" => options.mb = value()?.parse()?,
+            "--streams" => options.streams = value()?.parse()?,
+            "--lines" => options.lines = Some(value()?.into()),
+            "--trefoil" => options.trefoil = value()?.into(),
+            "--keep" => options.keep = true,
+            "--write-path" => options.write_path = true,
+            _ => {
+                anyhow::bail!(
+                    "unknown option {arg}; known are --mb, --streams, --lines, --keep, --write-path, --trefoil"
+                )
+            }
+        }
+    }
+    Ok(options)
+}
+
+/// Directory of real log files beside the project, if there is one.
+fn default_lines() -> Option<PathBuf> {
+    let shared = std::env::var_os("TREFOIL_SHARED").map(PathBuf::from);
+    let beside = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../shared");
+    let folder = shared.unwrap_or(beside).join("data/loghub");
+    folder.is_dir().then_some(folder)
+}
+
+#[tokio::main]
+async fn main() -> Result<()> {
+    let options = options()?;
+    let generated = corpus::generate(options.mb << 20, options.streams);
+    let real = options.lines.as_deref().map(corpus::read).transpose()?;
+    if options.write_path {
+        return bench_write_path(&generated, real.as_ref().unwrap_or(&generated)).await;
+    }
+    bench_server(&options.trefoil, "generated", &generated, options.keep).await?;
+    bench_write_path(&generated, real.as_ref().unwrap_or(&generated)).await?;
+    bench_memory_queries(&options.trefoil, &generated).await?;
+    drop(generated);
+    bench_stream_overhead(&options.trefoil, 100_000).await?;
+    match &real {
+        Some(real) => bench_server(&options.trefoil, "files", real, false).await?,
+        None => println!("skipped: no folder of real log lines (--lines FOLDER)"),
+    }
+    Ok(())
+}
+
+/// Stores `corpus` in a new server and measures queries.
+async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -> Result<()> {
+    let raw = corpus.raw_bytes();
+    println!(
+        "\n{name}: {} lines in {} streams, {:.1} MB raw",
+        corpus.line_count(),
+        corpus.streams.len(),
+        raw as f64 / 1e6
+    );
+    let mut server = Server::start(program, "").await?;
+    let yardsticks = bench_storing(&server, corpus).await?;
+    let needles = queries::needle_queries(corpus);
+    Row::new("restart to ready", "ms", server.restart().await? * 1e3).print();
+    for query in &needles {
+        server.restart().await?;
+        let cost = server.query_once(query, corpus).await?;
+        let row = Row::new(format!("{}, cold", query.name), "ms", cost.wall_seconds * 1e3);
+        row.with_note(format!("{:.1} MB fetched", cost.fetched_bytes as f64 / 1e6)).print();
+    }
+    for query in needles.iter().chain(&queries::scan_queries(corpus)) {
+        let cost = server.query(query, corpus).await?;
+        let ns_per_kib = cost.cpu_seconds * 1e9 / (raw as f64 / 1024.0);
+        let row = Row::new(query.name, "ms CPU", cost.cpu_seconds * 1e3);
+        row.with_note(format!(
+            "{:8.1} the first time, {:8.1} ms wall, {:7.1} ns/KiB, {:6.2}x memmem, {:6.1} MB read: {}",
+            cost.first_cpu_seconds * 1e3,
+            cost.wall_seconds * 1e3,
+            ns_per_kib,
+            ns_per_kib / yardsticks.memmem_ns_per_kib,
+            cost.fetched_bytes as f64 / 1e6,
+            cost.result
+        ))
+        .print();
+    }
+    if keep {
+        println!(
+            "the data is kept; start a server with trefoil -config.file={}",
+            server.keep_data().display()
+        );
+    }
+    Ok(())
+}
+
+/// Measures the write path without HTTP and storage, also as a multiple of compressing the columns of `lines`.
+async fn bench_write_path(corpus: &Corpus, lines: &Corpus) -> Result<()> {
+    const FLUSH_BYTES: u64 = 128 << 20;
+    println!("\nthe same lines from bodies of pushes to the synced log and to blocks in memory");
+    let gb = corpus.raw_bytes() as f64 / 1e9;
+    // Created before the measurement, because agents run on other machines.
+    let bodies: Vec<_> = pushes::bodies(corpus).map(Ok).collect();
+    let before = measure::columns_seconds_per_gb(lines)?;
+    let costs = write_path::measure(bodies.into_iter(), write_path::Stage::Flush, FLUSH_BYTES).await?;
+    // Measured before and after, because the speed of the machine varies.
+    let yardstick = f64::midpoint(before, measure::columns_seconds_per_gb(lines)?);
+    Row::new("yardstick: columns with zstd -1", "CPU s/GB", yardstick).print();
+    costs.print(corpus.raw_bytes() as f64);
+    let total = costs.total() / gb;
+    Row::new("all of it", "CPU s/GB", total)
+        .with_note(format!("{:.2} times the yardstick", total / yardstick))
+        .print();
+    Ok(())
+}
+
+/// Measures memory and queries of lines that are not in blocks yet.
+async fn bench_memory_queries(program: &Path, corpus: &Corpus) -> Result<()> {
+    println!("\nthe same lines in memory, no block");
+    let raw = corpus.raw_bytes() as f64;
+    let server = Server::start(program, "trefoil: {head_memory: 16GB, flush_bytes: 16GB}").await?;
+    let empty = server.resident_memory_mb()?;
+    server.push(corpus).await?;
+    let memory = server.resident_memory_mb()? - empty;
+    Row::new("memory", "MB", memory).with_note(format!("{:.3} of the text", memory * 1e6 / raw)).print();
+    let memmem = measure::memmem_in_memory(corpus);
+    Row::new("yardstick: memmem over memory", "ns/KiB", memmem).print();
+    for query in queries::needle_queries(corpus) {
+        let cost = server.query(&query, corpus).await?;
+        let row = Row::new(query.name, "ms CPU", cost.cpu_seconds * 1e3);
+        let ns_per_kib = cost.cpu_seconds * 1e9 / (raw / 1024.0);
+        row.with_note(format!("{ns_per_kib:.1} ns/KiB, {:.2}x memmem", ns_per_kib / memmem)).print();
+    }
+    Ok(())
+}
+
+/// Measures the memory overhead of a stream: many streams with two lines, compared to the same text in few
+/// streams.
+async fn bench_stream_overhead(program: &Path, streams: usize) -> Result<()> {
+    const FEW: usize = 10;
+    println!("\n{streams} streams of two lines");
+    let many = corpus::generate(0, streams);
+    let few = corpus::generate(many.raw_bytes(), FEW);
+    let (many, few) = (memory_mb_for(program, &many).await?, memory_mb_for(program, &few).await?);
+    let note = format!("{many:.1} MB in all, of which as much text takes {few:.1} in {FEW} streams");
+    Row::new("memory for the streams", "MB", many - few).with_note(note).print();
+    Ok(())
+}
+
+/// Memory that a server needs for the lines of `corpus`.
+async fn memory_mb_for(program: &Path, corpus: &Corpus) -> Result<f64> {
+    let server = Server::start(program, "").await?;
+    let empty = server.resident_memory_mb()?;
+    server.push(corpus).await?;
+    Ok(server.resident_memory_mb()? - empty)
+}
+
+/// Measures pushes, flushes and merges.
+async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
+    let raw = corpus.raw_bytes() as f64;
+    let yardsticks = measure::yardsticks(corpus)?;
+    Row::new("yardstick: memmem over raw", "ns/KiB", yardsticks.memmem_ns_per_kib).print();
+    Row::new("yardstick: zstd -1 and a regex", "ns/KiB", yardsticks.regex_ns_per_kib).print();
+    Row::new("yardstick: zstd -1", "CPU s/GB", yardsticks.zstd_seconds / (raw / 1e9)).print();
+    let pushed = server.push(corpus).await?;
+    let wall = format!("{:.1} MB/s", raw / 1e6 / pushed.wall_seconds);
+    Row::new("push, flushes meanwhile", "CPU s/GB", pushed.cpu_seconds / (raw / 1e9)).with_note(wall).print();
+    let needle = &queries::needle_queries(corpus)[0];
+    let head = server.query(needle, corpus).await?;
+    Row::new("rare token, last lines in the head", "ms CPU", head.cpu_seconds * 1e3).print();
+    let flushed = server.operate("flush").await?;
+    let both = pushed.cpu_seconds + flushed.cpu_seconds;
+    let times = format!("{:.2} times zstd -1", both / yardsticks.zstd_seconds);
+    Row::new("push and flush", "CPU s/GB", both / (raw / 1e9)).with_note(times).print();
+    Row::new("peak memory of the server", "MB", server.peak_memory_mb()?).print();
+    let (objects, bytes) = server.stored_objects()?;
+    Row::new("stored, before merging", "MB", bytes as f64 / 1e6)
+        .with_note(format!("{objects} objects"))
+        .print();
+    let merged = server.operate("compact").await?;
+    Row::new("merging", "CPU s/GB", merged.cpu_seconds / (raw / 1e9)).print();
+    let (objects, bytes) = server.stored_objects()?;
+    let stored = bytes as f64;
+    let note = format!("{objects} objects, with those that were merged");
+    Row::new("stored, all parts", "MB", stored / 1e6).with_note(note).print();
+    Row::new("blocks with snappy / stored", "ratio", yardsticks.snappy_bytes as f64 / stored).print();
+    Row::new("blocks with gzip / stored", "ratio", yardsticks.gzip_bytes as f64 / stored).print();
+    Row::new("text with zstd -1 / stored", "ratio", yardsticks.zstd_bytes as f64 / stored).print();
+    Row::new("memory after that", "MB", server.resident_memory_mb()?).print();
+    Ok(yardsticks)
+}
