@@ -1,5 +1,5 @@
 """Clients as others use them: each command sends or reads something; the tests in
-crates/trefoil/tests/end_to_end look at what has become of it.
+crates/trefoil/tests/it look at what has become of it.
 
     clients.py otlp-http http://127.0.0.1:4318/v1/logs SERVICE
     clients.py otlp-grpc http://127.0.0.1:4317 SERVICE

@@ -1,5 +1,5 @@
 """A program as others write it with the OpenTelemetry SDK: an order is taken, and traces, metrics and logs
-tell of it, linked by the trace's id. The test in crates/trefoil/tests/end_to_end looks for all three.
+tell of it, linked by the trace's id. The test in crates/trefoil/tests/it looks for all three.
 
     signals.py http http://127.0.0.1:4318 SERVICE
     signals.py grpc http://127.0.0.1:4317 SERVICE

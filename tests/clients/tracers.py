@@ -1,4 +1,4 @@
-"""A program whose spans go out by the protocols of Jaeger and Zipkin. The test in crates/trefoil/tests/end_to_end looks for them.
+"""A program whose spans go out by the protocols of Jaeger and Zipkin. The test in crates/trefoil/tests/it looks for them.
 
     tracers.py jaeger-client 127.0.0.1:6831 SERVICE
     tracers.py jaeger-http http://127.0.0.1:14268/api/traces SERVICE

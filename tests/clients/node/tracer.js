@@ -1,4 +1,4 @@
-// A program whose spans go out by OpenTelemetry's SDK for Node. The test in crates/trefoil/tests/end_to_end looks for them.
+// A program whose spans go out by OpenTelemetry's SDK for Node. The test in crates/trefoil/tests/it looks for them.
 //
 //     node tracer.js json http://127.0.0.1:4318/v1/traces SERVICE
 //     node tracer.js proto http://127.0.0.1:4318/v1/traces SERVICE

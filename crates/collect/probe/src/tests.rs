@@ -223,11 +223,9 @@ async fn records_of_dns_are_judged() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn this_machine_answers_an_echo() {
-    match probe("{prober: icmp, icmp: {payload_size: 33}}", "127.0.0.1").await.failure {
-        Some(reason) if reason.starts_with("no socket") => println!("skipped: {reason}"),
-        failure => assert_eq!(failure, None),
-    }
+    assert_eq!(probe("{prober: icmp, icmp: {payload_size: 33}}", "127.0.0.1").await.failure, None);
 }
 
 #[tokio::test]

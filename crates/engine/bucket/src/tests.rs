@@ -37,13 +37,10 @@ fn random_prefix(bucket: &Bucket) -> Bucket {
     bucket.with_prefix(&format!("test-{:016x}", rand::random::<u64>())).unwrap()
 }
 
-/// Address of a real server in the environment variable `name`. Prints a note when it is not set.
-fn server_address(name: &str) -> Option<String> {
+/// Address of a real server in the environment variable `name`.
+fn server_address(name: &str) -> String {
     let address = std::env::var(name).ok().filter(|address| !address.is_empty());
-    if address.is_none() {
-        println!("skipped: {name} is not set (see .ci/servers)");
-    }
-    address
+    address.unwrap_or_else(|| panic!("{name} is not set (see .ci/servers)"))
 }
 
 #[tokio::test]
@@ -99,8 +96,9 @@ fn azurite_config(endpoint: &str) -> Config {
 }
 
 #[tokio::test]
+#[ignore = "needs an S3 server"]
 async fn real_s3_server() {
-    let Some(endpoint) = server_address("TREFOIL_TEST_S3_ENDPOINT") else { return };
+    let endpoint = server_address("TREFOIL_TEST_S3_ENDPOINT");
     let config = s3_config(endpoint);
     // s3s-fs checks `If-None-Match` before it writes, not atomically as S3 does.
     suite::all_without_races(&random_prefix(&open(&config))).await;
@@ -114,8 +112,9 @@ async fn real_s3_server() {
 }
 
 #[tokio::test]
+#[ignore = "needs Azurite"]
 async fn real_azure_server() {
-    let Some(endpoint) = server_address("TREFOIL_TEST_AZURITE_ENDPOINT") else { return };
+    let endpoint = server_address("TREFOIL_TEST_AZURITE_ENDPOINT");
     let config = azurite_config(&endpoint);
     suite::all(&random_prefix(&open(&config))).await;
     let cache = tempfile::tempdir().unwrap();

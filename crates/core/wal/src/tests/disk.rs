@@ -93,11 +93,9 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn appends_fail_on_a_full_disk_and_work_again_with_free_space() {
-    let Some(disk) = SmallDisk::mount(1 << 20) else {
-        println!("skipped: mounting a small disk needs root");
-        return;
-    };
+    let disk = SmallDisk::mount(1 << 20).expect("mounting a small disk needs root");
     let dir = disk.0.path().join("wal");
     let options = Options { segment_bytes: 200_000, queue_bytes: 1 << 20, ..options(Sync::Always) };
     let (wal, _) = Wal::open(&dir, options.clone()).unwrap();

@@ -3,7 +3,7 @@
 //! A node listens before it looks, and tells all others before it is ready. So of two nodes that start together at least one
 //! finds the other, and no ready node is unknown to another ready one.
 
-use super::{Answer, Gossip, Message, Speaker};
+use super::{Answer, Gossip, Message, SenderInfo};
 use crate::member::Member;
 use crate::membership::Digest;
 use crate::rpc::{is_refused, is_rejected};
@@ -53,7 +53,7 @@ impl Gossip {
     }
 
     /// Asks the nodes at all join addresses what they know. Returns one that knows the id of its bucket.
-    async fn look_for_others(&self) -> Result<Option<Speaker>> {
+    async fn look_for_others(&self) -> Result<Option<SenderInfo>> {
         let resolved = self.resolve().await;
         let looking = resolved.addresses.iter().map(|address| self.look(address));
         let own_name = self.members.own().name.clone();
@@ -117,7 +117,7 @@ impl Gossip {
     }
 
     /// Asks the node at `address` what it knows, without telling of this one. Returns who answered.
-    async fn look(&self, address: &str) -> Result<Speaker> {
+    async fn look(&self, address: &str) -> Result<SenderInfo> {
         let Answer { from, reply } = self.call(address, Message::Digest(Digest::default())).await?;
         let own = self.members.own();
         if from.name == own.name && from.incarnation != own.incarnation {

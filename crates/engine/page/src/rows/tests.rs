@@ -313,14 +313,13 @@ fn only_needed_sections_are_fetched() {
 
 /// Searches lines of sixteen systems for parts of them, which lie in literals, in values or in both, and for absent texts.
 #[test]
+#[ignore = "needs the shared test data"]
 fn searches_of_real_lines_return_what_naive_filtering_does() {
     let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let shared =
         std::env::var_os("TREFOIL_SHARED").map_or_else(|| here.join("../../../../shared"), Into::into);
-    let Ok(files) = std::fs::read_dir(shared.join("data/loghub")) else {
-        println!("skipped: no real lines here; TREFOIL_SHARED names the directory that has them");
-        return;
-    };
+    let files = std::fs::read_dir(shared.join("data/loghub"))
+        .expect("no real lines here; TREFOIL_SHARED names the directory that has them");
     let files = files.map(|file| file.unwrap().path());
     for file in files.filter(|path| path.extension().is_some_and(|e| e == "log")) {
         let text = std::fs::read(&file).unwrap();

@@ -282,14 +282,13 @@ fn golden_block() {
 
 /// Log lines of sixteen systems, one stream each.
 #[test]
+#[ignore = "needs the shared test data"]
 fn real_log_lines_are_returned_unchanged() {
     let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let shared =
         std::env::var_os("TREFOIL_SHARED").map_or_else(|| here.join("../../../../shared"), Into::into);
-    let Ok(files) = std::fs::read_dir(shared.join("data/loghub")) else {
-        println!("skipped: no real lines here; TREFOIL_SHARED names the directory that has them");
-        return;
-    };
+    let files = std::fs::read_dir(shared.join("data/loghub"))
+        .expect("no real lines here; TREFOIL_SHARED names the directory that has them");
     let mut streams: Streams = Vec::new();
     for file in
         files.map(|file| file.unwrap().path()).filter(|path| path.extension().is_some_and(|e| e == "log"))

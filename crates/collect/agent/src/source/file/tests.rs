@@ -290,15 +290,18 @@ async fn rotated_files_of_a_new_log_are_read_since_its_job_exists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a file system with creation times"]
 async fn changed_settings_skip_no_lines_of_new_files() {
     let mut logs = Logs::new();
     logs.starts_at_end = true;
     logs.append("a.log", "old\n");
     logs.append("other.log", "old\n");
-    if File::open(logs.path("a.log")).unwrap().metadata().unwrap().created().is_err() {
-        println!("skipped: this file system does not tell when files were created");
-        return;
-    }
+    File::open(logs.path("a.log"))
+        .unwrap()
+        .metadata()
+        .unwrap()
+        .created()
+        .expect("this file system does not tell when files were created");
     logs.start("[ab].log");
     logs.expect_silence().await;
     logs.append("a.log", "1\n");
@@ -367,6 +370,7 @@ async fn archives_that_are_found_empty_are_no_logs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a user who cannot read every file"]
 async fn a_file_that_may_not_be_read_shows_in_the_status() {
     let mut logs = Logs::new();
     logs.append("a.log", "1\n");
@@ -374,10 +378,7 @@ async fn a_file_that_may_not_be_read_shows_in_the_status() {
         std::fs::set_permissions(logs.path("a.log"), PermissionsExt::from_mode(mode)).unwrap();
     };
     allow(&logs, 0);
-    if File::open(logs.path("a.log")).is_ok() {
-        println!("skipped: this user may read everything");
-        return;
-    }
+    assert!(File::open(logs.path("a.log")).is_err(), "this user may read everything");
     let errors = |logs: &Logs| {
         let sources = logs.context.sources.all();
         sources.into_iter().filter_map(|source| source.error).collect::<Vec<_>>()

@@ -50,10 +50,10 @@ async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
     command.arg("--data-dir").arg(dir.path()).args(options).stdout(Stdio::null()).stderr(Stdio::null());
     command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);
     command.args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers]);
-    let Ok(server) = command.args(["--initial-cluster", &format!("default={peers}")]).spawn() else {
-        eprintln!("skipped: etcd is not installed");
-        return;
-    };
+    let server = command
+        .args(["--initial-cluster", &format!("default={peers}")])
+        .spawn()
+        .expect("etcd is not installed");
     let _server = Server(server);
     let etcd = EtcdConfig { endpoints: vec!["127.0.0.1:9".to_owned(), client_address], ..client };
     let config = KvStoreConfig { store: "etcd".to_owned(), etcd, ..KvStoreConfig::default() };
@@ -67,11 +67,13 @@ async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn etcd_has_the_list() {
     check_etcd("http", &[], EtcdConfig::default()).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn etcd_can_have_a_certificate_of_a_private_authority() {
     let file = |name: &str| format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     let options =

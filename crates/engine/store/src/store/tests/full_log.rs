@@ -25,11 +25,9 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
 async fn a_full_log_is_emptied_and_accepts_rows_again() {
-    let Some(disk) = SmallDisk::mount(2 << 20) else {
-        println!("skipped: mounting a small disk needs root");
-        return;
-    };
+    let disk = SmallDisk::mount(2 << 20).expect("mounting a small disk needs root");
     let mut setup = TestSetup::new();
     setup.config.ingester.wal.dir = disk.0.path().join("wal").display().to_string();
     let store = setup.open().await;

@@ -1,0 +1,107 @@
+//! Clusters in simulated time: the code of this crate, over stores that follow the rules of `docs/design/cluster.md` in memory. Nodes
+//! are killed, disks lost, messages delayed, refused and lost. Every acknowledged row must be in each later answer.
+//!
+//! A seed decides everything, so a failed history can be repeated: `TREFOIL_SIMULATION_FIRST=<seed>`. `cargo x simulate` runs many.
+
+mod changes;
+mod store;
+mod world;
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
+use world::World;
+
+/// Number of histories without `TREFOIL_SIMULATION_SEEDS`.
+const SEEDS: u64 = 8;
+/// Histories in which each left-out rule must show.
+const SEEDS_BROKEN: u64 = 3000;
+
+/// Rule that a variant leaves out, by its number in the design.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Broken {
+    /// No rule.
+    Nothing,
+    /// 1: rows are acknowledged before other logs have them.
+    CopiesAreNotAwaited,
+    /// 2: the log is truncated before the catalogue has an entry.
+    LogIsTruncatedFirst,
+    /// 3: a flush covers rows that arrived after it began.
+    FlushCoversLaterRows,
+    /// 5: positions start again after a restart.
+    PositionsAreReused,
+    /// 7: a query reads the catalogue before the heads.
+    CatalogueIsReadFirst,
+    /// 8: a log that was replayed keeps its name.
+    LogKeepsName,
+    /// 9: nodes leave without writing their rows to blocks.
+    LeavesWithoutWriting,
+    /// 10: a cluster with rows that only copies have is called healthy.
+    CopiesAreNoProblem,
+    /// 10: a cluster with rows in too few logs is called healthy.
+    FewCopiesAreNoProblem,
+    /// 10: a cluster is always called healthy.
+    NothingIsAProblem,
+}
+
+fn setting(name: &str, default: u64) -> u64 {
+    std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
+}
+
+/// Runs histories on all cores. Returns the first violation that was found.
+fn run(broken: Broken, seeds: Range<u64>) -> Option<String> {
+    let (next, violation) = (AtomicU64::new(seeds.start), std::sync::Mutex::new(None));
+    let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    std::thread::scope(|scope| {
+        for _ in 0..cores {
+            scope.spawn(|| {
+                while violation.lock().unwrap().is_none() {
+                    crate::real_time::wait_until_idle();
+                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    if seed >= seeds.end {
+                        break;
+                    }
+                    if let Err(found) = World::run(seed, broken) {
+                        *violation.lock().unwrap() = Some(format!("seed {seed}: {found}"));
+                    }
+                }
+            });
+        }
+    });
+    violation.into_inner().unwrap()
+}
+
+#[test]
+fn every_acknowledged_row_is_found() {
+    let first = setting("TREFOIL_SIMULATION_FIRST", 0);
+    let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
+    let violation = run(Broken::Nothing, first..first + count);
+    assert!(violation.is_none(), "{}", violation.unwrap());
+}
+
+/// In this history a node gets no push after its restart, one of its earlier followers goes for good, and then its own disk.
+#[test]
+fn an_idle_node_does_not_name_followers_that_are_gone() {
+    assert_eq!(run(Broken::Nothing, 49_699..49_700), None);
+}
+
+#[test]
+fn every_rule_is_needed() {
+    // Each with the history from which on the search begins, so that it is short.
+    let rules = [
+        (Broken::CopiesAreNotAwaited, 19),
+        (Broken::LogIsTruncatedFirst, 39),
+        (Broken::FlushCoversLaterRows, 2),
+        (Broken::PositionsAreReused, 14),
+        (Broken::CatalogueIsReadFirst, 0),
+        (Broken::LogKeepsName, 89),
+        (Broken::LeavesWithoutWriting, 25),
+        (Broken::CopiesAreNoProblem, 161),
+        (Broken::FewCopiesAreNoProblem, 91),
+        (Broken::NothingIsAProblem, 43),
+    ];
+    for (rule, first) in rules {
+        let violation = run(rule, first..first + SEEDS_BROKEN);
+        assert!(violation.is_some(), "{rule:?}: no history shows why the rule is needed");
+        eprintln!("without {rule:?}: {}", violation.unwrap_or_default());
+    }
+}

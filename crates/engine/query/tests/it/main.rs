@@ -1,0 +1,19 @@
+//! Tests of the query engines through their public interface.
+
+// Functions outside of tests may panic as well.
+#![allow(clippy::unwrap_used)]
+
+mod conformance;
+mod fields;
+mod joins;
+mod label_pushdown;
+mod loki_scripts;
+mod naive;
+mod page_store;
+mod pages;
+mod parse_conformance;
+mod parse_scripts;
+mod promql_scripts;
+mod scripts;
+mod tables;
+mod trace_scripts;

@@ -1,0 +1,94 @@
+//! The nodes, and what they share.
+
+use super::node::{Node, SharedSettings};
+use super::server::Server;
+use super::{clock, network};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use serde_json::Value;
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+
+/// Time until copies that were lost with a disk are in blocks: followers wait ten minutes for the writer of a log.
+const DISK_RECOVERY: Duration = Duration::from_secs(15 * 60);
+/// Longest wait for a complete answer from any node. The machine may be busy.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// The nodes, and what they share.
+pub struct Cluster {
+    /// Places for nodes. Some may have no process.
+    pub nodes: Vec<Node>,
+    pub shared: SharedSettings,
+    /// All nodes behind one name, as a load balancer shows them.
+    pub server: Server,
+    disk_lost: Option<Instant>,
+    dir: TempDir,
+}
+
+impl Cluster {
+    /// Prepares the network, disks and configuration files of `count` nodes over one bucket directory. Rows of a tenant are written to
+    /// blocks when they have `flush_bytes`.
+    pub fn new(count: usize, flush_bytes: &'static str) -> Self {
+        network::create(count);
+        let dir = tempfile::tempdir().unwrap();
+        let library = clock::compile(dir.path());
+        let join = (0..count).map(|node| format!("{}:7946", network::address(node))).collect();
+        let shared = SharedSettings { bucket: dir.path().join("bucket"), join, flush_bytes };
+        let node = |number: usize| {
+            let mut node = Node::new(number, dir.path().join(format!("node-{number}")), library.clone());
+            node.configure(format!("node-{number}"), &shared);
+            node
+        };
+        let nodes: Vec<Node> = (0..count).map(node).collect();
+        let server = Server::new(nodes.iter().map(|node| node.url()).collect(), ANSWER_TIMEOUT);
+        // In the place of the bucket while that is away.
+        std::fs::write(dir.path().join("nothing"), "").unwrap();
+        Self { nodes, shared, server, disk_lost: None, dir }
+    }
+
+    /// Takes the bucket away from all nodes, so that every request to it fails, or gives it back.
+    pub fn swap_bucket(&self) {
+        let [bucket, nothing] = ["bucket", "nothing"].map(|name| self.dir.path().join(name));
+        // In one step: in an empty bucket, nodes would begin anew.
+        renameat_with(CWD, bucket, CWD, nothing, RenameFlags::EXCHANGE).unwrap();
+    }
+
+    /// Numbers of the nodes that have a process.
+    pub fn running(&self) -> Vec<usize> {
+        self.nodes.iter().filter(|node| node.is_running()).map(|node| node.number).collect()
+    }
+
+    /// Leads requests to the nodes that have a process.
+    pub fn update_server(&self) {
+        self.server.set_urls(self.running().iter().map(|node| self.nodes[*node].url()).collect());
+    }
+
+    /// Whether all rows survive the loss of another disk.
+    pub fn can_lose_disk(&self) -> bool {
+        self.disk_lost.is_none_or(|lost| lost.elapsed() >= DISK_RECOVERY)
+    }
+
+    /// Deletes all that a node has stored.
+    pub fn lose_disk(&mut self, node: usize) {
+        self.nodes[node].lose_disk();
+        self.disk_lost = Some(Instant::now());
+    }
+
+    /// Waits until every running node sees all others as active.
+    pub async fn wait_until_complete(&self, longest: Duration) {
+        let (started, running) = (Instant::now(), self.running());
+        for node in running.iter().map(|number| &self.nodes[*number]) {
+            loop {
+                let ring = node.try_get("/ring", &[]).await;
+                let shards = ring.as_ref().ok().and_then(|ring| ring["shards"].as_array());
+                let is_active = |shard: &&Value| shard["state"] == "ACTIVE" && shard["read_only"] == false;
+                let active = shards.map_or(0, |shards| shards.iter().filter(is_active).count());
+                if active == running.len() {
+                    break;
+                }
+                assert!(started.elapsed() < longest, "node {} sees {ring:?}", node.number);
+                tokio::time::sleep(PAUSE).await;
+            }
+        }
+    }
+}

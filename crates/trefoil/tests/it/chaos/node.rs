@@ -1,0 +1,227 @@
+//! Nodes as processes in their namespaces, each with a small disk.
+
+use super::clock::NodeClock;
+use super::machine::{ProcessorTime, check_time};
+use super::network::{address, namespace, run};
+use super::server::Server;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+use std::io::{ErrorKind, Write as _};
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+/// Longest wait until a node is ready. The machine may be busy.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+/// Longest wait for an answer to a query, with repetitions.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(90);
+const PAUSE: Duration = Duration::from_millis(100);
+/// Size of a disk in MiB.
+const DISK_MIB: u32 = 512;
+/// Lines of a node's log that a failed test prints.
+const LOG_LINES: usize = 60;
+
+/// A place for a node: an address and a disk. The process is killed when this is dropped.
+pub struct Node {
+    pub number: usize,
+    /// Name of the node among the others.
+    pub name: String,
+    server: Server,
+    dir: PathBuf,
+    /// `None` if it cannot jump.
+    clock: Option<NodeClock>,
+    child: Option<Child>,
+}
+
+impl Deref for Node {
+    type Target = Server;
+
+    fn deref(&self) -> &Server {
+        &self.server
+    }
+}
+
+/// Settings that the configurations of all nodes have in common.
+pub struct SharedSettings {
+    /// Directory of the bucket.
+    pub bucket: PathBuf,
+    pub join: Vec<String>,
+    /// Size at which the rows of a tenant are written to a block.
+    pub flush_bytes: &'static str,
+}
+
+impl SharedSettings {
+    fn configuration(&self, node: &Node) -> Value {
+        let address = address(node.number);
+        json!({
+            "auth_enabled": true,
+            "server": {
+                "http_listen_address": address, "grpc_listen_address": address, "otlp_http_port": 0, "otlp_grpc_port": 0,
+                "log_level": "info",
+            },
+            "common": {
+                "path_prefix": node.data(),
+                "replication_factor": 3,
+                "ring": {"instance_id": node.name},
+                "storage": {"filesystem": {"chunks_directory": self.bucket}},
+            },
+            "memberlist": {"join_members": self.join},
+            "limits_config": {
+                "ingestion_rate_mb": 1000, "ingestion_burst_size_mb": 1000, "per_stream_rate_limit": "1GB",
+                "per_stream_rate_limit_burst": "1GB", "query_timeout": "5m",
+            },
+            "trefoil": {
+                "flush_bytes": self.flush_bytes,
+                "cluster_secret": "a secret for this test",
+                "bucket_faults": {"fail_percent": 2, "hang_percent": 1, "hang": "300ms"},
+            },
+        })
+    }
+}
+
+impl Node {
+    /// Prepares the disk in `dir`, which must not exist.
+    pub fn new(number: usize, dir: PathBuf, clock_library: Option<PathBuf>) -> Self {
+        std::fs::create_dir(&dir).unwrap();
+        let clock = clock_library.map(|library| NodeClock::new(library, &dir));
+        let server = Server::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
+        let node = Self { number, name: String::new(), server, dir, clock, child: None };
+        std::fs::create_dir(node.disk()).unwrap();
+        let size = format!("size={DISK_MIB}m");
+        run("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", node.disk().to_str().unwrap()]);
+        node
+    }
+
+    /// Gives the next process the name `name`.
+    pub fn configure(&mut self, name: String, shared: &SharedSettings) {
+        self.name = name;
+        // JSON is YAML.
+        std::fs::write(self.config(), shared.configuration(self).to_string()).unwrap();
+    }
+
+    fn disk(&self) -> PathBuf {
+        self.dir.join("disk")
+    }
+
+    /// Directory with all that the node stores.
+    pub fn data(&self) -> PathBuf {
+        self.disk().join("data")
+    }
+
+    fn config(&self) -> PathBuf {
+        self.dir.join("trefoil.yaml")
+    }
+
+    fn log(&self) -> PathBuf {
+        self.dir.join("log")
+    }
+
+    /// Whether the node has a process.
+    pub fn is_running(&self) -> bool {
+        self.child.is_some()
+    }
+
+    /// Starts the process.
+    pub fn spawn(&mut self) {
+        let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log()).unwrap();
+        let program = std::env::var_os("TREFOIL_BINARY")
+            .map_or_else(|| env!("CARGO_BIN_EXE_trefoil").into(), PathBuf::from);
+        let mut command = Command::new("ip");
+        command.args(["netns", "exec", &namespace(self.number)]).arg(program);
+        command.arg(format!("-config.file={}", self.config().display())).stdout(Stdio::null()).stderr(log);
+        if let Some(clock) = &self.clock {
+            clock.apply(&mut command);
+        }
+        self.child = Some(command.spawn().unwrap());
+    }
+
+    /// Starts the process and waits until it is ready.
+    pub async fn start(&mut self) {
+        self.spawn();
+        let began = ProcessorTime::now();
+        while !self.is_ready().await {
+            self.check_process();
+            check_time(began, START_TIMEOUT, || format!("node {} is not ready", self.number));
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Fails when the process has ended by itself.
+    pub fn check_process(&mut self) {
+        let ended = self.child.as_mut().and_then(|child| child.try_wait().unwrap());
+        assert!(ended.is_none(), "node {} ({}) has ended: {ended:?}", self.number, self.name);
+    }
+
+    /// `kill -9`.
+    pub fn kill(&mut self) {
+        if let Some(mut child) = self.child.take() {
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        let pid = self.child.as_ref().and_then(|child| Pid::from_raw(child.id() as i32));
+        kill_process(pid.unwrap(), signal).unwrap();
+    }
+
+    /// Asks the process to end, and waits until it has.
+    pub async fn terminate(&mut self) {
+        self.signal(Signal::TERM);
+        let mut child = self.child.take().unwrap();
+        tokio::task::spawn_blocking(move || child.wait()).await.unwrap().unwrap();
+    }
+
+    /// Deletes all that the node has stored.
+    pub fn lose_disk(&self) {
+        // A node that was ended at once has no directory yet.
+        if let Err(error) = std::fs::remove_dir_all(self.data()) {
+            assert_eq!(error.kind(), ErrorKind::NotFound, "{error}");
+        }
+    }
+
+    /// Sets the clock `offset_s` seconds after the right time.
+    pub fn jump_clock(&self, offset_s: i64) {
+        if let Some(clock) = &self.clock {
+            clock.jump(offset_s);
+        }
+    }
+
+    /// Writes to the disk until it is full.
+    pub fn fill_disk(&self) {
+        let mut file = std::fs::File::create(self.disk().join("ballast")).unwrap();
+        let block = vec![7u8; 1 << 20];
+        while file.write_all(&block).is_ok() {}
+        while file.write_all(&block[..512]).is_ok() {}
+    }
+
+    /// Removes what [`Node::fill_disk`] has written.
+    pub fn empty_disk(&self) {
+        std::fs::remove_file(self.disk().join("ballast")).unwrap();
+    }
+
+    /// Prints the end of the node's log, and keeps a copy of the whole.
+    fn show_log(&self) {
+        let text = std::fs::read_to_string(self.log()).unwrap_or_default();
+        if text.is_empty() {
+            return;
+        }
+        let lines: Vec<&str> = text.lines().collect();
+        let tail = lines[lines.len().saturating_sub(LOG_LINES)..].join("\n");
+        let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("chaos-node-{}.log", self.number));
+        let kept =
+            std::fs::write(&copy, &text).map_or_else(|e| e.to_string(), |()| copy.display().to_string());
+        eprintln!("log of node {} ({}), whole in {kept}:\n{tail}", self.number, self.name);
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.show_log();
+        }
+        self.kill();
+        let _ = Command::new("umount").arg("-l").arg(self.disk()).status();
+    }
+}

@@ -1,0 +1,160 @@
+//! The HTTP interface of nodes, as clients use it.
+
+use crate::traffic::Queried;
+use reqwest::RequestBuilder;
+use serde_json::Value;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock, Mutex};
+use std::time::{Duration, Instant};
+
+const PAUSE: Duration = Duration::from_millis(100);
+/// Time without a complete answer after which the reason is printed.
+const SLOW: Duration = Duration::from_secs(30);
+
+/// Addresses at which requests are answered. A request that one does not answer goes to the next. Clones share them.
+#[derive(Clone)]
+pub struct Server {
+    urls: Arc<Mutex<Vec<String>>>,
+    /// Tenant of all requests that concern one.
+    tenant: String,
+    /// Address that gets the next request.
+    next: Arc<AtomicU64>,
+    /// Longest wait for a complete answer to a query, with repetitions.
+    patience: Duration,
+    /// Counts answers that say that rows may be missing. `None`: such answers are asked for again.
+    incomplete: Option<Arc<AtomicU64>>,
+}
+
+impl Server {
+    /// Asks the servers at `urls`, for a complete answer up to `patience`.
+    pub fn new(urls: Vec<String>, patience: Duration) -> Self {
+        let (next, incomplete) = (Arc::default(), None);
+        Self { urls: Arc::new(Mutex::new(urls)), tenant: String::new(), next, patience, incomplete }
+    }
+
+    /// Asks as `tenant` from now on.
+    pub fn of_tenant(&self, tenant: String) -> Self {
+        Self { tenant, ..self.clone() }
+    }
+
+    /// Adds the tenant to `request`.
+    pub fn sign(&self, request: RequestBuilder) -> RequestBuilder {
+        if self.tenant.is_empty() { request } else { request.header("x-scope-orgid", &self.tenant) }
+    }
+
+    /// Takes answers as they are, and counts those that say that rows may be missing.
+    pub fn taking_incomplete(&self) -> (Self, Arc<AtomicU64>) {
+        let count = Arc::<AtomicU64>::default();
+        (Self { incomplete: Some(count.clone()), ..self.clone() }, count)
+    }
+
+    /// Replaces the addresses.
+    pub fn set_urls(&self, urls: Vec<String>) {
+        *self.urls.lock().unwrap() = urls;
+    }
+
+    /// The address for the next request.
+    pub fn url(&self) -> String {
+        let urls = self.urls.lock().unwrap();
+        urls[self.next.load(Ordering::Relaxed) as usize % urls.len()].clone()
+    }
+
+    /// Leads the next requests to another address.
+    pub fn turn(&self) {
+        self.next.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Starts to write all rows in memory to blocks.
+    pub fn start_flush(&self) {
+        let url = format!("{}/flush", self.url());
+        tokio::spawn(async move { client().post(url).send().await });
+    }
+
+    /// Writes all rows in memory to blocks.
+    pub async fn flush(&self) {
+        let started = Instant::now();
+        while let Err(error) = self.post("/flush").await {
+            assert!(started.elapsed() < self.patience, "{error}");
+            self.turn();
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Sends a POST request without a body.
+    pub async fn post(&self, path: &str) -> Result<(), String> {
+        let answer = client().post(format!("{}{path}", self.url())).send().await;
+        let answer = answer.map_err(|error| format!("{error:?}"))?;
+        let status = answer.status();
+        if status.is_success() {
+            return Ok(());
+        }
+        Err(format!("{path}: {status}: {}", answer.text().await.unwrap_or_default()))
+    }
+
+    /// JSON response to a GET request; `None` for status 404. Repeats it after errors, for the bucket fails now and then, and when
+    /// the response says that rows may be missing.
+    pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
+        let (started, mut is_slow) = (Instant::now(), false);
+        loop {
+            let problem = match self.try_get(path, params).await {
+                Ok(answer) => match incompleteness(&answer) {
+                    Some(problem) if !self.takes_incomplete() => problem,
+                    _ => return Some(answer),
+                },
+                Err(error) if error.starts_with("404") => return None,
+                // A trace of which no span was found, although there may be some.
+                Err(error) if error.starts_with("422") && self.takes_incomplete() => return None,
+                Err(error) => error,
+            };
+            let (url, waited) = (self.url(), started.elapsed());
+            assert!(waited < self.patience, "{url}{path} {params:?}, for {waited:.0?}: {problem}");
+            if waited > SLOW && !std::mem::replace(&mut is_slow, true) {
+                eprintln!("          no complete answer to {path} {params:?} for {SLOW:?}: {problem}");
+            }
+            self.turn();
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Whether an incomplete answer is taken. Counts it then.
+    fn takes_incomplete(&self) -> bool {
+        self.incomplete.as_ref().map(|count| count.fetch_add(1, Ordering::Relaxed)).is_some()
+    }
+
+    /// JSON response to one GET request. Errors begin with the status if there is one.
+    pub async fn try_get(&self, path: &str, params: &[(&str, String)]) -> Result<Value, String> {
+        let request = self.sign(client().get(format!("{}{path}", self.url())).query(params));
+        let answer =
+            request.header("accept", "application/json").send().await.map_err(|e| format!("{e:?}"))?;
+        let (status, text) = (answer.status(), answer.text().await.map_err(|e| e.to_string())?);
+        match status.as_u16() {
+            200 => serde_json::from_str(&text).map_err(|e| format!("{e}: {text}")),
+            code => Err(format!("{code}: {text}")),
+        }
+    }
+
+    /// Whether the server takes requests.
+    pub async fn is_ready(&self) -> bool {
+        let answer = client().get(format!("{}/ready", self.url())).send().await;
+        answer.is_ok_and(|answer| answer.status() == 200)
+    }
+}
+
+impl Queried for Server {
+    async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
+        Server::get(self, path, params).await
+    }
+}
+
+/// Notes of an answer about missing rows: warnings, as those to queries of lines and metrics, or the status of an incomplete trace.
+fn incompleteness(answer: &Value) -> Option<String> {
+    let has_warnings = answer["warnings"].as_array().is_some_and(|warnings| !warnings.is_empty());
+    (has_warnings || answer["status"] == "PARTIAL")
+        .then(|| format!("{} {}", answer["warnings"], answer["message"]))
+}
+
+fn client() -> reqwest::Client {
+    static CLIENT: LazyLock<reqwest::Client> =
+        LazyLock::new(|| reqwest::Client::builder().timeout(Duration::from_secs(60)).build().unwrap());
+    CLIENT.clone()
+}

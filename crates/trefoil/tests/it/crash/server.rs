@@ -1,0 +1,146 @@
+//! The server of these tests, and a small disk that can be filled.
+
+use crate::process::{Process, free_ports};
+use crate::traffic::Queried;
+use serde_json::json;
+use std::io::Write;
+use std::ops::{Deref, DerefMut};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Location of the data directory.
+pub enum DataLocation {
+    /// A temporary directory.
+    Temporary,
+    /// A subdirectory of this one.
+    Below(PathBuf),
+}
+
+/// A server with small blocks.
+pub struct Server(Process);
+
+impl Deref for Server {
+    type Target = Process;
+
+    fn deref(&self) -> &Process {
+        &self.0
+    }
+}
+
+impl DerefMut for Server {
+    fn deref_mut(&mut self) -> &mut Process {
+        &mut self.0
+    }
+}
+
+impl Server {
+    /// Configures a server. `trefoil_keys` are added to the section `trefoil`. No metrics are made of spans, because each span has a
+    /// name of its own and would be a series.
+    pub fn new(trefoil_keys: &str, location: DataLocation) -> Self {
+        let [port] = free_ports();
+        let process = Process::new(port);
+        let data = match location {
+            DataLocation::Temporary => process.dir().join("data"),
+            DataLocation::Below(path) => path.join("data"),
+        };
+        let text = format!(
+            "server: {{http_listen_address: 127.0.0.1, http_listen_port: {port}, otlp_http_port: 0, otlp_grpc_port: 0, log_level: warn}}\n\
+             common: {{path_prefix: {}}}\n\
+             limits_config: {{ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB, query_timeout: 5m, metrics_generator_processors: []}}\n\
+             trefoil:\n  flush_bytes: 300KB\n{trefoil_keys}",
+            data.display()
+        );
+        std::fs::write(process.config(), text).unwrap();
+        Self(process)
+    }
+
+    /// Configures the nodes of a cluster, whose blocks are in `bucket`. Each row is in the logs of three nodes.
+    pub fn cluster<const N: usize>(bucket: &Path) -> [Self; N] {
+        let join_ports = free_ports::<N>();
+        let join: Vec<String> = join_ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        join_ports.map(|join_port| {
+            let [http_port, port] = free_ports();
+            let process = Process::new(http_port);
+            let text = json!({
+                "server": {
+                    "http_listen_address": "127.0.0.1", "http_listen_port": http_port, "grpc_listen_port": port,
+                    "otlp_http_port": 0, "otlp_grpc_port": 0, "log_level": "warn",
+                },
+                "common": {
+                    "path_prefix": process.dir().join("data"),
+                    "ring": {"instance_id": format!("node-{join_port}")},
+                    "storage": {"filesystem": {"chunks_directory": bucket}},
+                },
+                "memberlist": {"bind_port": join_port, "join_members": join},
+                "limits_config": {
+                    "ingestion_rate_mb": 1000, "ingestion_burst_size_mb": 1000, "per_stream_rate_limit": "1GB",
+                    "per_stream_rate_limit_burst": "1GB", "query_timeout": "5m", "metrics_generator_processors": [],
+                },
+                "trefoil": {"flush_bytes": "300KB"},
+            });
+            // JSON is YAML.
+            std::fs::write(process.config(), text.to_string()).unwrap();
+            Self(process)
+        })
+    }
+
+    /// Starts to write all rows in memory to blocks.
+    pub fn start_flush(&self) {
+        let url = format!("{}/flush", self.url());
+        tokio::spawn(async move { reqwest::Client::new().post(url).send().await });
+    }
+
+    /// JSON response to a GET request. `None` for status 404.
+    pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
+        for _ in 0..50 {
+            // Queries can fail because of injected faults.
+            let url = format!("{}{path}", self.url());
+            let answer = reqwest::Client::new().get(&url).query(params).send().await.unwrap();
+            let (status, text) = (answer.status(), answer.text().await.unwrap());
+            match status.as_u16() {
+                200 => return Some(serde_json::from_str(&text).unwrap()),
+                404 => return None,
+                _ => assert!(status.is_server_error(), "{path} {params:?}: {status}: {text}"),
+            }
+        }
+        panic!("{path} {params:?} failed 50 times:\n{}", self.log_tail());
+    }
+}
+
+impl Queried for Server {
+    async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
+        Server::get(self, path, params).await
+    }
+}
+
+/// A small file system in memory. It is unmounted when this is dropped.
+pub struct Tmpfs(tempfile::TempDir);
+
+impl Tmpfs {
+    /// Mounts a file system of `mib` MiB. `None` without the permission to mount.
+    pub fn mount(mib: u32) -> Option<Self> {
+        let dir = tempfile::tempdir().unwrap();
+        let size = format!("size={mib}m");
+        let status =
+            Command::new("mount").args(["-t", "tmpfs", "-o", &size, "tmpfs"]).arg(dir.path()).status();
+        status.is_ok_and(|status| status.success()).then(|| Self(dir))
+    }
+
+    pub fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    /// Writes to the file `ballast` until the disk is full.
+    pub fn fill(&self, ballast: &Path) {
+        let mut file = std::fs::File::create(ballast).unwrap();
+        let block = vec![7u8; 1 << 16];
+        while file.write_all(&block).is_ok() {}
+        while file.write_all(&block[..512]).is_ok() {}
+    }
+}
+
+impl Drop for Tmpfs {
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("-l").arg(self.0.path()).status();
+    }
+}

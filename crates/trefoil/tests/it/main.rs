@@ -1,0 +1,42 @@
+//! Tests of the binary with real clients and real object stores, and under crashes and faults.
+
+// Functions outside of tests may panic as well.
+#![allow(clippy::unwrap_used)]
+
+mod agent_group;
+mod agents;
+mod alert_noise;
+mod alert_routing;
+mod alerts;
+mod amazon;
+mod chaos;
+mod clients;
+mod cluster;
+mod cluster_alerts;
+mod cluster_deletes;
+mod command_line;
+mod crash;
+mod deletes;
+mod detail;
+mod earlier_release;
+mod incident_file;
+mod joins;
+mod kafka;
+mod kubernetes_api;
+mod kubernetes_objects;
+mod label_lists;
+mod load;
+mod metrics;
+mod object_stores;
+mod process;
+mod replace_prometheus;
+mod rule_tools;
+mod security;
+mod server;
+mod shop_incident;
+mod signals;
+mod snapshot;
+mod suite;
+mod tools;
+mod tracers;
+mod traffic;

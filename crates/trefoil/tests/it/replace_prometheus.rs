@@ -1,0 +1,169 @@
+//! Takes the place of a Prometheus (the program `prometheus` on the PATH, see `.ci/servers`): the same file, flags and port, and
+//! its history.
+
+use crate::command_line::{run, trefoil};
+use crate::process::{Process, free_ports};
+use crate::server::Server;
+use serde_json::Value;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// Longest wait for an expected answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Queries whose results must be the same before and after.
+const QUERIES: [&str; 5] = [
+    "up",
+    "job:up:sum",
+    "sum(scrape_samples_scraped) by (job)",
+    "rate(prometheus_tsdb_head_samples_appended_total[5s])",
+    "histogram_quantile(0.9, sum by (le) (prometheus_http_request_duration_seconds_bucket))",
+];
+
+/// Text of `prometheus.yml` for a server that scrapes itself at `port`.
+fn config(port: u16) -> String {
+    format!(
+        "global: {{scrape_interval: 1s, evaluation_interval: 1s, external_labels: {{monitor: example}}}}\n\
+         rule_files: [rules.yml]\n\
+         scrape_configs:\n\
+         - {{job_name: prometheus, static_configs: [{{targets: ['127.0.0.1:{port}']}}]}}\n\
+         - {{job_name: away, static_configs: [{{targets: ['127.0.0.1:1']}}]}}\n"
+    )
+}
+
+const RULES: &str = "groups: [{name: jobs, rules: [{record: 'job:up:sum', expr: sum by (job) (up)}]}]";
+
+/// Prometheus with the configuration and the data below `directory`.
+fn prometheus(directory: &Path, port: u16) -> Child {
+    let child = Command::new("prometheus")
+        .arg(format!("--config.file={}", directory.join("trefoil.yaml").display()))
+        .arg(format!("--storage.tsdb.path={}", directory.join("metrics2").display()))
+        .arg(format!("--web.listen-address=127.0.0.1:{port}"))
+        .stderr(Stdio::null())
+        .spawn();
+    child.expect("there is no program prometheus on the PATH (see .ci/servers)")
+}
+
+async fn get(url: &str, path: &str, params: &[(&str, &str)]) -> Option<Value> {
+    let answer = reqwest::Client::new().get(format!("{url}{path}")).query(params).send().await.ok()?;
+    let mut answer: Value = serde_json::from_slice(&answer.bytes().await.ok()?).ok()?;
+    Some(answer["data"].take())
+}
+
+/// Repeats `query` until `is_done` accepts its result.
+async fn wait_for(url: &str, query: &str, is_done: impl Fn(&Value) -> bool) -> Value {
+    let started = Instant::now();
+    let mut last = None;
+    while started.elapsed() < ANSWER_TIMEOUT {
+        last = get(url, "/api/v1/query", &[("query", query)]).await;
+        if let Some(data) = last.as_mut().filter(|data| is_done(&data["result"])) {
+            return data["result"].take();
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    panic!("{query} did not become as expected: {last:?}");
+}
+
+/// Results of all queries from `start` to `end`, with their series in one order.
+async fn results(url: &str, start: u64, end: u64) -> Vec<Value> {
+    let (start, end) = (start.to_string(), end.to_string());
+    let mut results = Vec::new();
+    for query in QUERIES {
+        let params = [("query", query), ("start", &start), ("end", &end), ("step", "1")];
+        let mut data = get(url, "/api/v1/query_range", &params).await.unwrap();
+        let series = data["result"].as_array_mut().unwrap();
+        assert!(!series.is_empty(), "{query} has no result at {url}");
+        series.sort_by_key(|series| series["metric"].to_string());
+        results.push(data);
+    }
+    results
+}
+
+fn is_value(result: &Value, test: impl Fn(f64) -> bool) -> bool {
+    result[0]["value"][1].as_str().and_then(|text| text.parse().ok()).is_some_and(test)
+}
+
+/// Whether both are equal, except for the last digits of numbers, which depend on the order of additions.
+fn is_same(left: &Value, right: &Value) -> bool {
+    match (left, right) {
+        (Value::Array(left), Value::Array(right)) => {
+            left.len() == right.len() && left.iter().zip(right).all(|(left, right)| is_same(left, right))
+        }
+        (Value::Object(left), Value::Object(right)) => {
+            left.len() == right.len()
+                && left.iter().all(|(key, left)| right.get(key).is_some_and(|right| is_same(left, right)))
+        }
+        (Value::String(one), Value::String(other)) => match (one.parse::<f64>(), other.parse::<f64>()) {
+            (Ok(one), Ok(other)) => one == other || (one - other).abs() <= 1e-12 * one.abs(),
+            _ => one == other,
+        },
+        _ => left == right,
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Prometheus"]
+async fn a_prometheus_is_replaced_in_place() {
+    let [port] = free_ports();
+    let mut server = Process::new(port);
+    std::fs::write(server.config(), config(port)).unwrap();
+    std::fs::write(server.dir().join("rules.yml"), RULES).unwrap();
+    let mut child = prometheus(server.dir(), port);
+    let url = server.url();
+    let count = "count_over_time(job:up:sum{job=\"prometheus\"}[1h])";
+    wait_for(&url, count, |result| is_value(result, |count| count >= 16.0)).await;
+    // By now all windows of rates are full. At the start of a counter, versions of Prometheus estimate differently.
+    let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() - 1;
+    let before = results(&url, end - 5, end).await;
+    rustix::process::kill_process(
+        rustix::process::Pid::from_raw(child.id() as i32).unwrap(),
+        rustix::process::Signal::TERM,
+    )
+    .unwrap();
+    child.wait().unwrap();
+
+    let data = server.dir().join("metrics2");
+    server.flags = vec![
+        format!("--storage.tsdb.path={}", data.display()),
+        format!("--web.listen-address=127.0.0.1:{port}"),
+        "--web.enable-lifecycle".to_owned(),
+    ];
+    server.start().await;
+    wait_for(&url, "job:up:sum", |result| result.as_array().is_some_and(|series| series.len() == 2)).await;
+    let import = || run(trefoil(&["import", "--addr", &url]).env("XDG_STATE_HOME", server.dir()).arg(&data));
+    let printed = import();
+    assert!(printed.err.contains("samples imported in "), "{}", printed.err);
+    let after = results(&url, end - 5, end).await;
+    assert!(after.iter().zip(&before).all(|(after, before)| is_same(after, before)), "{after:?}\n{before:?}");
+
+    // A new target is scraped after a reload, and an invalid file changes nothing.
+    let more = config(port) + "- {job_name: more, static_configs: [{targets: ['127.0.0.1:1']}]}\n";
+    std::fs::write(server.config(), more).unwrap();
+    server.signal(rustix::process::Signal::HUP);
+    wait_for(&url, "up{job=\"more\"}", |result| is_value(result, |value| value == 0.0)).await;
+    std::fs::write(server.config(), "scrape_configs: [{job_name: more, scrape_interval: soon}]").unwrap();
+    let answer = reqwest::Client::new().post(format!("{url}/-/reload")).send().await.unwrap();
+    assert_eq!(answer.status(), 500);
+    let targets = get(&url, "/api/v1/targets", &[]).await.unwrap();
+    assert_eq!(targets["activeTargets"].as_array().unwrap().len(), 3, "{targets}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn files_of_other_programs_are_imported_once() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/metricfile/golden");
+    let mut server = Server::new("");
+    server.start().await;
+    let import = |path: &str| {
+        let mut command =
+            trefoil(&["import", "--from", "2023-01-01", "--label", "from=old", "--addr", &server.url()]);
+        run(command.env("XDG_STATE_HOME", server.dir()).arg(golden.join(path))).err
+    };
+    assert!(import("prometheus/01MA9HADNZEQH1MSQ81SNX4611").starts_with("267 samples imported in "));
+    let again = import("prometheus/01MA9HADNZEQH1MSQ81SNX4611");
+    assert!(again.starts_with("0 samples imported in ") && again.contains("left out 1 source"), "{again}");
+    assert!(import("victoriametrics/native.bin").starts_with("781 samples imported in "));
+    let query = [("query", "sum(count_over_time({from=\"old\"}[3h]))"), ("time", "1700005000")];
+    let counted = server.get("/prometheus/api/v1/query", &query).await;
+    assert_eq!(counted["result"][0]["value"][1], "1048", "{counted}");
+}
