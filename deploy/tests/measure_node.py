@@ -182,7 +182,7 @@ def main() -> None:
     parser.add_argument("--other-nodes", type=int, default=0)
     options, tools = parser.parse_args(), programs()
     if tools is None:
-        return print(f"skipped: {VARIABLE} is not set")
+        sys.exit(f"{VARIABLE} is not set")
     if not is_isolated():
         return isolate(*sys.argv[1:])
     run("ip", "link", "set", "lo", "up")

@@ -257,7 +257,7 @@ def main() -> None:
     parser.add_argument("changes", nargs="*", help=", ".join(CHANGES))
     options, tools = parser.parse_intermixed_args(), programs()
     if tools is None:
-        return print(f"skipped: {VARIABLE} is not set")
+        sys.exit(f"{VARIABLE} is not set")
     if not is_isolated():
         return isolate(*sys.argv[1:])
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as temporary:

@@ -144,7 +144,8 @@ def test_refusals(values: Object, message: str) -> None:
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with ControlPlane(programs() or pytest.skip(f"{VARIABLE} is not set"), tmp_path_factory.mktemp("kubernetes")) as running:
+    tools = programs() or pytest.skip(f"needs the programs of Kubernetes in {VARIABLE}")
+    with ControlPlane(tools, tmp_path_factory.mktemp("kubernetes")) as running:
         yield running
 
 

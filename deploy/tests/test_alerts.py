@@ -300,7 +300,7 @@ def test_clock_behind(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilClockBehind"}
 
 
-@pytest.mark.skipif(not IS_ROOT, reason="only root can mount a small disk")
+@pytest.mark.skipif(not IS_ROOT, reason="needs root")
 def test_disk_filling(tmp_path: Path) -> None:
     """Files of others leave less than a tenth."""
     data = tmp_path / "data"
@@ -311,7 +311,7 @@ def test_disk_filling(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilDiskFilling"}
 
 
-@pytest.mark.skipif(not IS_ROOT, reason="only root can mount a small disk")
+@pytest.mark.skipif(not IS_ROOT, reason="needs root")
 def test_full_disk(tmp_path: Path) -> None:
     data = tmp_path / "data"
     data.mkdir()

@@ -25,8 +25,9 @@ def cgroup(tmp_path: Path) -> Iterator[str]:
     """A cgroup below those of this process, whose limits then hold for it. `tmp_path` is a /sys with these as roots."""
     lines = [line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines()]
     own = {name: Path(f"/sys/fs/cgroup/{name}{path}") for _, names, path in lines for name in names.split(",")}
-    if not PROGRAM or not all(name in own and os.access(own[name] / "tasks", os.W_OK) for name in CONTROLLERS):
-        pytest.skip("skipped: needs TREFOIL_BINARY, and the permission to make cgroups of version 1")
+    assert PROGRAM, "TREFOIL_BINARY is not set"
+    if not all(name in own and os.access(own[name] / "tasks", os.W_OK) for name in CONTROLLERS):
+        pytest.skip("needs the permission to make cgroups of version 1")
     (tmp_path / "fs/cgroup").mkdir(parents=True)
     for controller in CONTROLLERS:
         (tmp_path / "fs/cgroup" / controller).symlink_to(own[controller])

@@ -56,8 +56,8 @@ CONTAINER_ID = "c" * 64
 APPLY = ("apply", "--server-side", "--force-conflicts", "--validate=false")
 Json = dict[str, Any]
 
-pytestmark = pytest.mark.skipif(not PROGRAM, reason="skipped: TREFOIL_BINARY is not set")
-with_mixin = pytest.mark.skipif(not MANIFESTS, reason="skipped: TREFOIL_TEST_KUBE_PROMETHEUS is not set")
+pytestmark = pytest.mark.skipif(not PROGRAM, reason="TREFOIL_BINARY is not set")
+with_mixin = pytest.mark.skipif(not MANIFESTS, reason="needs the manifests in TREFOIL_TEST_KUBE_PROMETHEUS")
 
 
 def kubectl(*arguments: str, given: object = None) -> str:
@@ -169,7 +169,7 @@ def agent_settings(folder: Path, url: str) -> Path:
 @pytest.fixture(scope="module")
 def metrics(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Metrics]:
     if not KUBECONFIG:
-        pytest.skip("skipped: TREFOIL_TEST_KUBECONFIG is not set")
+        pytest.skip("needs a Kubernetes API server in TREFOIL_TEST_KUBECONFIG")
     folder = tmp_path_factory.mktemp("state")
     with existing(*yaml.safe_load(OBJECTS.read_text())["items"]):
         uid = kubectl("get", "pod", "cart-1-a", "-n=state", "-o=jsonpath={.metadata.uid}")
@@ -314,7 +314,7 @@ def test_kube_state_metrics_is_scraped_while_it_answers(metrics: Metrics) -> Non
     # The API server refuses endpoints on the loopback device.
     own = subprocess.run(["hostname", "-I"], capture_output=True, text=True, check=True).stdout.split()
     if not (addresses := [address for address in own if "." in address]):
-        pytest.skip("skipped: this machine has no address")
+        pytest.fail("this machine has no address")
 
     def pods() -> set[str]:
         return {one["pod"] for one in metrics.series("kube_pod_info")}

@@ -158,8 +158,9 @@ class Handler(BaseHTTPRequestHandler):
 
 @pytest.fixture
 def kubernetes(tmp_path: Path) -> Iterator[Kubernetes]:
-    if not os.environ.get("TREFOIL_BINARY") or os.geteuid() != 0:
-        pytest.skip("TREFOIL_BINARY is not set, or this is not root")
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    assert os.environ.get("TREFOIL_BINARY"), "TREFOIL_BINARY is not set"
     with Kubernetes(tmp_path) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server

@@ -64,8 +64,8 @@ impl Options {
     /// Name of the test, and the variable with its duration.
     fn test(&self) -> (&'static str, &'static str) {
         match self.is_replacing {
-            true => ("a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS"),
-            false => ("a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS"),
+            true => ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS"),
+            false => ("chaos::a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS"),
         }
     }
 }
@@ -79,7 +79,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     };
     let (name, duration) = options.test();
     let mut test = Command::new("cargo");
-    test.args(["test", "-p", "trefoil", "--test", "chaos", "--", "--exact", name, "--nocapture"])
+    test.args(["test", "-p", "trefoil", "--test", "it", "--", "--exact", name, "--ignored", "--nocapture"])
         .env("TREFOIL_BINARY", program)
         .env("TREFOIL_CHAOS_NODES", options.nodes.to_string())
         .env(duration, (options.minutes * 60).to_string())

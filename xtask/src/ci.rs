@@ -7,9 +7,23 @@ use std::time::Instant;
 /// Name and command of each step.
 const STEPS: &[(&str, &[&str])] = &[
     ("format", &["cargo", "fmt", "--all", "--check"]),
-    ("lints", &["cargo", "clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]),
+    (
+        "lints",
+        &[
+            "cargo",
+            "clippy",
+            "--workspace",
+            "--all-targets",
+            "--features",
+            "bench/programs",
+            "--",
+            "-D",
+            "warnings",
+        ],
+    ),
     // They are a workspace of their own, for which no other step looks.
     ("fuzz targets", &["cargo", "check", "--manifest-path", "fuzz/Cargo.toml"]),
+    ("code size", &["cargo", "x", "code-size"]),
     ("tests", &["cargo", "test", "--workspace"]),
 ];
 

@@ -2,7 +2,7 @@
 
 use crate::source;
 use std::path::PathBuf;
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 
 /// Runs `command` in the folder of the project. Fails if it does.
 pub fn run(command: &mut Command) -> Result<(), String> {
@@ -25,9 +25,29 @@ pub fn build_release() -> Result<PathBuf, String> {
 
 fn build(options: &[&str], folder: &str) -> Result<PathBuf, String> {
     run(Command::new("cargo").args(["build", "-p", "trefoil"]).args(options))?;
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| source::root().join("target"), PathBuf::from);
-    Ok(target.join(folder).join("trefoil"))
+    Ok(target_folder().join(folder).join("trefoil"))
+}
+
+/// Folder in which cargo builds.
+pub fn target_folder() -> PathBuf {
+    source::root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// Runs `command` and returns its standard output. Fails if it does, with that output in the message.
+pub fn output(command: &mut Command) -> Result<String, String> {
+    let done = command.stderr(Stdio::inherit()).output();
+    let done = done.map_err(|error| format!("{command:?} cannot be started: {error}"))?;
+    let text = String::from_utf8_lossy(&done.stdout).into_owned();
+    if done.status.success() {
+        Ok(text)
+    } else {
+        Err(format!("{text}{command:?} ended with {}", done.status))
+    }
+}
+
+/// Whether this process runs as root.
+pub fn is_root() -> bool {
+    output(Command::new("id").arg("-u")).is_ok_and(|user| user.trim() == "0")
 }
 
 /// A server process. It is killed when this is dropped.

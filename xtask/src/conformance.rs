@@ -20,12 +20,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub fn run(args: &[String]) -> Result<(), String> {
     let is_cluster = args.iter().any(|arg| arg == "--cluster");
     let args = args.iter().filter(|arg| *arg != "--cluster");
-    let Some(recordings) = recordings_directory() else {
-        println!(
-            "skipped: no recordings found; set TREFOIL_SHARED to the directory that contains conformance/loki"
-        );
-        return Ok(());
-    };
+    let recordings = recordings_directory()
+        .ok_or("no recordings found; set TREFOIL_SHARED to the directory that contains conformance/loki")?;
     let program = match std::env::var_os("TREFOIL_BINARY") {
         Some(program) => program.into(),
         None => command::build_release()?,

@@ -9,12 +9,12 @@ const ROUNDS: &str = "200";
 
 /// Runs the crash test of an agent. `args` are the number of faults and that of lines.
 pub fn run_agent(args: &[String]) -> Result<(), String> {
-    run_tests(args, "agent::")
+    run_tests(args, "crash::agent::")
 }
 
 /// Runs the crash tests. The first of `args` is the number of kills in each test.
 pub fn run(args: &[String]) -> Result<(), String> {
-    run_tests(args, "")
+    run_tests(args, "crash::")
 }
 
 /// Runs the tests whose names contain `filter`.
@@ -29,13 +29,15 @@ fn run_tests(args: &[String], filter: &str) -> Result<(), String> {
                 "-p",
                 "trefoil",
                 "--test",
-                "crash",
+                "it",
                 "--",
                 "--nocapture",
                 "--test-threads",
                 "1",
                 filter,
             ])
+            // The tests of a full disk are ignored, because they need root.
+            .args(command::is_root().then_some("--include-ignored"))
             .env("TREFOIL_CRASH_ROUNDS", rounds)
             .env("TREFOIL_CRASH_LINES", lines)
             .env("TREFOIL_BINARY", program),

@@ -4,15 +4,18 @@ mod bench;
 mod canary;
 mod chaos;
 mod ci;
+mod code_size;
 mod command;
 mod conformance;
 mod crash;
 mod fuzz;
+mod ignored;
 mod kafka;
 mod monitoring;
 mod signals;
 mod simulate;
 mod source;
+mod test_build;
 mod tidy;
 
 use std::process::ExitCode;
@@ -20,6 +23,8 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
 cargo x ci                    run all checks of continuous integration
+cargo x code-size             compare the machine code of the test build with its budget
+cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
 cargo x conformance [ARGS...] compare responses with recorded ones of Loki, if they are available; --cluster: of five processes
 cargo x crash [ROUNDS]        kill the release binary under load and check that it loses no acknowledged rows
 cargo x agent [ROUNDS] [LINES] let an agent and its server fail while a log is rotated, and check that each line arrives once
@@ -31,6 +36,7 @@ cargo x fuzz [SECONDS] [TARGETS...] run fuzz targets, two side by side, 120 seco
 cargo x monitoring            write the dashboard of the Helm chart from the declared metrics
 cargo x signals               count the lines of code that are specific to logs, metrics or traces
 cargo x bench [OPTIONS...]    measure CPU time, memory and storage, compared to yardsticks; or one of --metrics, --traces, --memory, --growth, --bill, --scale
+                              --trefoil PROGRAM measures another server; for one library: --fields, --line-pages, --push-rate, --sample-pages, --span-pages, --write-stages
 cargo x rules [OPTIONS...]    evaluate ten thousand rules beside a Prometheus, which must be installed
 ";
 
@@ -43,6 +49,8 @@ fn main() -> ExitCode {
     let result = match command {
         "tidy" => tidy::run(),
         "ci" => ci::run(),
+        "code-size" => code_size::run(),
+        "ignored" => ignored::run(rest),
         "conformance" => conformance::run(rest),
         "chaos" => chaos::run(rest),
         "crash" => crash::run(rest),
@@ -54,7 +62,7 @@ fn main() -> ExitCode {
         "signals" => signals::run(),
         "simulate" => simulate::run(rest),
         "bench" => bench::run(rest),
-        "rules" => bench::run_example("rules", rest),
+        "rules" => bench::run_program("rules", rest),
         _ => Err(USAGE.to_owned()),
     };
     match result {

@@ -10,7 +10,7 @@ const SEEDS: &str = "100000";
 pub fn run(args: &[String]) -> Result<(), String> {
     let seeds = args.first().map_or(SEEDS, String::as_str);
     let mut test = Command::new("cargo");
-    test.args(["test", "--release", "-p", "cluster", "--test", "simulation", "--test", "invariants"]);
-    test.args(["--", "--include-ignored"]);
+    test.args(["test", "--release", "-p", "cluster", "--test", "it"]);
+    test.args(["--", "--include-ignored", "simulation::", "invariants::"]);
     command::run(test.env("TREFOIL_SIMULATION_SEEDS", seeds))
 }
