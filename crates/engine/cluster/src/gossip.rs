@@ -60,7 +60,7 @@ pub struct Gossip {
 #[derive(Clone, Debug)]
 pub struct Contact {
     /// Name of the node that answered, or the reason why none did.
-    pub answer: Result<Arc<str>, String>,
+    pub answer: Result<Arc<str>, Arc<Error>>,
     /// Time of the answer, Unix nanoseconds.
     pub at_ns: i64,
 }
@@ -223,8 +223,9 @@ impl Gossip {
     fn warn_of_loneliness(&self, resolved: &JoinTargets) -> bool {
         let contacts = self.contacts();
         let failures = contacts.values().filter_map(|contact| contact.answer.as_ref().err());
-        let reason = failures.chain(&resolved.errors).next();
-        if let Some(reason) = reason {
+        let reason =
+            failures.map(ToString::to_string).chain(resolved.errors.iter().map(ToString::to_string)).next();
+        if let Some(reason) = &reason {
             tracing::warn!(
                 reason,
                 "no other member was found for 5 minutes; check memberlist.join_members, or remove it for a single server"
@@ -241,7 +242,8 @@ impl Gossip {
 
     fn note(&self, address: &str, answer: Result<&Arc<str>, &Error>) {
         let at_ns = self.members.read(|_, now_ns| now_ns);
-        let answer = answer.map(Arc::clone).map_err(ToString::to_string);
+        let answer =
+            answer.map(Arc::clone).map_err(|error| Arc::new(Error::new(error.kind(), error.to_string())));
         self.contacts.lock().insert(address.to_owned(), Contact { answer, at_ns });
     }
 

@@ -161,7 +161,7 @@ impl Operate for OperateAll {
         self.local.snapshot(tenant, folder)
     }
 
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> Result<()> {
         self.local.ready()
     }
 }

@@ -431,8 +431,8 @@ impl Operate for Store {
         })
     }
 
-    fn ready(&self) -> Result<(), String> {
-        self.engine.readiness().map_err(|reason| reason.to_string())
+    fn ready(&self) -> Result<()> {
+        self.engine.readiness()
     }
 }
 

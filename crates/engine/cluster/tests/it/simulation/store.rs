@@ -379,7 +379,7 @@ impl Operate for Store {
         })
     }
 
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> Result<()> {
         Ok(())
     }
 }

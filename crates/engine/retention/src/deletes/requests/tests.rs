@@ -164,7 +164,7 @@ impl Operate for EndingStore {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> Result<()> {
         Ok(())
     }
 }

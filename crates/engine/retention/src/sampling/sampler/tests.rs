@@ -23,7 +23,7 @@ impl Operate for Deletions {
         Box::pin(std::future::ready(Ok(0)))
     }
 
-    fn ready(&self) -> Result<(), String> {
+    fn ready(&self) -> Result<()> {
         Ok(())
     }
 }

@@ -505,7 +505,7 @@ async fn requests_are_refused_during_start_and_after_shutdown() {
     assert_eq!(store.append(batch("a", &[(2, "two")])).await.unwrap_err().kind(), ErrorKind::Unavailable);
     let bucket = std::mem::replace(&mut setup.bucket, failing_bucket());
     let waiting = setup.start_open().await;
-    assert_eq!(waiting.ready().unwrap_err(), "reading the catalogue");
+    assert_eq!(waiting.ready().unwrap_err().to_string(), "reading the catalogue");
     let found: Vec<Result<Run>> = waiting.select(selection(Direction::Backward)).collect().await;
     assert_eq!(found[0].as_ref().unwrap_err().kind(), ErrorKind::Unavailable);
     kill(waiting).await;
