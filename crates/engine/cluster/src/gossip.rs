@@ -25,7 +25,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::task::JoinSet;
 
 /// Name of the operation by which nodes exchange what they know.
 pub const OPERATION: &str = "gossip";
@@ -61,14 +60,14 @@ pub struct Gossip {
 #[derive(Clone, Debug)]
 pub struct Contact {
     /// Name of the node that answered, or the reason why none did.
-    pub answer: Result<Arc<str>, String>,
+    pub answer: Result<Arc<str>, Arc<Error>>,
     /// Time of the answer, Unix nanoseconds.
     pub at_ns: i64,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Call {
-    from: Speaker,
+    from: SenderInfo,
     message: Message,
 }
 
@@ -82,13 +81,13 @@ enum Message {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Answer {
-    from: Speaker,
+    from: SenderInfo,
     reply: Reply,
 }
 
 /// The node that sends a message.
 #[derive(Debug, Serialize, Deserialize)]
-struct Speaker {
+struct SenderInfo {
     cluster: Identity,
     name: Arc<str>,
     incarnation: u64,
@@ -123,56 +122,60 @@ impl Gossip {
 
     /// Exchanges records once a second. Returns only when another process with this node's name has started later: then this
     /// one must stop.
-    pub async fn run(self: Arc<Self>) -> Error {
-        let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
-        round.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut conflict = self.conflict.subscribe();
-        let mut exchanges = JoinSet::new();
-        let mut view = self.members.view();
-        let mut search = std::pin::pin!(self.search());
-        loop {
-            tokio::select! {
-                _ = round.tick() => {
-                    self.begin_round(&mut exchanges);
-                    let previous = std::mem::replace(&mut view, self.members.view());
-                    log_changes(&previous, &view);
-                    self.metrics.update(&view);
-                }
-                Some(_) = exchanges.join_next() => {}
-                () = &mut search => {}
-                Ok(()) = conflict.changed() => {
-                    let other = conflict.borrow_and_update().clone();
-                    if let Some(other) = other && self.is_alive(&other).await {
-                        return self.name_conflict(&other);
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, Error> {
+        Box::pin(async move {
+            let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
+            round.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            let mut conflict = self.conflict.subscribe();
+            let mut exchanges = task::Group::new();
+            let mut view = self.members.view();
+            let mut search = std::pin::pin!(self.search());
+            loop {
+                tokio::select! {
+                    _ = round.tick() => {
+                        self.begin_round(&mut exchanges);
+                        let previous = std::mem::replace(&mut view, self.members.view());
+                        log_changes(&previous, &view);
+                        self.metrics.update(&view);
+                    }
+                    Some(_) = exchanges.join_next() => {}
+                    () = &mut search => {}
+                    Ok(()) = conflict.changed() => {
+                        let other = conflict.borrow_and_update().clone();
+                        if let Some(other) = other && self.is_alive(&other).await {
+                            return self.name_conflict(&other);
+                        }
                     }
                 }
             }
-        }
+        })
     }
 
     /// Counts the heartbeat, and starts exchanges with a few members.
-    fn begin_round(self: &Arc<Self>, exchanges: &mut JoinSet<()>) {
+    fn begin_round(self: &Arc<Self>, exchanges: &mut task::Group) {
         let begin = |membership: &mut Membership, now_ns| membership.begin_round(now_ns, &mut rand::rng());
         for peer in self.members.change(begin) {
             let gossip = self.clone();
-            exchanges.spawn(async move { gossip.exchange_with(&peer).await });
+            exchanges.spawn_job("gossip_exchange", async move { gossip.exchange_with(&peer).await });
         }
     }
 
     /// Tells all other members at once that this node leaves.
-    pub async fn leave(&self) {
-        self.members.update_own(|own| own.state = State::Leaving);
-        let own_name = self.members.own().name.clone();
-        let news = || {
-            self.members
-                .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own_name), now_ns))
-        };
-        let telling = self.others().into_iter().filter(|other| other.is_healthy).map(|other| {
-            let news = Message::News(news());
-            async move { self.call(&other.member.address, news).await }
-        });
-        // A member that does not hear it notices that the heartbeats end.
-        let _ = tokio::time::timeout(LEAVE_TIMEOUT, join_all(telling)).await;
+    pub fn leave(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.members.update_own(|own| own.state = State::Leaving);
+            let own_name = self.members.own().name.clone();
+            let news = || {
+                self.members
+                    .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own_name), now_ns))
+            };
+            let telling = self.others().into_iter().filter(|other| other.is_healthy).map(|other| {
+                let news = Message::News(news());
+                async move { self.call(&other.member.address, news).await }
+            });
+            // A member that does not hear it notices that the heartbeats end.
+            let _ = tokio::time::timeout(LEAVE_TIMEOUT, join_all(telling)).await;
+        })
     }
 
     fn others(&self) -> Vec<MemberStatus> {
@@ -220,8 +223,9 @@ impl Gossip {
     fn warn_of_loneliness(&self, resolved: &JoinTargets) -> bool {
         let contacts = self.contacts();
         let failures = contacts.values().filter_map(|contact| contact.answer.as_ref().err());
-        let reason = failures.chain(&resolved.errors).next();
-        if let Some(reason) = reason {
+        let reason =
+            failures.map(ToString::to_string).chain(resolved.errors.iter().map(ToString::to_string)).next();
+        if let Some(reason) = &reason {
             tracing::warn!(
                 reason,
                 "no other member was found for 5 minutes; check memberlist.join_members, or remove it for a single server"
@@ -238,7 +242,8 @@ impl Gossip {
 
     fn note(&self, address: &str, answer: Result<&Arc<str>, &Error>) {
         let at_ns = self.members.read(|_, now_ns| now_ns);
-        let answer = answer.map(Arc::clone).map_err(ToString::to_string);
+        let answer =
+            answer.map(Arc::clone).map_err(|error| Arc::new(Error::new(error.kind(), error.to_string())));
         self.contacts.lock().insert(address.to_owned(), Contact { answer, at_ns });
     }
 
@@ -291,9 +296,9 @@ impl Gossip {
         }
     }
 
-    fn speaker(&self) -> Speaker {
+    fn speaker(&self) -> SenderInfo {
         let own = self.members.own();
-        Speaker { cluster: self.identity(), name: own.name.clone(), incarnation: own.incarnation }
+        SenderInfo { cluster: self.identity(), name: own.name.clone(), incarnation: own.incarnation }
     }
 
     async fn call(&self, address: &str, message: Message) -> Result<Answer> {
@@ -304,7 +309,7 @@ impl Gossip {
         Ok(answer)
     }
 
-    fn check(&self, speaker: &Speaker) -> Result<()> {
+    fn check(&self, speaker: &SenderInfo) -> Result<()> {
         let identity = self.identity();
         identity.check(&self.members.own().name, &speaker.cluster, &speaker.name)
     }

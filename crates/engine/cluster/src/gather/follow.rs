@@ -1,7 +1,7 @@
 //! Following what all ingesters append.
 //!
 //! Each node is asked again and again for the batches since the last answer (long polling). The ingester keeps a subscription
-//! between the questions and drops it when they stop.
+//! between the queries and drops it when they stop.
 
 use super::Network;
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Service};
@@ -27,7 +27,7 @@ const POLL: Duration = Duration::from_secs(5);
 const POLL_MARGIN: Duration = Duration::from_secs(5);
 /// Pause before a node that does not answer is asked again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Time without a question after which a subscription ends.
+/// Time without a query after which a subscription ends.
 const EXPIRY: Duration = Duration::from_secs(30);
 /// Most subscriptions of a node.
 const SUBSCRIPTIONS_MAX: usize = 10_000;
@@ -59,7 +59,10 @@ pub struct FollowAll {
 impl Follow for FollowAll {
     fn follow(&self, tenant: &Tenant) -> Events {
         let (sender, receiver) = mpsc::channel(QUEUED_EVENTS);
-        tokio::spawn(follow_peers(self.network.clone(), self.signal, tenant.clone(), sender));
+        task::spawn_job(
+            "follow_peers",
+            follow_peers(self.network.clone(), self.signal, tenant.clone(), sender),
+        );
         let others = stream::unfold(receiver, |mut receiver| async move {
             receiver.recv().await.map(|event| (event, receiver))
         });
@@ -93,8 +96,11 @@ async fn follow_peers(
         for address in addresses {
             if !followed.contains_key(address) {
                 let message = FollowMessage { tenant: tenant.clone(), signal, subscription: rand::random() };
-                let task = follow_node(network.clone(), address.to_owned(), message, sender.clone());
-                followed.insert(address.to_owned(), AbortOnDrop(tokio::spawn(task).abort_handle()));
+                let following = follow_node(network.clone(), address.to_owned(), message, sender.clone());
+                followed.insert(
+                    address.to_owned(),
+                    AbortOnDrop(task::spawn_job("follow_node", following).abort_handle()),
+                );
             }
         }
         tokio::select! {

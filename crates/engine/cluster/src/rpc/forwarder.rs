@@ -7,6 +7,7 @@ use base::Error;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri, Version, header};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
+use model::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -42,53 +43,55 @@ impl Forwarder {
     ///
     /// # Errors
     /// The node is not reached.
-    pub async fn forward(
-        &self,
-        address: &str,
+    pub fn forward<'a>(
+        &'a self,
+        address: &'a str,
         mut request: Request<Body>,
-    ) -> Result<Response<Body>, Box<Unsent>> {
-        let is_upgrade = request.headers().contains_key(header::UPGRADE);
-        let client = is_upgrade.then(|| hyper::upgrade::on(&mut request));
-        prepare(&mut request, is_upgrade);
-        loop {
-            let idle = self.idle.lock().get_mut(address).and_then(Vec::pop);
-            let is_new = idle.is_none();
-            let mut sender = match idle {
-                Some(sender) if !sender.is_ready() => continue,
-                Some(sender) => sender,
-                None => match self.connect(address).await {
-                    Ok(sender) => sender,
-                    Err(error) => {
-                        let error = unreachable(address, error);
-                        return Err(Box::new(Unsent { request: Some(request), error }));
+    ) -> BoxFuture<'a, Result<Response<Body>, Box<Unsent>>> {
+        Box::pin(async move {
+            let is_upgrade = request.headers().contains_key(header::UPGRADE);
+            let client = is_upgrade.then(|| hyper::upgrade::on(&mut request));
+            prepare(&mut request, is_upgrade);
+            loop {
+                let idle = self.idle.lock().get_mut(address).and_then(Vec::pop);
+                let is_new = idle.is_none();
+                let mut sender = match idle {
+                    Some(sender) if !sender.is_ready() => continue,
+                    Some(sender) => sender,
+                    None => match self.connect(address).await {
+                        Ok(sender) => sender,
+                        Err(error) => {
+                            let error = unreachable(address, error);
+                            return Err(Box::new(Unsent { request: Some(request), error }));
+                        }
+                    },
+                };
+                let mut failure = match sender.try_send_request(request).await {
+                    Ok(response) => {
+                        self.keep(address.to_owned(), sender);
+                        return Ok(finish(response, client));
                     }
-                },
-            };
-            let mut failure = match sender.try_send_request(request).await {
-                Ok(response) => {
-                    self.keep(address.to_owned(), sender);
-                    return Ok(finish(response, client));
-                }
-                Err(failure) => failure,
-            };
-            match failure.take_message() {
-                // The other node closed the idle connection at this moment.
-                Some(unsent) if !is_new => request = unsent,
-                request => {
-                    return Err(Box::new(Unsent {
-                        request,
-                        error: unreachable(address, failure.into_error()),
-                    }));
+                    Err(failure) => failure,
+                };
+                match failure.take_message() {
+                    // The other node closed the idle connection at this moment.
+                    Some(unsent) if !is_new => request = unsent,
+                    request => {
+                        return Err(Box::new(Unsent {
+                            request,
+                            error: unreachable(address, failure.into_error()),
+                        }));
+                    }
                 }
             }
-        }
+        })
     }
 
     async fn connect(&self, address: &str) -> std::io::Result<SendRequest<Body>> {
         let stream = self.security.connect(address, CONNECT_TIMEOUT).await?;
         let handshake = http1::handshake::<TokioIo<Box<dyn Stream>>, Body>(TokioIo::new(stream));
         let (sender, connection) = handshake.await.map_err(std::io::Error::other)?;
-        tokio::spawn(async move {
+        task::spawn_job("forward_connection", async move {
             if let Err(error) = connection.with_upgrades().await {
                 tracing::debug!(%error, "connection for forwarded requests ended");
             }
@@ -99,7 +102,7 @@ impl Forwarder {
     /// Keeps the connection for further requests once the response has been read.
     fn keep(&self, address: String, mut sender: SendRequest<Body>) {
         let idle = self.idle.clone();
-        tokio::spawn(async move {
+        task::spawn_job("forward_keep_alive", async move {
             // Fails when the connection has become a websocket or was closed.
             if sender.ready().await.is_ok() {
                 let mut idle = idle.lock();
@@ -146,7 +149,7 @@ fn finish(
         remove_connection_headers(response.headers_mut());
     } else if let Some(client) = client {
         let server = hyper::upgrade::on(&mut response);
-        tokio::spawn(async move {
+        task::spawn_job("forward_websocket", async move {
             let (client, server) = match tokio::try_join!(client, server) {
                 Ok((client, server)) => (client, server),
                 Err(error) => return tracing::debug!(%error, "a forwarded websocket did not open"),

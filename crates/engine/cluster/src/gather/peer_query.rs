@@ -1,0 +1,260 @@
+//! A query to all ingesters: whom to ask, and what their answers say about rows that are still missing.
+
+use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
+use crate::disks::names_text;
+use crate::member::State;
+use crate::membership::MemberStatus;
+use crate::transport::Request;
+use crate::view::View;
+use base::{ErrorKind, Result};
+use model::{Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, StreamQuery};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time for an answer of a node that is known not to answer. It may be back.
+const LAST_TRY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Number of ingesters below which the loss of one leaves another one that takes rows alone.
+const SMALL_CLUSTER: usize = 3;
+
+/// Node that is asked, and the rows that it is asked for.
+#[derive(Clone, Debug)]
+pub struct Target {
+    name: Arc<str>,
+    /// `None` for this node.
+    address: Option<String>,
+    /// Rows that the node is asked for.
+    pub source: RecentSource,
+    /// Time that it has for an answer.
+    timeout: Duration,
+}
+
+/// PeerQuery to all ingesters, and what is known from their answers.
+pub struct PeerQuery {
+    network: Arc<Network>,
+    local: Arc<dyn Recent>,
+    view: Arc<View>,
+    /// Logs whose writers answer, by the name of the node.
+    led: BTreeMap<Arc<str>, Arc<str>>,
+    /// Nodes with copies of a log, by the name of the log.
+    copied: BTreeMap<Arc<str>, BTreeSet<Arc<str>>>,
+    /// Copies that were asked for, as pairs of log and node.
+    asked: BTreeSet<(Arc<str>, Arc<str>)>,
+    /// Nodes that do not answer.
+    silent: BTreeSet<Arc<str>>,
+    /// Silent nodes that are asked once more if too many are silent.
+    left_out: Vec<Target>,
+    catalogue_entry: u64,
+    /// Whether a node has told nothing, which may have written an entry of the catalogue.
+    lacks_entries: bool,
+}
+
+impl PeerQuery {
+    /// A query to the ingesters in `view`.
+    pub fn new(network: Arc<Network>, local: Arc<dyn Recent>, view: Arc<View>) -> Self {
+        let (led, copied, asked, silent, left_out) = Default::default();
+        let mut peer_query = Self {
+            network,
+            local,
+            view,
+            led,
+            copied,
+            asked,
+            silent,
+            left_out,
+            catalogue_entry: 0,
+            lacks_entries: false,
+        };
+        let (own_name, logs) = (peer_query.view.own_name().clone(), peer_query.local.logs());
+        peer_query.accept_logs(&own_name, &logs);
+        peer_query
+    }
+
+    /// All other ingesters, to be asked for their own rows. Nodes that are known not to answer are left out at first, if
+    /// others have copies.
+    pub fn ingesters(&mut self) -> Vec<Target> {
+        let others = self.view.ingesters().filter(|status| !self.view.is_own(&status.member.name));
+        let (healthy, unhealthy): (Vec<_>, Vec<_>) = others.partition(|status| status.is_healthy);
+        let to_ask = |status: &MemberStatus, timeout| Target {
+            name: status.member.name.clone(),
+            address: Some(status.member.address.clone()),
+            source: RecentSource::Own,
+            timeout,
+        };
+        self.lacks_entries = !unhealthy.is_empty();
+        self.silent.extend(unhealthy.iter().map(|status| status.member.name.clone()));
+        let back = unhealthy.iter().filter(|status| status.member.state != State::Leaving);
+        self.left_out.extend(back.map(|status| to_ask(status, LAST_TRY_TIMEOUT)));
+        let (suspects, quorum) = (self.network.suspects.names(), self.quorum());
+        let mut targets = Vec::new();
+        for status in healthy {
+            let (name, target) = (status.member.name.clone(), to_ask(status, ANSWER_TIMEOUT));
+            // Only as many are left out as others have copies for.
+            if suspects.contains(&name) && self.silent.len() + 1 < quorum {
+                self.silent.insert(name);
+                self.left_out.push(target);
+                self.lacks_entries = true;
+            } else {
+                targets.push(target);
+            }
+        }
+        // This node may have copies even if there is no other one to ask.
+        if targets.is_empty() { self.next_targets() } else { targets }
+    }
+
+    /// Nodes to ask after those that were asked: for copies of logs whose writers do not answer, and, if too many are silent, once
+    /// more those that are.
+    pub fn next_targets(&mut self) -> Vec<Target> {
+        let targets = self.holders_of_copies();
+        if !targets.is_empty() {
+            return targets;
+        }
+        let mut left_out = std::mem::take(&mut self.left_out);
+        if self.owners_of_missing_rows().is_empty() {
+            // One of two may have taken rows alone a moment ago, which its record here does not tell yet.
+            let is_small = self.view.ingester_count() < SMALL_CLUSTER;
+            left_out.retain(|target| is_small && self.view.is_healthy(&target.name));
+        }
+        for target in &left_out {
+            self.silent.remove(&target.name);
+        }
+        left_out
+    }
+
+    /// Nodes that were not asked yet for copies of logs whose writers do not answer.
+    fn holders_of_copies(&mut self) -> Vec<Target> {
+        let mut logs_by_node: BTreeMap<Arc<str>, Vec<Arc<str>>> = BTreeMap::new();
+        for (log, holders) in &self.copied {
+            if self.led.values().any(|led| led == log) {
+                continue;
+            }
+            for holder in holders.iter().filter(|holder| !self.silent.contains(*holder)) {
+                if self.asked.insert((log.clone(), holder.clone())) {
+                    logs_by_node.entry(holder.clone()).or_default().push(log.clone());
+                }
+            }
+        }
+        let target = |(name, logs): (Arc<str>, Vec<Arc<str>>)| {
+            let (source, timeout) = (RecentSource::Copies(logs), ANSWER_TIMEOUT);
+            if self.view.is_own(&name) {
+                return Some(Target { name, address: None, source, timeout });
+            }
+            let address = self.view.member(&name)?.member.address.clone();
+            Some(Target { name, address: Some(address), source, timeout })
+        };
+        logs_by_node.into_iter().filter_map(target).collect()
+    }
+
+    /// Takes what an answer says about logs. Returns `None` if the node does not answer, which is noted.
+    ///
+    /// # Errors
+    /// Errors that other nodes would return, too.
+    pub fn accept<T>(
+        &mut self,
+        target: &Target,
+        answer: Result<T>,
+        logs: impl Fn(&T) -> &RecentLogs,
+    ) -> Result<Option<T>> {
+        match answer {
+            Ok(answer) => {
+                self.network.suspects.remove(&target.name);
+                self.accept_logs(&target.name, logs(&answer));
+                Ok(Some(answer))
+            }
+            Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => Err(error),
+            Err(error) => {
+                tracing::debug!(node = %target.name, %error, "an ingester gives no answer");
+                if target.address.is_some() {
+                    self.network.suspects.add(&target.name);
+                }
+                self.lacks_entries = true;
+                self.led.remove(&target.name);
+                self.silent.insert(target.name.clone());
+                if target.timeout > LAST_TRY_TIMEOUT {
+                    self.left_out.push(Target { timeout: LAST_TRY_TIMEOUT, ..target.clone() });
+                }
+                Ok(None)
+            }
+        }
+    }
+
+    fn accept_logs(&mut self, node: &Arc<str>, logs: &RecentLogs) {
+        self.catalogue_entry = self.catalogue_entry.max(logs.catalogue_entry);
+        if let Some(own) = &logs.own {
+            self.led.insert(node.clone(), own.clone());
+        }
+        for log in &logs.copied {
+            self.copied.entry(log.clone()).or_default().insert(node.clone());
+        }
+    }
+
+    /// Newest catalogue entry that a node has applied, or `u64::MAX` for the newest of all if not all nodes have told it.
+    pub fn catalogue_entry(&self) -> u64 {
+        if self.lacks_entries { u64::MAX } else { self.catalogue_entry }
+    }
+
+    /// Number of logs that an acknowledged row is in at least.
+    fn quorum(&self) -> usize {
+        self.view.quorum(self.network.copies)
+    }
+
+    /// Names of the nodes whose newest rows may be missing, because too few of those with copies answer.
+    fn owners_of_missing_rows(&self) -> BTreeSet<Arc<str>> {
+        let members = self.view.members().iter().filter(|status| !self.silent.contains(&status.member.name));
+        let there: BTreeSet<Arc<str>> = members
+            .filter(|status| status.is_healthy || !status.is_released)
+            .map(|status| status.member.disk_id())
+            .collect();
+        let mut disks = self.view.disks(self.network.copies);
+        disks.retain(|disk| !there.contains(&disk.id) && disk.may_miss_rows(|id| there.contains(id)));
+        disks.into_iter().map(|disk| disk.node).collect()
+    }
+
+    /// Text that names the nodes whose rows may be missing.
+    pub fn warning(&self) -> Option<String> {
+        if !self.view.knows_disks() {
+            return Some("the newest rows may be missing, because the bucket has not told yet which ingesters there are".to_owned());
+        }
+        let (silent, replaced): (Vec<Arc<str>>, Vec<Arc<str>>) = self
+            .owners_of_missing_rows()
+            .into_iter()
+            .partition(|name| self.silent.contains(name) || !self.view.is_healthy(name));
+        let text = "the newest rows may be missing, because";
+        match (silent.is_empty(), replaced.is_empty()) {
+            (true, true) => None,
+            (true, false) => {
+                Some(format!("{text} these ingesters have lost their disks: {}", names_text(&replaced)))
+            }
+            _ => Some(format!(
+                "{text} these ingesters do not answer: {}",
+                names_text(&[silent, replaced].concat())
+            )),
+        }
+    }
+
+    /// Asks for rows.
+    ///
+    /// # Errors
+    /// Errors of the node and of the way to it.
+    pub async fn fetch_rows(&self, target: &Target, query: RecentQuery) -> Result<RecentRows> {
+        let Some(address) = &target.address else { return self.local.recent_rows(query).await };
+        let request =
+            Request { operation: RECENT, body: message::encode_query(&query)?, timeout: target.timeout };
+        let answer = self.network.send(address, request).await?;
+        self.network.pool.run(move || message::decode_rows(answer)).await?
+    }
+
+    /// Asks for statistics of streams.
+    ///
+    /// # Errors
+    /// Errors of the node and of the way to it.
+    pub async fn fetch_streams(&self, target: &Target, query: &StreamQuery) -> Result<RecentStreams> {
+        let (query, source) = (query.clone(), target.source.clone());
+        let Some(address) = &target.address else { return self.local.recent_streams(query, source).await };
+        let body = message::encode_stream_query(&query, &source)?;
+        let request = Request { operation: STREAMS, body, timeout: target.timeout };
+        let answer = self.network.send(address, request).await?;
+        self.network.pool.run(move || message::decode_streams(answer)).await?
+    }
+}
