@@ -4,19 +4,19 @@
 
 use crate::row::Row;
 use anyhow::Result;
-use api::admission::lines::StreamCache;
-use api::push::lines::{LinePush, decode};
-use api::push::{BodyFormat, MessageFormat};
 use base::metrics::Registry;
 use base::unit::ByteSize;
 use base::{Clock, Pool};
 use bucket::Bucket;
 use config::Config;
+use ingest::lines::StreamCache;
+use ingest::lines::{LinePush, decode};
 use model::{Append as _, Limits, Operate as _, Signal, Tenant};
 use rustix::time::{ClockId, clock_gettime};
 use std::path::Path;
 use std::sync::Arc;
 use store::{SharedResources, Store};
+use wire::port::{BodyFormat, MessageFormat};
 
 /// Last stage to measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

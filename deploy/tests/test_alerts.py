@@ -358,6 +358,17 @@ def test_panic(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilPanic"}
 
 
+@pytest.mark.parametrize("task", ["flush", "scan"])
+def test_task_panic(task: str, tmp_path: Path) -> None:
+    """The counter of `flush` is there from the start; that of `scan` appears with its first panic."""
+    with server(tmp_path / "data") as running:
+        readings = running.observe(use)
+    flush = next(name for name in readings[-1] if name.startswith("trefoil_task_panics_total") and '"flush"' in name)
+    for reading in readings[-5:]:
+        reading[flush.replace('"flush"', f'"{task}"')] = "1"
+    assert firing(readings, tmp_path) == {"TrefoilTaskPanic"}
+
+
 @contextmanager
 def three_nodes(folder: Path) -> Iterator[list[Server]]:
     """A cluster over one bucket."""

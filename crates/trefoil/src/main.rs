@@ -8,7 +8,6 @@ mod args;
 mod commands;
 mod greeting;
 mod incident_text;
-mod kubernetes;
 mod server_log;
 mod terminal;
 

@@ -5,7 +5,6 @@
 //! cargo x bench --push-rate
 //! ```
 
-use api::push::{BodyFormat, MessageFormat};
 use ingest::lines::StreamCache;
 use ingest::lines::{LinePush, decode};
 use model::{Labels, LabelsRef, Limits, RowRef, Tenant};
@@ -13,6 +12,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use wire::decompress::Encoding;
 use wire::json_text::put_plain_string;
+use wire::port::{BodyFormat, MessageFormat};
 
 const NOW_NS: i64 = 1_741_640_400_000_000_000;
 const LINES: usize = 20_000;

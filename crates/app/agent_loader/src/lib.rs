@@ -5,11 +5,10 @@ mod remote;
 
 pub use remote::RemoteConfig;
 
-use crate::kubernetes;
-use agent::machine::machine_name;
+use agent::hostname::hostname;
 use agent_config::{AgentConfig, LogSourceConfig};
 use anyhow::{Context as _, Result};
-use discovery::OwnCluster;
+use kubernetes::OwnCluster;
 use migrate::agent::{AgentFile, Sources, Surroundings, TranslatedFiles};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -58,7 +57,7 @@ pub async fn load_in_cluster(options: &ConfigSource) -> Result<AgentFile> {
         return load(options);
     }
     let cluster = OwnCluster::new().context("the configuration has values of Kubernetes")?;
-    load_with(options, kubernetes::values(&cluster, &keys).await?)
+    load_with(options, cluster.values(&keys).await?)
 }
 
 /// Loads the configuration that `options` name. Values of Kubernetes are their names.
@@ -75,7 +74,7 @@ pub fn load(options: &ConfigSource) -> Result<AgentFile> {
 /// Files that cannot be read.
 pub fn translate(options: &ConfigSource) -> Result<TranslatedFiles> {
     let Some(path) = &options.config_file else { return Ok(TranslatedFiles::default()) };
-    let surroundings = Surroundings { machine: &machine_name(), modules: &modules::folder(options) };
+    let surroundings = Surroundings { machine: &hostname(), modules: &modules::folder(options) };
     migrate::agent::translate(path, options.expand_env, surroundings)
 }
 
@@ -83,7 +82,7 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     let mut file = migrate::agent::load(Sources {
         file: options.config_file.as_deref(),
         expand_env: options.expand_env,
-        surroundings: Surroundings { machine: &machine_name(), modules: &modules::folder(options) },
+        surroundings: Surroundings { machine: &hostname(), modules: &modules::folder(options) },
         command_line: settings(options)?,
         set: &options.set,
         kubernetes,
@@ -139,7 +138,7 @@ fn settings(options: &ConfigSource) -> Result<Value> {
         settings.insert("clients".to_owned(), servers.iter().map(client).collect());
     }
     let mut labels = Map::new();
-    labels.insert("host".to_owned(), machine_name().into());
+    labels.insert("host".to_owned(), hostname().into());
     for pair in &options.label {
         let (name, value) = pair
             .split_once('=')

@@ -195,11 +195,10 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs git"]
     async fn a_module_of_a_repository_is_followed() {
         let (dir, repository) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let Ok(_) = git(repository.path(), &[], vec!["init", "--quiet"]).await else {
-            return println!("skipped: there is no git");
-        };
+        git(repository.path(), &[], vec!["init", "--quiet"]).await.unwrap();
         let place = repository.path().display();
         let import = format!(
             "import.git \"m\" {{\n repository = \"{place}\"\n path = \"m.alloy\"\n pull_frequency = \"1ms\"\n}}"

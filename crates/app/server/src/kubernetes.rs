@@ -6,7 +6,7 @@ use base::metrics::{Metric, Registry};
 use bytes::Bytes;
 use config::kubernetes::KubernetesObjectsConfig;
 use dashboards::ProvisionedDashboards;
-use discovery::{KubernetesApi, SelectedObjects};
+use kubernetes::{KubernetesApi, SelectedObjects};
 use model::Tenant;
 use rules::Ruler;
 use rules::operator::ObjectRules;

@@ -27,7 +27,7 @@ pub struct Entry {
     pub source: SourceId,
     /// Position of the line in its source, from which it can be read again.
     pub offset: u64,
-    /// GraphInput behind the stages; `None` if the line goes to all servers.
+    /// Route behind the stages; `None` if the line goes to all servers.
     pub route: Option<Arc<Route>>,
 }
 

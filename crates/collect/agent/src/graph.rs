@@ -197,10 +197,7 @@ impl Graph {
             "tail_sampling" => {
                 Step::Sampling(Box::new(Sampling::of_processor(&config.name, &config.settings)?))
             }
-            name => Step::Processor(
-                processor::parse(name, &config.settings, &self.pods)
-                    .map_err(|error| Error::invalid(error.to_string()))?,
-            ),
+            name => Step::Processor(processor::parse(name, &config.settings, &self.pods)?),
         })
     }
 
@@ -271,7 +268,7 @@ impl Graph {
         false
     }
 
-    /// Refuses ways that come back to a step.
+    /// Rejects routes that come back to a step.
     fn check_cycles(&self) -> Result<()> {
         // A step is finished when all behind it are.
         let mut is_finished = vec![false; self.nodes.len()];

@@ -206,8 +206,7 @@ pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Resul
     if all == known {
         return Ok(());
     }
-    let text = serde_saphyr::to_string(&json!({"positions": all}))
-        .map_err(|error| Error::bug("cannot write positions in YAML").with_source(error.to_string()))?;
+    let text = yaml::to_string(&json!({"positions": all}))?;
     base::replace_file(file, text.as_bytes())
 }
 

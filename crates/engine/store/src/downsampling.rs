@@ -90,7 +90,7 @@ impl Deletion for DroppedSamples {
     fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
         let matches = |rule: &&Rule| rule.matchers.iter().all(|matcher| matcher.matches_labels(labels));
         let rule = self.rules.iter().find(matches)?;
-        page::thin_out(labels, rows, rule.interval_ns)
+        page::downsample(labels, rows, rule.interval_ns)
     }
 }
 

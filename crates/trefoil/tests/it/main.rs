@@ -37,6 +37,7 @@ mod shop_incident;
 mod signals;
 mod snapshot;
 mod suite;
+mod task_panics;
 mod tools;
 mod tracers;
 mod traffic;

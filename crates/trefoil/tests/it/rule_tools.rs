@@ -92,7 +92,7 @@ async fn edit_rules_in_grafana(server: &Server, source: &str, rules: &str) {
     assert_eq!((status, &json(&text)["status"]), (202, &json!("success")), "{rules}: {text}");
     let (status, text) = get(&format!("{rules}/team%2Fshop/g?subtype=mimir")).await;
     // Grafana refuses unknown keys in the answer.
-    let group: serde_json::Map<String, Value> = serde_saphyr::from_str(&text).unwrap();
+    let group: serde_json::Map<String, Value> = config::yaml::from_str(&text).unwrap();
     assert_eq!((status, names(&group)), (200, vec!["interval", "name", "rules"]), "{text}");
     let rule = group["rules"][1].as_object().unwrap();
     assert_eq!(names(rule), ["alert", "annotations", "expr", "for", "labels"], "{text}");
@@ -128,7 +128,7 @@ async fn grafana_edits_rules_and_shows_the_alertmanager() {
     // An Alertmanager of the kind Mimir: without a configuration of the tenant, Grafana shows the one in the status.
     let grafana = "Grafana/12.1.0";
     let (status, text) = send(&server, grafana, Method::GET, "/api/v1/alerts", "").await;
-    let config: Value = serde_saphyr::from_str(&text).unwrap();
+    let config: Value = config::yaml::from_str(&text).unwrap();
     assert_eq!((status, config), (200, json!({"alertmanager_config": "", "template_files": {}})));
     let (_, text) = send(&server, grafana, Method::GET, "/alertmanager/api/v2/status", "").await;
     let state: Value = serde_json::from_str(&text).unwrap();

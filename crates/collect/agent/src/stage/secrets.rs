@@ -5,7 +5,7 @@ use crate::entry::Entry;
 use agent_config::SecretFilterStageConfig;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
-use secrets::Rules;
+use redact::Rules;
 use std::sync::Arc;
 
 /// The stage `secretfilter`.
@@ -53,7 +53,7 @@ impl Stage for SecretFilter {
         if found.is_empty() {
             return Some(entry);
         }
-        entry.line = secrets::replace(&entry.line, found, |rule, secret| self.replacement(rule, secret));
+        entry.line = redact::replace(&entry.line, found, |rule, secret| self.replacement(rule, secret));
         Some(entry)
     }
 }

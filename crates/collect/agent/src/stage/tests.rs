@@ -9,7 +9,7 @@ fn context() -> StageContext {
 }
 
 fn pipeline(yaml: &str, context: &StageContext) -> Pipeline {
-    let stages: Vec<Value> = serde_saphyr::from_str(yaml).unwrap();
+    let stages: Vec<Value> = config::yaml::from_str(yaml).unwrap();
     Pipeline::parse(&stages, context).unwrap()
 }
 
@@ -328,7 +328,7 @@ fn wrong_stages_are_refused_with_their_name() {
         ("[{match: {selector: 'x'}}]", "stage match: selector"),
         ("[a]", "a stage must be a map"),
     ] {
-        let stages: Vec<Value> = serde_saphyr::from_str(yaml).unwrap();
+        let stages: Vec<Value> = config::yaml::from_str(yaml).unwrap();
         let error = Pipeline::parse(&stages, &context()).unwrap_err().to_string();
         assert!(error.starts_with(expected), "{yaml}: {error}");
     }

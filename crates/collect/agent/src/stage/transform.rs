@@ -6,7 +6,7 @@ use agent_config::TransformStageConfig;
 use base::{Clock, Error, Result};
 use model::LabelsBuilder;
 use processor::data::{FieldContent, LOG, RESOURCE, Record, SCOPE, put_value};
-use processor::ottl::{Context, Scene, Statement, body};
+use processor::ottl::{Context, EvalContext, Statement, body};
 use wire::otlp::value::{AnyValue, KeyValue};
 
 /// The stage `transform`.
@@ -42,10 +42,10 @@ impl Stage for Transform {
         put_value(&mut line, &AnyValue::String(entry.line.as_bytes().into()));
         log.set_field(5, Some(FieldContent::Bytes(line.into())));
         log.set_field(1, Some(FieldContent::Fixed64(entry.ts_ns as u64)));
-        let mut scene = Scene {
+        let mut scene = EvalContext {
             scope: Some(&mut scope),
             item: Some(&mut log),
-            ..Scene::new(&mut resource, self.clock.now_ns())
+            ..EvalContext::new(&mut resource, self.clock.now_ns())
         };
         for statement in &self.statements {
             if let Err(error) = statement.run(&mut scene) {

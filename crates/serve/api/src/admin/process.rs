@@ -92,9 +92,7 @@ pub async fn config(_: Administrator, State(context): State<Context>, params: Pa
 /// `GET /config/tenant/v1/limits`
 pub async fn tenant_limits(State(context): State<Context>, tenants: Tenants) -> HttpResult {
     let limits = context.limits()(tenants.single()?);
-    let yaml =
-        serde_saphyr::to_string(&*limits).map_err(|e| Error::bug("cannot write limits").with_source(e))?;
-    Ok(text(yaml))
+    Ok(text(config::yaml::write(&*limits)?))
 }
 
 /// `GET /services`

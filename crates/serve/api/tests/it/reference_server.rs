@@ -37,7 +37,7 @@ fn limits(path: Option<&Path>) -> Result<TenantLimits> {
         let unreadable =
             |e: &dyn std::fmt::Display| Error::invalid(format!("cannot read {}: {e}", path.display()));
         let text = std::fs::read_to_string(path).map_err(|e| unreadable(&e))?;
-        let yaml: serde_json::Value = serde_saphyr::from_str(&text).map_err(|e| unreadable(&e))?;
+        let yaml: serde_json::Value = config::yaml::from_str(&text).map_err(|e| unreadable(&e))?;
         for (tenant, overrides) in yaml["overrides"].as_object().into_iter().flatten() {
             let overrides = overrides.as_object().cloned().unwrap_or_default();
             tenants.insert(Tenant::new(tenant)?, Arc::new(config::with_overrides(&reference, overrides)?));

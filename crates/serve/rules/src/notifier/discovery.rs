@@ -1,12 +1,13 @@
 //! Addresses of Alertmanagers: fixed ones, and those that DNS gives.
 
+use ::discovery::ADDRESS;
 use ::discovery::relabel::Relabeling;
-use ::discovery::{ADDRESS, dns};
 use base::{Error, Result};
 use config::alerting::AlertmanagerTargetConfig;
 use config::client::{AuthorizationConfig, BasicAuthConfig, TlsClientConfig};
 use config::discovery::DiscoveryOptions;
 use config::ruler::RulerConfig;
+use connect::dns;
 use model::{Labels, LabelsBuilder};
 use std::collections::BTreeSet;
 use std::fmt;

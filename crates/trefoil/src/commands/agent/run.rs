@@ -87,8 +87,8 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         () = until_sources_end(&agent) => {}
     }
     tracing::info!("shutting down");
-    drop(stop_server);
     agent.stop(LAST_LINES_TIMEOUT).await;
+    drop(stop_server);
     task::check()?;
     // A blocked read of standard input would keep the process alive.
     std::process::exit(0)

@@ -48,7 +48,7 @@ impl Logs {
             "start_at_end": self.starts_at_end,
         }))
         .unwrap();
-        let stages: Vec<serde_json::Value> = serde_saphyr::from_str(&self.stages).unwrap();
+        let stages: Vec<serde_json::Value> = config::yaml::from_str(&self.stages).unwrap();
         let pipeline = Pipeline::parse(&stages, &StageContext::default()).unwrap();
         let job = Arc::new(Job::new("test", pipeline, Importance::Normal, &self.context));
         let (stopping, stop) = Stop::new();

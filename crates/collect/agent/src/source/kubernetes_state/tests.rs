@@ -10,7 +10,7 @@ fn config(value: Value) -> KubernetesStateConfig {
 }
 
 fn objects() -> Vec<Value> {
-    serde_saphyr::from_str::<Value>(OBJECTS).unwrap()["items"].as_array().unwrap().clone()
+    config::yaml::from_str::<Value>(OBJECTS).unwrap()["items"].as_array().unwrap().clone()
 }
 
 fn series_of(object: &Value, config: &KubernetesStateConfig) -> Arc<ObjectSeries> {

@@ -1,0 +1,67 @@
+//! A background task panics in a real process. `TREFOIL_TEST_PANIC` names the task, which only debug builds honour.
+
+use crate::process::{free_ports, program};
+use crate::server::Server;
+use serde_json::json;
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+const DEADLINE: Duration = Duration::from_secs(60);
+
+async fn wait_for_metric(server: &Server, name: &str, label: &str) {
+    let started = Instant::now();
+    while server.metric(name, label).await < 1.0 {
+        assert!(started.elapsed() < DEADLINE, "{name} with {label} stays 0");
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
+#[tokio::test]
+async fn flushes_go_on_after_a_panic_of_their_loop() {
+    let mut server = Server::new("");
+    server.add_config("ingester: {chunk_idle_period: 1s}\n");
+    server.environment.push(("TREFOIL_TEST_PANIC", "flush".to_owned()));
+    server.start().await;
+    wait_for_metric(&server, "trefoil_task_panics_total", "task=\"flush\"").await;
+    assert!(server.log_tail().contains("a task panicked and will start again"), "{}", server.log_tail());
+
+    let now_ns = base::Clock::System.now_ns().to_string();
+    server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns, "paid"]]}]})).await;
+    wait_for_metric(&server, "trefoil_store_flushes_total", "logs").await;
+    assert_eq!(reqwest::get(format!("{}/ready", server.url())).await.unwrap().status(), 200);
+}
+
+/// Runs the program until it ends by itself after the panic of `task`.
+fn assert_ends_with_a_failure(task: &str, args: &[String]) {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let mut command = std::process::Command::new(program());
+    command.args(args).env("TREFOIL_TEST_PANIC", task).stdout(Stdio::null()).stderr(log.reopen().unwrap());
+    let (mut child, started) = (command.spawn().unwrap(), Instant::now());
+    while child.try_wait().unwrap().is_none() && started.elapsed() < DEADLINE {
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    let _ = child.kill();
+    let (status, log) = (child.wait().unwrap(), std::fs::read_to_string(log.path()).unwrap());
+    assert_eq!(status.code(), Some(1), "{log}");
+    assert!(log.contains(&format!("trefoil: the task \"{task}\" panicked")), "{log}");
+}
+
+#[test]
+fn a_server_ends_after_the_panic_of_a_needed_task() {
+    let server = Server::new("");
+    assert_ends_with_a_failure("store_background", &[format!("-config.file={}", server.config().display())]);
+}
+
+#[test]
+fn an_agent_ends_after_the_panic_of_a_needed_task() {
+    let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let folder = dir.path().display();
+    let args = [
+        "agent".to_owned(),
+        format!("{folder}/*.log"),
+        format!("--data={folder}/data"),
+        format!("--server=http://127.0.0.1:{port}"),
+        "--set=server.disable=true".to_owned(),
+    ];
+    assert_ends_with_a_failure("outbox_writer", &args);
+}
