@@ -6,7 +6,7 @@ mod values;
 
 use crate::alert::Alert;
 use crate::notification_log::Reason;
-use base::{Clock, Error, Result};
+use base::{Clock, Result};
 use model::Labels;
 use route_labels::KnownLabels;
 use std::collections::BTreeMap;
@@ -88,7 +88,7 @@ impl Templates {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the position of the error.
     pub fn parse(files: &BTreeMap<String, String>) -> Result<Self> {
-        let parse = |name: &str, text: &str| Template::parse(name, text, FUNCTIONS).map_err(Error::invalid);
+        let parse = |name: &str, text: &str| Template::parse(name, text, FUNCTIONS);
         let mut all = parse("", "")?;
         for (name, text) in files.iter().rev() {
             all.add_definitions(&parse(name, text)?);
@@ -126,7 +126,7 @@ impl Templates {
         if !text.contains("{{") {
             return Ok(text.to_owned());
         }
-        let mut template = Template::parse("", text, FUNCTIONS).map_err(Error::invalid)?;
+        let mut template = Template::parse("", text, FUNCTIONS)?;
         template.add_definitions(&self.0);
         let (clock, mut regexes, mut out) =
             (Clock::manual(message.now_ns), Regexes::default(), String::new());
@@ -137,7 +137,7 @@ impl Templates {
             regexes: &mut regexes,
             host: Some(route_labels),
         };
-        template.execute(values::data(message, escaping), context, &mut out).map_err(Error::invalid)?;
+        template.execute(values::data(message, escaping), context, &mut out)?;
         Ok(out)
     }
 }

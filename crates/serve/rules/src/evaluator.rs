@@ -331,7 +331,7 @@ impl GroupEvaluator {
                 return Ok(texts);
             }
             for query in missing {
-                let result = self.query(&query, ts_ns).await.map_err(|error| error.to_string());
+                let result = self.query(&query, ts_ns).await;
                 queries.insert(query, result);
             }
         }

@@ -69,13 +69,13 @@ pub struct AlertTexts {
 /// Results of the queries in templates, by their text.
 #[derive(Debug, Default)]
 pub struct QueryResults {
-    results: BTreeMap<String, Result<Vec<ResultSample>, String>>,
+    results: BTreeMap<String, Result<Vec<ResultSample>>>,
     missing: BTreeSet<String>,
 }
 
 impl QueryResults {
     /// Adds the result of a query.
-    pub fn insert(&mut self, query: String, result: Result<Vec<ResultSample>, String>) {
+    pub fn insert(&mut self, query: String, result: Result<Vec<ResultSample>>) {
         self.results.insert(query, result);
     }
 
@@ -87,13 +87,13 @@ impl QueryResults {
 }
 
 impl Host for QueryResults {
-    fn query(&mut self, text: &str) -> Result<Value<'static>, String> {
+    fn query(&mut self, text: &str) -> Result<Value<'static>> {
         match self.results.get(text) {
             Some(Ok(samples)) => Ok(functions::query_result(samples)),
-            Some(Err(error)) => Err(error.clone()),
+            Some(Err(error)) => Err(Error::new(error.kind(), error.to_string())),
             None => {
                 self.missing.insert(text.to_owned());
-                Err("the result of the query is missing".to_owned())
+                Err(Error::invalid("the result of the query is missing"))
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Functions that templates of notifications can call, with the rules of Alertmanager.
 
 use super::values::{list_texts, owned_text};
+use base::Error;
 use base64::prelude::{BASE64_URL_SAFE, Engine as _};
 use jiff::tz::TimeZone;
 use template::Type::{Any, Int, Text};
@@ -41,7 +42,7 @@ pub const FUNCTIONS: &[Function] = &[
         Some(Value::Time(time)) => time
             .in_tz(text(args, 0))
             .map(|time| Value::Time(time.into()))
-            .map_err(|_| format!("unknown time zone {}", text(args, 0))),
+            .map_err(|_| Error::invalid(format!("unknown time zone {}", text(args, 0)))),
         _ => Ok(Value::Nil),
     }),
     function("since", &[template::Type::Time], None, |context, args| match args.first() {
@@ -68,11 +69,13 @@ pub const FUNCTIONS: &[Function] = &[
         Ok(parsed_time(args).unwrap_or_else(template::zero_time_value))
     }),
     function("mustToDate", &[Text, Text], None, |_, args| {
-        parsed_time(args).ok_or_else(|| format!("cannot parse {:?} as {:?}", text(args, 1), text(args, 0)))
+        parsed_time(args)
+            .ok_or_else(|| Error::invalid(format!("cannot parse {:?} as {:?}", text(args, 1), text(args, 0))))
     }),
     function("base64encode", TEXT, None, |_, args| Ok(Value::text(BASE64_URL_SAFE.encode(text(args, 0))))),
     function("base64decode", TEXT, None, |_, args| {
-        let bytes = BASE64_URL_SAFE.decode(text(args, 0)).map_err(|error| error.to_string())?;
+        let bytes =
+            BASE64_URL_SAFE.decode(text(args, 0)).map_err(|error| Error::invalid(error.to_string()))?;
         Ok(Value::text(String::from_utf8_lossy(&bytes).into_owned()))
     }),
     function("now", &[], None, |context, _| Ok(template::time_value(context.ts_ns))),

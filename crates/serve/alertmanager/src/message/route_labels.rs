@@ -1,6 +1,7 @@
 //! Labels of routes: texts about a group for its notifications. Their values are templates that can read each other.
 
 use super::{Escaping, Message, Templates};
+use base::{Error, Result};
 use model::Labels;
 use std::collections::BTreeMap;
 use template::{Host, Value};
@@ -15,7 +16,7 @@ pub struct KnownLabels<'a> {
 }
 
 impl Host for KnownLabels<'_> {
-    fn query(&mut self, name: &str) -> Result<Value<'static>, String> {
+    fn query(&mut self, name: &str) -> Result<Value<'static>> {
         Ok(Value::text(self.escaping.apply(self.labels.get(name).unwrap_or_default())))
     }
 }
@@ -31,26 +32,29 @@ struct Formatter<'a> {
 }
 
 impl Formatter<'_> {
-    fn value(&mut self, name: &str) -> Result<String, String> {
+    fn value(&mut self, name: &str) -> Result<String> {
         let (templates, texts, message) = (self.templates, self.texts, self.message);
         let Some((name, text)) = texts.get_key_value(name) else { return Ok(String::new()) };
         if let Some(value) = self.formatted.get(name.as_str()) {
             return Ok(value.clone());
         }
         if self.open.contains(&name.as_str()) || self.open.len() == DEPTH_MAX {
-            return Err(format!("route label cycle detected: {} -> {name}", self.open.join(" -> ")));
+            return Err(Error::invalid(format!(
+                "route label cycle detected: {} -> {name}",
+                self.open.join(" -> ")
+            )));
         }
         self.open.push(name);
         let value = templates.format_with(text, message, Escaping::None, self);
         self.open.pop();
-        let value = value.map_err(|error| error.to_string())?;
+        let value = value?;
         self.formatted.insert(name, value.clone());
         Ok(value)
     }
 }
 
 impl Host for Formatter<'_> {
-    fn query(&mut self, name: &str) -> Result<Value<'static>, String> {
+    fn query(&mut self, name: &str) -> Result<Value<'static>> {
         self.value(name).map(Value::text)
     }
 }
@@ -61,7 +65,7 @@ pub fn format(templates: &Templates, texts: &BTreeMap<String, String>, message: 
     let mut formatter = Formatter { templates, texts, message, formatted, open };
     for name in texts.keys() {
         if let Err(error) = formatter.value(name) {
-            tracing::error!(label = name, error, "cannot format the label of a route");
+            tracing::error!(label = name, %error, "cannot format the label of a route");
         }
     }
     Labels::from_pairs(formatter.formatted.iter().map(|(name, value)| (*name, value.as_str())))

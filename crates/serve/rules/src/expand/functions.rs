@@ -1,6 +1,7 @@
 //! Functions that templates of rules can call, with the rules of Prometheus.
 
 use super::ResultSample;
+use base::{Error, Result};
 use query::promql::run::sample::Value as SampleValue;
 use std::net::IpAddr;
 use template::Type::{Any, Text};
@@ -10,8 +11,6 @@ use template::{
     BUILTIN_FUNCTIONS, Context, Function, FunctionTable, PRINT_FUNCTIONS, Type, Value, function, text,
     time_value,
 };
-
-type Result<T> = std::result::Result<T, String>;
 
 /// Functions of Prometheus and of Go.
 pub const ALL: FunctionTable = &[FUNCTIONS, BUILTIN_FUNCTIONS, PRINT_FUNCTIONS];
@@ -27,12 +26,13 @@ const TEXT: &[Type] = &[Text];
 const FUNCTIONS: &[Function] = &[
     function("query", TEXT, None, |context, args| match &mut context.host {
         Some(host) => host.query(text(args, 0)),
-        None => Err("queries are not available here".to_owned()),
+        None => Err(Error::invalid("queries are not available here")),
     }),
     function("first", ONE, None, |_, args| match args.first().map(Value::underlying) {
-        Some(Value::List(samples)) => {
-            samples.first().cloned().ok_or_else(|| "first() called on vector with no elements".to_owned())
-        }
+        Some(Value::List(samples)) => samples
+            .first()
+            .cloned()
+            .ok_or_else(|| Error::invalid("first() called on vector with no elements")),
         _ => Err(wrong_type(args, 0, QUERY_RESULT)),
     }),
     function("label", &[Text, Any], None, |_, args| {
@@ -73,7 +73,8 @@ const FUNCTIONS: &[Function] = &[
     function("toDuration", ONE, None, |_, args| Ok(Value::Duration((number(args)? * 1e9) as i64))),
     function("now", &[], None, |context, _| Ok(Value::Float((context.ts_ns / 1_000_000) as f64 / 1e3))),
     function("parseDuration", TEXT, None, |_, args| {
-        let period: base::unit::Period = text(args, 0).parse().map_err(|e| format!("{e}"))?;
+        let period =
+            text(args, 0).parse::<base::unit::Period>().map_err(|e| Error::invalid(e.to_string()))?;
         Ok(Value::Float(period.ns() as f64 / 1e9))
     }),
     function("stripPort", TEXT, None, |_, args| {
@@ -103,9 +104,9 @@ pub fn query_result(samples: &[ResultSample]) -> Value<'static> {
     Value::list(QUERY_RESULT, &[], samples)
 }
 
-fn wrong_type(args: &[Value<'_>], at: usize, expected: &str) -> String {
+fn wrong_type(args: &[Value<'_>], at: usize, expected: &str) -> Error {
     let type_name = args.get(at).map_or("<nil>", Value::type_name);
-    format!("wrong type for value; expected {expected}; got {type_name}")
+    Error::invalid(format!("wrong type for value; expected {expected}; got {type_name}"))
 }
 
 /// Field of an argument that is an element of a query result.
@@ -138,7 +139,10 @@ fn formatted<'a>(args: &[Value<'a>], format: fn(f64) -> String) -> Result<Value<
 fn seconds_to_time<'a>(seconds: f64) -> Result<Value<'a>> {
     let ns = seconds * 1e9;
     if ns.is_nan() || ns.abs() >= i64::MAX as f64 {
-        return Err(format!("{} cannot be represented as a nanoseconds timestamp", seconds * 1e9));
+        return Err(Error::invalid(format!(
+            "{} cannot be represented as a nanoseconds timestamp",
+            seconds * 1e9
+        )));
     }
     Ok(time_value(ns as i64))
 }

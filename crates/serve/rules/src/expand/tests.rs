@@ -66,7 +66,7 @@ fn queries_are_answered_on_the_second_pass() {
     queries.insert("up".to_owned(), Ok(vec![sample(&[("job", "b")], 2.0), sample(&[("job", "a")], 1.0)]));
     assert_eq!(expand_with(text, &mut queries), "2 b a=1 b=2");
     assert!(queries.take_missing().is_empty());
-    queries.insert("up".to_owned(), Err("too many series".to_owned()));
+    queries.insert("up".to_owned(), Err(Error::limit("too many series")));
     assert!(expand_with(text, &mut queries).contains("error calling query: too many series"));
 }
 

@@ -92,7 +92,7 @@ pub fn expression(
 }
 
 fn parse_sample(sample: &ExpectedSample) -> Result<ResultSample> {
-    let invalid = |error: String| Error::invalid(format!("labels {:?}: {error}", sample.labels));
+    let invalid = |error: Error| Error::invalid(format!("labels {:?}: {error}", sample.labels));
     let (labels, _) = series_notation::labels(sample.labels.trim()).map_err(invalid)?;
     if sample.histogram.is_empty() {
         return Ok(ResultSample { labels, value: sample.value.into() });
@@ -101,7 +101,7 @@ fn parse_sample(sample: &ExpectedSample) -> Result<ResultSample> {
         Some(Sample::Histogram(stored)) => {
             Ok(ResultSample { labels, value: Histogram::from_stored(&stored).into() })
         }
-        _ => Err(invalid(format!("{:?} is no histogram", sample.histogram))),
+        _ => Err(invalid(Error::invalid(format!("{:?} is no histogram", sample.histogram)))),
     }
 }
 

@@ -137,10 +137,10 @@ fn unlimited() -> Limits {
 async fn load_series(store: &MemoryStore, case: &TestCase, interval_ns: i64) -> Result<()> {
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
     for input in &case.input_series {
-        let invalid = |error: String| Error::invalid(format!("series {:?}: {error}", input.series));
+        let invalid = |error: Error| Error::invalid(format!("series {:?}: {error}", input.series));
         let (labels, rest) = series_notation::labels(input.series.trim()).map_err(invalid)?;
         if !rest.trim().is_empty() {
-            return Err(invalid(format!("unexpected {:?}", rest.trim())));
+            return Err(invalid(Error::invalid(format!("unexpected {:?}", rest.trim()))));
         }
         let points = series_notation::points(&input.values).map_err(invalid)?;
         for (at, sample) in (0..).zip(points) {
@@ -158,7 +158,7 @@ async fn load_series(store: &MemoryStore, case: &TestCase, interval_ns: i64) -> 
 async fn load_streams(store: &MemoryStore, case: &TestCase, interval_ns: i64) -> Result<()> {
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
     for input in &case.input_streams {
-        let invalid = |error: String| Error::invalid(format!("stream {:?}: {error}", input.stream));
+        let invalid = |error: Error| Error::invalid(format!("stream {:?}: {error}", input.stream));
         let (labels, _) = series_notation::labels(input.stream.trim()).map_err(invalid)?;
         for (at, count) in (0..).zip(series_notation::points(&input.values).map_err(invalid)?) {
             let Some(Sample::Float(count)) = count else { continue };
