@@ -12,12 +12,12 @@ pub struct Source {
 }
 
 impl Source {
-    /// Whether the file contains tests, benchmarks or examples instead of product code.
+    /// Whether the file contains tests or benchmarks instead of product code.
     pub fn is_test(&self) -> bool {
         let parts: Vec<&str> = self.path.iter().filter_map(|part| part.to_str()).collect();
         let is_test_module =
             self.path.file_name().is_some_and(|name| name == "tests.rs" || name == "testing.rs");
-        is_test_module || parts.iter().any(|part| ["tests", "benches", "examples"].contains(part))
+        is_test_module || parts.iter().any(|part| ["tests", "bench"].contains(part))
     }
 
     /// Name of the crate.
@@ -45,10 +45,10 @@ pub fn root() -> PathBuf {
     xtask.parent().unwrap_or(xtask).to_owned()
 }
 
-/// Reads all Rust files of the crates and of xtask.
+/// Reads all Rust files of the crates, the benchmarks and xtask.
 pub fn all() -> Vec<Source> {
     let mut sources = Vec::new();
-    for directory in ["crates", "xtask"] {
+    for directory in ["crates", "bench", "xtask"] {
         add_sources(&root().join(directory), &mut sources);
     }
     sources.sort_by(|a, b| a.path.cmp(&b.path));

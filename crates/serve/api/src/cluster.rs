@@ -117,7 +117,7 @@ pub struct JoinAddressInfo {
     /// Host and port.
     pub address: String,
     /// Name of the node that answered, or the reason why none did.
-    pub answer: Result<String, String>,
+    pub answer: Result<Arc<str>, Arc<base::Error>>,
     /// Time of the answer, Unix nanoseconds.
     pub at_ns: i64,
 }

@@ -27,7 +27,7 @@ async fn flushes_go_on_after_a_panic_of_their_loop() {
 
     let now_ns = base::Clock::System.now_ns().to_string();
     server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns, "paid"]]}]})).await;
-    wait_for_metric(&server, "trefoil_store_flushes_total", "logs").await;
+    wait_for_metric(&server, "trefoil_store_runs_flushed_total", "logs").await;
     assert_eq!(reqwest::get(format!("{}/ready", server.url())).await.unwrap().status(), 200);
 }
 

@@ -119,7 +119,7 @@ impl Cluster for HttpCluster {
         let contacts = self.network.iter().flat_map(|(_, gossip)| gossip.contacts());
         let info = |(address, contact): (String, cluster::gossip::Contact)| JoinAddressInfo {
             address,
-            answer: contact.answer.map(|name| name.to_string()),
+            answer: contact.answer,
             at_ns: contact.at_ns,
         };
         contacts.map(info).collect()

@@ -41,8 +41,7 @@ pub struct LineTemplate {
 
 impl LineTemplate {
     pub fn parse(text: &str, context: &StageContext) -> Result<Self> {
-        let template =
-            template::Template::parse("pipeline_template", text, FUNCTIONS).map_err(Error::invalid)?;
+        let template = template::Template::parse("pipeline_template", text, FUNCTIONS)?;
         Ok(Self { template, regexes: Regexes::default(), clock: context.clock.clone() })
     }
 
@@ -64,9 +63,7 @@ impl LineTemplate {
             host: None,
         };
         let mut out = String::new();
-        self.template
-            .execute(Value::map(fields), context, &mut out)
-            .map_err(|error| Error::invalid(error.to_string()))?;
+        self.template.execute(Value::map(fields), context, &mut out)?;
         Ok(out)
     }
 }

@@ -17,8 +17,7 @@ pub struct Transform {
 
 impl Transform {
     pub fn new(config: &TransformStageConfig, context: &StageContext) -> Result<Self> {
-        let statements =
-            config.statements.iter().map(|text| Statement::parse(text, Context::Log).map_err(Error::invalid));
+        let statements = config.statements.iter().map(|text| Statement::parse(text, Context::Log));
         Ok(Self { statements: statements.collect::<Result<_>>()?, clock: context.clock.clone() })
     }
 }

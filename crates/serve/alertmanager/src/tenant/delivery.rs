@@ -17,6 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
+/// Name of an integration, and its answer to a test alert.
+type TestAnswer = (String, Result<String>);
+
 /// Pause before the first retry. It doubles with each further one, up to [`RETRY_PAUSE_MAX`].
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -234,10 +237,7 @@ impl Alertmanager {
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] for an unknown receiver.
-    pub fn test_receiver<'a>(
-        &'a self,
-        name: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<(String, Result<String>)>>> {
+    pub fn test_receiver<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Vec<TestAnswer>>> {
         Box::pin(async move {
             let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
             let missing = || Error::new(ErrorKind::Missing, format!("there is no receiver {name:?}"));

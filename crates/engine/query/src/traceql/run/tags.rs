@@ -18,6 +18,9 @@ use model::{BoxFuture, Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQue
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// Names of tags in each scope.
+pub type TagNames = Vec<(TagScope, Vec<String>)>;
+
 /// Most names of one scope in the result.
 const NAMES_MAX: usize = 10_000;
 
@@ -87,7 +90,7 @@ impl TraceEngine {
         request: &'a TagsRequest,
         scopes: &'a [TagScope],
         limits: &'a Limits,
-    ) -> BoxFuture<'a, Result<(Vec<(TagScope, Vec<String>)>, TraceQueryStats)>> {
+    ) -> BoxFuture<'a, Result<(TagNames, TraceQueryStats)>> {
         Box::pin(async move {
             let fetcher = self.fetcher(&request.tenants, limits);
             let mut names: Vec<_> = scopes.iter().map(|scope| (*scope, BTreeSet::new())).collect();

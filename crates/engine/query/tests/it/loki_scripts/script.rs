@@ -127,7 +127,7 @@ fn labels(text: &str) -> Result<(Labels, &str), String> {
             return Ok((Labels::from_pairs(pairs), rest));
         }
         let (name, after) = rest.split_once('=').ok_or_else(|| format!("a label without a value: {rest}"))?;
-        let (value, after) = values::quoted(after.trim_start())?;
+        let (value, after) = values::quoted(after.trim_start()).map_err(|error| error.to_string())?;
         pairs.push((name.trim().trim_matches('"'), value));
         rest = after;
     }
@@ -249,5 +249,5 @@ fn points(text: &str) -> Result<Vec<Option<f64>>, String> {
         Some(Sample::Float(value)) => Ok(Some(value)),
         Some(_) => Err("a value that is no number".to_owned()),
     };
-    values::points(text)?.into_iter().map(float).collect()
+    values::points(text).map_err(|error| error.to_string())?.into_iter().map(float).collect()
 }

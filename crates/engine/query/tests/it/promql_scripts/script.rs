@@ -71,7 +71,7 @@ fn duration(text: &str) -> Result<i64, String> {
     if let Ok(seconds) = digits.parse::<f64>() {
         return Ok(sign * (seconds * 1000.0).round() as i64 * 1_000_000);
     }
-    query::shared::syntax::duration::parse(digits).map(|ns| sign * ns)
+    query::shared::syntax::duration::parse(digits).map(|ns| sign * ns).map_err(|error| error.to_string())
 }
 
 /// Parses a script. Each command is parsed on its own, so that a malformed one does not hide the others.
@@ -304,7 +304,9 @@ fn add_expectation(eval: &mut Eval, line: &str) -> Result<(), String> {
         let rest = rest.trim();
         match kind {
             "ordered" => eval.ordered = true,
-            "string" => eval.result = ExpectedResult::Text(values::quoted(rest)?.0),
+            "string" => {
+                eval.result = ExpectedResult::Text(values::quoted(rest).map_err(|error| error.to_string())?.0)
+            }
             "range" => {
                 let (_, rest) = word(rest);
                 eval.result = ExpectedResult::Range(range(rest)?.0, Vec::new());
@@ -324,8 +326,8 @@ fn add_expectation(eval: &mut Eval, line: &str) -> Result<(), String> {
         eval.result = ExpectedResult::Scalar(number);
         return Ok(());
     }
-    let (labels, rest) = values::labels(line)?;
-    let points = values::points(rest)?;
+    let (labels, rest) = values::labels(line).map_err(|error| error.to_string())?;
+    let points = values::points(rest).map_err(|error| error.to_string())?;
     match &mut eval.result {
         ExpectedResult::Series(series) | ExpectedResult::Range(_, series) => series.push((labels, points)),
         _ => return Err(format!("a series after another kind of result: {line}")),

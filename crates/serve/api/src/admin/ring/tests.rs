@@ -55,7 +55,7 @@ impl Cluster for TestCluster {
     fn join_addresses(&self) -> Vec<JoinAddressInfo> {
         vec![JoinAddressInfo {
             address: "10.0.0.2:7946".to_owned(),
-            answer: Err("refused".to_owned()),
+            answer: Err(Arc::new(base::Error::unavailable("refused"))),
             at_ns: 0,
         }]
     }
