@@ -1,4 +1,4 @@
-//! What several benchmarks share: generated data, measurements and their output. `cargo x bench` runs the programs in `bin`.
+//! Code that several benchmarks share: generated data, measurements and their output. `cargo x bench` runs the programs in `bin`.
 
 #![cfg(feature = "programs")]
 

@@ -12,7 +12,10 @@ pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
         let own: Vec<&Source> = sources.iter().filter(|source| source.crate_name() == name).collect();
         for dependency in layers::imports(&manifest) {
             let path = format!("{}::", dependency.replace('-', "_"));
-            if !own.iter().any(|source| has_path(&source.text, &path)) {
+            // The macro for settings expands to code that uses serde.
+            let is_used =
+                |text: &str| has_path(text, &path) || dependency == "serde" && text.contains("settings!");
+            if !own.iter().any(|source| is_used(&source.text)) {
                 findings.push(format!("{folder}: nothing uses the dependency {dependency}; remove it"));
             }
         }

@@ -1,7 +1,7 @@
 //! The Alertmanager in this process, and the way of alerts from rules to it and to others.
 
 use crate::cluster::AlertmanagerOwners;
-use crate::ruler::external_url;
+use crate::external_url::external_url;
 use alertmanager::AlertmanagerService;
 use alertmanager::alert::ServiceFailure;
 use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};

@@ -150,12 +150,8 @@ impl ClusterNode {
         let services = Services::default();
         services.add(gossip::OPERATION, gossip.clone());
         let (stop, stopped) = oneshot::channel::<()>();
-        let server = task::spawn(
-            "cluster_server",
-            server.run(services.clone(), async {
-                let _ = stopped.await;
-            }),
-        );
+        let stopped = async { drop(stopped.await) };
+        let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
         gossip.join().await?;
         find_missing(&disks, &members).await;
         watch_other_servers(bucket, &members, OtherServers::Announcing);

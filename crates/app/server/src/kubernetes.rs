@@ -26,6 +26,10 @@ static REJECTED: Metric = Metric::gauge(
     &["kind"],
 );
 
+/// Why an object cannot be used. Unlike an error it can be compared, to find out whether an object has changed.
+#[derive(Debug, PartialEq)]
+struct InvalidContent(String);
+
 /// The cluster whose objects are followed.
 #[derive(Clone)]
 pub struct ClusterObjects {
@@ -60,7 +64,7 @@ impl ClusterObjects {
         let (kind, selection) =
             (("monitoring.coreos.com/v1", "prometheusrules"), self.config.rules.selection());
         let objects = SelectedObjects::start(&self.api, kind, selection, |object| {
-            rules::operator::parse(&object["spec"])
+            rules::operator::parse(&object["spec"]).map_err(|error| InvalidContent(error.to_string()))
         });
         let mut known = ObjectRules::default();
         self.follow("PrometheusRule", objects, |objects, errors| {
@@ -68,7 +72,7 @@ impl ClusterObjects {
             let mut parsed = Vec::new();
             for object in &all {
                 let name = format!("{}/{}", object.namespace, object.name);
-                errors.extend(object.content.clone().err().map(|error| (name.clone(), error)));
+                errors.extend(object.content.as_ref().err().map(|error| (name.clone(), error.0.clone())));
                 parsed.push((name, object.content.as_deref().ok()));
             }
             known.apply(&ruler, &self.tenant, parsed);
@@ -98,7 +102,7 @@ impl ClusterObjects {
                         Ok(_) => {
                             format!("all dashboards have more than {DASHBOARD_BYTES_MAX} bytes; choose fewer")
                         }
-                        Err(error) => format!("{stem}.json is no dashboard: {error}"),
+                        Err(InvalidContent(error)) => format!("{stem}.json is no dashboard: {error}"),
                     };
                     errors.insert(format!("{}/{}", object.namespace, object.name), error);
                 }
@@ -150,11 +154,11 @@ pub fn provision_dashboards(
 }
 
 /// The entries `STEM.json` of a ConfigMap, without the spaces between their values.
-fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, String>)> {
+fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, InvalidContent>)> {
     let dashboard = |(key, text): (&String, &Value)| {
         let (stem, text) = (key.strip_suffix(".json")?, text.as_str()?);
-        let content =
-            serde_json::from_str::<serde_json::Map<String, Value>>(text).map_err(|error| error.to_string());
+        let content = serde_json::from_str::<serde_json::Map<String, Value>>(text)
+            .map_err(|error| InvalidContent(error.to_string()));
         Some((stem.to_owned(), content.map(|content| Value::Object(content).to_string().into())))
     };
     object["data"].as_object().into_iter().flatten().filter_map(dashboard).collect()

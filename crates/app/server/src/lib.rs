@@ -10,6 +10,7 @@ mod deletes;
 mod detail;
 pub mod document_copies;
 pub mod error_text;
+mod external_url;
 mod ha_tracker;
 mod incident_viewer;
 mod kafka;

@@ -23,7 +23,7 @@ pub fn process_info(
         ConfigMode::Prometheus if product == Product::Prometheus => {
             to_prometheus_yaml(&config).unwrap_or_default()
         }
-        ConfigMode::Effective | ConfigMode::Prometheus => to_public_yaml(&config).unwrap_or_default(),
+        ConfigMode::Effective | ConfigMode::Prometheus => to_public_yaml(&*config).unwrap_or_default(),
         ConfigMode::Changed => changes_to_yaml(&config).unwrap_or_default(),
         ConfigMode::Defaults => to_public_yaml(&Config::default()).unwrap_or_default(),
     };

@@ -2,6 +2,7 @@
 
 use crate::alertmanager::AlertDistributor;
 use crate::cluster::AlertmanagerOwners;
+use crate::external_url::external_url;
 use crate::kubernetes::ClusterObjects;
 use crate::remote_write;
 use crate::stores::Stores;
@@ -146,17 +147,6 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         registry: parts.registry.clone(),
         evidence: ruler.alert_evidence,
     })
-}
-
-/// URL of the server for links, without a slash at the end.
-pub fn external_url(config: &Config) -> String {
-    let server = &config.server;
-    let url = match (config.ruler.external_url.as_str(), server.http_listen_address.as_str()) {
-        ("", "" | "0.0.0.0" | "::") => format!("http://localhost:{}", server.http_listen_port),
-        ("", address) => format!("http://{address}:{}", server.http_listen_port),
-        (url, _) => return url.trim_end_matches('/').to_owned(),
-    };
-    format!("{url}{}", server.http_path_prefix.trim_end_matches('/'))
 }
 
 async fn wait_until_ready(stores: &Stores) {

@@ -51,14 +51,14 @@ const LIST_PAUSE_MAX: Duration = Duration::from_secs(30);
 pub const CHANGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// The kept part of an object. Its type is erased, so that lists and watches are compiled once for all types.
-type Kept = Arc<dyn Any + Send + Sync>;
+type KeptPart = Arc<dyn Any + Send + Sync>;
 
 /// Copies of objects, or of parts of them. Outside of this crate, they are always [`PackedObject`]s.
 pub struct Objects {
     /// By `NAMESPACE/NAME`.
-    kept: Mutex<BTreeMap<String, Kept>>,
-    keep: Box<dyn Fn(Value) -> Option<Kept> + Send + Sync>,
-    is_same: fn(&Kept, &Kept) -> bool,
+    kept: Mutex<BTreeMap<String, KeptPart>>,
+    keep: Box<dyn Fn(Value) -> Option<KeptPart> + Send + Sync>,
+    is_same: fn(&KeptPart, &KeptPart) -> bool,
     /// Result of the last list, by its URL.
     lists: Mutex<BTreeMap<String, ListState>>,
     changes: watch::Sender<()>,
@@ -173,7 +173,7 @@ impl Objects {
     }
 
     /// The objects at `url` with their version; `None` for a kind that does not exist.
-    async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, Kept>, String)>> {
+    async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, KeptPart>, String)>> {
         let (mut found, mut token) = (BTreeMap::new(), String::new());
         loop {
             let page = with_parameters(url, &format!("limit={PAGE_OBJECTS}&continue={token}"));
@@ -324,7 +324,7 @@ impl Objects {
         }
     }
 
-    fn entry(&self, mut object: Value) -> (String, Option<Kept>) {
+    fn entry(&self, mut object: Value) -> (String, Option<KeptPart>) {
         if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
             // The history of changes is larger than all the rest.
             metadata.remove("managedFields");

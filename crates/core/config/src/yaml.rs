@@ -22,7 +22,7 @@ mod writer;
 
 pub use error::Error;
 pub use parser::{Scalar, documents, scalars};
-pub use reader::Spanned;
+pub use reader::WithLocation;
 pub use tree::{Location, Tree};
 
 use serde::de::DeserializeOwned;
@@ -65,7 +65,7 @@ pub fn read<T: DeserializeOwned>(value: Value) -> Result<T, Error> {
     Tree::of_value(value).read()
 }
 
-/// Parses a document and reads it as a `T`, which may have [`Spanned`] parts.
+/// Parses a document and reads it as a `T`, which may have [`WithLocation`] parts.
 ///
 /// # Errors
 /// The errors of [`parse`] and [`Tree::read`], with line and column.

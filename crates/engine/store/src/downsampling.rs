@@ -33,7 +33,7 @@ struct Rule {
 }
 
 /// Samples of one block that its rules leave out.
-struct DroppedSamples {
+struct DroppedRows {
     tenant: Tenant,
     rules: Vec<Rule>,
 }
@@ -70,7 +70,7 @@ impl DownsamplingRules {
     }
 }
 
-impl Deletion for DroppedSamples {
+impl Deletion for DroppedRows {
     fn tenant(&self) -> &Tenant {
         &self.tenant
     }
@@ -114,7 +114,7 @@ impl Engine {
                 };
                 for meta in state.blocks(tenant, TimeRange::ALL) {
                     let Some((due, downsampled)) = rules.due(&meta, now_ns) else { continue };
-                    let dropped = Arc::new(DroppedSamples { tenant: tenant.clone(), rules: due });
+                    let dropped = Arc::new(DroppedRows { tenant: tenant.clone(), rules: due });
                     rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
                 }
             }

@@ -127,10 +127,10 @@ pub(crate) struct Reports {
 
 /// The server as handlers see it. Clones share everything.
 #[derive(Clone)]
-pub struct Context(Arc<Shared>);
+pub struct Context(Arc<Inner>);
 
 /// The parts, and the state that only handlers use.
-struct Shared {
+struct Inner {
     parts: ContextParts,
     push_memory: ByteBudget,
     agents: AgentRegistry,
@@ -141,7 +141,7 @@ struct Shared {
 impl Context {
     /// Makes the context of a server.
     pub fn new(parts: ContextParts) -> Self {
-        Self(Arc::new(Shared {
+        Self(Arc::new(Inner {
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
             agents: AgentRegistry::default(),
             slow_queries: Arc::default(),

@@ -203,7 +203,7 @@ async fn documents(
     let entries = dashboards.iter().map(|dashboard| (Kind::Dashboard, dashboard));
     for (kind, entry) in entries.chain(folders.iter().map(|folder| (Kind::Folder, folder))) {
         let Some(document) = store.read(kind, &entry.name).await? else { continue };
-        memory.grow(BOARD_FACTOR * document.content.len() as u64)?;
+        memory.grow(DASHBOARD_FACTOR * document.content.len() as u64)?;
         let above = &entry.summary.folder;
         let folder =
             folders.iter().find(|one| !above.is_empty() && (one.summary.uid == *above || one.name == *above));

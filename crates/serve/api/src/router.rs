@@ -141,8 +141,8 @@ fn routing_endpoints() -> Router<Context> {
 /// On-call schedules and acknowledgements. Whoever may silence alerts may also change who gets them.
 fn on_call_endpoints() -> Router<Context> {
     let changes = Router::new()
-        .route("/trefoil/api/v1/on-call/{schedule}/covers", post(on_call::add_cover))
-        .route("/trefoil/api/v1/on-call/{schedule}/covers/{id}", delete_method(on_call::delete_cover))
+        .route("/trefoil/api/v1/on-call/{schedule}/covers", post(on_call::add_override))
+        .route("/trefoil/api/v1/on-call/{schedule}/covers/{id}", delete_method(on_call::delete_override))
         .route(
             "/trefoil/api/v1/on-call/{schedule}/calendar",
             get(on_call::calendar).put(on_call::import_calendar),

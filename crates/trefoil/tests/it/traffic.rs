@@ -7,7 +7,7 @@ pub mod samples;
 pub mod spans;
 
 /// A server or a cluster that answers queries.
-pub trait Queried: Sync {
+pub trait QueryTarget: Sync {
     /// JSON response to a GET request. `None` for status 404.
     fn get(
         &self,

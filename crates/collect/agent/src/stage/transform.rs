@@ -3,7 +3,7 @@
 use super::{Stage, StageContext};
 use crate::entry::Entry;
 use agent_config::TransformStageConfig;
-use base::{Clock, Error, Result};
+use base::{Clock, Result};
 use model::LabelsBuilder;
 use processor::data::{FieldContent, LOG, RESOURCE, Record, SCOPE, put_value};
 use processor::ottl::{Context, EvalContext, Statement, body};

@@ -315,7 +315,7 @@ impl Source<'_> {
 
     /// The job with the keys in `fields`. Its own rules come after `rules` and those of the configuration.
     fn job(&self, job_name: String, fields: Fields, mut rules: Rules) -> Result<ScrapeConfig> {
-        let job = config::yaml::read::<ScrapeConfig>(fields.0.into()).map_err(|error| {
+        let job = ScrapeConfig::from_value(fields.0.into()).map_err(|error| {
             // The list of all keys would hide the reason.
             let error = error.to_string();
             Error::invalid(error.split(", expected one of").next().unwrap_or_default())

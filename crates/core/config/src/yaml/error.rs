@@ -33,7 +33,7 @@ impl Error {
         }))
     }
 
-    /// What is wrong, without the place.
+    /// The reason, without the place.
     pub fn message(&self) -> &str {
         &self.0.message
     }

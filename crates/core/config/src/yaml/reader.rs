@@ -20,8 +20,8 @@ type Result<T, E = Error> = std::result::Result<T, E>;
 /// Numbers without a fraction are whole up to this size. Helm writes a million as `1e+06`.
 const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// Name by which [`Spanned`] asks the reader for a place.
-const SPANNED: &str = "$config::yaml::Spanned";
+/// Name by which [`WithLocation`] asks the reader for a place.
+const WITH_LOCATION: &str = "$config::yaml::WithLocation";
 
 impl Tree {
     /// Reads the tree as a `T`.
@@ -226,7 +226,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         length: usize,
         visitor: V,
     ) -> Result<V::Value> {
-        if name != SPANNED {
+        if name != WITH_LOCATION {
             return self.deserialize_tuple(length, visitor);
         }
         let Location { line, column } = self.0.location();
@@ -388,32 +388,35 @@ impl<'de> de::VariantAccess<'de> for Reader<'_> {
 
 /// A value with its place in the text. Only a [`Tree`] can be read as one.
 #[derive(Debug)]
-pub struct Spanned<T> {
+pub struct WithLocation<T> {
     /// The value.
     pub value: T,
     /// Its place, or that of the alias that stands for it.
     pub location: Location,
 }
 
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Spanned<T> {
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithLocation<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_tuple_struct(SPANNED, 2, SpannedVisitor(PhantomData))
+        deserializer.deserialize_tuple_struct(WITH_LOCATION, 2, WithLocationVisitor(PhantomData))
     }
 }
 
 /// Takes a map with one entry: the key has line and column in its two halves.
-struct SpannedVisitor<T>(PhantomData<T>);
+struct WithLocationVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for SpannedVisitor<T> {
-    type Value = Spanned<T>;
+impl<'de, T: Deserialize<'de>> Visitor<'de> for WithLocationVisitor<T> {
+    type Value = WithLocation<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a value with its place")
     }
 
-    fn visit_map<A: de::MapAccess<'de>>(self, mut entry: A) -> Result<Spanned<T>, A::Error> {
+    fn visit_map<A: de::MapAccess<'de>>(self, mut entry: A) -> Result<WithLocation<T>, A::Error> {
         let (place, value): (u64, T) =
             entry.next_entry()?.ok_or_else(|| A::Error::invalid_length(0, &self))?;
-        Ok(Spanned { value, location: Location { line: (place >> u32::BITS) as u32, column: place as u32 } })
+        Ok(WithLocation {
+            value,
+            location: Location { line: (place >> u32::BITS) as u32, column: place as u32 },
+        })
     }
 }

@@ -150,7 +150,7 @@ struct Job {
     name: String,
     value: f64,
     any: Value,
-    steps: Vec<Spanned<Job>>,
+    steps: Vec<WithLocation<Job>>,
 }
 
 #[test]

@@ -36,7 +36,7 @@ const DIFFERENCE: u8 = 2;
 #[derive(Debug)]
 pub struct OpenFloats {
     bytes: Vec<u8>,
-    last: PreviousSample,
+    last: PreviousRow,
     stats: RunStats,
     segments: Segments,
 }
@@ -60,7 +60,7 @@ pub struct FloatRun {
 
 /// The sample before the next one.
 #[derive(Clone, Copy, Debug, Default)]
-struct PreviousSample {
+struct PreviousRow {
     ts_ns: i64,
     /// Distance from the sample before it.
     step_ns: i64,
@@ -69,7 +69,7 @@ struct PreviousSample {
     integer: Option<(u8, i64)>,
 }
 
-impl PreviousSample {
+impl PreviousRow {
     /// The value as an integer with the scale of the kind `number`.
     #[inline]
     fn to_integer(self, number: u8) -> Option<i64> {
@@ -84,7 +84,7 @@ impl Default for OpenFloats {
     fn default() -> Self {
         let stats = RunStats { min_ns: i64::MAX, max_ns: i64::MIN, rows: 0, bytes: 0 };
         let segments = Segments { starts: Default::default(), is_ascending: true };
-        Self { bytes: Vec::new(), last: PreviousSample::default(), stats, segments }
+        Self { bytes: Vec::new(), last: PreviousRow::default(), stats, segments }
     }
 }
 
@@ -115,7 +115,7 @@ impl OpenFloats {
     /// Appends a sample. Returns false, and drops it, if it repeats the one before.
     #[inline]
     pub fn add(&mut self, ts_ns: i64, value: f64) -> bool {
-        let PreviousSample { ts_ns: last_ns, value: last_value, .. } = self.last;
+        let PreviousRow { ts_ns: last_ns, value: last_value, .. } = self.last;
         let is_first = self.stats.rows == 0;
         if !is_first && last_ns == ts_ns && last_value.to_bits() == value.to_bits() {
             return false;
@@ -137,7 +137,7 @@ impl OpenFloats {
         if let Some(start) = segment.checked_sub(1).and_then(|at| self.segments.starts.get_mut(at)) {
             *start = self.bytes.len() as u16;
         }
-        self.last = PreviousSample::default();
+        self.last = PreviousRow::default();
         self.put(ts_ns, value);
         self.last.step_ns = 0;
     }
@@ -170,7 +170,7 @@ impl OpenFloats {
         if let Some(head) = self.bytes.get_mut(at) {
             *head = time | kind;
         }
-        self.last = PreviousSample { ts_ns, step_ns, value, integer };
+        self.last = PreviousRow { ts_ns, step_ns, value, integer };
     }
 
     /// Appends a value that differs from the last one. Returns how, and the value as an integer.
@@ -179,7 +179,7 @@ impl OpenFloats {
         let likely = self.last.integer.map(|(number, _)| number);
         let others = (DIFFERENCE..).take(SCALES.len()).filter(|number| Some(*number) != likely);
         for number in likely.into_iter().chain(others) {
-            let next = PreviousSample { value, ..PreviousSample::default() };
+            let next = PreviousRow { value, ..PreviousRow::default() };
             if let (Some(integer), Some(before)) = (next.to_integer(number), self.last.to_integer(number)) {
                 varint::put(&mut self.bytes, zigzag(integer - before));
                 return (number, Some((number, integer)));
@@ -283,7 +283,7 @@ fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> Redu
     if segments.is_ascending && !is_all {
         for (offset, row) in segments.starts.into_iter().zip((0..rows).step_by(SEGMENT_ROWS as usize).skip(1))
         {
-            let mut first = PreviousSample::default();
+            let mut first = PreviousRow::default();
             take_sample(&mut bytes.get(offset.into()..).unwrap_or_default(), &mut first);
             if first.ts_ns <= range.start_ns {
                 (start, needed.start) = (offset.into(), row);
@@ -306,11 +306,11 @@ fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> Redu
 /// Calls `visit` with the time and the value of the first `rows` samples of `bytes`, which begin with a segment.
 #[inline(always)]
 fn each_sample(mut bytes: &[u8], rows: u32, mut visit: impl FnMut(i64, f64)) {
-    let mut last = PreviousSample::default();
+    let mut last = PreviousRow::default();
     for row in 0..rows {
         let begins_segment = row.is_multiple_of(SEGMENT_ROWS);
         if begins_segment {
-            last = PreviousSample::default();
+            last = PreviousRow::default();
         }
         // The bytes were written by this process, so they are complete.
         if take_sample(&mut bytes, &mut last).is_none() {
@@ -338,7 +338,7 @@ fn take_difference(input: &mut &[u8]) -> Option<i64> {
 
 /// Reads the sample after `last`, which it replaces.
 #[inline(always)]
-fn take_sample(input: &mut &[u8], last: &mut PreviousSample) -> Option<()> {
+fn take_sample(input: &mut &[u8], last: &mut PreviousRow) -> Option<()> {
     let (head, rest) = input.split_first()?;
     *input = rest;
     match head & TIME_MASK {

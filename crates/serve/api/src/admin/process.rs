@@ -10,7 +10,6 @@ use crate::tenant::{Administrator, Tenants};
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
-use base::Error;
 use base::metrics::Metric;
 use http::{StatusCode, header};
 use model::Signal;

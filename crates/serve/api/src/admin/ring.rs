@@ -148,9 +148,9 @@ fn member_table(members: &[MemberInfo]) -> String {
 fn address_table(addresses: &[JoinAddressInfo]) -> String {
     let mut table = "<h2>Join addresses</h2><table><tr><th>Address<th>Last answer<th>Time</tr>".to_owned();
     for JoinAddressInfo { address, answer, at_ns } in addresses {
-        let answer = answer.as_ref().unwrap_or_else(|reason| reason);
+        let answer = answer.as_ref().map_or_else(ToString::to_string, ToString::to_string);
         let _ =
-            write!(table, "<tr><td>{}<td>{}<td>{}</tr>", escape(address), escape(answer), rfc3339(*at_ns));
+            write!(table, "<tr><td>{}<td>{}<td>{}</tr>", escape(address), escape(&answer), rfc3339(*at_ns));
     }
     table + "</table>"
 }

@@ -49,7 +49,7 @@ fn entry_json(entry: &HistoryEntry) -> Value {
         "alerts": entry.alerts,
         "firing": labels(&entry.firing),
         "resolved": labels(&entry.resolved),
-        "answer": entry.answer.as_ref().ok(),
-        "error": entry.answer.as_ref().err(),
+        "answer": entry.answer,
+        "error": entry.error,
     })
 }

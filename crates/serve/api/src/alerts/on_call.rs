@@ -5,7 +5,7 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::tenant::Tenants;
-use ::alertmanager::schedule::{Cover, Shift};
+use ::alertmanager::schedule::{Override, Shift};
 use ::alertmanager::tenant::OnCall;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
@@ -28,7 +28,7 @@ const CALENDAR_LINE_BYTES_MAX: usize = 75;
 
 /// A person who stands in.
 #[derive(Deserialize)]
-struct CoverBody {
+struct OverrideBody {
     person: String,
     start: String,
     end: String,
@@ -56,32 +56,32 @@ fn shift_json(shift: &Shift) -> Value {
         "person": shift.person,
         "start": rfc3339(shift.starts_ns),
         "end": rfc3339(shift.ends_ns),
-        "cover": shift.cover,
+        "cover": shift.override_id,
     })
 }
 
-/// `POST /trefoil/api/v1/on-call/{schedule}/covers`: lets a person stand in.
-pub async fn add_cover(
+/// `POST /trefoil/api/v1/on-call/{schedule}/covers`: adds an override.
+pub async fn add_override(
     State(context): State<Context>,
     tenants: Tenants,
     Path(schedule): Path<String>,
     body: Bytes,
 ) -> HttpResult {
-    let CoverBody { person, start, end } = serde_json::from_slice(&body)
+    let OverrideBody { person, start, end } = serde_json::from_slice(&body)
         .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))?;
     let (starts_ns, ends_ns) = (parse_rfc3339(&start)?, parse_rfc3339(&end)?);
-    let cover = Cover { id: String::new(), schedule, person, starts_ns, ends_ns };
-    let id = alertmanager(&context, &tenants).await?.add_cover(cover).await?;
+    let replacement = Override { id: String::new(), schedule, person, starts_ns, ends_ns };
+    let id = alertmanager(&context, &tenants).await?.add_override(replacement).await?;
     Ok(json_response(&json!({ "id": id })))
 }
 
 /// `DELETE /trefoil/api/v1/on-call/{schedule}/covers/{id}`
-pub async fn delete_cover(
+pub async fn delete_override(
     State(context): State<Context>,
     tenants: Tenants,
     Path((_, id)): Path<(String, String)>,
 ) -> HttpResult {
-    alertmanager(&context, &tenants).await?.delete_cover(&id).await?;
+    alertmanager(&context, &tenants).await?.delete_override(&id).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -176,7 +176,7 @@ mod tests {
             person: person.to_owned(),
             starts_ns: starts * DAY_NS,
             ends_ns: (starts + 1) * DAY_NS,
-            cover: String::new(),
+            override_id: String::new(),
         };
         let name = "shop, and everything that belongs to it in the north of the country".to_owned();
         let on_call = OnCall { name, people: Vec::new(), shifts: vec![shift("anna", 1), shift("ben", 2)] };

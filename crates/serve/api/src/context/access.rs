@@ -1,4 +1,4 @@
-//! Who may call a server, and the record of their changes.
+//! The tokens that may call a server, and the audit log of their changes.
 
 use auth::audit::AuditLog;
 use auth::token::{SharedTokens, TokenRegistry};

@@ -73,7 +73,8 @@ const FUNCTIONS: &[Function] = &[
     function("toDuration", ONE, None, |_, args| Ok(Value::Duration((number(args)? * 1e9) as i64))),
     function("now", &[], None, |context, _| Ok(Value::Float((context.ts_ns / 1_000_000) as f64 / 1e3))),
     function("parseDuration", TEXT, None, |_, args| {
-        let period = text(args, 0).parse::<base::unit::Period>().map_err(|e| Error::invalid(e.to_string()))?;
+        let period =
+            text(args, 0).parse::<base::unit::Period>().map_err(|e| Error::invalid(e.to_string()))?;
         Ok(Value::Float(period.ns() as f64 / 1e9))
     }),
     function("stripPort", TEXT, None, |_, args| {

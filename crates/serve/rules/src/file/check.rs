@@ -6,7 +6,7 @@ use super::{Rule, RuleError, RuleGroup};
 use crate::expand::AlertTemplates;
 use crate::expression::{Ambiguous, Expression};
 use base::Error;
-use config::yaml::{Location, Spanned};
+use config::yaml::{Location, WithLocation};
 use model::Tenant;
 use std::collections::{BTreeMap, BTreeSet};
 use template::go::quote;
@@ -15,10 +15,10 @@ use template::go::quote;
 const METRIC_NAME: &str = "__name__";
 
 /// Checks groups and adds what is wrong to `errors`.
-pub fn groups(groups: Vec<Spanned<raw::Group>>, errors: &mut Vec<RuleError>) -> Vec<RuleGroup> {
+pub fn groups(groups: Vec<WithLocation<raw::Group>>, errors: &mut Vec<RuleError>) -> Vec<RuleGroup> {
     let mut names = BTreeSet::new();
     let mut checked = Vec::with_capacity(groups.len());
-    for Spanned { value: group, location } in groups {
+    for WithLocation { value: group, location } in groups {
         if group.name.is_empty() {
             errors.push(RuleError::at(location, "Groupname must not be empty".to_owned()));
         } else if !names.insert(group.name.clone()) {
@@ -62,15 +62,15 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
 }
 
 /// Makes the rules of `SLOs`, and adds what is wrong to `errors`.
-fn slo_rules(slos: Vec<Spanned<Slo>>, errors: &mut Vec<RuleError>) -> Vec<Spanned<raw::Rule>> {
+fn slo_rules(slos: Vec<WithLocation<Slo>>, errors: &mut Vec<RuleError>) -> Vec<WithLocation<raw::Rule>> {
     let (mut names, mut all) = (BTreeSet::new(), Vec::new());
-    for Spanned { value: slo, location } in slos {
+    for WithLocation { value: slo, location } in slos {
         let rules = match names.insert(slo.name()) {
             true => slo.rules(location),
             false => Err(Error::invalid("another one has this name; set name")),
         };
         match rules {
-            Ok(rules) => all.extend(rules.into_iter().map(|rule| Spanned { value: rule, location })),
+            Ok(rules) => all.extend(rules.into_iter().map(|rule| WithLocation { value: rule, location })),
             Err(error) => {
                 errors.push(RuleError::at(location, format!("objective {}: {error}", quote(&slo.name()))))
             }

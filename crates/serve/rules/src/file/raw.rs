@@ -3,7 +3,7 @@
 use super::RuleError;
 use super::slo::Slo;
 use base::unit::Period;
-use config::yaml::{self, Location, Spanned};
+use config::yaml::{self, Location, WithLocation};
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 
@@ -16,10 +16,10 @@ pub struct Document {
     pub namespace: Option<String>,
     /// Groups; `None` for a key without a value.
     #[serde(default)]
-    pub groups: Option<Vec<Spanned<Group>>>,
+    pub groups: Option<Vec<WithLocation<Group>>>,
     /// SLOs, which form the group `slos`.
     #[serde(default)]
-    pub slos: Option<Vec<Spanned<Slo>>>,
+    pub slos: Option<Vec<WithLocation<Slo>>>,
 }
 
 /// A group as written.
@@ -35,16 +35,19 @@ pub struct Group {
     pub labels: Option<BTreeMap<String, String>>,
     pub source_tenants: Option<Vec<String>>,
     pub align_evaluation_time_on_interval: Option<bool>,
-    pub rules: Option<Vec<Spanned<Rule>>>,
+    pub rules: Option<Vec<WithLocation<Rule>>>,
     /// SLOs, whose rules follow the others.
-    pub slos: Option<Vec<Spanned<Slo>>>,
+    pub slos: Option<Vec<WithLocation<Slo>>>,
 }
 
 impl Group {
     /// The group for SLOs that stand outside of groups.
-    pub fn of_slos(slos: Vec<Spanned<Slo>>) -> Spanned<Self> {
+    pub fn of_slos(slos: Vec<WithLocation<Slo>>) -> WithLocation<Self> {
         let location = slos.first().map_or(Location::default(), |first| first.location);
-        Spanned { value: Self { name: "slos".to_owned(), slos: Some(slos), ..Self::default() }, location }
+        WithLocation {
+            value: Self { name: "slos".to_owned(), slos: Some(slos), ..Self::default() },
+            location,
+        }
     }
 }
 
@@ -54,7 +57,7 @@ impl Group {
 pub struct Rule {
     pub record: Option<String>,
     pub alert: Option<String>,
-    pub expr: Option<Spanned<String>>,
+    pub expr: Option<WithLocation<String>>,
     #[serde(rename = "for")]
     pub hold: Option<Period>,
     pub keep_firing_for: Option<Period>,
@@ -85,7 +88,7 @@ pub fn documents(text: &str) -> Result<Vec<Document>, RuleError> {
 ///
 /// # Errors
 /// The errors of [`documents`].
-pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<Spanned<Group>>>, RuleError> {
+pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<WithLocation<Group>>>, RuleError> {
     yaml::from_str(text).map_err(|error| yaml_error(&error))
 }
 
@@ -93,7 +96,7 @@ pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<Spanned<Group>>>, R
 ///
 /// # Errors
 /// The errors of [`documents`].
-pub fn group(text: &str) -> Result<Spanned<Group>, RuleError> {
+pub fn group(text: &str) -> Result<WithLocation<Group>, RuleError> {
     yaml::from_str(text).map_err(|error| yaml_error(&error))
 }
 

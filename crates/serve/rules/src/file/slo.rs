@@ -3,7 +3,7 @@
 use super::raw::{Rule, texts};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
 use base::{Error, Result};
-use config::yaml::{Location, Spanned};
+use config::yaml::{Location, WithLocation};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use template::go::quote;
@@ -65,7 +65,7 @@ impl Slo {
         let own =
             BTreeMap::from([("slo".to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
         let rule = |expr: String| Rule {
-            expr: Some(Spanned { value: expr, location }),
+            expr: Some(WithLocation { value: expr, location }),
             labels: Some(own.clone()),
             ..Rule::default()
         };

@@ -13,11 +13,8 @@ use std::os::unix::fs::OpenOptionsExt as _;
 pub fn run(options: &RulesImportOptions) -> Result<()> {
     let files =
         options.files.iter().map(|path| migrate::read_yaml(path, false)).collect::<Result<Vec<_>>>()?;
-    let check = |rule: &Value| {
-        parse_group(&json!({"name": "imported", "rules": [rule]}).to_string())
-            .map(drop)
-            .map_err(|error| error.to_string())
-    };
+    let check =
+        |rule: &Value| parse_group(&json!({"name": "imported", "rules": [rule]}).to_string()).map(drop);
     let mut alerting = migrate::grafana::translate(&files, &check, &|name| std::env::var(name).ok())?;
     // Name, text and permissions of each file. Receivers have secrets.
     let (mut outputs, left_out) = (Vec::new(), &mut alerting.report.left_out);

@@ -3,7 +3,7 @@
 //! Rows belong to epochs, one for each fault, so that the check after a fault does not have to read everything again.
 
 use super::server::Server;
-use crate::traffic::Queried;
+use crate::traffic::QueryTarget;
 use crate::traffic::ledger::Ledger;
 use crate::traffic::lines::Lines;
 use crate::traffic::rows::{self, Request, Row, Traffic};
@@ -50,7 +50,12 @@ impl Traffic for Signal {
         }
     }
 
-    async fn find(self, server: &impl Queried, expected: &BTreeSet<Row>, begin_ns: i64) -> HashMap<Row, u32> {
+    async fn find(
+        self,
+        server: &impl QueryTarget,
+        expected: &BTreeSet<Row>,
+        begin_ns: i64,
+    ) -> HashMap<Row, u32> {
         match self {
             Self::Lines => Lines.find(server, expected, begin_ns).await,
             Self::Samples => Samples.find(server, expected, begin_ns).await,

@@ -1,6 +1,6 @@
 //! The HTTP interface of nodes, as clients use it.
 
-use crate::traffic::Queried;
+use crate::traffic::QueryTarget;
 use reqwest::RequestBuilder;
 use serde_json::Value;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -140,7 +140,7 @@ impl Server {
     }
 }
 
-impl Queried for Server {
+impl QueryTarget for Server {
     async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
         Server::get(self, path, params).await
     }

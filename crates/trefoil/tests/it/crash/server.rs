@@ -1,7 +1,7 @@
 //! The server of these tests, and a small disk that can be filled.
 
 use crate::process::{Process, free_ports};
-use crate::traffic::Queried;
+use crate::traffic::QueryTarget;
 use serde_json::json;
 use std::io::Write;
 use std::ops::{Deref, DerefMut};
@@ -107,7 +107,7 @@ impl Server {
     }
 }
 
-impl Queried for Server {
+impl QueryTarget for Server {
     async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
         Server::get(self, path, params).await
     }

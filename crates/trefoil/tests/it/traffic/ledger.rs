@@ -1,6 +1,6 @@
 //! Ledger of acknowledged rows, and the check that the server still has them.
 
-use super::Queried;
+use super::QueryTarget;
 use super::rows::{Row, Traffic};
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -38,7 +38,12 @@ impl Ledger {
     }
 
     /// Compares what the server returns with the acknowledged rows.
-    pub async fn compare(&self, traffic: impl Traffic, server: &impl Queried, begin_ns: i64) -> Difference {
+    pub async fn compare(
+        &self,
+        traffic: impl Traffic,
+        server: &impl QueryTarget,
+        begin_ns: i64,
+    ) -> Difference {
         let rows = self.rows.lock().unwrap().clone();
         let found = traffic.find(server, &rows, begin_ns).await;
         let missing = rows.iter().filter(|row| !found.contains_key(row)).copied().collect();
@@ -47,7 +52,7 @@ impl Ledger {
     }
 
     /// Checks that the server returns every acknowledged row, and no row twice.
-    pub async fn verify(&self, traffic: impl Traffic, server: &impl Queried, begin_ns: i64) {
+    pub async fn verify(&self, traffic: impl Traffic, server: &impl QueryTarget, begin_ns: i64) {
         let Difference { expected, missing, duplicated } = self.compare(traffic, server, begin_ns).await;
         if let Some(first) = missing.first() {
             // Tells rows that are lost from those that one answer has missed.

@@ -1,6 +1,6 @@
 //! Log lines, pushed as Loki's JSON and queried in pages, stream by stream.
 
-use super::Queried;
+use super::QueryTarget;
 use super::rows::{Request, Row, Traffic, parse_row_id, row_id, streams};
 use base::unit::HOUR_NS;
 use serde_json::json;
@@ -25,7 +25,12 @@ impl Traffic for Lines {
         Request { path: "/loki/api/v1/push", headers, body: body.to_string().into_bytes() }
     }
 
-    async fn find(self, server: &impl Queried, expected: &BTreeSet<Row>, begin_ns: i64) -> HashMap<Row, u32> {
+    async fn find(
+        self,
+        server: &impl QueryTarget,
+        expected: &BTreeSet<Row>,
+        begin_ns: i64,
+    ) -> HashMap<Row, u32> {
         let mut found = HashMap::new();
         for (writer, stream) in streams(expected) {
             let query = format!("{{app=\"crash\",writer=\"{writer}\",stream=\"{stream}\"}}");
@@ -54,7 +59,7 @@ impl Traffic for Lines {
 }
 
 /// The oldest lines in a time range, with their timestamps.
-async fn page(server: &impl Queried, query: &str, start_ns: i64, end_ns: i64) -> Vec<(i64, Row)> {
+async fn page(server: &impl QueryTarget, query: &str, start_ns: i64, end_ns: i64) -> Vec<(i64, Row)> {
     let params = [
         ("query", query.to_owned()),
         ("start", start_ns.to_string()),

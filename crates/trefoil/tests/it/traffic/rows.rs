@@ -1,6 +1,6 @@
 //! Test rows, which are the same for all signals, and the interface to push and query them.
 
-use super::Queried;
+use super::QueryTarget;
 use base::unit::{HOUR_NS, SECOND_NS};
 use std::collections::{BTreeSet, HashMap};
 
@@ -50,7 +50,7 @@ pub trait Traffic: Copy + Send + Sync + 'static {
     /// Queries the streams of the `expected` rows. Returns how often the server has each row.
     fn find(
         self,
-        server: &impl Queried,
+        server: &impl QueryTarget,
         expected: &BTreeSet<Row>,
         begin_ns: i64,
     ) -> impl Future<Output = HashMap<Row, u32>> + Send;

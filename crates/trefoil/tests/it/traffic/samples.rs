@@ -1,7 +1,7 @@
 //! Samples of metrics, pushed by Prometheus' remote write 1.0 and queried series by series. The value of a
 //! sample is the number of its row.
 
-use super::Queried;
+use super::QueryTarget;
 use super::rows::{Request, Row, Traffic, streams};
 use base::unit::{HOUR_NS, SECOND_NS};
 use std::collections::{BTreeSet, HashMap};
@@ -26,7 +26,12 @@ impl Traffic for Samples {
         Request { path: "/api/v1/push", headers, body }
     }
 
-    async fn find(self, server: &impl Queried, expected: &BTreeSet<Row>, begin_ns: i64) -> HashMap<Row, u32> {
+    async fn find(
+        self,
+        server: &impl QueryTarget,
+        expected: &BTreeSet<Row>,
+        begin_ns: i64,
+    ) -> HashMap<Row, u32> {
         let mut found = HashMap::new();
         for (writer, stream) in streams(expected) {
             let query = format!("crash_rows{{writer=\"{writer}\",stream=\"{stream}\"}}[4h]");

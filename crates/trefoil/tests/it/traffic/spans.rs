@@ -1,7 +1,7 @@
 //! Spans, pushed as OTLP in JSON and queried trace by trace. Consecutive rows of a writer belong to the same
 //! trace. The name of a span identifies its row.
 
-use super::Queried;
+use super::QueryTarget;
 use super::rows::{Request, Row, Traffic, parse_row_id, row_id};
 use serde_json::{Value, json};
 use std::collections::{BTreeSet, HashMap};
@@ -34,7 +34,7 @@ impl Traffic for Spans {
         Request { path: "/otlp/v1/traces", headers, body: body.to_string().into_bytes() }
     }
 
-    async fn find(self, server: &impl Queried, expected: &BTreeSet<Row>, _: i64) -> HashMap<Row, u32> {
+    async fn find(self, server: &impl QueryTarget, expected: &BTreeSet<Row>, _: i64) -> HashMap<Row, u32> {
         let mut found = HashMap::new();
         for id in expected.iter().map(|row| trace_id(*row)).collect::<BTreeSet<_>>() {
             let trace = server.get(&format!("/tempo/api/v2/traces/{id}"), &[]).await.unwrap_or_default();

@@ -1,0 +1,14 @@
+//! The address under which people reach this server, for links in alerts and notifications.
+
+use config::Config;
+
+/// URL of the server for links, without a slash at the end.
+pub fn external_url(config: &Config) -> String {
+    let server = &config.server;
+    let url = match (config.ruler.external_url.as_str(), server.http_listen_address.as_str()) {
+        ("", "" | "0.0.0.0" | "::") => format!("http://localhost:{}", server.http_listen_port),
+        ("", address) => format!("http://{address}:{}", server.http_listen_port),
+        (url, _) => return url.trim_end_matches('/').to_owned(),
+    };
+    format!("{url}{}", server.http_path_prefix.trim_end_matches('/'))
+}
