@@ -5,7 +5,7 @@ use super::tree::{Kind, Location, Tree};
 use serde::de::{Deserialize, Deserializer, Error as _, Visitor};
 use serde_json::Value;
 use serde_saphyr::options::NonFiniteFloatPolicy;
-use serde_saphyr::{DuplicateKeyPolicy, Options, WithLocation};
+use serde_saphyr::{DuplicateKeyPolicy, Options, Spanned};
 use std::fmt;
 use std::ops::Range;
 
@@ -57,7 +57,7 @@ fn options(repeated: DuplicateKeyPolicy) -> Options {
     serde_saphyr::options! { non_finite_float_policy: NonFiniteFloatPolicy::AsString, duplicate_keys: repeated }
 }
 
-fn root(text: &str, repeated: DuplicateKeyPolicy) -> Result<WithLocation<Node>, serde_saphyr::Error> {
+fn root(text: &str, repeated: DuplicateKeyPolicy) -> Result<Spanned<Node>, serde_saphyr::Error> {
     serde_saphyr::from_str_with_options(text, options(repeated))
 }
 
@@ -89,7 +89,7 @@ pub fn scalars(text: &str) -> Result<(String, Vec<Scalar>), Error> {
 }
 
 fn add_scalars(
-    node: WithLocation<Node>,
+    node: Spanned<Node>,
     text: &str,
     keys: &mut Vec<String>,
     scalars: &mut Vec<Scalar>,
@@ -189,11 +189,11 @@ fn shallow_line(error: &serde_saphyr::Error) -> Option<usize> {
 /// A part of a document with the types that YAML finds out.
 enum Node {
     Scalar(Value),
-    List(Vec<WithLocation<Node>>),
-    Map(Vec<(WithLocation<String>, WithLocation<Node>)>),
+    List(Vec<Spanned<Node>>),
+    Map(Vec<(Spanned<String>, Spanned<Node>)>),
 }
 
-fn tree(node: WithLocation<Node>, text: &str) -> Tree {
+fn tree(node: Spanned<Node>, text: &str) -> Tree {
     let at =
         |place: &serde_saphyr::Location, tree| Tree { location: Some(Location::of_parser(place)), ..tree };
     let part = match node.value {
