@@ -6,7 +6,7 @@ use migrate::{FileKind, Product, chart, product};
 use std::path::Path;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    let _ = alloy::parse(text).and_then(|blocks| alloy::translate(&blocks, Path::new("/nowhere"), alloy::Surroundings { machine: "machine", modules: Path::new("/nowhere") }));
+    let _ = alloy::parse(text).and_then(|blocks| alloy::translate(&blocks, Path::new("/nowhere"), alloy::AlloyEnvironment { hostname: "machine", modules: Path::new("/nowhere") }));
     let _ = migrate::parse_overrides(text, &config::Limits::default());
     let Ok(file) = config::yaml::parse(text) else { return };
     let translated = match FileKind::of(&file) {

@@ -14,7 +14,7 @@ pub use rules::{
     RulesReplayOptions, RulesTestOptions,
 };
 use std::path::PathBuf;
-pub use token::{CreateTokenOptions, TokenCommand, TokenPlaceOptions};
+pub use token::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
 
 /// Parsed command line.
 #[derive(Debug, Parser)]

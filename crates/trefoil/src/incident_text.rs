@@ -12,7 +12,7 @@ pub fn summary(manifest: &Manifest) -> String {
         count_text(manifest.samples, "sample"),
         format!("{} with {}", count_text(manifest.traces, "trace"), count_text(manifest.spans, "span")),
         count_text(manifest.alerts.len() as u64, "alert"),
-        count_text(manifest.dashboards, "board"),
+        count_text(manifest.dashboards, "dashboard"),
     ];
     let services = if manifest.services.is_empty() { "all".to_owned() } else { manifest.services.join(", ") };
     let secrets = manifest.secrets_removed.map_or("kept".to_owned(), |count| format!("{count} removed"));

@@ -71,11 +71,11 @@ async fn run_until_panic(args: Args) -> Result<()> {
         tokio::time::sleep(SHUTDOWN_AFTER_PANIC).await;
     };
     let result = tokio::select! {
-        result = Box::pin(run(args)) => result,
-        () = give_up => Ok(()),
+        result = task::run_main(Box::pin(run(args))) => result,
+        () = give_up => None,
     };
     task::check()?;
-    result
+    result.unwrap_or(Ok(()))
 }
 
 async fn run(args: Args) -> Result<()> {

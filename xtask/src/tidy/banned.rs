@@ -11,7 +11,14 @@ struct Ban {
 
 const BANS: &[Ban] = &[
     Ban {
-        texts: &["tokio::spawn", "tokio::task::spawn(", "JoinSet", "thread::spawn", "thread::Builder"],
+        texts: &[
+            "tokio::spawn",
+            "tokio::task::spawn",
+            "spawn_blocking(",
+            "JoinSet",
+            "thread::spawn",
+            "thread::Builder",
+        ],
         // The compute pool of `base` passes a panic on to the caller of the job.
         except: &["task", "base"],
         advice: "start background work with the crate `task`, which reports its panics",

@@ -1,4 +1,4 @@
-//! Links between the project's Markdown pages: files and headings that they name must exist.
+//! Links between the project's Markdown pages: files and headings that they name must exist, and so must paths of source files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,18 @@ pub fn check(root: &Path) -> Vec<String> {
                 findings.push(format!("{page}: the link {link:?} {reason}"));
             }
         }
+        for path in source_paths(&text).filter(|path| !root.join(path).exists()) {
+            let page = page.strip_prefix(root).unwrap_or(&page).display();
+            findings.push(format!("{page}: there is no {path}"));
+        }
     }
     findings
+}
+
+/// Paths below `crates` that stand in backticks, except those with a placeholder.
+fn source_paths(text: &str) -> impl Iterator<Item = &str> {
+    let paths = text.match_indices("`crates/").filter_map(|(at, _)| text[at + 1..].split('`').next());
+    paths.filter(|path| !path.contains(['<', '*', '{', ' ']))
 }
 
 /// Markdown files of the root and below `docs`.

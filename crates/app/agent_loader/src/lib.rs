@@ -9,7 +9,7 @@ use agent::hostname::hostname;
 use agent_config::{AgentConfig, LogSourceConfig};
 use anyhow::{Context as _, Result};
 use kubernetes::OwnCluster;
-use migrate::agent::{AgentFile, Sources, Surroundings, TranslatedFiles};
+use migrate::agent::{AgentFile, AlloyEnvironment, Sources, TranslatedFiles};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -74,15 +74,15 @@ pub fn load(options: &ConfigSource) -> Result<AgentFile> {
 /// Files that cannot be read.
 pub fn translate(options: &ConfigSource) -> Result<TranslatedFiles> {
     let Some(path) = &options.config_file else { return Ok(TranslatedFiles::default()) };
-    let surroundings = Surroundings { machine: &hostname(), modules: &modules::folder(options) };
-    migrate::agent::translate(path, options.expand_env, surroundings)
+    let alloy_environment = AlloyEnvironment { hostname: &hostname(), modules: &modules::folder(options) };
+    migrate::agent::translate(path, options.expand_env, alloy_environment)
 }
 
 fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Result<AgentFile> {
     let mut file = migrate::agent::load(Sources {
         file: options.config_file.as_deref(),
         expand_env: options.expand_env,
-        surroundings: Surroundings { machine: &hostname(), modules: &modules::folder(options) },
+        alloy_environment: AlloyEnvironment { hostname: &hostname(), modules: &modules::folder(options) },
         command_line: settings(options)?,
         set: &options.set,
         kubernetes,

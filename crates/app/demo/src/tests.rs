@@ -21,7 +21,7 @@ use rules::file::parse_group;
 use rules::group::GroupDefaults;
 use rules::{Group, GroupKey, Origin};
 use serde_json::Value;
-use server::posted;
+use server::to_posted_alert;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +38,7 @@ struct Inbox(Arc<AlertmanagerService>);
 
 impl AlertSink for Inbox {
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        self.0.put(tenant, messages.into_iter().map(posted).collect()).unwrap();
+        self.0.put(tenant, messages.into_iter().map(to_posted_alert).collect()).unwrap();
     }
 }
 

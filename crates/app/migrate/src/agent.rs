@@ -8,7 +8,7 @@ mod promtail;
 mod remote;
 pub mod translation;
 
-pub use alloy::Surroundings;
+pub use alloy::AlloyEnvironment;
 pub use remote::RemoteModule;
 
 use crate::effect::{self, Effects};
@@ -103,7 +103,7 @@ pub struct Sources<'a> {
     /// Whether variables of the environment are replaced in the file. Those of Alloy and the Collector always are.
     pub expand_env: bool,
     /// Facts that the files can refer to.
-    pub surroundings: Surroundings<'a>,
+    pub alloy_environment: AlloyEnvironment<'a>,
     /// Servers and lines that the command line names, in the keys of the agent.
     pub command_line: Value,
     /// Pairs `KEY=VALUE` of `--set`.
@@ -136,7 +136,11 @@ fn take_over(folders: &[String]) -> Value {
 ///
 /// # Errors
 /// Files that cannot be read.
-pub fn translate(path: &Path, expand_env: bool, surroundings: Surroundings<'_>) -> Result<TranslatedFiles> {
+pub fn translate(
+    path: &Path,
+    expand_env: bool,
+    alloy_environment: AlloyEnvironment<'_>,
+) -> Result<TranslatedFiles> {
     let mut found = TranslatedFiles { settings: tree::empty(), ..TranslatedFiles::default() };
     let read = |file: &Path| {
         std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))
@@ -151,7 +155,8 @@ pub fn translate(path: &Path, expand_env: bool, surroundings: Surroundings<'_>) 
             let parsed = alloy::parse(&read(file)?);
             blocks.extend(parsed.with_context(|| format!("{} is not valid", file.display()))?);
         }
-        let translation = alloy::translate(&blocks, first.parent().unwrap_or(Path::new("")), surroundings);
+        let translation =
+            alloy::translate(&blocks, first.parent().unwrap_or(Path::new("")), alloy_environment);
         translations.push(translation.with_context(|| format!("{} is not valid", path.display()))?);
         merge(&mut found.settings, take_over(&[ALLOY_FOLDER.to_owned()]));
     }
@@ -238,7 +243,7 @@ pub fn kubernetes_values(settings: &Value) -> BTreeSet<String> {
 /// Files that cannot be read, and settings of the wrong type; a [`crate::RefusedKey`].
 pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     let TranslatedFiles { settings: mut merged, components, unset, .. } = match sources.file {
-        Some(path) => translate(path, sources.expand_env, sources.surroundings)?,
+        Some(path) => translate(path, sources.expand_env, sources.alloy_environment)?,
         None => TranslatedFiles { settings: tree::empty(), ..TranslatedFiles::default() },
     };
     effect::check(&components)?;

@@ -90,9 +90,7 @@ async fn watch_file(service: Arc<AlertmanagerService>, settings: AlertmanagerCon
     loop {
         tokio::time::sleep(FILE_CHECK_INTERVAL).await;
         let path = settings.fallback_config_file.clone();
-        let read = tokio::task::spawn_blocking(move || ConfigFiles::read(Path::new(&path)));
-        // The task fails only at shutdown.
-        let Ok(read) = read.await else { return };
+        let read = task::run_blocking(move || ConfigFiles::read(Path::new(&path))).await;
         files.update(read, |files| {
             service.set_fallback(files.setup()?);
             Ok(())
@@ -142,7 +140,7 @@ impl AlertSink for AlertDistributor {
             return;
         }
         let prepared = messages.iter().filter_map(|message| self.labels.apply(message.clone()));
-        let alerts: Vec<PostedAlert> = prepared.map(posted).collect();
+        let alerts: Vec<PostedAlert> = prepared.map(to_posted_alert).collect();
         if self.owners.is_owner()(tenant) {
             if let Err(error) = self.service.put(tenant, alerts) {
                 tracing::error!(%tenant, %error, "the Alertmanager refuses alerts");
@@ -161,7 +159,7 @@ impl AlertSink for AlertDistributor {
 }
 
 /// The message of a rule as the Alertmanager takes it.
-pub fn posted(message: AlertMessage) -> PostedAlert {
+pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
     let annotations = message.texts.annotations.iter();
     PostedAlert {
         annotations: Labels::from_pairs(annotations.map(|(name, value)| (name.as_str(), value.as_str()))),

@@ -409,8 +409,8 @@ impl ClusterNode {
     }
 
     /// Tells the others that this node leaves, so that they send it no more rows, and writes its rows to blocks. A process without
-    /// others does that if `writes_rows`.
-    pub async fn leave(&self, handoff: &Handoff, writes_rows: bool) {
+    /// others does that if `flush_on_shutdown`.
+    pub async fn leave(&self, handoff: &Handoff, flush_on_shutdown: bool) {
         let leaving = async {
             match &self.network {
                 Some(network) => {
@@ -419,7 +419,7 @@ impl ClusterNode {
                     tokio::join!(handoff.leave(), tokio::time::sleep(UNREADY_FOR));
                     network.gossip.leave().await;
                 }
-                None if writes_rows => {
+                None if flush_on_shutdown => {
                     self.members.update_own(|own| own.state = State::Leaving);
                     handoff.leave().await;
                 }
@@ -432,7 +432,7 @@ impl ClusterNode {
             },
             // The others must hear of this node until it has written its rows.
             _ = self.gossip() => {}
-            () = crate::stop_signal::stop_signal() => tracing::warn!("stopping at once; some rows are in no block yet"),
+            () = crate::stop_signal::os_signal() => tracing::warn!("stopping at once; some rows are in no block yet"),
         }
     }
 

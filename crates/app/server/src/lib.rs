@@ -29,7 +29,7 @@ mod stop_signal;
 mod storage;
 mod stores;
 
-pub use alertmanager::posted;
+pub use alertmanager::to_posted_alert;
 pub use config_source::ConfigSource;
 pub use incident_viewer::IncidentViewer;
 pub use process::{RunningServer, ServerOptions, start};

@@ -133,25 +133,28 @@ impl RunningServer {
     }
 }
 
-/// Serves until [`stop_signal`], or until this process must leave its cluster. `writes_rows` is that of [`ClusterNode::leave`].
+/// Serves until [`stop_signal`], or until this process must leave its cluster. `flush_on_shutdown` is that of [`ClusterNode::leave`].
 async fn run_until_stopped(
     server: api::Server,
     node: &ClusterNode,
     stores: &Stores,
     handoff: &Handoff,
-    writes_rows: bool,
+    flush_on_shutdown: bool,
 ) -> Result<()> {
     let mut result = Ok(());
     let (shutdown, delay) = (server.shutdown_sender(), server.shutdown_delay());
     let stop = async {
         tokio::select! {
-            () = stop_signal() => {
-                shutdown.announce();
-                tokio::time::sleep(delay).await;
-            }
-            error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
+                    () = stop_signal() => {
+                        shutdown.announce();
+                        // After a panic the time for the shutdown is short, and the stores need it.
+                        if task::check().is_ok() {
+         tokio::time::sleep(delay).await;
         }
-        node.leave(handoff, writes_rows).await;
+                    }
+                    error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
+                }
+        node.leave(handoff, flush_on_shutdown).await;
     };
     server.run(stop).await;
     result

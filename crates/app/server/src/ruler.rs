@@ -96,7 +96,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     };
     let (stores, store) = (parts.stores.clone(), services.store.clone());
     let objects = ClusterObjects::new(&config.trefoil.kubernetes, parts.registry)?;
-    task::spawn("rule_files", async move {
+    task::spawn("ruler_start", async move {
         wait_until_ready(&stores).await;
         if let Some(objects) = objects {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
@@ -105,7 +105,10 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
             let interval = config.ruler.poll_interval.duration();
             task::spawn_restarting("rule_store", move || watch_store(store.clone(), interval));
         }
-        watch_files(files, &ruler).await;
+        let mut is_first = true;
+        task::spawn_restarting("rule_files", move || {
+            watch_files(files.clone(), ruler.clone(), std::mem::take(&mut is_first))
+        });
     });
     Ok(services)
 }
@@ -169,14 +172,14 @@ async fn watch_store(store: Arc<rules::store::RuleStore>, interval: Duration) {
 }
 
 /// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.
-async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: &Ruler) {
-    // No rules are there before the first look.
-    let (mut current, mut known_hash, mut last_error) = (Some(Vec::new()), None, None);
+async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: Arc<Ruler>, is_first: bool) {
+    // No rules are there before the first look. After a restart it is not known which are.
+    let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
     loop {
         let files = places.borrow_and_update().clone();
-        match tokio::task::spawn_blocking(move || read_changed(&files, known_hash)).await {
-            Ok(Ok(None)) => {}
-            Ok(Ok(Some((hash, groups)))) => {
+        match task::run_blocking(move || read_changed(&files, known_hash)).await {
+            Ok(None) => {}
+            Ok(Some((hash, groups))) => {
                 (known_hash, last_error) = (Some(hash), None);
                 if current.as_ref() != Some(&groups) {
                     tracing::info!(groups = groups.len(), "loaded the rule files");
@@ -184,7 +187,7 @@ async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: &Ruler) {
                     current = Some(groups);
                 }
             }
-            Ok(Err(error)) => {
+            Err(error) => {
                 let error = error.to_string();
                 known_hash = None;
                 if last_error.as_ref() != Some(&error) {
@@ -192,8 +195,6 @@ async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: &Ruler) {
                     last_error = Some(error);
                 }
             }
-            // Only at shutdown.
-            Err(_) => return,
         }
         // At shutdown there are no more changes.
         if let Ok(Err(_)) = tokio::time::timeout(FILE_CHECK_INTERVAL, places.changed()).await {

@@ -8,7 +8,8 @@ pub async fn stop_signal() {
     }
 }
 
-async fn os_signal() {
+/// Returns after Ctrl-C or SIGTERM.
+pub(crate) async fn os_signal() {
     use tokio::signal::unix::{SignalKind, signal};
     let Ok(mut terminate) = signal(SignalKind::terminate()) else {
         // Without a handler SIGTERM kills the process, which loses no acknowledged rows.

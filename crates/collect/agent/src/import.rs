@@ -114,7 +114,7 @@ struct AlloyEntry {
 }
 
 /// Reads a file of Alloy. Its keys are maps (`? path: …`, then `: OFFSET`), which the tree of [`yaml::parse`] cannot hold, so the
-/// entries are turned into the items of a list first.
+/// entries are turned into the items of a list first. That covers the layout in which Alloy writes them; another one is an error.
 fn parse_alloy(text: &str) -> Result<Vec<AlloyEntry>> {
     let (mut list, mut key_indentation) = (String::new(), None);
     for line in text.lines() {
@@ -185,8 +185,8 @@ fn parse(text: &str) -> Result<BTreeMap<String, String>> {
     if text.trim().is_empty() {
         return Ok(BTreeMap::new());
     }
-    let file = read_yaml::<PromtailPositions>(parse_yaml(text)?)?;
-    Ok(file.positions.unwrap_or_default())
+    let file = read_yaml::<Option<PromtailPositions>>(parse_yaml(text)?)?;
+    Ok(file.and_then(|file| file.positions).unwrap_or_default())
 }
 
 /// Writes the positions of files in Promtail's format, if they have changed. Other entries of the file stay.

@@ -419,7 +419,7 @@ impl Outbox {
                 (std::mem::take(&mut state.ranks), state.saved_segment)
             };
             let (queue, target) = (self.queue.clone(), (self.options.bytes_max as f64 * SHED_SHARE) as u64);
-            let shed = tokio::task::spawn_blocking(move || {
+            let shed = task::spawn_blocking_job("outbox_shed", move || {
                 let removed = ranks.shed(&queue, target, saved_segment);
                 (ranks, removed)
             });

@@ -3,8 +3,8 @@
 //!
 //! Sections in lists are described by [`ITEMS`], because the macro for settings only knows sections that stand once.
 
+mod host;
 mod kubernetes_state;
-mod machine;
 mod probes;
 mod processors;
 mod reference;
@@ -13,8 +13,8 @@ mod stages;
 
 pub use config::operator::*;
 pub use config::{SendTo, TextMap};
+pub use host::*;
 pub use kubernetes_state::KubernetesStateConfig;
-pub use machine::*;
 pub use probes::*;
 pub use processors::*;
 pub use reference::reference_page;

@@ -142,8 +142,8 @@ fn in_cluster(options: &mut ClientOptions) -> Result<String> {
 /// Reads a file of `kubectl`, and returns the address of its current context.
 fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     let invalid = |what: &str| Error::invalid(format!("the kubeconfig_file {file} {what}"));
-    let config: Value =
-        yaml::parse(&read(file)?).map_err(|error| invalid(&format!("is not valid: {error}")))?;
+    let config: Value = yaml::parse_inferring_types(&read(file)?)
+        .map_err(|error| invalid(&format!("is not valid: {error}")))?;
     let named = |list: &str, name: &Value| {
         let mut entries = config[list].as_array().into_iter().flatten();
         entries.rfind(|entry| entry["name"] == *name).cloned().unwrap_or_default()
@@ -176,7 +176,7 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     tls.ca_file = relative(&cluster["certificate-authority"]);
     tls.ca = decoded(&cluster["certificate-authority-data"])?;
     tls.server_name = json_text(&cluster["tls-server-name"]);
-    tls.insecure_skip_verify = yaml::read(cluster["insecure-skip-tls-verify"].clone()).unwrap_or(false);
+    tls.insecure_skip_verify = cluster["insecure-skip-tls-verify"] == true;
     tls.cert_file = relative(&user["client-certificate"]);
     tls.cert = decoded(&user["client-certificate-data"])?;
     tls.key_file = relative(&user["client-key"]);
@@ -196,7 +196,9 @@ mod tests {
     fn a_kubeconfig_may_write_booleans_in_any_form_of_yaml() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("config");
-        for (written, is_skipped) in [("true", true), ("True", true), ("false", false), ("", false)] {
+        for (written, is_skipped) in
+            [("true", true), ("True", true), ("false", false), ("'true'", false), ("", false)]
+        {
             let context = "current-context: a\ncontexts: [{name: a, context: {cluster: b}}]";
             let cluster = format!("{{server: 'https://127.0.0.1:9', insecure-skip-tls-verify: {written} }}");
             std::fs::write(&file, format!("{context}\nclusters: [{{name: b, cluster: {cluster}}}]")).unwrap();

@@ -144,7 +144,9 @@ async fn run(
                     }
                 }
             };
-            if discovery.is_some() {
+            // Running targets, also those from before a panic of this task, must not be dropped for a list that is still empty.
+            let has_targets = !state.targets.lock().is_empty();
+            if discovery.is_some() || has_targets {
                 let _ = tokio::time::timeout(DISCOVERY_TIMEOUT, new.ready()).await;
             }
             discovery = Some((settings.clone(), new));

@@ -133,7 +133,7 @@ impl<T: Send + 'static> Feed<T> {
     /// Records up to the weight `max`, as far as there are any.
     async fn read(&mut self, max: u64, end: Position) -> (Vec<T>, Result<()>) {
         let (source, weigh) = (self.source.clone(), self.weigh);
-        let read = tokio::task::spawn_blocking(move || {
+        let read = task::spawn_blocking_job("outbox_read", move || {
             let (mut source, mut records, mut weight) = (source.lock(), Vec::new(), 0);
             let result = loop {
                 match source.next_record(end) {

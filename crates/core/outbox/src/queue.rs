@@ -399,8 +399,7 @@ async fn maintain(queue: Weak<Inner>) {
             }
             (saved, disk.is_closed)
         };
-        // The task fails only at shutdown.
-        let Ok((saved, is_closed)) = tokio::task::spawn_blocking(save).await else { return };
+        let (saved, is_closed) = task::run_blocking(save).await;
         if is_closed {
             return;
         }

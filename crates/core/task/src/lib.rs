@@ -5,7 +5,8 @@
 //! |---|---|---|
 //! | [`spawn`], [`spawn_thread`] | work that the process needs, with state that cannot be made again | readiness fails and the process ends |
 //! | [`spawn_restarting`] | a loop that can begin again at any time | the task starts again after a pause |
-//! | [`spawn_job`], [`spawn_job_thread`] | work for one request, connection or attempt | that work fails, and the handle says so |
+//! | [`spawn_job`], [`spawn_job_thread`], [`spawn_blocking_job`] | work for one request, connection or attempt | that work fails, and the handle says so |
+//! | [`run_blocking`] | a blocking step of a task | that task panics |
 //!
 //! Futures are boxed, so that tokio's task machinery is compiled once for each output type and not once for each future.
 
@@ -26,12 +27,12 @@ use panics::OnPanic;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 use std::{io, thread};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinError, JoinHandle};
 use tokio::time::Instant;
 
-/// Pauses before a task starts again. They grow while it keeps panicking.
+/// Pauses before a task starts again. They grow while it keeps panicking, but stay short: a reload or a shutdown may wait for the task.
 const RESTART_PAUSE_MIN: Duration = Duration::from_secs(1);
-const RESTART_PAUSE_MAX: Duration = Duration::from_secs(60);
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// Starts a task that the process needs. If it panics, [`check`] fails and [`failed`] returns, which ends the process.
 pub fn spawn<T: Send + 'static>(
@@ -79,6 +80,30 @@ pub fn spawn_job_thread<T: Send + 'static>(
     start_thread(name, OnPanic::FailJob, Box::new(run))
 }
 
+/// Runs blocking work for one request or attempt on a thread of the runtime, like [`spawn_job`].
+pub fn spawn_blocking_job<T: Send + 'static>(
+    name: &'static str,
+    run: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<T> {
+    start_blocking(Box::new(move || watch_call(name, OnPanic::FailJob, Box::new(run))))
+}
+
+/// Runs a blocking step of the calling task on a thread of the runtime. A panic of `run` becomes one of the calling task.
+pub async fn run_blocking<T: Send + 'static>(run: impl FnOnce() -> T + Send + 'static) -> T {
+    match start_blocking(Box::new(run)).await.map_err(JoinError::try_into_panic) {
+        Ok(output) => output,
+        Err(Ok(panic)) => resume_unwind(panic),
+        // The runtime is shutting down, and drops the calling task next.
+        Err(Err(_)) => std::future::pending().await,
+    }
+}
+
+/// Runs the main future of a program under the name `main`, as a task that the process needs. Returns `None` after a panic.
+pub async fn run_main<T>(future: impl Future<Output = T>) -> Option<T> {
+    let result = AssertUnwindSafe(future).catch_unwind().await;
+    result.map_err(|panic| panics::report("main", OnPanic::EndProcess, &*panic)).ok()
+}
+
 type MakeFuture = Box<dyn FnMut() -> BoxFuture<'static, ()> + Send>;
 
 fn start<T: Send + 'static>(
@@ -98,11 +123,18 @@ fn start_thread<T: Send + 'static>(
     on_panic: OnPanic,
     run: Box<dyn FnOnce() -> T + Send>,
 ) -> io::Result<thread::JoinHandle<T>> {
-    thread::Builder::new().name(name.to_owned()).spawn(move || {
-        catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-            panics::report(name, on_panic, &*panic);
-            resume_unwind(panic)
-        })
+    thread::Builder::new().name(name.to_owned()).spawn(move || watch_call(name, on_panic, run))
+}
+
+fn start_blocking<T: Send + 'static>(run: Box<dyn FnOnce() -> T + Send>) -> JoinHandle<T> {
+    tokio::task::spawn_blocking(run)
+}
+
+/// Reports a panic of `run` and passes it on, so that the handle shows it.
+fn watch_call<T>(name: &'static str, on_panic: OnPanic, run: Box<dyn FnOnce() -> T + Send>) -> T {
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
+        panics::report(name, on_panic, &*panic);
+        resume_unwind(panic)
     })
 }
 

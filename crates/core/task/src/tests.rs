@@ -36,7 +36,9 @@ async fn only_the_panic_of_a_needed_task_fails_the_process() {
     let mut group = Group::<()>::new();
     group.spawn_job("job", async { panic!("in a group") });
     assert!(group.join_next().await.unwrap().unwrap_err().is_panic());
-    assert_eq!(panics("job"), Some(3));
+    assert!(spawn_blocking_job("job", || panic!("in a blocking job")).await.unwrap_err().is_panic());
+    assert!(spawn_job("job", run_blocking(|| panic!("in a step"))).await.unwrap_err().is_panic());
+    assert_eq!(panics("job"), Some(5));
 
     assert_eq!(spawn("finite", async { 7 }).await.unwrap(), 7);
     let aborted = spawn("aborted", std::future::pending::<()>());
@@ -49,6 +51,7 @@ async fn only_the_panic_of_a_needed_task_fails_the_process() {
     let error = failed().await.to_string();
     assert!(error.starts_with("the task \"flush\" panicked: number 7;"), "{error}");
     assert!(spawn_thread("later", || panic!("a consequence")).unwrap().join().is_err());
+    assert_eq!(run_main(async { panic!("another consequence") }).await, None::<()>);
     assert_eq!(check().unwrap_err().to_string(), error);
-    assert_eq!((panics("flush"), panics("later")), (Some(1), Some(1)));
+    assert_eq!(["flush", "later", "main"].map(panics), [Some(1); 3]);
 }

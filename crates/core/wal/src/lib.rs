@@ -196,7 +196,7 @@ impl Wal {
     pub fn truncate_before(&self, position: Position) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
             let directory = Arc::clone(&self.0.directory);
-            let removed = tokio::task::spawn_blocking(move || {
+            let removed = task::spawn_blocking_job("wal_cleanup", move || {
                 let path = directory.path().display();
                 let failed = format!("cannot remove segments from wal directory {path}");
                 directory
@@ -217,7 +217,7 @@ impl Wal {
     pub fn remove_spares(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let directory = Arc::clone(&self.0.directory);
-            let removed = tokio::task::spawn_blocking(move || {
+            let removed = task::spawn_blocking_job("wal_cleanup", move || {
                 let failed = format!("cannot delete files in wal directory {}", directory.path().display());
                 directory.remove_spares().map_err(|e| Error::unavailable(failed).with_source(e))
             });

@@ -99,7 +99,8 @@ impl DiskCache {
     pub async fn retain(&self, names: impl Iterator<Item = String>) -> Result<()> {
         let objects: HashSet<u128> = names.map(|name| self.object(&name)).collect();
         let files = Arc::clone(&self.files);
-        let retained = tokio::task::spawn_blocking(move || files.retain(|key| objects.contains(&key.object)));
+        let retained =
+            task::spawn_blocking_job("disk_cache", move || files.retain(|key| objects.contains(&key.object)));
         retained.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
     }
 
@@ -118,7 +119,7 @@ impl DiskCache {
             let read_one = |page: u32| Some((page, files.read(PageKey { object, page })?));
             cached.into_iter().filter_map(read_one).collect()
         };
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = task::spawn_blocking_job("disk_cache", read).await;
         pages.extend(read.map_err(|e| Error::bug("reading the disk cache").with_source(e))?);
         Ok(())
     }
@@ -172,7 +173,7 @@ impl DiskCache {
             .collect();
         let files = Arc::clone(&self.files);
         let write = move || fetched.iter().for_each(|(key, bytes)| files.write(*key, bytes));
-        if let Err(error) = tokio::task::spawn_blocking(write).await {
+        if let Err(error) = task::spawn_blocking_job("disk_cache", write).await {
             tracing::error!(%error, "writing the disk cache panicked");
         }
         drop(leaders);

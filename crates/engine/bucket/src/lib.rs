@@ -474,7 +474,11 @@ impl Bucket {
         Box::pin(async move {
             let Some(directory) = self.inner.backend.directory.clone() else { return Ok(0) };
             let message = format!("cannot remove temporary files from {}", self.address());
-            match tokio::task::spawn_blocking(move || temporary_files::remove(&directory, min_age)).await {
+            match task::spawn_blocking_job("temporary_files_cleanup", move || {
+                temporary_files::remove(&directory, min_age)
+            })
+            .await
+            {
                 Ok(Ok(count)) => Ok(count),
                 Ok(Err(e)) => Err(Error::unavailable(message).with_source(e)),
                 Err(e) => Err(Error::bug(message).with_source(e)),

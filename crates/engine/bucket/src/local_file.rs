@@ -32,7 +32,8 @@ pub async fn read_ranges(path: PathBuf, ranges: &[Range<u64>]) -> object_store::
         RangeBuffer { start: range.start, length, bytes: Vec::with_capacity(length) }
     };
     let buffers: Vec<RangeBuffer> = ranges.iter().map(buffer).collect();
-    tokio::task::spawn_blocking(move || fill(&path, buffers).map_err(|e| store_error(&path, e))).await?
+    task::spawn_blocking_job("file_read", move || fill(&path, buffers).map_err(|e| store_error(&path, e)))
+        .await?
 }
 
 fn fill(path: &Path, buffers: Vec<RangeBuffer>) -> io::Result<Vec<Bytes>> {

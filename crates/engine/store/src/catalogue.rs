@@ -340,7 +340,7 @@ async fn run_snapshot_job<T: Send + 'static>(
     if lines <= SHORT_JOB_LINES {
         return job();
     }
-    tokio::task::spawn_blocking(job)
+    task::spawn_blocking_job("catalogue_snapshot", job)
         .await
         .map_err(|e| Error::bug("work on a snapshot panicked").with_source(e))?
 }

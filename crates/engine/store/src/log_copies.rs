@@ -90,7 +90,8 @@ impl CopyLog {
     pub async fn get_or_open(&self) -> Result<&OpenCopyLog> {
         let open = || async {
             let (dir, options) = (self.dir.clone(), self.options.clone());
-            let opened = tokio::task::spawn_blocking(move || OpenCopyLog::open(&dir, options)).await;
+            let opened =
+                task::spawn_blocking_job("copies_read", move || OpenCopyLog::open(&dir, options)).await;
             opened.map_err(|e| Error::bug("opening the log of copies panicked").with_source(e))?
         };
         self.opened.get_or_try_init(open).await
@@ -225,7 +226,7 @@ impl OpenCopyLog {
             }
             Ok(())
         };
-        let read = tokio::task::spawn_blocking(read).await;
+        let read = task::spawn_blocking_job("copies_read", read).await;
         read.map_err(|e| Error::bug("reading copies panicked").with_source(e))?
     }
 
@@ -300,7 +301,7 @@ impl OpenCopyLog {
                 }
                 Ok((needed, last))
             };
-            let counted = tokio::task::spawn_blocking(count).await;
+            let counted = task::spawn_blocking_job("copies_read", count).await;
             let (needed, last) =
                 counted.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
             self.index.lock().replace(log, needed, last);

@@ -188,9 +188,7 @@ impl Engine {
         };
         self.retry_until_done("read the catalogue", refreshed).await??;
         let (engine, name) = (self.clone(), self.catalogue.writer());
-        let replayed = tokio::task::spawn_blocking(move || engine.replay(replay)).await;
-        let records = replayed
-            .map_err(|e| Error::bug("the replay of the write-ahead log panicked").with_source(e))??;
+        let records = task::run_blocking(move || engine.replay(replay)).await?;
         let has_records = !records.is_empty();
         if self.is_copied {
             // The end of the log may be missing without a trace, and others may have copies of it.

@@ -250,7 +250,7 @@ async fn open_log(signal: Signal, shared: &SharedResources) -> Result<(Wal, Repl
     let dir = shared.config.wal_directory().join(signal.name());
     let version = if signal.has_floats() { sample_log::WAL_VERSION } else { 1 };
     let options = wal_options(signal.name(), version, shared)?;
-    let opened = tokio::task::spawn_blocking(move || {
+    let opened = task::spawn_blocking_job("wal_open", move || {
         let (wal, replay) = Wal::open(&dir, options)?;
         let writer = writer_name::load_or_create(&dir, wal.usage().segments == 0)?;
         Ok((wal, replay, writer))

@@ -58,7 +58,7 @@ impl Engine {
                 let dir = copies.damaged_dir.clone();
                 let read =
                     move || Part::read(&mut replay, log, &state, &budget, &dir).map(|part| (part, replay));
-                let read = tokio::task::spawn_blocking(read).await;
+                let read = task::spawn_blocking_job("takeover_read", read).await;
                 let (part, rest) =
                     read.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
                 replay = rest;

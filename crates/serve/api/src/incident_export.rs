@@ -1,7 +1,7 @@
 //! `/trefoil/api/v1/incident`: the rows, alerts and dashboards of a range and some services as one file.
 
-use crate::caller::Caller;
 use crate::error::{HttpError, HttpResult};
+use crate::internal_client::InternalClient;
 use crate::query::QueryRequest;
 use crate::query::limits::clamp_range;
 use crate::query::tempo::params::check_length;
@@ -27,7 +27,7 @@ const TITLE_CHARS_MAX: usize = 200;
 const DASHBOARD_FACTOR: u64 = 3;
 
 /// Answers with the file.
-pub async fn export(caller: Caller, request: QueryRequest) -> HttpResult {
+pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult {
     let unable = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server makes no files of incidents");
     let encoder = request.context.services().incidents.encoder.ok_or_else(unable)?;
     let tenant = request.tenants.single()?.clone();
@@ -224,7 +224,7 @@ fn document_name(kind: Kind, name: &str) -> String {
 }
 
 /// The alerting rules of the tenant, from whichever nodes evaluate them.
-async fn rules(caller: &Caller, manifest: &mut Manifest) -> Vec<Rule> {
+async fn rules(caller: &InternalClient, manifest: &mut Manifest) -> Vec<Rule> {
     let answer = caller.get("/prometheus/api/v1/rules", &[("type", "alert".to_owned())]).await;
     let answer = answer.unwrap_or_else(|error| {
         manifest.warnings.push(format!("alerts lack their queries and evidence: {}", error.text));

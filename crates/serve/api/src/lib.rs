@@ -4,14 +4,14 @@
 
 mod admin;
 pub mod alerts;
-mod caller;
-mod changes;
+mod audit_middleware;
 pub mod client_address;
 pub mod cluster;
 pub mod context;
 pub mod error;
 mod gzip;
 mod incident_export;
+mod internal_client;
 pub mod long_query;
 mod mcp;
 pub mod params;

@@ -1,8 +1,8 @@
 //! The MCP server, and the same tools as plain HTTP endpoints. Each tool is made of calls of other endpoints.
 
-use crate::caller::Caller;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::internal_client::InternalClient;
 use crate::query::json_of;
 use crate::tenant::TokenHolder;
 use axum::body::Body;
@@ -20,7 +20,7 @@ impl From<ToolError> for HttpError {
 }
 
 /// `POST /mcp`: the Model Context Protocol over streamable HTTP. Each reply is one JSON object.
-pub async fn message(caller: Caller, headers: HeaderMap, body: Body) -> HttpResult {
+pub async fn message(caller: InternalClient, headers: HeaderMap, body: Body) -> HttpResult {
     let header = |name: &str| headers.get(name)?.to_str().ok();
     let headers = Headers {
         version: header("mcp-protocol-version"),
@@ -39,7 +39,7 @@ pub async fn message(caller: Caller, headers: HeaderMap, body: Body) -> HttpResu
 }
 
 /// `POST /trefoil/api/v1/tools/{name}`: a tool, with its arguments as JSON.
-pub async fn tool(Path(name): Path<String>, caller: Caller, body: Body) -> HttpResult {
+pub async fn tool(Path(name): Path<String>, caller: InternalClient, body: Body) -> HttpResult {
     let tool = Tool::named(&name)?;
     let body = axum::body::to_bytes(body, REQUEST_BYTES_MAX).await.map_err(|error| {
         HttpError::bad_request(format!(

@@ -21,7 +21,7 @@ pub use wire::port::{BodyFormat, MessageFormat, PushError};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::error::json::ErrorText;
-use crate::tenant::{Needs, Tenants};
+use crate::tenant::{RequiredPermission, Tenants};
 use auth::token::Permission;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -49,7 +49,7 @@ pub(crate) fn endpoints(paths: Paths) -> Router<Context> {
         };
         router.route(path, post(handler))
     });
-    router.layer(Extension(Needs(Permission::Push)))
+    router.layer(Extension(RequiredPermission(Permission::Push)))
 }
 
 /// Stores the rows of `request`.

@@ -124,7 +124,7 @@ async fn send(context: &Context, report: &Report) -> Result<String> {
         zone: if own.location.is_empty() { "UTC".to_owned() } else { own.location.clone() },
     };
     let drawing = context.reports().drawing.lock().await;
-    let page = tokio::task::spawn_blocking(move || dashboards::chromium::draw(&request)).await;
+    let page = task::spawn_blocking_job("report_render", move || dashboards::chromium::draw(&request)).await;
     drop(drawing);
     let page = page.map_err(|error| Error::bug("drawing a board panicked").with_source(error))??;
     let file = |end: &str, media_type, content| Attachment {

@@ -7,7 +7,7 @@ use crate::alerts::{
     acknowledgements, active, config as alert_config, errors_as_strings, history, on_call, on_owner, routing,
     silences,
 };
-use crate::changes;
+use crate::audit_middleware;
 use crate::cluster::on_role;
 use crate::context::Context;
 use crate::error::HttpError;
@@ -21,7 +21,7 @@ use crate::query::trefoil::{deletes, documents};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
 use crate::rules::{manage, noise, status};
-use crate::tenant::Needs;
+use crate::tenant::RequiredPermission;
 use crate::web;
 use auth::token::Permission;
 use axum::handler::Handler;
@@ -36,13 +36,13 @@ use wire::port::grpc::{self, Code};
 use wire::port::{PushError, paths};
 
 /// Sets the permission that requests other than GET need.
-fn needs(permission: Permission) -> Extension<Needs> {
-    Extension(Needs(permission))
+fn needs(permission: Permission) -> Extension<RequiredPermission> {
+    Extension(RequiredPermission(permission))
 }
 
 /// Endpoints that change something: requests other than GET need `permission`, and the audit log names those that succeed.
 fn changing(permission: Permission, endpoints: Router<Context>) -> Router<Context> {
-    endpoints.route_layer(from_fn_with_state(permission, changes::record))
+    endpoints.route_layer(from_fn_with_state(permission, audit_middleware::record))
 }
 
 /// Pushes on the main port. [`paths`] has the tables.

@@ -21,7 +21,7 @@ pub struct Tenants(Vec<Tenant>);
 
 /// Extension of endpoints with the permission that requests other than GET need. Without it they need [`Permission::Write`].
 #[derive(Clone, Copy, Debug)]
-pub struct Needs(pub Permission);
+pub struct RequiredPermission(pub Permission);
 
 /// Proof that a request may concern the whole server instead of a single tenant.
 #[derive(Clone, Copy, Debug)]
@@ -123,7 +123,7 @@ fn check_permission(request: &Parts) -> HttpResult<()> {
 }
 
 fn needed_permission(request: &Parts) -> Permission {
-    let changes = request.extensions.get::<Needs>().map_or(Permission::Write, |needs| needs.0);
+    let changes = request.extensions.get::<RequiredPermission>().map_or(Permission::Write, |needs| needs.0);
     if matches!(request.method, Method::GET | Method::HEAD) { Permission::Read } else { changes }
 }
 

@@ -114,7 +114,7 @@ impl DashboardStore {
             store: self.documents.clone(),
             tenant: tenant.to_string(),
             directory: self.directory.clone(),
-            provided: self.provisioned.of(tenant.as_str()),
+            provisioned: self.provisioned.of(tenant.as_str()),
             now_ms: now_ns / 1_000_000,
         }
     }
@@ -126,7 +126,7 @@ pub struct TenantDashboards {
     tenant: String,
     /// Directory with provisioned dashboards; empty without one.
     directory: String,
-    provided: Contents,
+    provisioned: Contents,
     now_ms: i64,
 }
 
@@ -145,7 +145,7 @@ impl TenantDashboards {
             let mut entries: Vec<Entry> = entries.into_iter().flatten().collect();
             if kind == Kind::Dashboard {
                 let mut files = files::list(&self.directory);
-                files.extend(self.provided.keys().cloned());
+                files.extend(self.provisioned.keys().cloned());
                 // `read` prefers files, too.
                 entries.retain(|entry| !files.contains(&entry.name));
                 entries.extend(files.into_iter().map(|name| {
@@ -233,8 +233,8 @@ impl TenantDashboards {
     }
 
     fn file(&self, kind: Kind, name: &str) -> Option<Vec<u8>> {
-        let provided = || self.provided.get(name).map(|content| content.to_vec());
-        (kind == Kind::Dashboard).then(|| files::read(&self.directory, name).or_else(provided)).flatten()
+        let provisioned = || self.provisioned.get(name).map(|content| content.to_vec());
+        (kind == Kind::Dashboard).then(|| files::read(&self.directory, name).or_else(provisioned)).flatten()
     }
 
     fn folder(&self, kind: Kind) -> String {

@@ -22,7 +22,7 @@ pub enum TokenCommand {
     .hide_default_value(true)
     .env(None::<&'static str>)
     .help("Change the tokens of the running server at this address, for all its nodes [default: change the file of a configuration]")))]
-pub struct TokenPlaceOptions {
+pub struct TokenStoreOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
@@ -72,7 +72,7 @@ pub struct CreateTokenOptions {
     pub name: Option<String>,
     #[command(flatten)]
     #[allow(missing_docs)]
-    pub place: TokenPlaceOptions,
+    pub place: TokenStoreOptions,
 }
 
 impl CreateTokenOptions {
@@ -97,7 +97,7 @@ impl CreateTokenOptions {
 pub struct ListTokensOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
-    pub place: TokenPlaceOptions,
+    pub place: TokenStoreOptions,
 }
 
 /// `trefoil token revoke`
@@ -108,5 +108,5 @@ pub struct RevokeTokensOptions {
     pub names: Vec<String>,
     #[command(flatten)]
     #[allow(missing_docs)]
-    pub place: TokenPlaceOptions,
+    pub place: TokenStoreOptions,
 }

@@ -1,7 +1,7 @@
 //! `trefoil token`: creates, lists and revokes tokens, of a running server or in its file. A server takes a change of its file up
 //! within a second.
 
-use crate::args::{CreateTokenOptions, RunOptions, TokenCommand, TokenPlaceOptions};
+use crate::args::{CreateTokenOptions, RunOptions, TokenCommand, TokenStoreOptions};
 use crate::commands::client::{Client, refusal};
 use crate::commands::time::parse_duration;
 use crate::terminal::{Colors, print_table};
@@ -31,13 +31,13 @@ pub async fn run(command: TokenCommand) -> Result<()> {
 }
 
 /// The place with the tokens.
-enum Place {
+enum TokenStore {
     Server(Box<Client>),
     File(TokenFile, Box<Config>),
 }
 
-impl Place {
-    fn open(options: &TokenPlaceOptions) -> Result<Self> {
+impl TokenStore {
+    fn open(options: &TokenStoreOptions) -> Result<Self> {
         if !options.connection.addr.is_empty() {
             return Ok(Self::Server(Box::new(Client::new(&options.connection)?)));
         }
@@ -70,7 +70,7 @@ fn with_service_config(mut options: RunOptions, service_config: &Path) -> RunOpt
 
 /// Prints the secret alone on standard output, so that scripts can read it.
 async fn create(options: CreateTokenOptions) -> Result<()> {
-    let place = Place::open(&options.place)?;
+    let place = TokenStore::open(&options.place)?;
     let now_ns = Clock::System.now_ns();
     let lifetime = options.expires.as_deref().map(|text| parse_duration("--expires", text)).transpose()?;
     let request = TokenRequest {
@@ -80,8 +80,8 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
         expires_ns: lifetime.map(|lifetime| now_ns.saturating_add(lifetime.ns())),
     };
     let (secret, name) = match &place {
-        Place::Server(client) => create_at_server(client, &request).await?,
-        Place::File(file, _) => {
+        TokenStore::Server(client) => create_at_server(client, &request).await?,
+        TokenStore::File(file, _) => {
             let is_new = file.path().parent().is_some_and(|directory| !directory.exists());
             let (secret, token) = Token::create(request, now_ns)?;
             file.add(token.clone())?;
@@ -95,7 +95,7 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
     };
     println!("{secret}");
     eprintln!("This is the only time that the token {name:?} is shown. Its hash is in {}.", place.name());
-    if let Place::File(_, config) = &place
+    if let TokenStore::File(_, config) = &place
         && !config.trefoil.require_token
     {
         let hint =
@@ -122,14 +122,14 @@ async fn create_at_server(client: &Client, request: &TokenRequest) -> Result<(St
     Ok((field("token"), field("name")))
 }
 
-async fn list(options: &TokenPlaceOptions) -> Result<()> {
-    let place = Place::open(options)?;
+async fn list(options: &TokenStoreOptions) -> Result<()> {
+    let place = TokenStore::open(options)?;
     let rows: Vec<Vec<String>> = match &place {
-        Place::Server(client) => {
+        TokenStore::Server(client) => {
             let answer = client.get(PATH, &[]).await?;
             answer["tokens"].as_array().into_iter().flatten().map(row_of_answer).collect()
         }
-        Place::File(file, _) => file.read()?.iter().map(row).collect(),
+        TokenStore::File(file, _) => file.read()?.iter().map(row).collect(),
     };
     if rows.is_empty() {
         eprintln!("no tokens in {}", place.name());
@@ -159,11 +159,11 @@ fn row_of_answer(token: &Value) -> Vec<String> {
     ["name", "tenants", "permissions", "created", "expires"].map(text).to_vec()
 }
 
-async fn revoke(names: &[String], options: &TokenPlaceOptions) -> Result<()> {
-    let place = Place::open(options)?;
+async fn revoke(names: &[String], options: &TokenStoreOptions) -> Result<()> {
+    let place = TokenStore::open(options)?;
     let unknown = match &place {
-        Place::Server(client) => revoke_at_server(client, names).await?,
-        Place::File(file, _) => file.revoke(names)?,
+        TokenStore::Server(client) => revoke_at_server(client, names).await?,
+        TokenStore::File(file, _) => file.revoke(names)?,
     };
     if !unknown.is_empty() {
         bail!("no such token in {}: {}", place.name(), unknown.join(", "));

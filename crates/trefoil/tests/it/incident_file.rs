@@ -90,7 +90,7 @@ async fn a_file_shows_an_incident_without_its_server() {
         command
     };
     let out = run(&mut save(&clean, &["cart", "--title", "No pool"])).out;
-    assert!(out.contains("1 trace with 2 spans, 1 alert, 1 board"), "{out}");
+    assert!(out.contains("1 trace with 2 spans, 1 alert, 1 dashboard"), "{out}");
     run(&mut save(&whole, &["--keep-secrets"]));
     for (file, more, expected) in [
         (&clean, ["cart", "web"], "File exists"),

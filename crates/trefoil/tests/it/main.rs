@@ -37,6 +37,7 @@ mod shop_incident;
 mod signals;
 mod snapshot;
 mod suite;
+#[cfg(debug_assertions)]
 mod task_panics;
 mod tools;
 mod tracers;

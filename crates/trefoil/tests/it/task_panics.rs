@@ -31,8 +31,33 @@ async fn flushes_go_on_after_a_panic_of_their_loop() {
     assert_eq!(reqwest::get(format!("{}/ready", server.url())).await.unwrap().status(), 200);
 }
 
-/// Runs the program until it ends by itself after the panic of `task`.
-fn assert_ends_with_a_failure(task: &str, args: &[String]) {
+#[tokio::test]
+async fn a_scrape_job_keeps_its_targets_when_it_restarts() {
+    let mut server = Server::new("");
+    let file = server.dir().join("targets.json");
+    std::fs::write(&file, json!([{"targets": [format!("127.0.0.1:{}", server.http_port)]}]).to_string())
+        .unwrap();
+    server.add_config(&format!(
+        "scrape_configs: [{{job_name: own, file_sd_configs: [{{files: [{file:?}]}}]}}]\n"
+    ));
+    server.environment.push(("TREFOIL_TEST_PANIC", "scrape_job".to_owned()));
+    server.start().await;
+    let (started, mut counts, mut panicked) = (Instant::now(), Vec::new(), None);
+    // The task restarts within one and a half seconds.
+    while panicked.is_none_or(|at: Instant| at.elapsed() < Duration::from_secs(3)) {
+        assert!(started.elapsed() < DEADLINE, "the task does not panic");
+        counts.push(server.get("/api/v1/targets", &[]).await["activeTargets"].as_array().unwrap().len());
+        if server.metric("trefoil_task_panics_total", "scrape_job").await > 0.0 {
+            panicked.get_or_insert_with(Instant::now);
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    counts.dedup();
+    assert!(counts == [1] || counts == [0, 1], "{counts:?}");
+}
+
+/// Runs the program until it ends by itself after the panic of `task`. Returns its log.
+fn assert_ends_with_a_failure(task: &str, args: &[String]) -> String {
     let log = tempfile::NamedTempFile::new().unwrap();
     let mut command = std::process::Command::new(program());
     command.args(args).env("TREFOIL_TEST_PANIC", task).stdout(Stdio::null()).stderr(log.reopen().unwrap());
@@ -44,12 +69,18 @@ fn assert_ends_with_a_failure(task: &str, args: &[String]) {
     let (status, log) = (child.wait().unwrap(), std::fs::read_to_string(log.path()).unwrap());
     assert_eq!(status.code(), Some(1), "{log}");
     assert!(log.contains(&format!("trefoil: the task \"{task}\" panicked")), "{log}");
+    log
 }
 
 #[test]
 fn a_server_ends_after_the_panic_of_a_needed_task() {
     let server = Server::new("");
-    assert_ends_with_a_failure("store_background", &[format!("-config.file={}", server.config().display())]);
+    server.add_config("shutdown_delay: 60s\n");
+    let log = assert_ends_with_a_failure(
+        "store_background",
+        &[format!("-config.file={}", server.config().display()), "--set=server.log_level=info".to_owned()],
+    );
+    assert!(log.contains("msg=\"shutting down\"") && !log.contains("stopping at once"), "{log}");
 }
 
 #[test]

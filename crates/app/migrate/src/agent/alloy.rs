@@ -37,16 +37,16 @@ const HELPERS: &[&str] = &[
 
 /// Facts outside of the files that these can refer to.
 #[derive(Clone, Copy, Debug)]
-pub struct Surroundings<'s> {
+pub struct AlloyEnvironment<'s> {
     /// Name of this machine.
-    pub machine: &'s str,
+    pub hostname: &'s str,
     /// Folder with copies of the modules that come from other machines.
     pub modules: &'s Path,
 }
 
-impl Default for Surroundings<'_> {
+impl Default for AlloyEnvironment<'_> {
     fn default() -> Self {
-        Self { machine: "", modules: Path::new("") }
+        Self { hostname: "", modules: Path::new("") }
     }
 }
 
@@ -54,10 +54,14 @@ impl Default for Surroundings<'_> {
 ///
 /// # Errors
 /// Modules that cannot be used.
-pub fn translate(blocks: &[Block], folder: &Path, surroundings: Surroundings<'_>) -> Result<Translation> {
-    let Modules { blocks, effects, remote, .. } = Modules::expand(blocks, folder, surroundings)?;
+pub fn translate(
+    blocks: &[Block],
+    folder: &Path,
+    alloy_environment: AlloyEnvironment<'_>,
+) -> Result<Translation> {
+    let Modules { blocks, effects, remote, .. } = Modules::expand(blocks, folder, alloy_environment)?;
     let components: HashMap<String, &Block> = blocks.iter().map(|block| (id(block), block)).collect();
-    let values = Values::new(&components, surroundings.machine);
+    let values = Values::new(&components, alloy_environment.hostname);
     let reached = routes::reached(&blocks, &values);
     let mut translation = Translation { effects, modules: remote, ..Translation::default() };
     let mut network = Network::default();

@@ -108,7 +108,7 @@ impl Client {
         let is_over =
             Clock::System.now_ns() > open.request.end_ms.saturating_mul(MS_NS).saturating_add(LATE_ROWS_NS);
         let (log, from) = (detail.clone(), open.next);
-        let read = tokio::task::spawn_blocking(move || log.read(&selection, from)).await;
+        let read = task::spawn_blocking_job("detail_read", move || log.read(&selection, from)).await;
         let portion = read.map_err(|error| Error::bug("reading detail panicked").with_source(error))??;
         let send = async {
             for part in OutboxPart::wanted_by(&self.config) {

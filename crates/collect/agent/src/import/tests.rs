@@ -81,3 +81,8 @@ fn files_of_alloy_may_be_empty_or_have_folded_labels() {
     );
     assert!(parse_alloy("positions:\n  /a.log: \"7\"\n").is_err());
 }
+
+#[test]
+fn a_file_of_promtail_with_only_a_comment_has_no_positions() {
+    assert!(parse("# nothing yet\n").unwrap().is_empty());
+}

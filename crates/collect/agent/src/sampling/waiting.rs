@@ -84,7 +84,7 @@ impl WaitingSpans {
             }
             Ok((wal, requests))
         };
-        let opened = tokio::task::spawn_blocking(open).await;
+        let opened = task::spawn_blocking_job("waiting_spans_read", open).await;
         let (wal, requests) =
             opened.map_err(|error| Error::bug("reading spans panicked").with_source(error))??;
         Ok((Self { wal, has_records: AtomicBool::new(true) }, requests))

@@ -194,15 +194,9 @@ async fn sample_until_stopped(
     while !stop.is_set() {
         let (start, now_seconds) = (Instant::now(), output.clock.now_ns() as f64 / 1e9);
         let known = pods.as_ref().map(ObjectWatcher::all);
-        let sampling =
-            tokio::task::spawn_blocking(move || (sampler.sample(known.as_deref(), now_seconds), sampler));
+        let sampling = task::run_blocking(move || (sampler.sample(known.as_deref(), now_seconds), sampler));
         let round;
-        (round, sampler) = match sampling.await {
-            Ok(sampled) => sampled,
-            // The source starts again with a new sampler.
-            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            Err(error) => return Err(Error::unavailable(error.to_string())),
-        };
+        (round, sampler) = sampling.await;
         writer.write(round.groups, pods.as_ref().and_then(ObjectWatcher::error).or(round.problem)).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;
     }

@@ -175,7 +175,7 @@ pub async fn run(config: HostMetricsConfig, output: SampleOutput, mut stop: Stop
     while !stop.is_set() {
         // Some files and file systems can block.
         let (start, sampled) = (Instant::now(), host.clone());
-        let samples = tokio::task::spawn_blocking(move || sampled.sample()).await.unwrap_or_default();
+        let samples = task::run_blocking(move || sampled.sample()).await;
         writer.write(vec![SampleGroup { labels: labels.clone(), samples }], host.problem()).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;
     }

@@ -33,7 +33,7 @@ pub async fn require_token(
             next.run(request).await
         }
         Err(rejection) => {
-            tokens.record_refusal(ip_text(request.extensions(), request.headers()), &rejection).await;
+            tokens.record_rejection(ip_text(request.extensions(), request.headers()), &rejection).await;
             refusal(&request, HttpError::new(rejection.status(), rejection.to_string()))
         }
     }

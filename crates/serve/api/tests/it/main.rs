@@ -2,11 +2,11 @@
 
 #![allow(clippy::unwrap_used)] // in tests, also in the functions around them
 
-mod beyond;
 mod conformance;
 mod endpoints;
 mod grafana;
 mod limits;
+mod loki_additions;
 mod prometheus;
 mod reference_server;
 mod schemas;

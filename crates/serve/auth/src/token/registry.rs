@@ -95,7 +95,7 @@ impl TokenRegistry {
     }
 
     /// Notes the refusal of a request that has a wrong token. One without any is no attempt: browsers begin like this.
-    pub async fn record_refusal(&self, client: String, rejection: &Rejection) {
+    pub async fn record_rejection(&self, client: String, rejection: &Rejection) {
         if let Some(audit) = &self.audit
             && *rejection != Rejection::Missing
         {

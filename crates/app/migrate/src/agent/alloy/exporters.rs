@@ -105,12 +105,12 @@ fn probes(block: &Block, settings: &mut Map<String, Value>, values: &Values<'_>)
         }
         listed.extend(targets.fixed);
     }
-    probes["targets"] = listed.iter().filter_map(|target| probe_target(target, values.machine())).collect();
+    probes["targets"] = listed.iter().filter_map(|target| probe_target(target, values.hostname())).collect();
     probes
 }
 
 /// A block `target` or an item of `targets`, whose further keys are labels.
-fn probe_target(target: &Value, machine: &str) -> Option<Value> {
+fn probe_target(target: &Value, hostname: &str) -> Option<Value> {
     let mut labels = without_nulls(target.as_object()?.clone());
     let address = labels.remove("address").or_else(|| labels.remove("__address__"))?;
     let module = labels.remove("module").unwrap_or_else(|| "http_2xx".into());
@@ -121,8 +121,8 @@ fn probe_target(target: &Value, machine: &str) -> Option<Value> {
     labels
         .entry("job")
         .or_insert_with(|| format!("integrations/blackbox/{}", name.as_str().unwrap_or_default()).into());
-    if !machine.is_empty() {
-        labels.entry("instance").or_insert_with(|| machine.into());
+    if !hostname.is_empty() {
+        labels.entry("instance").or_insert_with(|| hostname.into());
     }
     Some(json!({"address": address, "module": module, "labels": labels}))
 }

@@ -6,7 +6,7 @@
 use super::super::remote::RemoteModule;
 use super::syntax::{self, ACCESS, Block, Expression};
 use super::values::Values;
-use super::{Surroundings, id};
+use super::{AlloyEnvironment, id};
 use crate::effect::{Effects, KeyEffect, not_needed, refused, used_as};
 use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
@@ -42,7 +42,7 @@ struct Scope {
 
 /// Replaces modules by their parts.
 pub struct Modules<'v> {
-    surroundings: Surroundings<'v>,
+    alloy_environment: AlloyEnvironment<'v>,
     /// Modules that come from other machines.
     pub remote: Vec<RemoteModule>,
     /// All components of Alloy itself.
@@ -58,9 +58,9 @@ impl<'v> Modules<'v> {
     ///
     /// # Errors
     /// Modules that cannot be read, and uses without an argument that they need.
-    pub fn expand(blocks: &[Block], folder: &Path, surroundings: Surroundings<'v>) -> Result<Self> {
+    pub fn expand(blocks: &[Block], folder: &Path, alloy_environment: AlloyEnvironment<'v>) -> Result<Self> {
         let mut modules = Self {
-            surroundings,
+            alloy_environment,
             remote: Vec::new(),
             blocks: Vec::new(),
             effects: Effects::new(),
@@ -192,10 +192,10 @@ impl<'v> Modules<'v> {
             }
             "import.git" | "import.http" => {
                 let block = self.rewritten(block, scope)?;
-                let settings = Values::new(&HashMap::new(), self.surroundings.machine).object(&block);
+                let settings = Values::new(&HashMap::new(), self.alloy_environment.hostname).object(&block);
                 let settings = super::placeholder::replaced(&settings.into());
                 let module =
-                    RemoteModule::new(block.name == "import.git", settings, self.surroundings.modules);
+                    RemoteModule::new(block.name == "import.git", settings, self.alloy_environment.modules);
                 let path = module.path().with_context(|| id(&block))?;
                 let is_loaded = module.copy.exists();
                 self.remote.push(module);
@@ -287,7 +287,7 @@ impl<'v> Modules<'v> {
 
     /// The value of an expression without components; null if there is none.
     fn evaluated(&self, expression: &Expression) -> Value {
-        Values::new(&HashMap::new(), self.surroundings.machine).value(expression)
+        Values::new(&HashMap::new(), self.alloy_environment.hostname).value(expression)
     }
 
     fn rewritten(&mut self, block: &Block, scope: &Scope) -> Result<Block> {

@@ -1,4 +1,4 @@
-use super::Surroundings;
+use super::AlloyEnvironment;
 use super::{Path, Translation, syntax};
 use crate::agent::{expand_texts, parse};
 use crate::effect::KeyEffect;
@@ -6,8 +6,12 @@ use anyhow::Result;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-fn translate(text: &str, machine: &str) -> Result<Translation> {
-    super::translate(&syntax::parse(text)?, Path::new(""), Surroundings { machine, modules: Path::new("") })
+fn translate(text: &str, hostname: &str) -> Result<Translation> {
+    super::translate(
+        &syntax::parse(text)?,
+        Path::new(""),
+        AlloyEnvironment { hostname, modules: Path::new("") },
+    )
 }
 
 /// Whether the agent starts with the settings.

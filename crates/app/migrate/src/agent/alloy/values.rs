@@ -42,7 +42,7 @@ const PARTS_MAX: usize = 10_000;
 /// All components of a file.
 pub struct Values<'f> {
     components: &'f HashMap<String, &'f Block>,
-    machine: &'f str,
+    hostname: &'f str,
     used: RefCell<BTreeSet<String>>,
     problems: RefCell<BTreeMap<String, KeyEffect>>,
 }
@@ -62,8 +62,8 @@ pub struct Targets {
 
 impl<'f> Values<'f> {
     /// Values that refer to `components`, on the machine with the name `machine`.
-    pub fn new(components: &'f HashMap<String, &'f Block>, machine: &'f str) -> Self {
-        Self { components, machine, used: RefCell::default(), problems: RefCell::default() }
+    pub fn new(components: &'f HashMap<String, &'f Block>, hostname: &'f str) -> Self {
+        Self { components, hostname, used: RefCell::default(), problems: RefCell::default() }
     }
 
     /// Whether a translated component refers to the component `id`.
@@ -123,7 +123,7 @@ impl<'f> Values<'f> {
                 entries.iter().map(|(name, value)| (name.clone(), self.value(value))).collect()
             }
             Expression::Reference(path) => match path.as_str() {
-                "constants.hostname" => self.machine.into(),
+                "constants.hostname" => self.hostname.into(),
                 "constants.os" => std::env::consts::OS.into(),
                 "constants.arch" => match std::env::consts::ARCH {
                     "x86_64" => "amd64".into(),
@@ -173,7 +173,7 @@ impl<'f> Values<'f> {
     }
 
     /// Name of this machine.
-    pub fn machine(&self) -> &str {
+    pub fn hostname(&self) -> &str {
         self.machine
     }
 

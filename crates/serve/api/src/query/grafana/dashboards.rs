@@ -4,7 +4,7 @@ use super::catalogue::{
     self, Item, dashboard_of, free_uid, is_object, members, name_of, number_of, slug, text, valid_uid,
 };
 use super::{json, read_json};
-use crate::changes::author_of;
+use crate::audit_middleware::author_of;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;

@@ -2,7 +2,7 @@
 
 use super::catalogue::{self, Item, free_uid, name_of, number_of, slug, text, valid_uid};
 use super::{json, read_json};
-use crate::changes::author_of;
+use crate::audit_middleware::author_of;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;

@@ -6,7 +6,7 @@ use super::catalogue::{
 };
 use super::server::NAMESPACE;
 use super::{folders, json, read_json};
-use crate::changes::author_of;
+use crate::audit_middleware::author_of;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;

@@ -1,7 +1,7 @@
 //! `/trefoil/api/v1/documents/{kind}` and `/trefoil/api/v1/documents/{kind}/{name}`: dashboards with their folders, and saved views
 //! of the web application, as JSON objects with a `title`. `/trefoil/api/v1/versions/board/{name}` has the versions of a dashboard.
 
-use crate::changes::author_of;
+use crate::audit_middleware::author_of;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::query::{json_of, json_response};

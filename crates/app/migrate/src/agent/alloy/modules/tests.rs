@@ -5,7 +5,7 @@ fn expanded(text: &str, folder: &Path) -> Result<Vec<Block>> {
     Ok(Modules::expand(
         &syntax::parse(text)?,
         folder,
-        Surroundings { machine: "node", modules: Path::new("/nowhere") },
+        AlloyEnvironment { hostname: "node", modules: Path::new("/nowhere") },
     )?
     .blocks)
 }
@@ -89,7 +89,7 @@ local.file "x" { number = math.add.default.output }
     let effects = Modules::expand(
         &syntax::parse(git).unwrap(),
         dir.path(),
-        Surroundings { machine: "node", modules: Path::new("/nowhere") },
+        AlloyEnvironment { hostname: "node", modules: Path::new("/nowhere") },
     )
     .unwrap()
     .effects;
@@ -121,7 +121,7 @@ prometheus.remote_write "m" { }
     let effects = Modules::expand(
         &syntax::parse(found).unwrap(),
         Path::new(""),
-        Surroundings { machine: "node", modules: Path::new("/nowhere") },
+        AlloyEnvironment { hostname: "node", modules: Path::new("/nowhere") },
     )
     .unwrap()
     .effects;

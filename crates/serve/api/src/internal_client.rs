@@ -36,7 +36,7 @@ const SHORT_ANSWER_BYTES: usize = 16 << 10;
 const IDENTITY_HEADERS: [&str; 2] = ["authorization", "x-scope-orgid"];
 
 /// A client that may read.
-pub struct Caller {
+pub struct InternalClient {
     api: HttpApi,
     headers: HeaderMap,
     extensions: Extensions,
@@ -44,7 +44,7 @@ pub struct Caller {
     memory: Mutex<Vec<Lease>>,
 }
 
-impl FromRequestParts<Context> for Caller {
+impl FromRequestParts<Context> for InternalClient {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> Result<Self, HttpError> {
@@ -73,7 +73,7 @@ fn copy<T: Clone + Send + Sync + 'static>(from: &Extensions, to: &mut Extensions
     }
 }
 
-impl Caller {
+impl InternalClient {
     fn request(&self, path: &str, params: &[(&str, String)]) -> Result<Request, ToolError> {
         let mut uri = format!("{}{path}", self.api.prefix);
         for (at, (name, value)) in params.iter().enumerate() {
@@ -123,7 +123,7 @@ fn escape(text: &str, uri: &mut String) {
     uri.extend(utf8_percent_encode(text, NON_ALPHANUMERIC));
 }
 
-impl Api for Caller {
+impl Api for InternalClient {
     fn get<'a>(
         &'a self,
         path: &'a str,
@@ -133,7 +133,7 @@ impl Api for Caller {
     }
 }
 
-impl Runner for Caller {
+impl Runner for InternalClient {
     fn run<'a>(
         &'a self,
         tool: &'static Tool,

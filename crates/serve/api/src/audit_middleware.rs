@@ -2,7 +2,7 @@
 
 use crate::client_address::client_of;
 use crate::context::Context;
-use crate::tenant::{Needs, Tenants};
+use crate::tenant::{RequiredPermission, Tenants};
 use auth::audit::{AuditEntry, Change};
 use auth::token::{Permission, Token};
 use axum::Extension;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// Middleware of endpoints that change something: sets the permission that requests other than GET need, and writes an entry about those
 /// that succeed.
 pub async fn record(State(permission): State<Permission>, mut request: Request, next: Next) -> Response {
-    request.extensions_mut().insert(Needs(permission));
+    request.extensions_mut().insert(RequiredPermission(permission));
     let changes = !matches!(*request.method(), Method::GET | Method::HEAD);
     let context = request.extensions().get::<Context>().filter(|_| changes).cloned();
     let Some((context, audit)) =
