@@ -1,6 +1,7 @@
 //! The table of all endpoints: path, method, handler. A new endpoint is a handler and a row here.
 
 mod clean_path;
+mod methods;
 
 use crate::admin::{cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tokens};
 use crate::alerts::{
@@ -24,13 +25,12 @@ use crate::rules::{manage, noise, status};
 use crate::tenant::RequiredPermission;
 use crate::web;
 use auth::token::Permission;
-use axum::handler::Handler;
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::Response;
-use axum::routing::{MethodRouter, delete as delete_method, get, post};
 use axum::{Extension, Router};
 use config::Role;
 use http::StatusCode;
+use methods::{MoreMethods as _, delete as delete_method, get, get_or_post, post};
 use rules::Origin;
 use wire::port::grpc::{self, Code};
 use wire::port::{PushError, paths};
@@ -97,8 +97,11 @@ fn rule_endpoints(origin: Origin) -> Router<Context> {
 /// Management of single namespaces and groups. They also exist below `/api/v1/rules`, which lists the states of rules.
 fn rule_group_endpoints(origin: Origin) -> Router<Context> {
     let groups = Router::new()
-        .route("/{namespace}", get(manage::groups).post(manage::set_group).delete(manage::delete_namespace))
-        .route("/{namespace}/{group}", get(manage::group).delete(manage::delete_group));
+        .route(
+            "/{namespace}",
+            get(manage::groups).and_post(manage::set_group).and_delete(manage::delete_namespace),
+        )
+        .route("/{namespace}/{group}", get(manage::group).and_delete(manage::delete_group));
     changing(Permission::Rules, groups).layer(Extension(origin))
 }
 
@@ -114,7 +117,7 @@ fn rule_states() -> Router<Context> {
 /// The Alertmanager's API, below `/alertmanager/api/v2` and `/api/v2`.
 fn alertmanager_endpoints() -> Router<Context> {
     Router::new()
-        .route("/alerts", get(active::alerts).post(active::post).layer(needs(Permission::Push)))
+        .route("/alerts", get(active::alerts).and_post(active::post).layer(needs(Permission::Push)))
         .route("/alerts/groups", get(active::groups))
         .route("/receivers", get(active::receivers))
         .route("/receivers/{name}/test", post(active::test_receiver).layer(needs(Permission::Rules)))
@@ -124,13 +127,13 @@ fn alertmanager_endpoints() -> Router<Context> {
 /// Silences, below the same paths.
 fn silence_endpoints() -> Router<Context> {
     Router::new()
-        .route("/silences", get(silences::all).post(silences::set))
-        .route("/silence/{id}", get(silences::get).delete(silences::expire))
+        .route("/silences", get(silences::all).and_post(silences::set))
+        .route("/silence/{id}", get(silences::get).and_delete(silences::expire))
 }
 
 /// Routes and receivers of the Alertmanager, with the configuration that they come from, and the history of notifications.
 fn routing_endpoints() -> Router<Context> {
-    let config = Router::new().route("/trefoil/api/v1/alertmanager", get(routing::get).put(routing::set));
+    let config = Router::new().route("/trefoil/api/v1/alertmanager", get(routing::get).and_put(routing::set));
     let preview = Router::new().route("/trefoil/api/v1/alertmanager/preview", post(routing::preview));
     let reports = Router::new().route("/trefoil/api/v1/reports/{board}", post(reports::send_now));
     changing(Permission::Rules, config.merge(reports))
@@ -145,11 +148,11 @@ fn on_call_endpoints() -> Router<Context> {
         .route("/trefoil/api/v1/on-call/{schedule}/covers/{id}", delete_method(on_call::delete_override))
         .route(
             "/trefoil/api/v1/on-call/{schedule}/calendar",
-            get(on_call::calendar).put(on_call::import_calendar),
+            get(on_call::calendar).and_put(on_call::import_calendar),
         )
         .route(
             "/trefoil/api/v1/acknowledgements",
-            post(acknowledgements::add).delete(acknowledgements::delete),
+            post(acknowledgements::add).and_delete(acknowledgements::delete),
         );
     changing(Permission::Silences, changes).route("/trefoil/api/v1/on-call", get(on_call::list))
 }
@@ -199,7 +202,10 @@ fn prometheus_endpoints() -> Router<Context> {
         .route("/parse_query", get_or_post(prometheus::parse_query::parse_query))
         .route("/metadata", get(prometheus::metadata::metadata))
         .merge(changing(Permission::Deletes, series_delete_endpoints()))
-        .route("/admin/tsdb/snapshot", post(prometheus::snapshot::create).put(prometheus::snapshot::create))
+        .route(
+            "/admin/tsdb/snapshot",
+            post(prometheus::snapshot::create).and_put(prometheus::snapshot::create),
+        )
         .route("/status/buildinfo", get(prometheus::build_info::build_info))
         .route("/status/config", get(prometheus::status::config))
         .route("/status/flags", get(prometheus::status::flags))
@@ -215,10 +221,13 @@ fn series_delete_endpoints() -> Router<Context> {
     Router::new()
         .route(
             "/admin/tsdb/delete_series",
-            get(delete_series::list).post(delete_series::add).put(delete_series::add),
+            get(delete_series::list).and_post(delete_series::add).and_put(delete_series::add),
         )
-        .route("/admin/tsdb/cancel_delete_request", post(delete_series::cancel).put(delete_series::cancel))
-        .route("/admin/tsdb/clean_tombstones", post(delete_series::clean).put(delete_series::clean))
+        .route(
+            "/admin/tsdb/cancel_delete_request",
+            post(delete_series::cancel).and_put(delete_series::cancel),
+        )
+        .route("/admin/tsdb/clean_tombstones", post(delete_series::clean).and_put(delete_series::clean))
 }
 
 /// Tempo's queries, below `/tempo` and without it. They wait in the query queue.
@@ -298,9 +307,12 @@ fn delete_endpoints() -> Router<Context> {
     Router::new()
         .route(
             "/loki/api/v1/delete",
-            get(delete::list).post(delete::add).put(delete::add).delete(delete::cancel),
+            get(delete::list).and_post(delete::add).and_put(delete::add).and_delete(delete::cancel),
         )
-        .route("/trefoil/api/v1/deletes", get(deletes::list).post(deletes::add).delete(deletes::cancel))
+        .route(
+            "/trefoil/api/v1/deletes",
+            get(deletes::list).and_post(deletes::add).and_delete(deletes::cancel),
+        )
         .route("/compactor/delete_tenant", post(delete_series::delete_tenant))
         .route("/compactor/delete_tenant_status", get(delete_series::tenant_status))
 }
@@ -309,10 +321,10 @@ fn delete_endpoints() -> Router<Context> {
 fn agent_endpoints() -> Router<Context> {
     // A query asks for detail as well, so who may read may ask.
     let detail = Router::new()
-        .route("/trefoil/api/v1/detail", get(trefoil::detail::list).post(trefoil::detail::ask))
+        .route("/trefoil/api/v1/detail", get(trefoil::detail::list).and_post(trefoil::detail::ask))
         .layer(needs(Permission::Read));
     Router::new()
-        .route("/trefoil/api/v1/agents", get(trefoil::agents::list).post(trefoil::agents::report))
+        .route("/trefoil/api/v1/agents", get(trefoil::agents::list).and_post(trefoil::agents::report))
         .layer(needs(Permission::Push))
         .merge(detail)
 }
@@ -338,7 +350,7 @@ fn web_endpoints() -> Router<Context> {
 fn document_endpoints() -> Router<Context> {
     Router::new().route(
         "/trefoil/api/v1/documents/{kind}/{name}",
-        get(documents::read).put(documents::write).delete(documents::delete),
+        get(documents::read).and_put(documents::write).and_delete(documents::delete),
     )
 }
 
@@ -349,21 +361,25 @@ fn grafana_endpoints() -> Router<Context> {
         .route("/api/dashboards/db", post(grafana::dashboards::save))
         .route(
             "/api/dashboards/uid/{uid}",
-            get(grafana::dashboards::read).delete(grafana::dashboards::delete),
+            get(grafana::dashboards::read).and_delete(grafana::dashboards::delete),
         )
         .route("/api/dashboards/uid/{uid}/versions", get(grafana::dashboards::versions))
         .route("/api/dashboards/uid/{uid}/restore", post(grafana::dashboards::restore))
-        .route("/api/folders", get(grafana::folders::list).post(grafana::folders::create))
+        .route("/api/folders", get(grafana::folders::list).and_post(grafana::folders::create))
         .route(
             "/api/folders/{uid}",
-            get(grafana::folders::read).put(grafana::folders::update).delete(grafana::folders::delete),
+            get(grafana::folders::read)
+                .and_put(grafana::folders::update)
+                .and_delete(grafana::folders::delete),
         )
         .route("/api/folders/{uid}/move", post(grafana::folders::relocate));
     let objects = Router::new()
-        .route(objects, get(grafana::objects::list).post(grafana::objects::create))
+        .route(objects, get(grafana::objects::list).and_post(grafana::objects::create))
         .route(
             &format!("{objects}/{{name}}"),
-            get(grafana::objects::read).put(grafana::objects::update).delete(grafana::objects::delete),
+            get(grafana::objects::read)
+                .and_put(grafana::objects::update)
+                .and_delete(grafana::objects::delete),
         )
         .route("/apis", get(grafana::objects::groups))
         .route("/apis/{group}/{version}", get(grafana::objects::resources));
@@ -387,18 +403,18 @@ fn admin_endpoints() -> Router<Context> {
         .route("/tempo/ready", get(process::ready))
         .route("/-/ready", get(process::ready))
         .route("/-/healthy", get(prometheus::status::healthy))
-        .route("/-/reload", post(lifecycle::reload).put(lifecycle::reload))
-        .route("/-/quit", post(lifecycle::quit).put(lifecycle::quit))
+        .route("/-/reload", post(lifecycle::reload).and_put(lifecycle::reload))
+        .route("/-/quit", post(lifecycle::quit).and_put(lifecycle::quit))
         .route("/targets", get(targets::targets))
         .route("/metrics", get(process::metrics))
         .route("/config", get(process::config))
         .route("/config/tenant/v1/limits", get(process::tenant_limits))
         .route("/services", get(process::services))
-        .route("/trefoil/api/v1/tokens", get(tokens::list).post(tokens::create))
+        .route("/trefoil/api/v1/tokens", get(tokens::list).and_post(tokens::create))
         .route("/trefoil/api/v1/tokens/{name}", delete_method(tokens::revoke))
         .route("/distributor/ha_tracker", get(ha_tracker::elections))
         .route("/distributor/all_user_stats", get(prometheus::usage::of_all))
-        .route("/log_level", get(process::log_level).post(process::set_log_level))
+        .route("/log_level", get(process::log_level).and_post(process::set_log_level))
         .route("/flush", get_or_post(storage::flush))
         .route("/compact", post(storage::compact))
 }
@@ -406,12 +422,12 @@ fn admin_endpoints() -> Router<Context> {
 /// Members of the cluster. The first path is that of the ingesters.
 fn ring_endpoints() -> Router<Context> {
     Router::new()
-        .route("/ring", get(ring::ingesters).post(ring::forget))
-        .route("/ingester/ring", get(ring::ingesters).post(ring::forget))
-        .route("/distributor/ring", get(ring::distributors).post(ring::forget))
-        .route("/compactor/ring", get(ring::compactors).post(ring::forget))
-        .route("/ruler/ring", get(ring::rulers).post(ring::forget))
-        .route("/memberlist", get(ring::members).post(ring::forget))
+        .route("/ring", get(ring::ingesters).and_post(ring::forget))
+        .route("/ingester/ring", get(ring::ingesters).and_post(ring::forget))
+        .route("/distributor/ring", get(ring::distributors).and_post(ring::forget))
+        .route("/compactor/ring", get(ring::compactors).and_post(ring::forget))
+        .route("/ruler/ring", get(ring::rulers).and_post(ring::forget))
+        .route("/memberlist", get(ring::members).and_post(ring::forget))
         .route("/cluster/status", get(cluster_status::status))
         .route("/cluster/confirm-loss", post(cluster_status::confirm_loss))
 }
@@ -452,7 +468,7 @@ pub fn http(context: &Context, prefix: &str) -> Router {
         .nest("/prometheus/config/v1/rules", rule_endpoints(Origin::PrometheusApi))
         .nest("/config/v1/rules", rule_endpoints(Origin::PrometheusApi));
     let alert_config =
-        Router::new().route("/api/v1/alerts", post(alert_config::set).delete(alert_config::delete));
+        Router::new().route("/api/v1/alerts", post(alert_config::set).and_delete(alert_config::delete));
     // Grafana takes the Alertmanager for one without tenants if `/api/v2/status` exists.
     let alerts = Router::new()
         .nest("/api/v2", alertmanager_endpoints())
@@ -510,7 +526,7 @@ fn with_callers(
         .route_layer(Extension(api.clone()))
         .route_layer(from_fn(crate::error::json::errors_as_json));
     let callers = if prefix.is_empty() { callers } else { Router::new().nest(prefix, callers) };
-    let methods = Router::new().route(tempo::streaming::METHODS, post(tempo::streaming::call));
+    let methods = Router::new().route(tempo::streaming::METHODS, axum::routing::post(tempo::streaming::call));
     endpoints.merge(methods.with_state(api)).merge(callers.with_state(context.clone()))
 }
 
@@ -549,15 +565,6 @@ async fn not_found() -> HttpError {
 async fn unknown_method() -> Response {
     let error = PushError::of_call(Code::Unimplemented, "unknown service or method");
     push::response(grpc::refusal(&error))
-}
-
-/// Registers `handler` for GET with parameters in the URL and for POST with parameters in a form.
-fn get_or_post<H, T>(handler: H) -> MethodRouter<Context>
-where
-    H: Handler<T, Context>,
-    T: 'static,
-{
-    get(handler.clone()).post(handler)
 }
 
 #[cfg(test)]
