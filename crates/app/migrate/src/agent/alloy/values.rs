@@ -174,7 +174,7 @@ impl<'f> Values<'f> {
 
     /// Name of this machine.
     pub fn hostname(&self) -> &str {
-        self.machine
+        self.hostname
     }
 
     /// Notes a part that has no effect.
