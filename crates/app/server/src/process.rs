@@ -145,15 +145,15 @@ async fn run_until_stopped(
     let (shutdown, delay) = (server.shutdown_sender(), server.shutdown_delay());
     let stop = async {
         tokio::select! {
-                    () = stop_signal() => {
-                        shutdown.announce();
-                        // After a panic the time for the shutdown is short, and the stores need it.
-                        if task::check().is_ok() {
-         tokio::time::sleep(delay).await;
-        }
-                    }
-                    error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
+            () = stop_signal() => {
+                shutdown.announce();
+                // After a panic the time for the shutdown is short, and the stores need it.
+                if task::check().is_ok() {
+                    tokio::time::sleep(delay).await;
                 }
+            }
+            error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
+        }
         node.leave(handoff, flush_on_shutdown).await;
     };
     server.run(stop).await;
