@@ -22,6 +22,7 @@ pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
 /// Opens the bucket with the blocks.
 pub async fn open_bucket(config: &Config, registry: &Registry) -> Result<Bucket> {
     let bucket = Bucket::open(config, registry)?;
+    bucket.open_local_copy(config)?;
     check_bucket(bucket.check_create_only()).await?;
     older_blocks::refuse_moved(&bucket).await?;
     Ok(bucket)

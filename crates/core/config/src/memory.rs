@@ -1,6 +1,6 @@
 //! Division of the memory of a process among its parts.
 
-use crate::Config;
+use crate::{Config, Role};
 
 /// Largest default of `trefoil.head_memory`.
 const HEAD_BYTES_MAX: u64 = 3 << 30;
@@ -52,18 +52,46 @@ impl MemoryPlan {
         let (quarter, settings) = (available_bytes / 4, &config.trefoil);
         let head_bytes = or_default(settings.head_memory.0, quarter.min(HEAD_BYTES_MAX));
         let cache_bytes = (available_bytes / 16).min(CACHE_BYTES_MAX);
+        // An unknown target stops the start elsewhere.
+        let roles = Role::of_target(&config.target).unwrap_or_else(|_| Role::ALL.to_vec());
+        let spare = SpareBytes::of(&roles, available_bytes);
         Self {
             head_bytes,
             flush_bytes: or_default(settings.flush_bytes.0, (head_bytes / 4).min(FLUSH_BYTES_MAX)),
             sample_flush_bytes: or_default(settings.flush_bytes.0, head_bytes / 3),
             push_bytes: or_default(config.distributor.max_inflight_bytes.0, quarter.min(PUSH_BYTES_MAX)),
-            query_bytes: or_default(settings.query_memory.0, quarter),
+            query_bytes: or_default(settings.query_memory.0, quarter + spare.for_queries),
             object_bytes: or_default(settings.object_memory.0, available_bytes / 5),
             page_cache_bytes: settings.page_cache.map_or(cache_bytes, |size| size.0),
             table_cache_bytes: cache_bytes,
             filter_cache_bytes: cache_bytes / 2,
             result_cache_bytes: cache_bytes / 4,
-            merge_bytes: available_bytes / 10,
+            merge_bytes: available_bytes / 10 + spare.for_merges,
+        }
+    }
+}
+
+/// Memory of the parts that a process lacks with its roles, by the part that gets it instead.
+#[derive(Default)]
+struct SpareBytes {
+    for_queries: u64,
+    for_merges: u64,
+}
+
+impl SpareBytes {
+    fn of(roles: &[Role], available_bytes: u64) -> Self {
+        if roles.contains(&Role::Ingester) {
+            return Self::default();
+        }
+        let of_heads = available_bytes / 4;
+        // Every process still passes pushes on, and takes those of OTLP over gRPC, so half of their share stays.
+        let of_pushes = if roles.contains(&Role::Distributor) { 0 } else { available_bytes / 8 };
+        if roles.contains(&Role::Querier) || roles.contains(&Role::Ruler) {
+            Self { for_queries: of_heads + of_pushes, ..Self::default() }
+        } else if roles.contains(&Role::Compactor) {
+            Self { for_merges: of_heads, ..Self::default() }
+        } else {
+            Self::default()
         }
     }
 }

@@ -364,7 +364,7 @@ settings! {
         page_cache: Option<ByteSize> = None,
         /// Maximum memory for the queries of all tenants together, with the replies that clients have not read yet. One
         /// tenant can use three quarters of it. Beyond it queries are rejected with status 503. 0 means a quarter of the
-        /// memory of the container or machine.
+        /// memory of the container or machine; a querier or ruler that is no ingester takes five eighths, or half if it is a distributor.
         query_memory: ByteSize = ByteSize(0),
         /// Maximum memory for the rules, alerts, silences and other objects of all tenants. One tenant can use three quarters of it,
         /// and one kind of its objects half. 0 means a fifth of the memory of the container or machine.

@@ -1,6 +1,7 @@
 //! Traits by which the nodes of a cluster read each other's rows that are in no block yet.
 
 use crate::batch::Batch;
+use crate::completeness::Completeness;
 use crate::filter::Predicate;
 use crate::matcher::Matcher;
 use crate::select::{BoxFuture, Direction, Run, RunStats, Selection, StreamQuery};
@@ -8,7 +9,6 @@ use crate::signal::Signal;
 use crate::stream::Stream;
 use crate::tenant::Tenant;
 use crate::time::TimeRange;
-use crate::warnings::Warnings;
 use base::Result;
 use std::sync::Arc;
 
@@ -42,13 +42,16 @@ pub trait Peers: Send + Sync {
     /// Starts to read rows. Returns `None` if there is no other node, so that a query costs nothing more.
     ///
     /// `local` is the store of this node. It is asked only for copies of rows of others, as the caller has read its own ones.
-    /// `warnings` receives the names of nodes whose rows are missing because they do not answer.
+    /// `completeness` receives the names of nodes whose rows are missing because they do not answer.
+    ///
+    /// # Errors
+    /// The error of [`Completeness::report_missing`].
     fn read(
         &self,
         local: Arc<dyn Recent>,
         query: RecentQuery,
-        warnings: Warnings,
-    ) -> Option<Box<dyn PeerReader>>;
+        completeness: Completeness,
+    ) -> Result<Option<Box<dyn PeerReader>>>;
 
     /// Number of nodes that evaluate queries, this one included.
     fn queriers(&self) -> usize;
@@ -71,7 +74,8 @@ pub trait PeerReader: Send {
     /// Reads the next part.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] and [`base::ErrorKind::Limit`] from other nodes. Nodes that do not answer are no error.
+    /// [`base::ErrorKind::Invalid`] and [`base::ErrorKind::Limit`] from other nodes. Nodes that do not answer are no error,
+    /// except for that of [`Completeness::report_missing`].
     fn read(&mut self) -> BoxFuture<'_, Result<PeerRows>>;
 }
 

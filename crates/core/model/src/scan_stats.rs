@@ -1,7 +1,6 @@
 //! Counters of the work that a selection causes.
 
 use crate::sparse_time::SparseTimes;
-use crate::warnings::Warnings;
 use serde::Serialize;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -12,8 +11,6 @@ macro_rules! counters {
         #[derive(Debug, Default)]
         pub struct ScanStats {
             $($(#[doc = $doc])+ pub $name: AtomicU64,)+
-            /// Reasons why rows are missing.
-            pub warnings: Warnings,
             /// Time in which few samples were left when they had become old.
             pub sparse: SparseTimes,
         }

@@ -1,6 +1,7 @@
 //! Traits by which query engines and operators use a store.
 
 use crate::batch::Batch;
+use crate::completeness::Completeness;
 use crate::deletion::Deletion;
 use crate::estimate::{Estimate, RowsEstimate};
 use crate::filter::Predicate;
@@ -14,7 +15,6 @@ use crate::signal::Signal;
 use crate::stream::Stream;
 use crate::tenant::Tenant;
 use crate::time::TimeRange;
-use crate::warnings::Warnings;
 use base::{ByteBudget, Error, Result};
 use futures_util::TryStreamExt as _;
 use serde::{Deserialize, Serialize};
@@ -90,9 +90,7 @@ pub trait Select: Send + Sync {
     /// Estimates how much `selection` would read, without reading rows. The cost of estimating is added to the selection's
     /// statistics. By default the estimate is the size of all runs that [`Select::streams`] returns.
     fn estimate(&self, selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
-        let Selection { tenant, signal, range, matchers, stats, budget, .. } = selection;
-        let warnings = stats.warnings.clone();
-        let streams = self.streams(StreamQuery { tenant, signal, range, matchers, warnings, budget });
+        let streams = self.streams(selection.stream_query());
         Box::pin(async move {
             let streams = streams.await?;
             let mut heads = RowsEstimate::default();
@@ -253,10 +251,12 @@ pub struct Selection {
     pub budget: ByteBudget,
     /// Counters of the work done, updated while the selection runs.
     pub stats: Arc<ScanStats>,
+    /// Says what happens when rows may be missing.
+    pub completeness: Completeness,
 }
 
 impl Selection {
-    /// All complete rows of `signal` in `range`, oldest first.
+    /// All complete rows of `signal` in `range`, oldest first. The read fails if some may be missing.
     pub fn new(tenant: Tenant, signal: Signal, range: TimeRange, budget: ByteBudget) -> Self {
         Self {
             tenant,
@@ -272,6 +272,16 @@ impl Selection {
             row_limit: None,
             budget,
             stats: Arc::default(),
+            completeness: Completeness::REQUIRED,
+        }
+    }
+
+    /// Request for the streams that this selection reads.
+    pub fn stream_query(&self) -> StreamQuery {
+        StreamQuery {
+            matchers: self.matchers.clone(),
+            completeness: self.completeness.clone(),
+            ..StreamQuery::new(self.tenant.clone(), self.signal, self.range, self.budget.clone())
         }
     }
 }
@@ -309,10 +319,17 @@ pub struct StreamQuery {
     pub range: TimeRange,
     /// Conditions on stream labels; all must match.
     pub matchers: Vec<Matcher>,
-    /// Receives the reasons why streams are missing.
-    pub warnings: Warnings,
+    /// Says what happens when streams may be missing.
+    pub completeness: Completeness,
     /// Memory that the streams may take while they are collected. Whoever keeps them counts them on its own.
     pub budget: ByteBudget,
+}
+
+impl StreamQuery {
+    /// All streams of `signal` with rows in `range`. The read fails if some may be missing.
+    pub fn new(tenant: Tenant, signal: Signal, range: TimeRange, budget: ByteBudget) -> Self {
+        Self { tenant, signal, range, matchers: Vec::new(), completeness: Completeness::REQUIRED, budget }
+    }
 }
 
 /// Statistics of one stream in a time range.

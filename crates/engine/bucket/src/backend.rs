@@ -5,6 +5,8 @@ mod directory;
 mod gcs;
 mod s3;
 
+pub use directory::open_at as open_directory;
+
 use base::{Error, Result};
 use config::Config;
 use config::storage::HttpClientConfig;

@@ -1,6 +1,7 @@
 //! Fault injection: lets requests fail and hang at random, for tests of everything that uses a bucket.
 
 use config::storage::FaultInjectionConfig;
+use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -10,6 +11,19 @@ pub struct FaultInjector {
     config: FaultInjectionConfig,
     /// Number of requests so far; determines the next fault.
     requests: AtomicU64,
+    connection: Mutex<Connection>,
+}
+
+/// State of the connection to a bucket in a test.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Connection {
+    /// Requests are answered.
+    #[default]
+    Works,
+    /// Requests fail at once.
+    Refuses,
+    /// Requests get no answer.
+    Hangs,
 }
 
 /// Fault of one request. `executed` requests take effect, but their response is lost or late.
@@ -29,7 +43,12 @@ impl FaultInjector {
                 "trefoil.bucket_faults is set: requests to object storage fail and hang on purpose"
             );
         }
-        Self { config: config.clone(), requests: AtomicU64::new(0) }
+        Self { config: config.clone(), requests: AtomicU64::new(0), connection: Mutex::default() }
+    }
+
+    /// Sets the state of the connection for later requests.
+    pub fn set_connection(&self, connection: Connection) {
+        *self.connection.lock() = connection;
     }
 
     /// Executes `request` with the next fault.
@@ -40,7 +59,13 @@ impl FaultInjector {
         &self,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> object_store::Result<T> {
-        match self.next() {
+        let connection = *self.connection.lock();
+        let fault = match connection {
+            Connection::Works => self.next(),
+            Connection::Refuses => Fault::Fail { executed: false },
+            Connection::Hangs => return std::future::pending().await,
+        };
+        match fault {
             Fault::None => request.await,
             Fault::Fail { executed } => {
                 if executed {

@@ -14,6 +14,7 @@
 //! Only operations that all backends support are used: no reads from the end of an object (Azure), no
 //! conditional replacement (local directory), no conditional copy (S3). An object is uploaded in one request.
 
+mod availability;
 mod backend;
 mod changes;
 pub mod collection;
@@ -22,9 +23,12 @@ mod disk_cache;
 pub mod documents;
 mod fault_injection;
 mod fetch;
+mod local_copy;
 mod local_file;
 mod metrics;
+mod outage;
 pub mod ranges;
+mod repairs;
 mod request;
 mod temporary_files;
 
@@ -32,6 +36,9 @@ pub use changes::{ChangeMark, OtherServers};
 pub use collection::Collection;
 pub use disk_cache::page;
 pub use documents::{Document, Documents};
+pub use fault_injection::Connection;
+pub use metrics::RepairKind;
+pub use repairs::Repairs;
 
 use backend::Backend;
 use base::metrics::Registry;
@@ -49,10 +56,11 @@ use object_store::path::Path;
 use object_store::{
     GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, PutOptions, PutPayload, collect_bytes,
 };
+use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Storage of objects, or the part of it below a prefix. Clones share one connection.
@@ -69,6 +77,15 @@ struct Inner {
     requests: RequestExecutor,
     cache: Option<DiskCache>,
     changes: Changes,
+    local_copy: OnceLock<Bucket>,
+    repairs: RepairLog,
+}
+
+impl Inner {
+    fn new(backend: Backend, requests: RequestExecutor) -> Self {
+        let (cache, changes, local_copy, repairs) = Default::default();
+        Self { backend, requests, cache, changes, local_copy, repairs }
+    }
 }
 
 /// Entry of a listing.
@@ -102,7 +119,7 @@ impl Bucket {
         let faults = &config.trefoil.bucket_faults;
         let requests = RequestExecutor::new(&backend, RETRIES_MAX, faults, metrics);
         let root = config.common.storage.object_store.storage_prefix.trim_matches('/');
-        let bucket = Self::new(Inner { backend, requests, cache, changes: Changes::new(root) });
+        let bucket = Self::new(Inner { cache, changes: Changes::new(root), ..Inner::new(backend, requests) });
         match root {
             "" => Ok(bucket),
             prefix => bucket.with_prefix(prefix),
@@ -119,7 +136,20 @@ impl Bucket {
     pub fn faulty_memory(faults: &FaultInjectionConfig, retries_max: u32) -> Self {
         let (backend, metrics) = (backend::memory(), BucketMetrics::new(&Registry::default()));
         let requests = RequestExecutor::new(&backend, retries_max, faults, metrics);
-        Self::new(Inner { backend, requests, cache: None, changes: Changes::default() })
+        Self::new(Inner::new(backend, requests))
+    }
+
+    /// The same objects as another process sees them, without cache and local copy, for tests.
+    #[must_use]
+    pub fn reconnect(&self) -> Self {
+        let (backend, metrics) = (self.inner.backend.clone(), BucketMetrics::new(&Registry::default()));
+        let requests = RequestExecutor::new(&backend, RETRIES_MAX, &FaultInjectionConfig::default(), metrics);
+        Self { inner: Arc::new(Inner::new(backend, requests)), prefix: self.prefix.clone() }
+    }
+
+    /// Breaks or repairs the connection of this bucket and its clones, for tests.
+    pub fn set_connection(&self, connection: Connection) {
+        self.inner.requests.faults.set_connection(connection);
     }
 
     fn new(inner: Inner) -> Self {

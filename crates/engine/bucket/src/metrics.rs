@@ -33,6 +33,13 @@ static CACHE_MISSES: Metric = Metric::counter(
 );
 static CACHE_BYTES: Metric =
     Metric::gauge("trefoil_bucket_cache_bytes", "Size of the disk cache in bytes.", &[]);
+static AVAILABLE: Metric =
+    Metric::gauge("trefoil_bucket_available", "1 while object storage answers, and 0 during an outage.", &[]);
+static REPAIRS: Metric = Metric::counter(
+    "trefoil_bucket_repairs_total",
+    "Objects that object storage had lost, and that this process has put back.",
+    &["kind"],
+);
 
 /// Operation of a storage backend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +75,31 @@ impl Operation {
     }
 }
 
+/// Kind of objects that servers put back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RepairKind {
+    /// The id of the cluster and the list of its disks.
+    Cluster,
+    /// Entries and snapshots of a catalogue.
+    Catalogue,
+    /// Rules, dashboards, silences, tokens and other documents.
+    Document,
+}
+
+impl RepairKind {
+    /// All kinds.
+    pub const ALL: [Self; 3] = [Self::Cluster, Self::Catalogue, Self::Document];
+
+    /// Name in metrics and in the status.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Cluster => "cluster",
+            Self::Catalogue => "catalogue",
+            Self::Document => "document",
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct OperationMetrics {
     /// Number of requests.
@@ -89,6 +121,10 @@ pub struct BucketMetrics {
     pub cache_misses: Counter,
     /// Size of the disk cache in bytes.
     pub cache_bytes: Gauge,
+    /// 0 during an outage, else 1.
+    pub available: Gauge,
+    /// Objects that were put back, in the order of [`RepairKind::ALL`].
+    pub repairs: [Counter; 3],
 }
 
 impl BucketMetrics {
@@ -105,6 +141,8 @@ impl BucketMetrics {
             cache_hits: registry.counter(&CACHE_HITS, &[]),
             cache_misses: registry.counter(&CACHE_MISSES, &[]),
             cache_bytes: registry.gauge(&CACHE_BYTES, &[]),
+            available: registry.gauge(&AVAILABLE, &[]),
+            repairs: RepairKind::ALL.map(|kind| registry.counter(&REPAIRS, &[kind.name()])),
         }
     }
 

@@ -1,9 +1,10 @@
 //! Requests to a storage backend with timeouts and retries. Every request can be repeated: objects are
 //! immutable, and whoever creates one checks afterwards whether it won.
 
+use crate::availability::Availability;
 use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
-use crate::metrics::{BucketMetrics, Operation};
+use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use base::{Error, ErrorKind, Result};
 use config::storage::FaultInjectionConfig;
 use object_store::Error as StoreError;
@@ -87,7 +88,8 @@ pub struct RequestExecutor {
     address: String,
     conflicts: Conflicts,
     retries_max: u32,
-    faults: FaultInjector,
+    pub faults: FaultInjector,
+    pub availability: Availability,
     metrics: BucketMetrics,
 }
 
@@ -100,7 +102,14 @@ impl RequestExecutor {
         metrics: BucketMetrics,
     ) -> Self {
         let (address, conflicts) = (backend.address.clone(), backend.conflicts);
-        Self { address, conflicts, retries_max, faults: FaultInjector::new(faults), metrics }
+        let availability = Availability::new(metrics.available.clone());
+        Self { address, conflicts, retries_max, faults: FaultInjector::new(faults), availability, metrics }
+    }
+
+    /// Counts an object that was put back.
+    pub fn count_repair(&self, kind: RepairKind) {
+        // `RepairKind::ALL` has the order of the declaration.
+        self.metrics.repairs[kind as usize].inc();
     }
 
     /// Counts transferred bytes.
@@ -142,7 +151,7 @@ impl RequestExecutor {
         match &response {
             // Callers use requests to find out whether an object exists, so these two are no failures.
             Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Conflict) => metrics.failures.inc(),
-            _ => {}
+            _ => self.availability.note_answer(),
         }
         response
     }

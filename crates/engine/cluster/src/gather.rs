@@ -36,8 +36,8 @@ use base::{Pool, Result};
 use bytes::Bytes;
 use futures_util::future::{Either, join_all, select};
 use model::{
-    BoxFuture, Follow, PeerReader, PeerStreams, Peers, Recent, RecentQuery, Run, Selection, Signal,
-    StreamQuery, TimeRange, Warnings,
+    BoxFuture, Completeness, Follow, PeerReader, PeerStreams, Peers, Recent, RecentQuery, Run, Selection,
+    Signal, StreamQuery, TimeRange,
 };
 use peer_query::PeerQuery;
 use reader::Reader;
@@ -116,15 +116,20 @@ impl Gatherer {
     }
 
     /// Starts a query about the rows in `range`. `None` if there is nobody to ask.
-    fn peer_query(&self, local: Arc<dyn Recent>, range: TimeRange, warnings: &Warnings) -> Option<PeerQuery> {
+    fn peer_query(
+        &self,
+        local: Arc<dyn Recent>,
+        range: TimeRange,
+        completeness: &Completeness,
+    ) -> Result<Option<PeerQuery>> {
         let (view, has_others) = (self.0.view.borrow().clone(), self.0.transport.has_others());
         if !has_others
             && let Some(warning) = LostRows::of(&view).and_then(|lost| lost.warning(range.start_ns))
         {
-            warnings.add(warning);
+            completeness.report_missing(warning)?;
         }
         let is_alone = (!has_others || view.is_alone()) && local.logs().copied.is_empty();
-        (!is_alone).then(|| PeerQuery::new(self.0.clone(), local, view))
+        Ok((!is_alone).then(|| PeerQuery::new(self.0.clone(), local, view)))
     }
 }
 
@@ -133,10 +138,10 @@ impl Peers for Gatherer {
         &self,
         local: Arc<dyn Recent>,
         query: RecentQuery,
-        warnings: Warnings,
-    ) -> Option<Box<dyn PeerReader>> {
-        let peer_query = self.peer_query(local, query.range, &warnings)?;
-        Some(Box::new(Reader::new(peer_query, query, warnings)))
+        completeness: Completeness,
+    ) -> Result<Option<Box<dyn PeerReader>>> {
+        let Some(peer_query) = self.peer_query(local, query.range, &completeness)? else { return Ok(None) };
+        Ok(Some(Box::new(Reader::new(peer_query, query, completeness))))
     }
 
     fn queriers(&self) -> usize {
@@ -150,7 +155,7 @@ impl Peers for Gatherer {
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>> {
         Box::pin(async move {
             let mut found = PeerStreams::default();
-            let Some(mut peer_query) = self.peer_query(local, query.range, &query.warnings) else {
+            let Some(mut peer_query) = self.peer_query(local, query.range, &query.completeness)? else {
                 return Ok(found);
             };
             let mut targets = peer_query.ingesters();
@@ -164,7 +169,7 @@ impl Peers for Gatherer {
                 targets = peer_query.next_targets();
             }
             if let Some(warning) = peer_query.warning() {
-                query.warnings.add(warning);
+                query.completeness.report_missing(warning)?;
             }
             found.catalogue_entry = peer_query.catalogue_entry();
             Ok(found)

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 /// Version of the protocol between nodes that this program speaks. Version 2 has [`crate::distribute::APPEND_PART`], version 3
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
-/// those of version 5 read documents that are journals.
-pub const PROTOCOL: u32 = 5;
+/// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
+pub const PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes read the journal of a [`bucket::Collection`].
 const JOURNAL_PROTOCOL: u32 = 5;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].

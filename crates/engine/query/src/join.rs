@@ -207,8 +207,7 @@ impl Stores {
             SpanMetricsRequest { tenants: scope.tenants.to_vec(), expr, steps, range_ns, exemplars: 0 };
         let engine = self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
         let outcome = engine.metrics(request, &inner_limits(scope)).await?;
-        // Damage is a warning of the query around this one already.
-        match outcome.partial.as_ref().filter(|reason| !scope.scan.warnings.texts().contains(reason)) {
+        match &outcome.partial {
             Some(reason) => Err(Error::limit(reason.clone())),
             None => Ok(outcome),
         }

@@ -1,9 +1,9 @@
-//! Damaged blocks. A query leaves out the rows that it cannot read and warns, so that damage costs only these rows.
+//! Damaged blocks. A query leaves out the rows that it cannot read and says so, so that damage costs only these rows.
 
 use crate::block::BlockMeta;
 use base::metrics::Counter;
 use base::{Error, ErrorKind, Result};
-use model::Warnings;
+use model::Completeness;
 
 /// Part of a block that a query cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,17 +14,17 @@ pub enum DamagedPart {
     Page(u32),
 }
 
-/// Handles an error of reading `part` of a block. Damage is logged, counted in `skipped` and added to `warnings`, and
+/// Handles an error of reading `part` of a block. Damage is logged, counted in `skipped` and reported to `completeness`, and
 /// the caller continues without the part.
 ///
 /// # Errors
-/// `error`, if it is no damage.
+/// `error`, if it is no damage; the error of [`Completeness::report_missing`].
 pub fn skip_damaged(
     meta: &BlockMeta,
     part: DamagedPart,
     error: Error,
     skipped: &Counter,
-    warnings: &Warnings,
+    completeness: &Completeness,
 ) -> Result<()> {
     if error.kind() != ErrorKind::Corrupt {
         return Err(error);
@@ -32,9 +32,8 @@ pub fn skip_damaged(
     let name = &meta.name;
     tracing::error!(block = name, ?part, %error, "a query leaves out rows that cannot be read");
     skipped.inc();
-    warnings.add(match part {
+    completeness.report_missing(match part {
         DamagedPart::Block => format!("rows are missing: block {name} is damaged or was deleted"),
         DamagedPart::Page(page) => format!("rows are missing: page {page} of block {name} is damaged"),
-    });
-    Ok(())
+    })
 }

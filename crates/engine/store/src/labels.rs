@@ -49,10 +49,10 @@ pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPa
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
         async move {
-            let (skipped, warnings) = (&engine.metrics.damaged_reads, query.warnings.clone());
+            let (skipped, completeness) = (&engine.metrics.damaged_reads, query.completeness.clone());
             add_block_texts(engine, &meta, query, part, texts)
                 .await
-                .or_else(|error| skip_damaged(&meta, DamagedPart::Block, error, skipped, &warnings))
+                .or_else(|error| skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness))
         }
     });
     blocks.buffer_unordered(PARALLEL_BLOCKS).try_collect::<()>().await?;

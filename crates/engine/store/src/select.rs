@@ -159,9 +159,9 @@ pub async fn streams(
         let (query, deletions) =
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
         async move {
-            let (skipped, warnings) = (&engine.metrics.damaged_reads, query.warnings.clone());
+            let (skipped, completeness) = (&engine.metrics.damaged_reads, query.completeness.clone());
             let streams = block_streams(engine, &meta, query).await.map(Some).or_else(|error| {
-                skip_damaged(&meta, DamagedPart::Block, error, skipped, &warnings).map(|()| None)
+                skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness).map(|()| None)
             });
             streams.map(|found| found.map(|(streams, lease)| (remaining(streams, &deletions), lease)))
         }

@@ -337,6 +337,7 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
         row_limit: None,
         budget: ByteBudget::new("notifications", READ_BYTES_MAX),
         stats: std::sync::Arc::default(),
+        completeness: model::Completeness::REQUIRED,
     }
 }
 

@@ -259,6 +259,7 @@ impl Engines {
                         row_limit: Some(1),
                         budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
                         stats: Arc::default(),
+                        completeness: model::Completeness::REQUIRED,
                     });
                     if with_timeout(&limits, async { runs.next().await.transpose() }).await?.is_some() {
                         return Ok(true);

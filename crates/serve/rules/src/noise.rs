@@ -71,6 +71,7 @@ pub fn noise<'a>(
             row_limit: None,
             budget: memory.clone(),
             stats: std::sync::Arc::default(),
+            completeness: model::Completeness::REQUIRED,
         });
         let (mut changes, mut names) = (Vec::<Change>::new(), HashMap::<u64, String>::new());
         let mut lease = memory.lease(0)?;

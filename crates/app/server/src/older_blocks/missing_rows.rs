@@ -5,8 +5,8 @@ use api::context::SignalStore;
 use base::{Error, Result};
 use bucket::{Bucket, Documents};
 use model::{
-    BoxFuture, Deletions, Estimate, Operate, PerSignal, RunStream, Select, Selection, Signal, StreamQuery,
-    StreamStats, TimeRange, Warnings,
+    BoxFuture, Completeness, Deletions, Estimate, Operate, PerSignal, RunStream, Select, Selection, Signal,
+    StreamQuery, StreamStats, TimeRange,
 };
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
@@ -161,13 +161,17 @@ impl MissingRows {
         }
     }
 
-    /// Adds a warning for each node that may have rows of `signal` in `range` which the bucket lacks.
-    pub fn warn(&self, signal: Signal, range: TimeRange, warnings: &Warnings) {
+    /// Reports each node that may have rows of `signal` in `range` which the bucket lacks.
+    ///
+    /// # Errors
+    /// The error of [`Completeness::report_missing`].
+    pub fn warn(&self, signal: Signal, range: TimeRange, completeness: &Completeness) -> Result<()> {
         for (name, (_, ranges)) in &*self.nodes.read() {
             if ranges.overlap(signal, range) {
-                warnings.add(self.text(name));
+                completeness.report_missing(self.text(name))?;
             }
         }
+        Ok(())
     }
 
     /// A sentence for each node that has not copied all of its blocks.
@@ -190,25 +194,38 @@ struct WarningStore {
 }
 
 impl WarningStore {
-    fn warn(&self, query: &StreamQuery) {
-        self.missing.warn(query.signal, query.range, &query.warnings);
+    /// Reports the missing rows of `query`, and reads the others with `read`.
+    fn list<'a, T: Send + 'a>(
+        &'a self,
+        query: StreamQuery,
+        read: impl FnOnce(StreamQuery) -> BoxFuture<'a, Result<T>>,
+    ) -> BoxFuture<'a, Result<T>> {
+        match self.missing.warn(query.signal, query.range, &query.completeness) {
+            Ok(()) => read(query),
+            Err(error) => Box::pin(std::future::ready(Err(error))),
+        }
+    }
+
+    /// Reports the missing rows of `selection`, and reads the others with `read`.
+    fn rows(&self, selection: Selection, read: impl FnOnce(Selection) -> RunStream) -> RunStream {
+        match self.missing.warn(selection.signal, selection.range, &selection.completeness) {
+            Ok(()) => read(selection),
+            Err(error) => Box::pin(futures_util::stream::iter([Err(error)])),
+        }
     }
 }
 
 impl Select for WarningStore {
     fn select(&self, selection: Selection) -> RunStream {
-        self.missing.warn(selection.signal, selection.range, &selection.stats.warnings);
-        self.store.select(selection)
+        self.rows(selection, |selection| self.store.select(selection))
     }
 
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
-        self.warn(&query);
-        self.store.streams(query)
+        self.list(query, |query| self.store.streams(query))
     }
 
     fn select_remaining(&self, selection: Selection, deletions: Deletions) -> RunStream {
-        self.missing.warn(selection.signal, selection.range, &selection.stats.warnings);
-        self.store.select_remaining(selection, deletions)
+        self.rows(selection, |selection| self.store.select_remaining(selection, deletions))
     }
 
     fn remaining_streams(
@@ -216,18 +233,15 @@ impl Select for WarningStore {
         query: StreamQuery,
         deletions: Deletions,
     ) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
-        self.warn(&query);
-        self.store.remaining_streams(query, deletions)
+        self.list(query, |query| self.store.remaining_streams(query, deletions))
     }
 
     fn label_names(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
-        self.warn(&query);
-        self.store.label_names(query)
+        self.list(query, |query| self.store.label_names(query))
     }
 
     fn label_values(&self, query: StreamQuery, name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
-        self.warn(&query);
-        self.store.label_values(query, name)
+        self.list(query, |query| self.store.label_values(query, name))
     }
 
     fn estimate(&self, selection: Selection) -> BoxFuture<'_, Result<Estimate>> {

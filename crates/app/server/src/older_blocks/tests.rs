@@ -1,5 +1,5 @@
 use super::*;
-use model::{Labels, LabelsRef, RowColumns, RowRef, Stream, Tenant, TimeRange, Warnings};
+use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant, TimeRange};
 use store::block;
 use store::catalogue::{Catalogue, Change};
 
@@ -26,9 +26,11 @@ async fn times(bucket: &Bucket, signal: Signal) -> Vec<i64> {
 }
 
 fn warnings(missing: &MissingRows, signal: Signal, days: std::ops::Range<i64>) -> usize {
-    let warnings = Warnings::default();
-    missing.warn(signal, TimeRange::new(days.start * DAY_NS, days.end * DAY_NS), &warnings);
-    warnings.texts().len()
+    let partial = PartialResponse::default();
+    missing
+        .warn(signal, TimeRange::new(days.start * DAY_NS, days.end * DAY_NS), &partial.completeness())
+        .unwrap();
+    partial.reasons().len()
 }
 
 async fn write_rules(bucket: &Bucket, content: &str) {
@@ -143,7 +145,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
         signal: Signal::Line,
         range: TimeRange::ALL,
         matchers: Vec::new(),
-        warnings: Warnings::default(),
+        completeness: model::Completeness::REQUIRED,
         budget: base::ByteBudget::unbounded("test"),
     };
     let streams = by_signal.logs.select.remaining_streams(query, deletions).await.unwrap();

@@ -29,3 +29,15 @@ fn settings_hold_whatever_the_container_has() {
     assert_eq!(sizes.map(|bytes| bytes / MB), [900, 800, 700, 700, 600]);
     assert_eq!(plan.page_cache_bytes, 0, "0 switches the cache off");
 }
+
+#[test]
+fn a_process_without_heads_gives_their_share_to_its_own_work() {
+    let megabytes = |target: &str| {
+        let plan = MemoryPlan::new(&Config { target: target.to_owned(), ..Config::default() }, 320 * MB);
+        [plan.query_bytes / MB, plan.merge_bytes / MB]
+    };
+    assert_eq!([megabytes("all"), megabytes("ingester"), megabytes("distributor")], [[80, 32]; 3]);
+    assert_eq!([megabytes("querier"), megabytes("ruler"), megabytes("backend")], [[200, 32]; 3]);
+    assert_eq!(megabytes("distributor,querier"), [160, 32]);
+    assert_eq!(megabytes("compactor"), [80, 112]);
+}

@@ -1,11 +1,11 @@
 use super::*;
 use crate::batch::BatchBuilder;
+use crate::completeness::Completeness;
 use crate::filter::{LineFilter, Needle, Predicate};
 use crate::labels::LabelsRef;
 use crate::matcher::{MatchOp, Matcher};
 use crate::projection::Projection;
 use crate::time::TimeRange;
-use crate::warnings::Warnings;
 use base::ByteBudget;
 use futures_util::{FutureExt, StreamExt};
 
@@ -125,8 +125,9 @@ fn stream_stats_count_rows_and_bytes() {
     push(&store, "a", &[(1, "abc"), (9, "de")]);
     let streams = |range| {
         let (tenant, signal) = (Tenant::single(), Signal::Line);
-        let (matchers, warnings, budget) = (vec![], Warnings::default(), ByteBudget::unbounded("streams"));
-        let query = StreamQuery { tenant, signal, range, matchers, warnings, budget };
+        let (matchers, completeness, budget) =
+            (vec![], Completeness::REQUIRED, ByteBudget::unbounded("streams"));
+        let query = StreamQuery { tenant, signal, range, matchers, completeness, budget };
         store.streams(query).now_or_never().unwrap().unwrap()
     };
     assert_eq!(streams(TimeRange::ALL)[0].runs, [RunStats { min_ns: 1, max_ns: 9, rows: 2, bytes: 5 }]);

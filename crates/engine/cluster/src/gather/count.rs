@@ -8,7 +8,7 @@ use base::unit::HOUR_NS;
 use base::{ByteBudget, Error, Pool, Result};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
-use model::{BoxFuture, PerSignal, Run, ScanStats, Select, Selection};
+use model::{BoxFuture, PartialResponse, PerSignal, Run, ScanStats, Select, Selection};
 use std::sync::Arc;
 use std::time::Duration;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -47,12 +47,13 @@ impl Network {
             return None;
         }
         let (body, stats) = (message::encode_count(selection), selection.stats.clone());
+        let completeness = selection.completeness.clone();
         Some(Box::pin(async move {
             let request = Request { operation: COUNT, body: body?, timeout: COUNT_TIMEOUT };
             let answer = self.send(&member.address, request).await?;
             let (header, runs) = self.pool.run(move || message::decode_runs(&answer)).await??;
             stats.add_values(&header.counters);
-            header.warnings.into_iter().for_each(|warning| stats.warnings.add(warning));
+            header.warnings.into_iter().try_for_each(|warning| completeness.report_missing(warning))?;
             Ok(runs)
         }))
     }
@@ -78,6 +79,8 @@ impl Service for CountService {
             let (stats, budget) =
                 (Arc::<ScanStats>::default(), ByteBudget::new("query", message.memory_bytes));
             let selection = message.into_selection(budget.clone(), stats.clone())?;
+            let partial = PartialResponse::default();
+            let selection = Selection { completeness: partial.completeness(), ..selection };
             let mut runs = self.stores[selection.signal].select(selection);
             let (mut encoded, mut count) = (Vec::new(), 0);
             while let Some(run) = runs.next().await {
@@ -87,8 +90,7 @@ impl Service for CountService {
                     return Err(Error::unavailable("the counts are too many for an answer to another node"));
                 }
             }
-            let header =
-                RunsHeader { counters: stats.values(), warnings: stats.warnings.texts(), runs: count };
+            let header = RunsHeader { counters: stats.values(), warnings: partial.reasons(), runs: count };
             self.pool.run(move || message::encode_runs(&header, &encoded)).await?
         })
     }

@@ -9,10 +9,10 @@ use bytes::Bytes;
 use model::filter::TimeSet;
 use model::go_regex::GoRegex;
 use model::{
-    Batch, BatchBuilder, Direction, LabelsRef, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection,
-    RecentLogs, RecentPosition, RecentQuery, RecentRows, RecentSource, RecentStreams, Reduction, RowRef, Run,
-    RunRows, RunStats, ScanStats, ScannedRows, Selection, Signal, Stream, StreamQuery, Tenant, TimeGrid,
-    TimeRange, Warnings, varint,
+    Batch, BatchBuilder, Completeness, Direction, LabelsRef, LineFilter, MatchOp, Matcher, Needle, Predicate,
+    Projection, RecentLogs, RecentPosition, RecentQuery, RecentRows, RecentSource, RecentStreams, Reduction,
+    RowRef, Run, RunRows, RunStats, ScanStats, ScannedRows, Selection, Signal, Stream, StreamQuery, Tenant,
+    TimeGrid, TimeRange, varint,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -153,8 +153,8 @@ pub fn encode_stream_query(query: &StreamQuery, source: &RecentSource) -> Result
 /// [`base::ErrorKind::Invalid`].
 pub fn decode_stream_query(bytes: &[u8]) -> Result<(StreamQuery, RecentSource)> {
     let RecentQuery { tenant, signal, range, matchers, source, .. } = decode_query(bytes)?;
-    let (warnings, budget) = (Warnings::default(), ByteBudget::unbounded("streams for another node"));
-    Ok((StreamQuery { tenant, signal, range, matchers, warnings, budget }, source))
+    let (completeness, budget) = (Completeness::REQUIRED, ByteBudget::unbounded("streams for another node"));
+    Ok((StreamQuery { tenant, signal, range, matchers, completeness, budget }, source))
 }
 
 /// Encodes an answer with rows.
@@ -450,6 +450,7 @@ impl CountMessage {
             row_limit: None,
             budget,
             stats,
+            completeness: Completeness::REQUIRED,
         })
     }
 }

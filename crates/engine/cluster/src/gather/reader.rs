@@ -3,7 +3,7 @@
 use super::peer_query::{PeerQuery, Target};
 use base::Result;
 use futures_util::future::join_all;
-use model::{BoxFuture, Direction, PeerReader, PeerRows, RecentPosition, RecentQuery, Warnings};
+use model::{BoxFuture, Completeness, Direction, PeerReader, PeerRows, RecentPosition, RecentQuery};
 
 /// Factor by which the size of the parts grows. The first one is small, because often it is enough.
 const GROWTH: u64 = 4;
@@ -14,7 +14,7 @@ const PARTS_BYTES_MAX: u64 = 64 << 20;
 pub struct Reader {
     peer_query: PeerQuery,
     query: RecentQuery,
-    warnings: Warnings,
+    completeness: Completeness,
     progress: Vec<Progress>,
     /// First position that was not returned; `None` at the start and at the end.
     next: Option<RecentPosition>,
@@ -30,9 +30,9 @@ struct Progress {
 
 impl Reader {
     /// Starts to read the rows of `query`.
-    pub fn new(mut peer_query: PeerQuery, query: RecentQuery, warnings: Warnings) -> Self {
+    pub fn new(mut peer_query: PeerQuery, query: RecentQuery, completeness: Completeness) -> Self {
         let targets = peer_query.ingesters();
-        let mut reader = Self { peer_query, query, warnings, progress: Vec::new(), next: None };
+        let mut reader = Self { peer_query, query, completeness, progress: Vec::new(), next: None };
         reader.add(targets);
         reader
     }
@@ -96,7 +96,7 @@ impl Reader {
             due = (known..self.progress.len()).collect();
         }
         if let Some(warning) = self.peer_query.warning() {
-            self.warnings.add(warning);
+            self.completeness.report_missing(warning)?;
         }
         let pending = self.progress.iter().filter(|progress| !progress.is_complete);
         self.next = pending.filter_map(|progress| progress.next).min_by_key(|next| self.order(Some(*next)));

@@ -132,8 +132,7 @@ impl Engine {
                 answer_memory.grow(answer.held_bytes())?;
                 Ok::<_, base::Error>((answer, answer_memory, annotations, samples, started.elapsed()))
             });
-            let (answer, memory, mut annotations, samples, compute_time) = evaluation.await??;
-            annotations.warnings.extend(scan_stats.warnings.texts());
+            let (answer, memory, annotations, samples, compute_time) = evaluation.await??;
             let entries = match &answer {
                 MetricAnswer::Scalar(..) | MetricAnswer::String(..) => 1,
                 MetricAnswer::Vector(series) | MetricAnswer::Matrix(series) => {

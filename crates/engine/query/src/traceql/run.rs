@@ -93,8 +93,6 @@ pub struct TraceOutcome {
     pub left_out: usize,
     /// Reason why spans are missing; `None` if the trace is complete.
     pub partial: Option<String>,
-    /// Damage in the store, because of which spans may be missing.
-    pub damage: Option<String>,
     /// Statistics of the query.
     pub stats: TraceQueryStats,
     /// Lease on the memory of the spans.
@@ -161,7 +159,7 @@ impl TraceEngine {
             let memory = fetcher.budget.lease(2 * held_bytes).or_else(|_| fetcher.budget.lease(0))?;
             let is_found = !groups.is_empty() || left_out > 0;
             let stats = TraceQueryStats { traces: u64::from(is_found), ..fetcher.stats() };
-            Ok(TraceOutcome { groups, left_out, partial, damage: fetcher.damage(), stats, memory })
+            Ok(TraceOutcome { groups, left_out, partial, stats, memory })
         })
     }
 

@@ -8,8 +8,8 @@ use futures_util::StreamExt as _;
 use model::BoxFuture;
 use model::span::{RESOURCE, SpanHead, trace_id_of};
 use model::{
-    Deletion, LabelsRef, Limits, Matcher, Operate, Projection, RowColumns, RowRef, ScanStats, Select,
-    Selection, Signal, Tenant, TenantLimits, TimeRange,
+    Deletion, LabelsRef, Limits, Matcher, Operate, Projection, RowColumns, RowRef, Select, Selection, Signal,
+    Tenant, TenantLimits, TimeRange,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -161,10 +161,8 @@ impl Sampler {
         range: TimeRange,
         mut visit: impl FnMut(&str, &SpanHead<'_>) -> bool + Send,
     ) -> Result<bool> {
-        let stats = Arc::new(ScanStats::default());
         let mut runs = self.0.select.select(Selection {
             projection: Projection { body: true, metadata: false },
-            stats: stats.clone(),
             ..Selection::new(tenant.clone(), Signal::Span, range, ByteBudget::new("sampling", BUDGET_BYTES))
         });
         let label = format!("{RESOURCE}service.name");
@@ -178,10 +176,7 @@ impl Sampler {
             // The store has other work, too.
             tokio::task::yield_now().await;
         }
-        match stats.warnings.texts().into_iter().next() {
-            Some(damage) => Err(Error::unavailable(format!("some spans cannot be read: {damage}"))),
-            None => Ok(true),
-        }
+        Ok(true)
     }
 }
 

@@ -8,7 +8,7 @@ use crate::key_index::{RowConditions, find_blocks};
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashSet;
-use model::{Deletions, Estimate, RowsEstimate, SectionKind, Selection, StreamQuery};
+use model::{Deletions, Estimate, RowsEstimate, SectionKind, Selection};
 use page::ScanRequest;
 use std::sync::Arc;
 
@@ -22,9 +22,7 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
     let Some(plan) = ReadPlan::new(&selection) else { return Ok(Estimate::default()) };
     let mut streams: HashSet<u64, foldhash::fast::RandomState> = HashSet::default();
     let mut estimate = Estimate { uses_filters: plan.request.can_use_filters(), ..Estimate::default() };
-    let Selection { tenant, signal, range, matchers, budget, .. } = selection.clone();
-    let warnings = selection.stats.warnings.clone();
-    let query = Arc::new(StreamQuery { tenant, signal, range, matchers, warnings, budget });
+    let (query, range) = (Arc::new(selection.stream_query()), selection.range);
     let (recent, _lease) = super::recent_streams(engine, &query, &Deletions::default()).await?;
     for (stream, runs) in recent {
         streams.insert(stream.fingerprint);
@@ -41,11 +39,11 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let plan = plan.clone();
         async move {
-            let (skipped, warnings) = (&engine.metrics.damaged_reads, plan.stats.warnings.clone());
+            let (skipped, completeness) = (&engine.metrics.damaged_reads, plan.completeness.clone());
             match plan::plan_block(engine, &meta, plan, None).await {
                 Ok(block) => Ok(Some((block, meta))),
                 Err(error) => {
-                    skip_damaged(&meta, DamagedPart::Block, error, skipped, &warnings).map(|()| None)
+                    skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness).map(|()| None)
                 }
             }
         }

@@ -11,7 +11,9 @@ use crate::result_cache::ResultKey;
 use base::unit::HOUR_NS;
 use base::{ErrorKind, Lease, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use model::{Deletions, Direction, Predicate, Run, RunStats, ScanStats, Selection, StreamQuery, TimeRange};
+use model::{
+    Deletions, Direction, PartialResponse, Predicate, Run, RunStats, ScanStats, Selection, TimeRange,
+};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -125,9 +127,7 @@ pub async fn run(
 
 /// Statistics of the rows of `selection` that may be in no block, on all nodes. Brings the catalogue up to date with them.
 async fn recent_runs(engine: &Arc<Engine>, selection: &Selection) -> Result<Vec<RunStats>> {
-    let Selection { tenant, signal, range, matchers, stats, budget, .. } = selection.clone();
-    let warnings = stats.warnings.clone();
-    let query = StreamQuery { tenant, signal, range, matchers, warnings, budget };
+    let query = selection.stream_query();
     let (streams, _lease) = recent_streams(engine, &Arc::new(query), &Deletions::default()).await?;
     Ok(streams.into_iter().flat_map(|(_, runs)| runs).collect())
 }
@@ -174,18 +174,19 @@ async fn count(
         }
         Ok(())
     };
-    let piece = Selection { stats: stats.clone(), ..selection.clone() };
+    let partial = PartialResponse::default();
+    let piece = Selection { stats: stats.clone(), completeness: partial.completeness(), ..selection.clone() };
     let (scanned, collected) =
         tokio::join!(windows::run(engine.clone(), piece, Deletions::default(), sender), collect);
     scanned.and(collected)?;
     selection.stats.add_values(&stats.values());
-    let warnings = stats.warnings.texts();
+    let missing = partial.reasons();
     // The counts must be those of exactly these blocks: without rows that arrived in the meantime, and without damaged parts.
-    let is_exact = warnings.is_empty() && stats.head_rows.load(Relaxed) == 0;
+    let is_exact = missing.is_empty() && stats.head_rows.load(Relaxed) == 0;
     if let Some(known_key) = known_key.filter(|known| is_exact && *known == key()) {
         engine.result_cache.insert(known_key, &runs);
     }
-    warnings.into_iter().for_each(|warning| selection.stats.warnings.add(warning));
+    missing.into_iter().try_for_each(|reason| selection.completeness.report_missing(reason))?;
     Ok((runs, lease))
 }
 

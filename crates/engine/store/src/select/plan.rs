@@ -8,7 +8,7 @@ use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
 use base::{Error, Result};
-use model::{Matcher, ScanStats, Selection, SparseTime, Stream};
+use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream};
 use page::ScanRequest;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -40,6 +40,8 @@ pub struct ReadPlan {
     pub is_limited: bool,
     /// Counts the work for the selection.
     pub stats: Arc<ScanStats>,
+    /// Receives the parts of blocks that cannot be read.
+    pub completeness: Completeness,
 }
 
 impl ReadPlan {
@@ -57,6 +59,7 @@ impl ReadPlan {
             keys,
             is_limited: selection.limit_hint.is_some(),
             stats: selection.stats.clone(),
+            completeness: selection.completeness.clone(),
         })
     }
 }

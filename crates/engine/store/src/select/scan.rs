@@ -289,10 +289,10 @@ impl Scan {
         self.opening.insert(source, near);
         let (engine, plan) = (self.engine.clone(), self.plan.clone());
         self.jobs.spawn_job("scan_plan", async move {
-            let (skipped, warnings) = (&engine.metrics.damaged_reads, plan.stats.warnings.clone());
+            let (skipped, completeness) = (&engine.metrics.damaged_reads, plan.completeness.clone());
             match plan::plan_block(&engine, &meta, plan, other_sources).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
-                Err(error) => skip_damaged(&meta, DamagedPart::Block, error, skipped, &warnings)
+                Err(error) => skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness)
                     .map(|()| JobOutput::BlockSkipped { source }),
             }
         });
@@ -354,7 +354,7 @@ impl Scan {
             (deletions, streams.collect::<HashMap<_, _>>())
         });
         let pool = self.engine.pool.clone();
-        let StartedTask { fetches, output } = task.start(&self.engine, request, self.selection.stats.clone());
+        let StartedTask { fetches, output } = task.start(&self.engine, request, &self.plan);
         let finished = async move {
             let mut output = output.await?;
             if let Some((deletions, streams)) = deletions {

@@ -1,5 +1,6 @@
 //! Scan tasks: each reads some pages of a block or some runs of a head.
 
+use super::plan::ReadPlan;
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{RunOrigin, SourceRun};
 use crate::block::{Block, CountedRows, PagePlan};
@@ -13,7 +14,8 @@ use bytes::Bytes;
 use hashbrown::HashMap;
 use model::select::BoxFuture;
 use model::{
-    Deletion, FLOAT_BODY_BYTES, Labels, ReducedRows, RowColumns, RunRows, ScanStats, SpanColumns, SpanRows,
+    Completeness, Deletion, FLOAT_BODY_BYTES, Labels, ReducedRows, RowColumns, RunRows, ScanStats,
+    SpanColumns, SpanRows,
 };
 use page::ScanRequest;
 use std::cmp::Ordering;
@@ -177,11 +179,12 @@ impl ScanTask {
     }
 
     /// Starts the task. Rows of blocks have the columns that `request` projects, rows of heads have all columns.
-    pub fn start(self, engine: &Arc<Engine>, request: ScanRequest, stats: Arc<ScanStats>) -> StartedTask {
+    pub fn start(self, engine: &Arc<Engine>, request: ScanRequest, plan: &ReadPlan) -> StartedTask {
+        let stats = plan.stats.clone();
         let pool = engine.pool.clone();
         match self.input {
             TaskInput::Pages(block, pages) => {
-                let scan = CachedPagesScan::new(engine, self.source, block, pages, request, stats);
+                let scan = CachedPagesScan::new(engine, self.source, block, pages, request, plan);
                 if !scan.needs_fetch() {
                     return StartedTask::computing(pool.run(move || scan.run(&[])));
                 }
@@ -274,6 +277,7 @@ struct CachedPagesScan {
     stats: Arc<ScanStats>,
     cache: BlockCache,
     skipped: Counter,
+    completeness: Completeness,
 }
 
 impl CachedPagesScan {
@@ -283,7 +287,7 @@ impl CachedPagesScan {
         open: Arc<OpenBlock>,
         mut pages: Vec<PagePlan>,
         request: ScanRequest,
-        stats: Arc<ScanStats>,
+        plan: &ReadPlan,
     ) -> Self {
         // The request may project more columns than the one that the pages were planned for.
         open.block.set_fetch_ranges(&mut pages, &request);
@@ -297,7 +301,8 @@ impl CachedPagesScan {
         let misses = missing.iter().filter(|missing| !missing.is_empty()).count();
         cache.record_lookups(pages.len() - misses, misses);
         let skipped = engine.metrics.damaged_reads.clone();
-        Self { source, open, pages, cached, missing, request, stats, cache, skipped }
+        let (stats, completeness) = (plan.stats.clone(), plan.completeness.clone());
+        Self { source, open, pages, cached, missing, request, stats, cache, skipped, completeness }
     }
 
     fn needs_fetch(&self) -> bool {
@@ -310,7 +315,7 @@ impl CachedPagesScan {
         match engine.block_cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await {
             Ok(fetched) => Ok(Some(fetched)),
             Err(error) => {
-                skip_damaged(meta, DamagedPart::Block, error, &self.skipped, &self.stats.warnings)?;
+                skip_damaged(meta, DamagedPart::Block, error, &self.skipped, &self.completeness)?;
                 Ok(None)
             }
         }
@@ -319,7 +324,8 @@ impl CachedPagesScan {
     /// Scans the pages. `fetched` has the missing ranges.
     fn run(self, mut fetched: &[Bytes]) -> Result<TaskOutput> {
         let started = Instant::now();
-        let Self { source, open, pages, cached, missing, request, stats, cache, skipped } = self;
+        let Self { source, open, pages, cached, missing, request, stats, cache, skipped, completeness } =
+            self;
         let fetch_bytes: u64 = pages.iter().map(PagePlan::fetch_bytes).sum();
         stats.compressed_bytes.fetch_add(fetch_bytes, Relaxed);
         stats.pages_read.fetch_add(pages.len() as u64, Relaxed);
@@ -335,7 +341,7 @@ impl CachedPagesScan {
                     // The bytes may be damaged in the cache only. The next query fetches them again.
                     cache.remove_page(&open.block, page.page);
                     let (meta, part) = (open.block.meta(), DamagedPart::Page(page.page));
-                    skip_damaged(meta, part, error, &skipped, &stats.warnings)?;
+                    skip_damaged(meta, part, error, &skipped, &completeness)?;
                     continue;
                 }
             };

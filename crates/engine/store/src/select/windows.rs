@@ -46,9 +46,9 @@ pub async fn run(
 ) -> Result<()> {
     let own_heads = engine.own_heads(&selection.tenant);
     let read = |peers: &Arc<dyn Peers>| {
-        peers.read(engine.clone(), recent_query(&selection), selection.stats.warnings.clone())
+        peers.read(engine.clone(), recent_query(&selection), selection.completeness.clone())
     };
-    let reader = engine.peers.get().and_then(read);
+    let reader = engine.peers.get().map(read).transpose()?.flatten();
     match reader {
         None => {
             let scan = Scan::run(engine, selection, &deletions, &own_heads, ScanEnd::default(), output);

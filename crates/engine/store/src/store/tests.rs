@@ -114,6 +114,7 @@ fn selection(direction: Direction) -> Selection {
         row_limit: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
+        completeness: model::Completeness::REQUIRED,
     }
 }
 

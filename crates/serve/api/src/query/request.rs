@@ -14,8 +14,8 @@ use bytes::Bytes;
 use hashbrown::HashSet;
 use http::{HeaderMap, Uri};
 use model::{
-    LabelsBuilder, Limits, Matcher, PerSignal, Select, Signal, Stream, StreamQuery, StreamStats, Tenant,
-    TimeRange, Warnings,
+    LabelsBuilder, Limits, Matcher, PartialResponse, PerSignal, Select, Signal, Stream, StreamQuery,
+    StreamStats, Tenant, TimeRange,
 };
 use query::join::Stores;
 use std::ops::Deref;
@@ -41,8 +41,8 @@ pub struct QueryRequest {
     pub now_ns: i64,
     /// Memory and compute threads of the query.
     pub resources: QueryResources,
-    /// Reasons why streams are missing in the answer. Filled by [`QueryRequest::streams`].
-    pub warnings: Warnings,
+    /// Reasons why data may be missing in what was read from [`QueryRequest::store`].
+    pub partial: PartialResponse,
     /// Notes the query when it ends, if it was slow.
     _timer: QueryTimer,
 }
@@ -110,7 +110,7 @@ impl FromRequest<Context> for QueryRequest {
             headers,
             now_ns,
             resources,
-            warnings: Warnings::default(),
+            partial: PartialResponse::default(),
             _timer: timer,
         })
     }
@@ -136,7 +136,11 @@ impl QueryRequest {
 
     /// The store of `signal`, read in turns with other queries.
     pub fn store(&self, signal: Signal) -> Arc<dyn Select> {
-        self.resources.in_turns(&self.context.stores()[signal].select, self.now_ns)
+        self.resources.in_turns(
+            &self.context.stores()[signal].select,
+            self.now_ns,
+            self.partial.completeness(),
+        )
     }
 
     /// The stores of all signals, for engines whose queries may join them.
@@ -253,9 +257,8 @@ impl QueryRequest {
         range: TimeRange,
         matchers: &[Matcher],
     ) -> StreamQuery {
-        let (tenant, warnings) = (tenant.clone(), self.warnings.clone());
-        let budget = self.resources.memory.clone();
-        StreamQuery { tenant, signal, range, matchers: matchers.to_vec(), warnings, budget }
+        let all = StreamQuery::new(tenant.clone(), signal, range, self.resources.memory.clone());
+        StreamQuery { matchers: matchers.to_vec(), ..all }
     }
 }
 

@@ -6,7 +6,7 @@ use crate::query::turns::{Readers, ReadingTurn, TurnSelect};
 use base::budget::Refusal;
 use base::{ByteBudget, ErrorKind, Pool, Result};
 use bytes::Bytes;
-use model::{Limits, Select};
+use model::{Completeness, Limits, Select};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -143,8 +143,13 @@ impl QueryResources {
     }
 
     /// `store`, read in turns with other queries, and without the rows that are too old at `now_ns` for a query.
-    pub fn in_turns(&self, store: &Arc<dyn Select>, now_ns: i64) -> Arc<dyn Select> {
+    pub fn in_turns(
+        &self,
+        store: &Arc<dyn Select>,
+        now_ns: i64,
+        completeness: Completeness,
+    ) -> Arc<dyn Select> {
         let oldest_ns = if self.lookback_ns > 0 { now_ns.saturating_sub(self.lookback_ns) } else { i64::MIN };
-        Arc::new(TurnSelect { store: store.clone(), turn: self.turn.clone(), oldest_ns })
+        Arc::new(TurnSelect { store: store.clone(), turn: self.turn.clone(), oldest_ns, completeness })
     }
 }

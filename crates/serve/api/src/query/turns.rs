@@ -7,7 +7,8 @@ use base::Result;
 use futures_util::StreamExt as _;
 use hashbrown::HashMap;
 use model::{
-    BoxFuture, Estimate, RunStream, ScanStats, Select, Selection, StreamQuery, StreamStats, TimeRange,
+    BoxFuture, Completeness, Estimate, RunStream, ScanStats, Select, Selection, StreamQuery, StreamStats,
+    TimeRange,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -95,6 +96,8 @@ pub struct TurnSelect {
     pub turn: Arc<ReadingTurn>,
     /// Time before which `max_query_lookback` lets the query read nothing, also not by windows, offsets or subqueries.
     pub oldest_ns: i64,
+    /// Says what happens when data may be missing.
+    pub completeness: Completeness,
 }
 
 impl TurnSelect {
@@ -106,6 +109,7 @@ impl TurnSelect {
 impl Select for TurnSelect {
     fn select(&self, mut selection: Selection) -> RunStream {
         self.clip(&mut selection.range);
+        selection.completeness = self.completeness.clone();
         let (turn, stats) = (self.turn.clone(), selection.stats.clone());
         let runs = self.store.select(selection);
         Box::pin(futures_util::stream::unfold((runs, turn, stats), async |(mut runs, turn, stats)| {
@@ -117,6 +121,7 @@ impl Select for TurnSelect {
 
     fn streams(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
         self.clip(&mut query.range);
+        query.completeness = self.completeness.clone();
         Box::pin(async move {
             let _permit = self.turn.tenant.listings().acquire().await;
             self.store.streams(query).await
@@ -125,6 +130,7 @@ impl Select for TurnSelect {
 
     fn label_names(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
         self.clip(&mut query.range);
+        query.completeness = self.completeness.clone();
         Box::pin(async move {
             let _permit = self.turn.tenant.listings().acquire().await;
             self.store.label_names(query).await
@@ -133,6 +139,7 @@ impl Select for TurnSelect {
 
     fn label_values(&self, mut query: StreamQuery, name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
         self.clip(&mut query.range);
+        query.completeness = self.completeness.clone();
         let name = name.to_owned();
         Box::pin(async move {
             let _permit = self.turn.tenant.listings().acquire().await;
@@ -142,6 +149,7 @@ impl Select for TurnSelect {
 
     fn estimate(&self, mut selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
         self.clip(&mut selection.range);
+        selection.completeness = self.completeness.clone();
         Box::pin(async move {
             let _permit = self.turn.tenant.listings().acquire().await;
             self.store.estimate(selection).await

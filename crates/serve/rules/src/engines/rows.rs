@@ -5,8 +5,8 @@ use crate::expression::{Expression, Syntax};
 use base::{ByteBudget, Result};
 use model::trace::TraceMatch;
 use model::{
-    BoxFuture, Direction, Matcher, QueryResult, ResultStream, Signal, StreamQuery, StreamStats, TimeRange,
-    Warnings,
+    BoxFuture, Completeness, Direction, Matcher, QueryResult, ResultStream, Signal, StreamQuery, StreamStats,
+    TimeRange,
 };
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
@@ -36,7 +36,7 @@ impl Engines {
                     signal,
                     range,
                     matchers: matchers.to_vec(),
-                    warnings: Warnings::default(),
+                    completeness: Completeness::REQUIRED,
                     budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
                 };
                 streams.extend(with_timeout(&limits, self.stores[signal].streams(query)).await?);

@@ -15,8 +15,8 @@ use config::Config;
 use futures_util::TryStreamExt as _;
 use model::{
     Append, Batch, BatchBuilder, Direction, Labels, LabelsRef, Limits, MatchOp, Matcher, Operate as _,
-    PerSignal, Projection, Recent as _, RowRef, Run, ScanStats, Select as _, Selection, Signal, Tenant,
-    TimeRange,
+    PartialResponse, PerSignal, Projection, Recent as _, RowRef, Run, ScanStats, Select as _, Selection,
+    Signal, Tenant, TimeRange,
 };
 use std::sync::{Arc, LazyLock};
 use store::{SharedResources, Store};
@@ -169,7 +169,8 @@ impl Cluster {
     }
 
     pub async fn query(&self, number: usize, selection: Selection) -> (Vec<String>, Vec<String>) {
-        let (stats, direction) = (selection.stats.clone(), selection.direction);
+        let (partial, direction) = (PartialResponse::default(), selection.direction);
+        let selection = Selection { completeness: partial.completeness(), ..selection };
         let runs: Vec<Run> = self.process(number).store.select(selection).try_collect().await.unwrap();
         let rows = runs.iter().flat_map(|run| run.rows.rows());
         let mut rows: Vec<(i64, String)> =
@@ -178,7 +179,7 @@ impl Cluster {
         if direction == Direction::Backward {
             rows.reverse();
         }
-        let warnings = stats.warnings.texts();
+        let warnings = partial.reasons();
         (rows.into_iter().map(|(_, text)| text).collect(), warnings)
     }
 }
@@ -209,5 +210,6 @@ pub fn selection(direction: Direction) -> Selection {
         row_limit: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
+        completeness: model::Completeness::REQUIRED,
     }
 }

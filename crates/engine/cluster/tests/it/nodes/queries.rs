@@ -7,8 +7,8 @@ use cluster::gather::{COUNT, RECENT};
 use cluster::memory_network::Fault;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{
-    Direction, FollowEvent, Projection, Reduction, Run, Select as _, Selection, Signal, StreamQuery, Tenant,
-    TimeGrid, TimeRange, Warnings,
+    Completeness, Direction, FollowEvent, Projection, Reduction, Run, Select as _, Selection, Signal,
+    StreamQuery, Tenant, TimeGrid, TimeRange,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -201,7 +201,7 @@ async fn streams_and_estimates_include_all_nodes() {
         signal: Signal::Line,
         range: TimeRange::ALL,
         matchers: vec![],
-        warnings: Warnings::default(),
+        completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
     };
     let mut streams = store.streams(query).await.unwrap();

@@ -14,7 +14,7 @@ use cluster::node::{Links, Node};
 use cluster::transport::{Request, Transport};
 use futures_util::future::join_all;
 use model::{
-    BoxFuture, Direction, PerSignal, RecentQuery, RecentSource, Signal, Tenant, TimeRange, Warnings,
+    BoxFuture, Direction, PartialResponse, PerSignal, RecentQuery, RecentSource, Signal, Tenant, TimeRange,
 };
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
@@ -367,7 +367,7 @@ impl World {
             sleep(Duration::from_millis(self.random.below(400))).await;
         }
         let Some(process) = self.process(number) else { return Ok((Vec::new(), Vec::new())) };
-        let (mut found, warnings, mut entries) = (process.store.own_rows(), Warnings::default(), 0);
+        let (mut found, warnings, mut entries) = (process.store.own_rows(), PartialResponse::default(), 0);
         let query = RecentQuery {
             tenant: Tenant::single(),
             signal: Signal::Line,
@@ -382,7 +382,8 @@ impl World {
             source: RecentSource::Own,
         };
         let peers = process.node.peers();
-        let mut reader = peers.read(process.store.clone(), query, warnings.clone());
+        let mut reader =
+            peers.read(process.store.clone(), query, warnings.completeness()).map_err(|e| e.to_string())?;
         while let Some(open) = &mut reader {
             let part = open.read().await.map_err(|e| e.to_string())?;
             let rows = part.batches.iter().flat_map(|batch| batch.streams());
@@ -402,7 +403,7 @@ impl World {
             _ => newest.min(usize::try_from(entries).unwrap_or(usize::MAX)).max(entries_before),
         };
         found.extend(self.bucket.lock().unwrap().rows(entries));
-        Ok((expected.difference(&found).cloned().collect(), warnings.texts()))
+        Ok((expected.difference(&found).cloned().collect(), warnings.reasons()))
     }
 }
 

@@ -157,8 +157,7 @@ impl<'a> QueryContext<'a> {
     }
 
     fn stream_query(&self, tenant: &Tenant, range: TimeRange, matchers: Vec<Matcher>) -> StreamQuery {
-        let (tenant, warnings, budget) = (tenant.clone(), self.scan.warnings.clone(), self.budget.clone());
-        StreamQuery { tenant, signal: Signal::Line, range, matchers, warnings, budget }
+        StreamQuery { matchers, ..StreamQuery::new(tenant.clone(), Signal::Line, range, self.budget.clone()) }
     }
 
     /// Drops the error of stages that do not compile if no stream matches. Loki compiles a pipeline for each
@@ -225,8 +224,7 @@ impl<'a> QueryContext<'a> {
             peak_memory_bytes: self.budget.peak_bytes(),
             scan: ScanCounts::from(&*self.scan),
         };
-        let mut warnings = self.warnings.lock().clone();
-        warnings.extend(self.scan.warnings.texts());
+        let warnings = self.warnings.lock().clone();
         Ok(QueryOutcome { answer, warnings, next_cursor: None, columns: None, stats, memory })
     }
 }

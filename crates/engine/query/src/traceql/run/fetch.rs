@@ -100,11 +100,6 @@ impl SpanFetcher<'_> {
         TraceQueryStats::from(&*self.scan_stats)
     }
 
-    /// Damage in the store that the query has met.
-    pub fn damage(&self) -> Option<String> {
-        self.scan_stats.warnings.texts().into_iter().next()
-    }
-
     /// Selects spans in `range` that pass any of `prefilters`. A span that passes several is returned several times. The
     /// span conditions of the prefilters are not tested. `limit_hint` is the number of spans after which the caller will
     /// probably stop.

@@ -118,7 +118,6 @@ impl TraceEngine {
             }
             let exemplars = exemplars_by_series(&series, exemplars);
             let stats = TraceQueryStats { traces, candidates, ..fetcher.stats() };
-            let partial = partial.or_else(|| fetcher.damage());
             Ok(SpanMetricsOutcome { series, exemplars, partial, stats, memory })
         })
     }

@@ -220,9 +220,7 @@ fn is_in_dictionaries(field: &Field) -> bool {
 async fn origins(fetcher: &SpanFetcher<'_>, range: TimeRange) -> Result<(Vec<Origin>, Lease)> {
     let (mut origins, mut lease) = (Vec::new(), fetcher.budget.lease(0)?);
     for tenant in fetcher.tenants {
-        let (tenant, warnings) = (tenant.clone(), fetcher.scan_stats.warnings.clone());
-        let (matchers, budget) = (Vec::new(), fetcher.budget.clone());
-        let query = StreamQuery { tenant, signal: Signal::Span, range, matchers, warnings, budget };
+        let query = StreamQuery::new(tenant.clone(), Signal::Span, range, fetcher.budget.clone());
         let streams = fetcher.select.streams(query).await?;
         let label_bytes = streams.iter().map(|stats| stats.stream.labels.bytes().len() as u64).sum::<u64>();
         lease.grow(label_bytes * ORIGIN_BYTES_PER_LABEL_BYTE)?;

@@ -3,8 +3,8 @@ use base::{ByteBudget, Clock};
 use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{
-    Append as _, BatchBuilder, Direction, Labels, LabelsRef, RowRef, ScanStats, Signal, Tenant, TimeRange,
-    Warnings,
+    Append as _, BatchBuilder, Completeness, Direction, Labels, LabelsRef, RowRef, ScanStats, Signal, Tenant,
+    TimeRange,
 };
 
 fn selection() -> Selection {
@@ -22,6 +22,7 @@ fn selection() -> Selection {
         row_limit: Some(1),
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
+        completeness: model::Completeness::REQUIRED,
     }
 }
 
@@ -38,7 +39,7 @@ fn streams() -> StreamQuery {
         signal: Signal::Line,
         range: TimeRange::ALL,
         matchers: Vec::new(),
-        warnings: Warnings::default(),
+        completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
     }
 }

@@ -2,8 +2,8 @@ use crate::head::{Head, HeadBudget};
 use crate::label_set::{LabelPart, TextSet};
 use base::ByteBudget;
 use model::{
-    BatchBuilder, Labels, LabelsRef, MatchOp, Matcher, RowRef, Signal, StreamQuery, Tenant, TimeRange,
-    Warnings, float_body,
+    BatchBuilder, Completeness, Labels, LabelsRef, MatchOp, Matcher, RowRef, Signal, StreamQuery, Tenant,
+    TimeRange, float_body,
 };
 use wal::Position;
 
@@ -58,7 +58,7 @@ fn lists_find_what_a_search_of_all_streams_finds() {
                 signal: Signal::Sample,
                 range: TimeRange::ALL,
                 matchers: matchers.clone(),
-                warnings: Warnings::default(),
+                completeness: Completeness::REQUIRED,
                 budget: ByteBudget::unbounded("streams"),
             };
             for part in [LabelPart::Names, LabelPart::Values("instance".to_owned())] {

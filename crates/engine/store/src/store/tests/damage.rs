@@ -36,10 +36,10 @@ async fn damage(setup: &TestSetup, name: &str, position: u64) {
 
 /// Number of rows, and the warnings of the query.
 async fn query(store: &Store) -> (usize, Vec<String>) {
-    let query = selection(Direction::Backward);
-    let stats = query.stats.clone();
+    let partial = model::PartialResponse::default();
+    let query = Selection { completeness: partial.completeness(), ..selection(Direction::Backward) };
     let rows = runs(store, query).await.iter().map(|run| run.rows.len()).sum();
-    (rows, stats.warnings.texts())
+    (rows, partial.reasons())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -74,18 +74,20 @@ async fn a_damaged_or_missing_block_costs_its_own_rows_alone() {
     assert_eq!(query(&store).await, (2, vec![warning.clone()]));
     setup.bucket.delete(&meta.name).await.unwrap();
     assert_eq!(query(&store).await, (2, vec![warning.clone()]));
-    let warnings = model::Warnings::default();
+    let partial = model::PartialResponse::default();
     let (tenant, range) = (Tenant::single(), TimeRange::ALL);
     let all = StreamQuery {
         tenant,
         signal: Signal::Line,
         range,
         matchers: vec![],
-        warnings: warnings.clone(),
+        completeness: partial.completeness(),
         budget: ByteBudget::unbounded("streams"),
     };
+    let complete = StreamQuery { completeness: model::Completeness::REQUIRED, ..all.clone() };
+    assert_eq!(store.streams(complete).await.unwrap_err().to_string(), warning);
     assert_eq!(store.streams(all).await.unwrap().len(), 2);
-    assert_eq!(warnings.texts(), [warning]);
+    assert_eq!(partial.reasons(), [warning]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -105,7 +107,6 @@ async fn damaged_filters_cost_no_rows() {
     query.predicates = vec![model::Predicate::Line(model::LineFilter { negated: false, any: vec![needle] })];
     let (stats, rows) = (query.stats.clone(), runs(&store, query).await);
     assert_eq!(rows.iter().map(|run| run.rows.len()).sum::<usize>(), 1);
-    assert_eq!(stats.warnings.texts(), [""; 0]);
     let skipped = stats.pages_skipped.load(std::sync::atomic::Ordering::Relaxed);
     // All pages but the damaged one, with one in each of the two other blocks.
     assert_eq!(skipped as usize, block.page_count() + 1);

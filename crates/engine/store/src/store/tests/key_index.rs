@@ -199,8 +199,14 @@ async fn the_background_work_indexes_small_blocks_after_a_day() {
 async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64) -> usize {
     let range = TimeRange::new(NOW_NS - (days.end - 1) * DAY_NS, NOW_NS - days.start * DAY_NS + HOUR_NS);
     let Selection { tenant, signal, budget, .. } = selection(Direction::Forward);
-    let query =
-        StreamQuery { tenant, signal, range, matchers: Vec::new(), warnings: Default::default(), budget };
+    let query = StreamQuery {
+        tenant,
+        signal,
+        range,
+        matchers: Vec::new(),
+        completeness: model::Completeness::REQUIRED,
+        budget,
+    };
     let mut expected: Vec<_> =
         (days.start..days.end.min(stored_days)).map(|day| format!("app{day}")).collect();
     expected.sort();

@@ -40,7 +40,14 @@ async fn each_question_and_each_operation_sees_the_older_blocks() {
     for case in 0..6 {
         let store = started_from_outline(&setup).await;
         let Selection { tenant, signal, range, matchers, budget, .. } = selection(Direction::Forward);
-        let query = StreamQuery { tenant, signal, range, matchers, warnings: Default::default(), budget };
+        let query = StreamQuery {
+            tenant,
+            signal,
+            range,
+            matchers,
+            completeness: model::Completeness::REQUIRED,
+            budget,
+        };
         match case {
             0 => assert_eq!(rows_of(&runs(&store, selection(Direction::Forward)).await).len(), 1),
             1 => assert_eq!(store.streams(query).await.unwrap().len(), 1),

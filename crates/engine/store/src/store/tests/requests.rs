@@ -16,7 +16,7 @@ fn all_streams() -> StreamQuery {
         signal: Signal::Line,
         range: TimeRange::ALL,
         matchers: Vec::new(),
-        warnings: Default::default(),
+        completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
     }
 }

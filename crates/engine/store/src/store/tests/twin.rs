@@ -206,7 +206,7 @@ async fn check_streams(store: &Store, twin: &MemoryStore) {
         signal: Signal::Line,
         range: TimeRange::ALL,
         matchers: Vec::new(),
-        warnings: Default::default(),
+        completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
     };
     let spans = |stats: Vec<StreamStats>| {

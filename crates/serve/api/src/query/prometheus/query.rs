@@ -118,7 +118,8 @@ async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) ->
             }
         },
     };
-    let outcome = result.map_err(evaluation_error)?;
+    let mut outcome = result.map_err(evaluation_error)?;
+    outcome.annotations.warnings.extend(request.partial.reasons());
     log(request, &outcome, steps);
     let stats = match request.params.get("stats") {
         "" => None,

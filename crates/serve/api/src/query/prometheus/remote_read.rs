@@ -39,7 +39,11 @@ pub async fn read(
     let body = to_bytes(request.into_body(), REQUEST_BYTES_MAX).await;
     let body = body.map_err(|error| HttpError::bad_request(format!("cannot read the request: {error}")))?;
     let request = decode(&body).map_err(|error| HttpError::bad_request(error.to_string()))?;
-    let store = resources.in_turns(&context.stores().metrics.select, context.clock().now_ns());
+    let store = resources.in_turns(
+        &context.stores().metrics.select,
+        context.clock().now_ns(),
+        model::Completeness::REQUIRED,
+    );
     let external = &context.config().global.external_labels;
     let mut lease = resources.memory.lease(0)?;
     let mut results = Vec::new();

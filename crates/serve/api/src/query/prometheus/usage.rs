@@ -6,7 +6,7 @@ use crate::query::{QueryRequest, json_response};
 use crate::tenant::Administrator;
 use axum::extract::State;
 use base::unit::HOUR_NS;
-use model::{Signal, StreamQuery, Tenant, TimeRange, Warnings};
+use model::{Completeness, Signal, StreamQuery, Tenant, TimeRange};
 use serde_json::{Value, json};
 
 /// Returns the usage of the tenant. Series of the last hour count.
@@ -33,7 +33,7 @@ async fn usage(context: &Context, tenant: &Tenant, now_ns: i64) -> base::Result<
         signal: Signal::Sample,
         range: TimeRange::new(now_ns.saturating_sub(HOUR_NS), now_ns.saturating_add(1)),
         matchers: Vec::new(),
-        warnings: Warnings::default(),
+        completeness: Completeness::REQUIRED,
         budget: context.query_memory().clone(),
     };
     let series = context.stores().metrics.select.streams(query).await?.len();

@@ -50,7 +50,8 @@ async fn run(
     encode_proto: Encode,
 ) -> HttpResult {
     let result = engine(request).metrics(query, &request.limits()).await?;
-    let status = ResponseStatus { metrics: response_metrics(&result.stats), partial: result.partial };
+    let partial = result.partial.or(request.partial.reasons().into_iter().next());
+    let status = ResponseStatus { metrics: response_metrics(&result.stats), partial };
     let (series, exemplars) = (result.series, result.exemplars);
     let format = ReplyFormat::of(request);
     let encode = if format == ReplyFormat::Protobuf { encode_proto } else { encode_json };

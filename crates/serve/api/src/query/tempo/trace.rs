@@ -32,7 +32,8 @@ pub async fn by_id_v2(Path(id): Path<String>, request: QueryRequest) -> HttpResu
         0 => None,
         count => Some(format!("{count} spans of the trace were left out, because they do not match q")),
     };
-    let reasons: Vec<String> = trace.partial.or(trace.damage).into_iter().chain(left_out).collect();
+    let reasons: Vec<String> =
+        trace.partial.into_iter().chain(request.partial.reasons()).chain(left_out).collect();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus { metrics: response_metrics(&trace.stats), partial };
     let (groups, format) = (trace.groups, ReplyFormat::of(&request));
@@ -71,7 +72,10 @@ async fn find(request: &QueryRequest, id: &str, part: Option<TracePart>) -> Http
     let near = params::range(request)?;
     let (engine, limits) = (engine(request), request.limits());
     let trace = engine.trace_part_by_id(request.tenants.all(), id, near, part, &limits).await?;
-    match (trace.groups.is_empty() && trace.left_out == 0, trace.partial.as_ref().or(trace.damage.as_ref())) {
+    match (
+        trace.groups.is_empty() && trace.left_out == 0,
+        trace.partial.as_ref().or(request.partial.reasons().first()),
+    ) {
         (true, Some(reason)) => Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason.as_str())),
         (true, None) => Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found")),
         (false, _) => Ok(trace),

@@ -1,0 +1,69 @@
+//! Completeness of what a read returns.
+//!
+//! A read that may lack data fails, unless its caller has a [`PartialResponse`], which collects the reasons. So nobody gets
+//! incomplete data by forgetting to ask.
+
+use base::{Error, Result};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Maximum number of reasons. A damaged disk could cause thousands.
+const REASONS_MAX: usize = 10;
+
+/// Demand of a read on its result. A store reports here when data in the range of the read may be missing.
+#[derive(Clone, Debug)]
+pub struct Completeness(Option<PartialResponse>);
+
+impl Completeness {
+    /// The read fails if data may be missing.
+    pub const REQUIRED: Self = Self(None);
+
+    /// Reports that data may be missing. `reason` is a sentence for users. The store goes on with the rest only after `Ok`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] with the reason, if the caller takes no partial response.
+    pub fn report_missing(&self, reason: String) -> Result<()> {
+        let Some(partial) = &self.0 else { return Err(Error::unavailable(reason)) };
+        let mut reasons = partial.0.lock();
+        if reasons.len() < REASONS_MAX {
+            reasons.insert(reason);
+        }
+        Ok(())
+    }
+}
+
+/// Permission for reads to return incomplete data, with the reasons why they did. Whoever makes one has to pass
+/// [`PartialResponse::reasons`] on with the data. Clones share the reasons.
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct PartialResponse(Arc<Mutex<BTreeSet<String>>>);
+
+impl PartialResponse {
+    /// Demand for a read that reports to this response.
+    pub fn completeness(&self) -> Completeness {
+        Completeness(Some(self.clone()))
+    }
+
+    /// Reasons why data may be missing, sorted and without duplicates. Empty if all reads so far were complete.
+    pub fn reasons(&self) -> Vec<String> {
+        self.0.lock().iter().cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::ErrorKind;
+
+    #[test]
+    fn missing_data_fails_a_read_unless_its_caller_collects_the_reasons() {
+        let error = Completeness::REQUIRED.report_missing("node-1 is away".to_owned()).unwrap_err();
+        assert_eq!((error.kind(), error.to_string()), (ErrorKind::Unavailable, "node-1 is away".to_owned()));
+        let partial = PartialResponse::default();
+        for number in [1, 0, 1].into_iter().chain(2..100) {
+            partial.completeness().report_missing(format!("block {number}")).unwrap();
+        }
+        assert_eq!(partial.reasons(), (0..10).map(|number| format!("block {number}")).collect::<Vec<_>>());
+    }
+}

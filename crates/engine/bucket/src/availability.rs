@@ -1,0 +1,58 @@
+//! Knowledge of a process about whether its bucket answers.
+
+use base::Error;
+use base::metrics::Gauge;
+use parking_lot::Mutex;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Whether the bucket answers.
+#[derive(Debug)]
+pub struct Availability {
+    outage: Mutex<Option<Outage>>,
+    gauge: Gauge,
+}
+
+#[derive(Debug)]
+struct Outage {
+    since: Instant,
+    probed_at: Instant,
+    cause: String,
+}
+
+impl Availability {
+    pub fn new(gauge: Gauge) -> Self {
+        gauge.set(1.0);
+        Self { outage: Mutex::default(), gauge }
+    }
+
+    /// Notes that a request was answered.
+    pub fn note_answer(&self) {
+        if let Some(outage) = self.outage.lock().take() {
+            self.gauge.set(1.0);
+            tracing::info!(after = ?outage.since.elapsed(), "the bucket answers again");
+        }
+    }
+
+    /// Notes that the bucket has not answered a probe.
+    pub fn note_outage(&self, cause: &Error) {
+        let (mut outage, now) = (self.outage.lock(), Instant::now());
+        if outage.is_none() {
+            self.gauge.set(0.0);
+            tracing::warn!(error = %cause, "the bucket does not answer; going on with what this server knows");
+            *outage = Some(Outage { since: now, probed_at: now, cause: cause.to_string() });
+        }
+    }
+
+    /// Cause of the outage, if there is one.
+    pub fn outage(&self) -> Option<String> {
+        self.outage.lock().as_ref().map(|outage| outage.cause.clone())
+    }
+
+    /// Whether an outage goes on, and was not probed for `interval`. The caller has to probe then.
+    pub fn begins_probe(&self, interval: Duration) -> bool {
+        let mut outage = self.outage.lock();
+        let due = outage.as_mut().filter(|outage| outage.probed_at.elapsed() >= interval);
+        due.map(|outage| outage.probed_at = Instant::now()).is_some()
+    }
+}

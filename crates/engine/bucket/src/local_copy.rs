@@ -1,0 +1,46 @@
+//! The local copy: a folder in the data directory with the small objects of the bucket that a server cannot work without.
+//!
+//! A server reads them there while the bucket is away, and puts back from there what the bucket has lost. The owner of each kind of
+//! objects decides what is copied, under the name that it has in the bucket.
+
+use crate::metrics::BucketMetrics;
+use crate::request::RequestExecutor;
+use crate::{Bucket, Inner, backend};
+use base::Result;
+use base::metrics::Registry;
+use config::Config;
+use config::storage::FaultInjectionConfig;
+use std::path::Path;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Folder in the data directory. It has one folder for each bucket, so that nothing moves from one bucket to another.
+const FOLDER: &str = "bucket-copy";
+
+impl Bucket {
+    /// Gives this bucket a local copy in the data directory of `config`, unless the bucket is in that directory itself.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the folder cannot be created.
+    pub fn open_local_copy(&self, config: &Config) -> Result<()> {
+        let data = Path::new(&config.common.path_prefix);
+        if self.local_directory().is_some_and(|directory| directory.starts_with(data)) {
+            return Ok(());
+        }
+        let place = xxh3_64(format!("{} {}", self.address(), self.prefix).as_bytes());
+        let backend = backend::open_directory(&data.join(FOLDER).join(format!("{place:016x}")))?;
+        let metrics = BucketMetrics::new(&Registry::default());
+        let requests = RequestExecutor::new(&backend, 0, &FaultInjectionConfig::default(), metrics);
+        self.set_local_copy(Self::new(Inner::new(backend, requests)));
+        Ok(())
+    }
+
+    /// Makes `copy` the local copy. Only the first call counts.
+    pub fn set_local_copy(&self, copy: Self) {
+        let _ = self.inner.local_copy.set(copy);
+    }
+
+    /// The local copy of this part of the bucket. Commands have none.
+    pub fn local_copy(&self) -> Option<Self> {
+        Some(Self { inner: self.inner.local_copy.get()?.inner.clone(), prefix: self.prefix.clone() })
+    }
+}

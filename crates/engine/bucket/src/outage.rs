@@ -1,0 +1,104 @@
+//! Outages of the bucket, for callers that can go on without it and must not wait for the timeouts of their requests.
+
+use crate::Bucket;
+use base::{Error, ErrorKind, Result};
+use futures_util::future::BoxFuture;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Time after which a request without an answer makes the bucket show that it works.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// Time that it has for this.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Object whose size a probe asks for. The answer that it does not exist is as good as any other.
+const PROBE_NAME: &str = "probe";
+
+impl Bucket {
+    /// Cause for which the bucket does not answer, as far as [`Bucket::unless_away`] has found out.
+    pub fn outage(&self) -> Option<String> {
+        self.inner.requests.availability.outage()
+    }
+
+    /// Waits for `read`, which consists of requests to this bucket, only as long as the bucket shows that it works: three seconds
+    /// at the beginning of an outage, and not at all during it. `read` may be dropped at any point.
+    ///
+    /// # Errors
+    /// Errors of `read`; [`ErrorKind::Unavailable`] during an outage.
+    pub async fn unless_away<T>(&self, mut read: BoxFuture<'_, Result<T>>) -> Result<T> {
+        self.check_outage()?;
+        loop {
+            if let Ok(result) = timeout(PROBE_INTERVAL, &mut read).await {
+                // The failure may concern one object alone.
+                if result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable) {
+                    let _ = self.probe().await;
+                }
+                return result;
+            }
+            tokio::select! {
+                biased;
+                result = &mut read => return result,
+                probed = self.probe() => probed?,
+            }
+        }
+    }
+
+    /// Fails during an outage, and looks in the background whether it has ended.
+    fn check_outage(&self) -> Result<()> {
+        let Some(cause) = self.outage() else { return Ok(()) };
+        if self.inner.requests.availability.begins_probe(PROBE_INTERVAL) {
+            let bucket = self.clone();
+            // A bucket that is slower than `PROBE_TIMEOUT` must get its chance, so this one has the time of any request.
+            task::spawn_job("bucket_probe", async move { drop(bucket.size(PROBE_NAME).await) });
+        }
+        Err(Error::unavailable(cause))
+    }
+
+    fn probe(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let error = match timeout(PROBE_TIMEOUT, self.size(PROBE_NAME)).await {
+                Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
+                Ok(_) => return Ok(()),
+                Err(_) => {
+                    Error::unavailable(format!("{}: no response within {PROBE_TIMEOUT:?}", self.address()))
+                }
+            };
+            self.inner.requests.availability.note_outage(&error);
+            Err(error)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Connection;
+    use tokio::time::Instant;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_first_read_of_an_outage_waits() {
+        let bucket = Bucket::memory();
+        bucket.put("a", "1".into()).await.unwrap();
+        bucket.set_connection(Connection::Hangs);
+        for waited in [3, 0] {
+            let started = Instant::now();
+            assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap_err().kind(), ErrorKind::Unavailable);
+            assert_eq!(started.elapsed().as_secs(), waited);
+        }
+        bucket.set_connection(Connection::Works);
+        tokio::time::sleep(PROBE_INTERVAL).await;
+        assert!(bucket.unless_away(bucket.get("a")).await.is_err(), "this read starts the probe");
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap(), "1");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_read_of_a_working_bucket_is_no_outage() {
+        let bucket = Bucket::memory();
+        let long = async {
+            tokio::time::sleep(Duration::from_secs(60)).await;
+            Ok(7)
+        };
+        assert_eq!(bucket.unless_away(Box::pin(long)).await.unwrap(), 7);
+        assert_eq!(bucket.outage(), None);
+    }
+}
