@@ -1,9 +1,13 @@
 //! Clusters in simulated time: the code of this crate, over stores that follow the rules of `docs/design/cluster.md` in memory. Nodes
-//! are killed, disks lost, messages delayed, refused and lost. Every acknowledged row must be in each later answer.
+//! are killed, disks lost, cloned and rolled back, messages delayed, refused and lost, and the bucket fails. Every acknowledged row must
+//! be in each later answer that does not warn, and a rule over these answers must send no false message.
 //!
 //! A seed decides everything, so a failed history can be repeated: `TREFOIL_SIMULATION_FIRST=<seed>`. `cargo x simulate` runs many.
 
 mod changes;
+mod disk_faults;
+mod outage;
+mod rule;
 mod store;
 mod world;
 
@@ -12,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use world::World;
 
 /// Number of histories without `TREFOIL_SIMULATION_SEEDS`.
-const SEEDS: u64 = 8;
+const SEEDS: u64 = 16;
 /// Histories in which each left-out rule must show.
 const SEEDS_BROKEN: u64 = 3000;
 
@@ -41,14 +45,35 @@ pub enum Broken {
     FewCopiesAreNoProblem,
     /// 10: a cluster is always called healthy.
     NothingIsAProblem,
+    /// Rules act on answers that may lack rows.
+    RulesIgnoreWarnings,
+}
+
+/// Kind of the faults of a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum History {
+    /// Nodes and connections fail for a while.
+    ShortFaults,
+    /// Nodes and disks go for good.
+    Changes,
+    /// Disks keep their id but not their content.
+    DiskFaults,
+    /// The bucket fails, or loses objects.
+    Outages,
+}
+
+impl History {
+    const ALL: &[Self] = &[Self::ShortFaults, Self::DiskFaults, Self::Outages, Self::Changes];
+    /// Kinds in which disks and bucket keep their content.
+    const OF_NODES: &[Self] = &[Self::ShortFaults, Self::Changes];
 }
 
 fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 
-/// Runs histories on all cores. Returns the first violation that was found.
-fn run(broken: Broken, seeds: Range<u64>) -> Option<String> {
+/// Runs histories on all cores, of each of `kinds` in turn. Returns the first violation that was found.
+fn run(kinds: &[History], broken: Broken, seeds: Range<u64>) -> Option<String> {
     let (next, violation) = (AtomicU64::new(seeds.start), std::sync::Mutex::new(None));
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     std::thread::scope(|scope| {
@@ -60,7 +85,8 @@ fn run(broken: Broken, seeds: Range<u64>) -> Option<String> {
                     if seed >= seeds.end {
                         break;
                     }
-                    if let Err(found) = World::run(seed, broken) {
+                    let kind = kinds[(seed % kinds.len() as u64) as usize];
+                    if let Err(found) = World::run(seed, kind, broken) {
                         *violation.lock().unwrap() = Some(format!("seed {seed}: {found}"));
                     }
                 }
@@ -74,14 +100,30 @@ fn run(broken: Broken, seeds: Range<u64>) -> Option<String> {
 fn every_acknowledged_row_is_found() {
     let first = setting("TREFOIL_SIMULATION_FIRST", 0);
     let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
-    let violation = run(Broken::Nothing, first..first + count);
+    let violation = run(History::ALL, Broken::Nothing, first..first + count);
     assert!(violation.is_none(), "{}", violation.unwrap());
 }
 
 /// In this history a node gets no push after its restart, one of its earlier followers goes for good, and then its own disk.
 #[test]
 fn an_idle_node_does_not_name_followers_that_are_gone() {
-    assert_eq!(run(Broken::Nothing, 49_699..49_700), None);
+    assert_eq!(run(History::OF_NODES, Broken::Nothing, 49_699..49_700), None);
+}
+
+#[test]
+#[ignore]
+fn survey() {
+    for kind in History::ALL {
+        let (started, mut bad) = (std::time::Instant::now(), 0);
+        let count = setting("COUNT", 40);
+        for seed in 0..count {
+            if let Err(found) = World::run(seed, *kind, Broken::Nothing) {
+                bad += 1;
+                eprintln!("{kind:?} {seed}: {}", &found[..found.len().min(330)]);
+            }
+        }
+        eprintln!("{kind:?}: {bad} of {count} in {:?}", started.elapsed());
+    }
 }
 
 #[test]
@@ -98,9 +140,10 @@ fn every_rule_is_needed() {
         (Broken::CopiesAreNoProblem, 161),
         (Broken::FewCopiesAreNoProblem, 91),
         (Broken::NothingIsAProblem, 43),
+        (Broken::RulesIgnoreWarnings, 0),
     ];
     for (rule, first) in rules {
-        let violation = run(rule, first..first + SEEDS_BROKEN);
+        let violation = run(History::OF_NODES, rule, first..first + SEEDS_BROKEN);
         assert!(violation.is_some(), "{rule:?}: no history shows why the rule is needed");
         eprintln!("without {rule:?}: {}", violation.unwrap_or_default());
     }

@@ -32,11 +32,10 @@ impl World {
     }
 
     /// Waits until a node calls the cluster healthy. Then each node has all rows.
-    async fn wait_until_healthy(&mut self, told: &[String]) -> Result<(), String> {
+    pub async fn wait_until_healthy(&mut self, told: &[String]) -> Result<(), String> {
         let mut waited = Duration::ZERO;
         let (asked, problems) = loop {
-            let running = self.running();
-            let asked = running[self.random.below(running.len() as u64) as usize];
+            let asked = self.any_running();
             let health = self.process(asked).unwrap().node.handoff().health().await;
             let problems = self.seen(health);
             if problems.is_empty() || waited >= HEALTHY_AFTER {
@@ -64,9 +63,10 @@ impl World {
     }
 
     /// Rows may be missing after a change only if answers say so.
-    async fn check_warnings(&mut self, told: &[String]) -> Result<(), String> {
+    pub async fn check_warnings(&mut self, told: &[String]) -> Result<(), String> {
         for number in self.running() {
-            let (missing, warnings) = self.read(number).await?;
+            let (missing, warnings) =
+                self.read(number).await.map_err(|error| format!("after {told:?} {error}"))?;
             if !missing.is_empty() && warnings.is_empty() {
                 let text = missing.join(" ");
                 let text = text.get(..200).unwrap_or(&text);

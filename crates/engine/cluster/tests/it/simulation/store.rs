@@ -3,6 +3,7 @@
 use super::Broken;
 use super::world::Random;
 use base::{Error, Result};
+use bucket::Connection;
 use bytes::Bytes;
 use futures_util::stream;
 use model::{
@@ -22,7 +23,10 @@ type Position = (u64, u64);
 
 /// Catalogue and blocks.
 #[derive(Default)]
-pub struct Bucket(Vec<Entry>);
+pub struct Bucket {
+    log: Vec<Entry>,
+    pub connection: Connection,
+}
 
 struct Entry {
     rows: BTreeSet<String>,
@@ -34,12 +38,12 @@ struct Entry {
 
 impl Bucket {
     pub fn entries(&self) -> usize {
-        self.0.len()
+        self.log.len()
     }
 
     /// Rows in the blocks of the first `entries` entries.
     pub fn rows(&self, entries: usize) -> BTreeSet<String> {
-        self.0.iter().take(entries).flat_map(|entry| entry.rows.iter().cloned()).collect()
+        self.log.iter().take(entries).flat_map(|entry| entry.rows.iter().cloned()).collect()
     }
 
     fn is_stored(&self, entries: usize, log: LogName, position: Position) -> bool {
@@ -47,24 +51,30 @@ impl Bucket {
             entry.covered.is_some_and(|(other, last)| other == log && position <= last)
                 || entry.taken.contains(&(log, position))
         };
-        self.0.iter().take(entries).any(says)
+        self.log.iter().take(entries).any(says)
     }
 }
 
 /// Logs of a node, which survive its process.
+#[derive(Clone)]
 pub struct Disk {
     pub id: Arc<str>,
     pub log: LogName,
     segment: u64,
     records: BTreeMap<Position, Batch>,
     copies: BTreeMap<(LogName, Position), Batch>,
+    /// Keys of all copies, in the order in which they were written.
+    copy_order: Vec<(LogName, Position)>,
+    /// Number of the catalogue entries in the local copy.
+    applied: usize,
 }
 
 impl Disk {
     /// An empty disk. `number` is another one for each.
     pub fn new(number: u64) -> Self {
         let (id, log) = (format!("disk-{number}").into(), LogName(u128::from(number) << 64));
-        Self { id, log, segment: 0, records: BTreeMap::new(), copies: BTreeMap::new() }
+        let (records, copies, copy_order) = Default::default();
+        Self { id, log, segment: 0, records, copies, copy_order, applied: 0 }
     }
 
     /// Loses the last `count` records of its own log, as a disk that lied does in a power failure.
@@ -72,6 +82,23 @@ impl Disk {
         for _ in 0..count {
             self.records.pop_last();
         }
+    }
+
+    /// Loses the last `count` records of its own log and of its copies.
+    pub fn lose_writes(&mut self, count: usize) {
+        self.tear(count);
+        for key in self.copy_order.split_off(self.copy_order.len().saturating_sub(count)) {
+            self.copies.remove(&key);
+        }
+    }
+
+    pub fn remove_copies(&mut self) {
+        self.copies.clear();
+        self.copy_order.clear();
+    }
+
+    pub fn remove_log(&mut self) {
+        self.records.clear();
     }
 }
 
@@ -131,7 +158,10 @@ impl Store {
     ) -> Self {
         let heads = {
             let (mut disk, bucket) = (disk.lock().unwrap(), bucket.lock().unwrap());
-            let (log, applied) = (disk.log, bucket.entries());
+            if bucket.connection == Connection::Works {
+                disk.applied = bucket.entries();
+            }
+            let (log, applied) = (disk.log, disk.applied);
             if broken != Broken::PositionsAreReused {
                 disk.segment += 1;
             }
@@ -175,6 +205,22 @@ impl Store {
         }
     }
 
+    /// Fails like a request to the bucket while that is away.
+    async fn reach_bucket(&self) -> Result<()> {
+        let connection = self.bucket.lock().unwrap().connection;
+        match connection {
+            Connection::Works => return Ok(()),
+            Connection::Refuses => {}
+            Connection::Hangs => sleep(Duration::from_secs(30)).await,
+        }
+        Err(Error::unavailable("the bucket does not answer"))
+    }
+
+    /// Number of the catalogue entries that this process has applied.
+    pub fn applied(&self) -> usize {
+        self.heads.lock().unwrap().applied
+    }
+
     async fn store(&self, batch: Batch) -> Result<()> {
         self.work(5).await?;
         let gate = self.gate.read().await;
@@ -214,8 +260,9 @@ impl Store {
         self.flush_rows().await?;
         let Some((log, records)) = self.heads.lock().unwrap().replayed.clone() else { return Ok(()) };
         self.work(50).await?;
+        self.reach_bucket().await?;
         let taken = records.into_iter().map(|position| (log, position)).collect();
-        self.bucket.lock().unwrap().0.push(Entry { rows: BTreeSet::new(), covered: None, taken });
+        self.bucket.lock().unwrap().log.push(Entry { rows: BTreeSet::new(), covered: None, taken });
         self.heads.lock().unwrap().replayed = None;
         Ok(())
     }
@@ -240,12 +287,14 @@ impl Store {
             truncate();
         }
         self.work(500).await?;
+        self.reach_bucket().await?;
         if self.broken == Broken::FlushCoversLaterRows {
             last = self.heads.lock().unwrap().next;
         }
         {
-            let (log, mut bucket) = (self.disk.lock().unwrap().log, self.bucket.lock().unwrap());
-            bucket.0.push(Entry { rows, covered: Some((log, last)), taken: BTreeSet::new() });
+            let (mut disk, mut bucket) = (self.disk.lock().unwrap(), self.bucket.lock().unwrap());
+            bucket.log.push(Entry { rows, covered: Some((disk.log, last)), taken: BTreeSet::new() });
+            disk.applied = bucket.entries();
             self.heads.lock().unwrap().applied = bucket.entries();
         }
         self.work(100).await?;
@@ -259,6 +308,7 @@ impl Store {
         let (mut disk, bucket) = (self.disk.lock().unwrap(), self.bucket.lock().unwrap());
         let entries = bucket.entries();
         self.heads.lock().unwrap().applied = entries;
+        disk.applied = entries;
         disk.copies.retain(|(log, position), _| !bucket.is_stored(entries, *log, *position));
     }
 
@@ -340,7 +390,11 @@ impl Copies for Store {
             self.work(60).await?;
             let copy = LogCopy::decode(copy)?;
             let (position, batch) = ((copy.segment, copy.sequence), Batch::decode(copy.batch)?);
-            self.disk.lock().unwrap().copies.insert((copy.log, position), batch);
+            {
+                let mut disk = self.disk.lock().unwrap();
+                disk.copies.insert((copy.log, position), batch);
+                disk.copy_order.push((copy.log, position));
+            }
             self.work(5).await
         })
     }
@@ -348,6 +402,7 @@ impl Copies for Store {
     fn write_copies(&self, log: Arc<str>) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let log: LogName = log.parse()?;
+            self.reach_bucket().await?;
             self.refresh();
             let copies: BTreeMap<_, _> = {
                 let disk = self.disk.lock().unwrap();
@@ -355,10 +410,11 @@ impl Copies for Store {
                 copies.map(|(key, batch)| (*key, text(batch))).collect()
             };
             self.work(300).await?;
+            self.reach_bucket().await?;
             if !copies.is_empty() {
                 let rows = copies.values().cloned().collect();
                 let entry = Entry { rows, covered: None, taken: copies.into_keys().collect() };
-                self.bucket.lock().unwrap().0.push(entry);
+                self.bucket.lock().unwrap().log.push(entry);
             }
             self.refresh();
             Ok(())
@@ -374,6 +430,7 @@ impl Operate for Store {
     fn refresh(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             self.work(20).await?;
+            self.reach_bucket().await?;
             Store::refresh(self);
             Ok(())
         })

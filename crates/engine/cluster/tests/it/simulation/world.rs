@@ -1,9 +1,11 @@
 //! Nodes, their network and what happens to them.
 
-use super::Broken;
+use super::rule::{Answer, Rule};
 use super::store::{Bucket, Disk, Store, batch, text};
+use super::{Broken, History};
 use base::metrics::Registry;
 use base::{Clock, Pool, Result};
+use bucket::Connection;
 use bytes::Bytes;
 use cluster::Members;
 use cluster::disk_list::DiskList;
@@ -72,12 +74,16 @@ pub struct Process {
     pub store: Arc<Store>,
     pub node: Node<Store>,
     pub members: Members,
+    /// Connection to the list of disks.
+    list: bucket::Bucket,
     /// Looks after rows, and exchanges records.
     tasks: Vec<AbortHandle>,
 }
 
 pub struct Machine {
     pub disk: Arc<Mutex<Disk>>,
+    /// Local copy of the list of disks.
+    local_copy: bucket::Bucket,
     pub process: Option<Arc<Process>>,
 }
 
@@ -89,6 +95,7 @@ pub struct World {
     pub bucket: Arc<Mutex<Bucket>>,
     /// Has the list of disks.
     pub list: bucket::Bucket,
+    rule: Rule,
     /// By number of the node. A node without a process is down, or gone for good.
     pub machines: Arc<Mutex<Vec<Machine>>>,
     pub acknowledged: Arc<Mutex<BTreeSet<String>>>,
@@ -104,21 +111,27 @@ fn name(number: usize) -> String {
 }
 
 impl World {
-    /// Runs the history of `seed`. Half of them have short faults, the others changes for good.
+    /// Runs the history of `seed`.
     ///
     /// # Errors
     /// Acknowledged rows that a query has missed.
-    pub fn run(seed: u64, broken: Broken) -> Result<(), String> {
+    pub fn run(seed: u64, kind: History, broken: Broken) -> Result<(), String> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.unwrap().block_on(async {
             let mut random = Random(seed.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-            let has_short_faults = seed.is_multiple_of(2);
-            let nodes = if has_short_faults { NODES } else { 1 + random.below(NODES as u64 + 1) as usize };
+            let nodes = match kind {
+                History::ShortFaults => NODES,
+                History::Changes => 1 + random.below(NODES as u64 + 1) as usize,
+                History::DiskFaults => 2 + random.below(3) as usize,
+                History::Outages => 3 + random.below(2) as usize,
+            };
             let mut world = Self::new(random, broken, nodes).await;
             let clients = world.start_clients();
-            let result = match has_short_faults {
-                true => world.short_faults().await,
-                false => world.changes().await,
+            let result = match kind {
+                History::ShortFaults => world.short_faults().await,
+                History::Changes => world.changes().await,
+                History::DiskFaults => world.disk_faults().await,
+                History::Outages => world.outages().await,
             };
             clients.iter().for_each(|client| client.abort());
             result
@@ -133,6 +146,7 @@ impl World {
             clock: Clock::manual(0),
             bucket: Arc::default(),
             list: bucket::Bucket::memory(),
+            rule: Rule::default(),
             machines: Arc::default(),
             acknowledged: Arc::default(),
             down: None,
@@ -163,13 +177,35 @@ impl World {
         (0..machines.len()).filter(|number| machines[*number].process.is_some()).collect()
     }
 
+    pub fn any_running(&mut self) -> usize {
+        let running = self.running();
+        running[self.random.below(running.len() as u64) as usize]
+    }
+
+    pub fn disk(&self, number: usize) -> Arc<Mutex<Disk>> {
+        self.machines.lock().unwrap()[number].disk.clone()
+    }
+
+    /// Breaks or repairs the connections of all nodes to the bucket.
+    pub fn set_bucket_connection(&self, connection: Connection) {
+        self.bucket.lock().unwrap().connection = connection;
+        for process in self.running().into_iter().filter_map(|number| self.process(number)) {
+            process.list.set_connection(connection);
+        }
+    }
+
     /// Starts a node that never was there. Returns its number.
     pub async fn add(&mut self) -> usize {
         self.starts += 1;
-        let disk = Arc::new(Mutex::new(Disk::new(self.starts)));
+        self.add_with(Disk::new(self.starts)).await
+    }
+
+    /// Starts a new node on `disk`. Returns its number.
+    pub async fn add_with(&mut self, disk: Disk) -> usize {
+        let disk = Arc::new(Mutex::new(disk));
         let number = {
             let mut machines = self.machines.lock().unwrap();
-            machines.push(Machine { disk, process: None });
+            machines.push(Machine { disk, local_copy: bucket::Bucket::memory(), process: None });
             machines.len() - 1
         };
         self.start(number).await;
@@ -179,7 +215,9 @@ impl World {
     /// Replaces the disk of a node that does not run by an empty one.
     pub fn replace_disk(&mut self, number: usize) {
         self.starts += 1;
-        self.machines.lock().unwrap()[number].disk = Arc::new(Mutex::new(Disk::new(self.starts)));
+        let machine = &mut self.machines.lock().unwrap()[number];
+        machine.disk = Arc::new(Mutex::new(Disk::new(self.starts)));
+        machine.local_copy = bucket::Bucket::memory();
     }
 
     pub async fn start(&mut self, number: usize) {
@@ -198,7 +236,10 @@ impl World {
         let store = Store::start(disk, self.bucket.clone(), is_alive.clone(), random, self.broken);
         let store = Arc::new(store);
         let transport = self.network.transport(&own_name);
-        let disks = Arc::new(DiskList::new(self.list.clone(), self.clock.clone()));
+        let list = self.list.reconnect();
+        list.set_local_copy(self.machines.lock().unwrap()[number].local_copy.clone());
+        list.set_connection(self.bucket.lock().unwrap().connection);
+        let disks = Arc::new(DiskList::new(list.clone(), self.clock.clone()));
         let links = Links {
             transport: Arc::new(ProcessTransport { transport, is_alive: is_alive.clone() }),
             members: members.clone(),
@@ -217,16 +258,21 @@ impl World {
         for other in self.running().into_iter().filter_map(|other| self.process(other)) {
             exchange(&members, &other.members);
         }
-        let found = disks.find_missing(&members).await.unwrap();
-        found.removed.iter().for_each(|member| members.release(&member.name, &member.disk));
+        if let Ok(Ok(found)) = timeout(Duration::from_secs(5), disks.find_missing(&members)).await {
+            found.removed.iter().for_each(|member| members.release(&member.name, &member.disk));
+        }
         let (handoff, replayed) = (node.handoff(), store.clone());
         let looking = tokio::spawn(async move {
-            let _ = replayed.write_replayed().await;
-            handoff.run().await;
+            let writing = async {
+                while replayed.write_replayed().await.is_err() {
+                    sleep(Duration::from_secs(1)).await;
+                }
+            };
+            tokio::join!(writing, handoff.run());
         });
         let gossip = gossip(members.clone(), is_alive.clone(), self.machines.clone(), self.random.fork());
         let tasks = vec![looking.abort_handle(), tokio::spawn(gossip).abort_handle()];
-        let process = Arc::new(Process { is_alive, store, node, members, tasks });
+        let process = Arc::new(Process { is_alive, store, node, members, list, tasks });
         self.machines.lock().unwrap()[number].process = Some(process);
     }
 
@@ -306,6 +352,12 @@ impl World {
             self.clock.advance(step.as_nanos() as i64);
             left -= step;
         }
+    }
+
+    /// Lets a random time pass.
+    pub async fn pass_up_to(&mut self, limit_ms: u64) {
+        let pause = Duration::from_millis(self.random.below(limit_ms));
+        self.pass(pause).await;
     }
 
     async fn step(&mut self) -> Result<(), String> {
@@ -396,14 +448,33 @@ impl World {
                 reader = None;
             }
         }
-        let newest = self.bucket.lock().unwrap().entries();
         let entries = match self.broken {
             Broken::CatalogueIsReadFirst => entries_before,
-            // Its own flushes are in the catalogue before their rows leave the head.
-            _ => newest.min(usize::try_from(entries).unwrap_or(usize::MAX)).max(entries_before),
+            _ => self.read_catalogue(&process, entries, &warnings),
         };
         found.extend(self.bucket.lock().unwrap().rows(entries));
-        Ok((expected.difference(&found).cloned().collect(), warnings.reasons()))
+        let answer = Answer { expected, found, warnings: warnings.reasons() };
+        self.rule.evaluate(&answer, self.broken).map_err(|error| format!("at node {number} {error}"))?;
+        Ok((answer.expected.difference(&answer.found).cloned().collect(), answer.warnings))
+    }
+
+    /// Number of the entries that `process` knows after reading the catalogue up to `wanted`. While the bucket is away, it gets those
+    /// that a running node has applied.
+    fn read_catalogue(&self, process: &Process, wanted: u64, partial: &PartialResponse) -> usize {
+        let wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
+        let (newest, connection) = {
+            let bucket = self.bucket.lock().unwrap();
+            (bucket.entries(), bucket.connection)
+        };
+        if connection == Connection::Works {
+            return newest.min(wanted).max(process.store.applied());
+        }
+        let running = self.running().into_iter().filter_map(|number| self.process(number));
+        let known = running.map(|other| other.store.applied()).max().unwrap_or(0);
+        if wanted > known {
+            partial.completeness().report_missing("the catalogue cannot be read".to_owned()).unwrap();
+        }
+        known.min(wanted).max(process.store.applied())
     }
 }
 
