@@ -3,6 +3,10 @@
 use anyhow::{Context as _, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// Number of groups that this process has created.
+static GROUPS: AtomicUsize = AtomicUsize::new(0);
 
 /// A control group below that of this process. It is removed when this is dropped.
 pub struct Container {
@@ -25,7 +29,9 @@ impl Container {
                 )
             }
         };
-        let container = Self { directory: parent.join(format!("trefoil-bench-{}", std::process::id())) };
+        let number = GROUPS.fetch_add(1, Ordering::Relaxed);
+        let container =
+            Self { directory: parent.join(format!("trefoil-bench-{}-{number}", std::process::id())) };
         std::fs::create_dir(&container.directory)
             .and_then(|()| std::fs::write(container.directory.join(limit_file), limit_bytes.to_string()))
             .with_context(|| format!("cannot create {}; run this as root", container.directory.display()))?;

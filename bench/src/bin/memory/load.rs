@@ -30,6 +30,9 @@ const ATTEMPTS: usize = 600;
 const REFRESH: Duration = Duration::from_secs(10);
 const SHOWN_SECONDS: i64 = 3600;
 
+/// Key in an answer that may be incomplete.
+const WARNINGS: &[u8] = br#""warnings":["#;
+
 const LINES_PATH: &str = "loki/api/v1/push";
 
 /// Path, parameter and text of each panel.
@@ -171,6 +174,21 @@ impl Client {
         }
     }
 
+    /// Sends the samples of the last `minutes` as fast as they are taken.
+    pub async fn send_history(&self, series: usize, minutes: usize) -> Result<()> {
+        for body in Scrapes::new(series.div_ceil(TARGET_SERIES), minutes).bodies() {
+            self.push("api/v1/write", snap::raw::Encoder::new().compress_vec(&body)?.into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores a group of rules.
+    pub async fn store_rules(&self, group: &'static str) -> Result<()> {
+        let request = self.http.post(format!("{}/config/v1/rules/bench", self.url));
+        request.header("x-scope-orgid", self.tenant).body(group).send().await?.error_for_status()?;
+        Ok(())
+    }
+
     /// Sends many large pushes at the same time, as agents do after an outage.
     pub async fn send_burst(&self) -> Result<()> {
         let make_bodies = || {
@@ -182,12 +200,13 @@ impl Client {
         futures_util::future::try_join_all(pushes).await.map(drop)
     }
 
-    /// Loads a dashboard again and again, all its panels at the same time.
-    pub async fn look_at_dashboards(&self) -> Result<()> {
+    /// Loads a dashboard again and again, all its panels at the same time. `more` are panels of PromQL besides the usual ones.
+    pub async fn look_at_dashboards(&self, more: &[&str]) -> Result<()> {
         loop {
             tokio::time::sleep(REFRESH).await;
             let end = now_ns() / SECOND_NS / 60 * 60 + 60;
-            let panels = DASHBOARD.map(|(path, name, text)| {
+            let more = more.iter().map(|text| ("api/v1/query_range", "query", *text));
+            let panels = DASHBOARD.into_iter().chain(more).map(|(path, name, text)| {
                 let range = [("start", end - SHOWN_SECONDS), ("end", end), ("step", 60)];
                 async move { self.get(path, &[(name, text)], &range).await }
             });
@@ -206,7 +225,10 @@ impl Client {
         let request = self.http.get(format!("{}/{path}", self.url)).header("x-scope-orgid", self.tenant);
         let answer = request.query(texts).query(numbers).send().await?;
         ensure!(answer.status() == 200, "{texts:?}: {}: {}", answer.status(), answer.text().await?);
-        Ok(answer.bytes().await?)
+        let answer = answer.bytes().await?;
+        let has_warnings = answer.windows(WARNINGS.len()).any(|part| part == WARNINGS);
+        ensure!(!has_warnings, "{texts:?}: the answer has warnings");
+        Ok(answer)
     }
 
     /// Fails unless the server has all lines that it has acknowledged, and none twice.

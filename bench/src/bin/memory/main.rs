@@ -1,10 +1,12 @@
 //! Benchmark of memory: whether a server bears a load in a container, and how much writing takes beside VictoriaLogs.
 //!
-//! `cargo x bench --memory [--container-mb 1024] [--lines 5000] [--spans 2000] [--series 100000] [--minutes 10]`, or
+//! `cargo x bench --memory [--container-mb 1024] [--lines 5000] [--spans 2000] [--series 100000] [--minutes 10]`,
+//! `cargo x bench --memory --roles [--history-minutes 0]` with the same rates and minutes, or
 //! `cargo x bench --memory --write-mb 1040 [--victoria-logs PATH]`; see `docs/design/memory.md`.
 
 mod container;
 mod load;
+mod roles;
 mod server;
 
 use anyhow::{Context as _, Result, bail, ensure};
@@ -29,6 +31,10 @@ struct Options {
     rates: Rates,
     minutes: u64,
     write_mb: Option<usize>,
+    /// Whether a cluster with one process for each role bears the load.
+    has_roles: bool,
+    /// Minutes of samples that this cluster gets before the load.
+    history_minutes: usize,
 }
 
 fn options() -> Result<Options> {
@@ -40,6 +46,8 @@ fn options() -> Result<Options> {
         rates: Rates { lines: 5000, spans: 2000, series: 100_000 },
         minutes: 10,
         write_mb: None,
+        has_roles: false,
+        history_minutes: 0,
     };
     let mut args = std::env::args().skip(1);
     while let Some(arg) = args.next() {
@@ -53,10 +61,12 @@ fn options() -> Result<Options> {
             "--spans" => options.rates.spans = value()?.parse()?,
             "--series" => options.rates.series = value()?.parse()?,
             "--minutes" => options.minutes = value()?.parse()?,
+            "--roles" => options.has_roles = true,
+            "--history-minutes" => options.history_minutes = value()?.parse()?,
             "--write-mb" => options.write_mb = Some(value()?.parse()?),
             _ => bail!(
                 "unknown option {arg}; known are --trefoil, --set, --container-mb, --lines, --spans, --series, --minutes, \
-                 --write-mb, --victoria-logs"
+                 --roles, --history-minutes, --write-mb, --victoria-logs"
             ),
         }
     }
@@ -68,6 +78,11 @@ async fn main() -> Result<()> {
     let options = options()?;
     match options.write_mb {
         Some(megabytes) => write(&options, megabytes).await,
+        None if options.has_roles => {
+            let duration = Duration::from_secs(options.minutes * 60);
+            roles::run(&options.trefoil, &options.settings, options.rates, options.history_minutes, duration)
+                .await
+        }
         None => bear_load(&options).await,
     }
 }
@@ -86,7 +101,7 @@ async fn bear_load(options: &Options) -> Result<()> {
     };
     tokio::select! {
         sent = usual.send(rates) => sent?,
-        asked = usual.look_at_dashboards() => asked?,
+        asked = usual.look_at_dashboards(&[]) => asked?,
         done = phases => done?,
     }
     for client in [&usual, &crowd] {

@@ -145,6 +145,13 @@ impl Server {
         Usage::of_process(self.child.id())
     }
 
+    /// Sum of all series of the server's own metric `name`.
+    pub async fn metric(&self, name: &str) -> Result<f64> {
+        let page = reqwest::get(format!("{}/metrics", self.url)).await?.error_for_status()?.text().await?;
+        let series = page.lines().filter(|line| line.split(['{', ' ']).next() == Some(name));
+        Ok(series.filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok()).sum())
+    }
+
     /// Lets the peak of the memory begin anew.
     pub fn reset_peak(&self) -> Result<()> {
         Ok(std::fs::write(format!("/proc/{}/clear_refs", self.child.id()), "5")?)
@@ -158,6 +165,6 @@ impl Drop for Server {
     }
 }
 
-fn free_port() -> Result<u16> {
+pub fn free_port() -> Result<u16> {
     Ok(std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.port())
 }
