@@ -3,9 +3,12 @@
 //! Runs are read nearest first. When much more was read than is wanted, the rows are cut off behind the wanted number, and
 //! runs that begin behind the cut are not read at all.
 
+mod estimate;
+
 use crate::head::{Head, RunView, StreamId};
 use crate::select::{ReadOrder, hash_bodies};
 use base::{Error, Pool, Result};
+use estimate::{Extent, end_of_part};
 use futures_util::future::try_join_all;
 use model::{Direction, Projection, RecentPosition, RecentQuery, RowColumns, ScanStats, Stream, TimeRange};
 use page::ScanRequest;
@@ -19,6 +22,8 @@ const BYTES_MAX: u64 = 40 << 20;
 const ROW_BYTES: u64 = 32;
 /// Runs that each thread reads before the rows are compared with the limit.
 const RUNS_PER_THREAD: usize = 8;
+/// The same for samples of which all are needed. Their runs are small and many.
+const RUNS_PER_THREAD_ALL: usize = 256;
 
 /// Place of a row in the read order: ascending by time in the read direction, then by fingerprint.
 type Place = (i64, u64);
@@ -63,6 +68,10 @@ struct Source {
     /// Nearest first.
     candidates: Arc<[Candidate]>,
     request: ScanRequest,
+    /// Whether all samples of the streams are needed, so that the statistics of runs tell the size of a part.
+    reads_all: bool,
+    /// Time of the first place that is not read, by that estimate.
+    end: Option<i64>,
     hashes_bodies: bool,
     stats: Arc<ScanStats>,
 }
@@ -77,19 +86,36 @@ pub type NearestRows = (Vec<(Arc<Stream>, RowColumns)>, Option<RecentPosition>);
 pub async fn read_nearest(
     pool: &Pool,
     heads: Vec<Arc<Head>>,
+    mut query: RecentQuery,
+    stats: Arc<ScanStats>,
+) -> Result<NearestRows> {
+    loop {
+        match read_part(pool, heads.clone(), query.clone(), stats.clone()).await? {
+            // The estimated end has fallen into a gap between rows.
+            (streams, Some(next)) if streams.is_empty() => query.from = Some(next),
+            part => return Ok(part),
+        }
+    }
+}
+
+async fn read_part(
+    pool: &Pool,
+    heads: Vec<Arc<Head>>,
     query: RecentQuery,
     stats: Arc<ScanStats>,
 ) -> Result<NearestRows> {
     let mut nearest = Nearest::new(&query);
     let source = pool.run(move || Source::new(heads, &query, stats)).await?;
+    nearest.end = source.end.map(|time| (time, 0));
+    let runs_per_thread = if source.reads_all { RUNS_PER_THREAD_ALL } else { RUNS_PER_THREAD };
     let mut next = 0;
     while source.candidates.get(next).is_some_and(|candidate| nearest.is_wanted(candidate.near)) {
         let parts = (0..pool.threads()).map(|part| {
-            let (source, start) = (source.clone(), next + part * RUNS_PER_THREAD);
-            pool.run(move || source.read(start..start + RUNS_PER_THREAD))
+            let (source, start) = (source.clone(), next + part * runs_per_thread);
+            pool.run(move || source.read(start..start + runs_per_thread))
         });
         let found = try_join_all(parts).await?;
-        next += pool.threads() * RUNS_PER_THREAD;
+        next += pool.threads() * runs_per_thread;
         let add = move || {
             found.into_iter().flatten().for_each(|run| nearest.add(run));
             if nearest.rows / 2 >= nearest.rows_enough || nearest.bytes / 2 >= nearest.bytes_enough {
@@ -108,10 +134,22 @@ pub async fn read_nearest(
 
 impl Source {
     fn new(heads: Vec<Arc<Head>>, query: &RecentQuery, stats: Arc<ScanStats>) -> Self {
-        let candidates = candidates(&heads, query, ReadOrder(query.direction)).into();
-        let request = ScanRequest::new(query.range, &query.predicates, Projection::ALL);
+        let (order, mut range) = (ReadOrder(query.direction), remaining_range(query));
+        let candidates: Arc<[Candidate]> = candidates(&heads, query, range).into();
+        let reads_all = query.signal.has_floats() && query.predicates.is_empty() && query.row_limit.is_none();
+        let end = order.keys_in(range).filter(|_| reads_all).and_then(|keys| {
+            let extents: Vec<_> = candidates.iter().map(|candidate| candidate.extent(order)).collect();
+            // A part that turns out a little larger needs no cut.
+            end_of_part(&extents, !keys.near, !keys.far, query.bytes_enough.min(BYTES_MAX) / 8 * 7 + 1)
+        });
+        match (query.direction, end.map(|time| order.key(!time))) {
+            (Direction::Forward, Some(end_ns)) => range.end_ns = end_ns,
+            (Direction::Backward, Some(end_ns)) => range.start_ns = end_ns + 1,
+            (_, None) => {}
+        }
+        let request = ScanRequest::new(range, &query.predicates, Projection::ALL);
         let hashes_bodies = query.hashes_bodies;
-        Self { heads: heads.into(), candidates, request, hashes_bodies, stats }
+        Self { heads: heads.into(), candidates, request, reads_all, end, hashes_bodies, stats }
     }
 
     /// Reads the runs with these numbers, as far as they exist.
@@ -127,17 +165,29 @@ impl Source {
     }
 }
 
-/// Runs of `heads` that may have matching rows, nearest first.
-fn candidates(heads: &[Arc<Head>], query: &RecentQuery, order: ReadOrder) -> Vec<Candidate> {
+impl Candidate {
+    fn extent(&self, order: ReadOrder) -> Extent {
+        let stats = self.view.stats;
+        let far = !order.key_range(stats.min_ns, stats.max_ns).far;
+        Extent { near: self.near.0, far, bytes: stats.bytes + ROW_BYTES * stats.rows }
+    }
+}
+
+/// Part of the range of `query` that earlier answers have not finished.
+fn remaining_range(query: &RecentQuery) -> TimeRange {
     let TimeRange { start_ns, end_ns } = query.range;
-    let range = match (query.direction, query.from) {
+    match (query.direction, query.from) {
         (Direction::Forward, Some(from)) => TimeRange::new(start_ns.max(from.ts_ns), end_ns),
         (Direction::Backward, Some(from)) => {
             TimeRange::new(start_ns, end_ns.min(from.ts_ns.saturating_add(1)))
         }
         (_, None) => query.range,
-    };
-    let mut candidates = Vec::new();
+    }
+}
+
+/// Runs of `heads` that may have matching rows in `range`, nearest first.
+fn candidates(heads: &[Arc<Head>], query: &RecentQuery, range: TimeRange) -> Vec<Candidate> {
+    let (order, mut candidates) = (ReadOrder(query.direction), Vec::new());
     for (number, head) in heads.iter().enumerate() {
         for stream in head.view(&query.matchers, range) {
             for view in stream.runs {

@@ -54,6 +54,7 @@ proptest! {
     fn parts_have_every_row_once(
         heads in prop::collection::vec(prop::collection::vec((0i64..40, 0..STREAMS, 0u8..3), 0..200), 1..3),
         is_forward in any::<bool>(),
+        is_estimated in any::<bool>(),
         row_limit in prop::option::of(1usize..50),
         bytes_enough in prop_oneof![Just(1u64), 100..3000u64, Just(u64::MAX)],
     ) {
@@ -64,6 +65,10 @@ proptest! {
         let heads: Vec<Arc<Head>> = heads.iter().map(|rows| head(rows)).collect();
         let direction = if is_forward { Direction::Forward } else { Direction::Backward };
         let mut query = query(direction, row_limit, bytes_enough);
+        if is_estimated {
+            // The size of a part of samples is estimated. Their bodies do not matter for that.
+            (query.signal, query.row_limit) = (Signal::Sample, None);
+        }
         let (mut found, mut last_ns) = (BTreeSet::new(), None);
         loop {
             let (streams, next) = read(&heads, &query).unwrap();

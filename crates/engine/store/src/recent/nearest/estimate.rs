@@ -1,0 +1,51 @@
+//! Estimate of the time at which a part of all rows ends. With it, a part of many long runs copies and sorts only its own rows.
+
+/// Run whose rows are taken to lie evenly between two times, both included. Times ascend in the read direction.
+#[derive(Clone, Copy, Debug)]
+pub struct Extent {
+    pub near: i64,
+    pub far: i64,
+    pub bytes: u64,
+}
+
+/// First time behind about `bytes` of the rows that lie from `first` to `last`. `None` if they are not more than that.
+pub fn end_of_part(extents: &[Extent], first: i64, last: i64, bytes: u64) -> Option<i64> {
+    let bytes_until = |end: i64| -> f64 {
+        let share = |extent: &Extent| {
+            let (near, far) = (i128::from(extent.near), i128::from(extent.far));
+            let inside = (far.min(end.into()) - near.max(first.into()) + 1).max(0);
+            extent.bytes as f64 * inside as f64 / (far - near + 1) as f64
+        };
+        extents.iter().map(share).sum()
+    };
+    let last = last.min(extents.iter().map(|extent| extent.far).max()?);
+    if bytes_until(last) <= bytes as f64 {
+        return None;
+    }
+    let (mut low, mut high) = (first.max(extents.iter().map(|extent| extent.near).min()?), last);
+    while low < high {
+        // The middle is rounded down, also of negative times.
+        let middle = ((i128::from(low) + i128::from(high)) >> 1) as i64;
+        match bytes_until(middle) < bytes as f64 {
+            true => low = middle + 1,
+            false => high = middle,
+        }
+    }
+    (low < last).then(|| low + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_ends_behind_its_share_of_all_runs() {
+        let extents =
+            [Extent { near: -100, far: -1, bytes: 1000 }, Extent { near: -50, far: 49, bytes: 3000 }];
+        assert_eq!(end_of_part(&extents, i64::MIN, i64::MAX, 900), Some(-40));
+        assert_eq!(end_of_part(&extents, -40, i64::MAX, 1900), Some(10));
+        assert_eq!(end_of_part(&extents, 10, i64::MAX, 1200), None);
+        assert_eq!(end_of_part(&extents, i64::MIN, -41, 900), None);
+        assert_eq!(end_of_part(&[], 0, 9, 1), None);
+    }
+}
