@@ -36,6 +36,7 @@ use bucket::{Bucket, ChangeMark, OtherServers};
 use model::{BoxFuture, Signal};
 use parking_lot::RwLock;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::Mutex;
 
@@ -72,6 +73,8 @@ pub struct Catalogue {
     completing: Mutex<()>,
     /// Flushes that wait for their commit.
     flushes: FlushGroup,
+    /// See [`Catalogue::is_confirmed`].
+    is_confirmed: AtomicBool,
 }
 
 /// Status of the log, in addition to the state it describes.
@@ -104,12 +107,19 @@ impl Catalogue {
             log,
             completing: Mutex::default(),
             flushes: FlushGroup::default(),
+            is_confirmed: AtomicBool::new(true),
         }
     }
 
     /// State as of the last time the log was read or written. After [`Catalogue::open_recent`] it may lack older blocks.
     pub fn state(&self) -> Arc<State> {
         self.state.load_full()
+    }
+
+    /// False from an opening without the bucket until its log was read, unless the local state is known to be the newest. Blocks
+    /// may be missing in the state meanwhile.
+    pub fn is_confirmed(&self) -> bool {
+        self.is_confirmed.load(Ordering::Acquire)
     }
 
     /// Name of the write-ahead log of this process.
