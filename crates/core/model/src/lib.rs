@@ -59,8 +59,8 @@ pub use per_signal::PerSignal;
 pub use projection::Projection;
 pub use query_result::{Point, QueryResult, ResultLine, ResultStream, STATISTIC_LABEL, Series, TableColumns};
 pub use recent::{
-    LogState, PeerReader, PeerRows, PeerStreams, Peers, Recent, RecentLogs, RecentPosition, RecentQuery,
-    RecentRows, RecentSource, RecentStreams, RecordPosition, ScannedRows,
+    LogState, NewerEntries, PeerReader, PeerRows, PeerStreams, Peers, Recent, RecentLogs, RecentPosition,
+    RecentQuery, RecentRows, RecentSource, RecentStreams, RecordPosition, ScannedRows, UNCONFIRMED_ENTRY,
 };
 pub use reduction::{Reduction, TimeGrid};
 pub use row::{DETECTED_LEVEL, RowColumns, RowRef};

@@ -9,8 +9,13 @@ use crate::signal::Signal;
 use crate::stream::Stream;
 use crate::tenant::Tenant;
 use crate::time::TimeRange;
-use base::Result;
+use base::{Error, Result};
+use bytes::Bytes;
 use std::sync::Arc;
+
+/// [`RecentLogs::catalogue_entry`] of a node that has started without the bucket, and may have forgotten entries that it had applied.
+/// Nodes of an older release read the newest entry of the bucket for it.
+pub const UNCONFIRMED_ENTRY: u64 = u64::MAX;
 
 /// Rows of one node that are in no block yet.
 pub trait Recent: Send + Sync {
@@ -35,6 +40,26 @@ pub trait Recent: Send + Sync {
         query: StreamQuery,
         source: RecentSource,
     ) -> BoxFuture<'_, Result<RecentStreams>>;
+
+    /// Learns the catalogue up to `entry`, from the bucket or from other nodes. `confirms` says that all other ingesters have told
+    /// no newer entry, so that this node tells no [`UNCONFIRMED_ENTRY`] afterwards.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when nobody has the entry, or the node is not ready.
+    fn catch_up(&self, entry: u64, confirms: bool) -> BoxFuture<'_, Result<()>>;
+
+    /// Returns the newest blocks of the catalogue after `entry` or a later one, for a node that cannot reach the bucket.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when this node does not know the entry.
+    fn catalogue_outline(&self, entry: u64) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(std::future::ready(Err(Error::unavailable(format!("no catalogue with entry {entry}")))))
+    }
+
+    /// Latest time that a row of a tenant can have which was received until `received_ns`.
+    fn latest_row_ns(&self, _tenant: &Tenant, _received_ns: i64) -> i64 {
+        i64::MAX
+    }
 }
 
 /// Rows of all other nodes that are in no block yet.
@@ -67,6 +92,13 @@ pub trait Peers: Send + Sync {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] when a node does not understand the query.
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>>;
+
+    /// Lets as many other ingesters learn the catalogue up to `entry` as would have copies of a row. Call it before rows depend on the
+    /// entry alone. Returns false if too few of those that are there have done so.
+    fn share_entry(&self, signal: Signal, entry: u64) -> BoxFuture<'_, bool>;
+
+    /// Returns the [`Recent::catalogue_outline`] of any other node that has one.
+    fn catalogue_outline(&self, signal: Signal, entry: u64) -> BoxFuture<'_, Option<Bytes>>;
 }
 
 /// Reads rows of other nodes part by part, in the read direction of its query.
@@ -135,8 +167,21 @@ pub struct RecentLogs {
     /// Name of the log that holds these copies; `None` if the node never had any. A new name means that earlier copies are lost.
     pub copies_log: Option<Arc<str>>,
     /// Number of the newest catalogue entry that the node has applied. It was applied before rows were dropped for it. So
-    /// rows that are missing in an answer are in the blocks of this entry or an earlier one.
+    /// rows that are missing in an answer are in the blocks of this entry or an earlier one. May be [`UNCONFIRMED_ENTRY`].
     pub catalogue_entry: u64,
+}
+
+/// Whether rows may be in catalogue entries behind the newest one that the ingesters have told.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum NewerEntries {
+    /// All ingesters have told their entries.
+    #[default]
+    Unneeded,
+    /// Some have not, but the others have all that they need. The newest entry is read if the bucket answers, because an ingester
+    /// that is cut off from all others acknowledges rows in blocks.
+    Optional,
+    /// Too many have not. Without the newest entry of the bucket, rows may be missing.
+    Required,
 }
 
 /// State of the write-ahead log of a node.
@@ -216,6 +261,8 @@ pub struct PeerRows {
     pub batches: Vec<Batch>,
     /// Number of a catalogue entry. Rows that are in no batch are in the blocks of this entry or an earlier one, up to `end_ns`.
     pub catalogue_entry: u64,
+    /// Exceptions to `catalogue_entry`.
+    pub newer_entries: NewerEntries,
     /// Time that was not read to its end. All rows that come before it in the read direction were returned; `None` if all
     /// rows were.
     pub end_ns: Option<i64>,
@@ -230,4 +277,6 @@ pub struct PeerStreams {
     pub streams: Vec<(Arc<Stream>, Vec<RunStats>)>,
     /// Number of a catalogue entry. Rows that are in no run are in the blocks of this entry or an earlier one.
     pub catalogue_entry: u64,
+    /// Exceptions to `catalogue_entry`.
+    pub newer_entries: NewerEntries,
 }

@@ -3,6 +3,7 @@
 use base::Error;
 use base::metrics::Gauge;
 use parking_lot::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -10,6 +11,8 @@ use tokio::time::Instant;
 #[derive(Debug)]
 pub struct Availability {
     outage: Mutex<Option<Outage>>,
+    /// Number of answers and of their parts so far.
+    answers: AtomicU64,
     gauge: Gauge,
 }
 
@@ -23,11 +26,17 @@ struct Outage {
 impl Availability {
     pub fn new(gauge: Gauge) -> Self {
         gauge.set(1.0);
-        Self { outage: Mutex::default(), gauge }
+        Self { outage: Mutex::default(), answers: AtomicU64::new(0), gauge }
     }
 
-    /// Notes that a request was answered.
+    /// Number that grows with each answer.
+    pub fn answers(&self) -> u64 {
+        self.answers.load(Ordering::Relaxed)
+    }
+
+    /// Notes that a request was answered, or that a part of an answer has arrived.
     pub fn note_answer(&self) {
+        self.answers.fetch_add(1, Ordering::Relaxed);
         if let Some(outage) = self.outage.lock().take() {
             self.gauge.set(1.0);
             tracing::info!(after = ?outage.since.elapsed(), "the bucket answers again");

@@ -15,12 +15,18 @@ use base::{Error, Result};
 use bytes::{Bytes, BytesMut};
 use files::CacheFiles;
 use page::{PAGE_BYTES, PageKey};
+use parking_lot::Mutex;
 use single_flight::{Leader, PageFuture, Role, SingleFlight};
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
+
+/// Time within which the catalogue of this node lists a new object. Until then [`DiskCache::retain`] spares it.
+const SPARED_FOR: Duration = Duration::from_secs(300);
 
 /// Disk cache for the objects of one backend.
 #[derive(Debug)]
@@ -30,6 +36,8 @@ pub struct DiskCache {
     address: String,
     files: Arc<CacheFiles>,
     single_flight: SingleFlight,
+    /// New objects, with the time of their insertion.
+    spared: Arc<Mutex<HashMap<u128, Instant>>>,
     metrics: BucketMetrics,
 }
 
@@ -53,7 +61,8 @@ impl DiskCache {
     /// Opens a cache and ignores existing files.
     fn open_empty(directory: &Path, bytes_max: u64, address: &str, metrics: BucketMetrics) -> Result<Self> {
         let files = Arc::new(CacheFiles::open(directory, bytes_max, metrics.cache_bytes.clone())?);
-        Ok(Self { address: address.to_owned(), files, single_flight: SingleFlight::default(), metrics })
+        let (single_flight, spared) = Default::default();
+        Ok(Self { address: address.to_owned(), files, single_flight, spared, metrics })
     }
 
     /// Reads `ranges` of the object `name`, which has `object_bytes`. Missing pages are requested from `fetch`.
@@ -92,15 +101,56 @@ impl DiskCache {
         ranges.iter().map(|range| assemble(range, &pages)).collect()
     }
 
-    /// Deletes the pages of all objects that are not among `names`.
+    /// Reads `range` of the object `name` if all of it is cached.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] for a range beyond the largest object.
+    pub async fn read_cached(&self, name: &str, range: &Range<u64>) -> Result<Option<Bytes>> {
+        let (object, needed) = (self.object(name), page_numbers(std::slice::from_ref(range))?);
+        let mut pages = Pages::new();
+        if needed.iter().all(|page| self.files.contains(PageKey { object, page: *page })) {
+            self.load(object, needed.into_iter().collect(), &mut pages).await?;
+        }
+        Ok(assemble(range, &pages).ok())
+    }
+
+    /// Adds the `bytes` from `start` on of the new object `name`, which has `object_bytes`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] unless the bytes are whole pages.
+    pub async fn insert(&self, name: &str, object_bytes: u64, start: u64, bytes: Bytes) -> Result<()> {
+        let range = start..start.saturating_add(bytes.len() as u64);
+        let is_border = |offset: u64| offset.is_multiple_of(PAGE_BYTES as u64) || offset == object_bytes;
+        if !is_border(range.start) || !is_border(range.end) || range.end > object_bytes {
+            return Err(Error::invalid(format!("{range:?} are no whole pages of {name}")));
+        }
+        let (object, files, numbers) = (self.object(name), Arc::clone(&self.files), page_numbers(&[range])?);
+        self.spared.lock().insert(object, Instant::now());
+        let write = move || {
+            for (page, payload) in numbers.into_iter().zip(bytes.chunks(PAGE_BYTES)) {
+                files.write(PageKey { object, page }, payload);
+            }
+        };
+        let written = task::spawn_blocking_job("disk_cache", write).await;
+        written.map_err(|e| Error::bug("writing the disk cache panicked").with_source(e))
+    }
+
+    /// Lets [`DiskCache::retain`] delete the object `name` although it is new.
+    pub fn stop_sparing(&self, name: &str) {
+        self.spared.lock().remove(&self.object(name));
+    }
+
+    /// Deletes the pages of all objects that are not among `names`, except for new ones that never were.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`].
     pub async fn retain(&self, names: impl Iterator<Item = String>) -> Result<()> {
         let objects: HashSet<u128> = names.map(|name| self.object(&name)).collect();
-        let files = Arc::clone(&self.files);
-        let retained =
-            task::spawn_blocking_job("disk_cache", move || files.retain(|key| objects.contains(&key.object)));
+        self.spared.lock().retain(|object, since| !objects.contains(object) && since.elapsed() < SPARED_FOR);
+        let (files, spared) = (Arc::clone(&self.files), Arc::clone(&self.spared));
+        let is_kept =
+            move |key: PageKey| objects.contains(&key.object) || spared.lock().contains_key(&key.object);
+        let retained = task::spawn_blocking_job("disk_cache", move || files.retain(is_kept));
         retained.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
     }
 

@@ -27,6 +27,7 @@ mod local_copy;
 mod local_file;
 mod metrics;
 mod outage;
+mod peer_caches;
 pub mod ranges;
 mod repairs;
 mod request;
@@ -38,6 +39,7 @@ pub use disk_cache::page;
 pub use documents::{Document, Documents};
 pub use fault_injection::Connection;
 pub use metrics::RepairKind;
+pub use peer_caches::PeerCaches;
 pub use repairs::Repairs;
 
 use backend::Backend;
@@ -56,6 +58,7 @@ use object_store::path::Path;
 use object_store::{
     GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, PutOptions, PutPayload, collect_bytes,
 };
+use peer_caches::Sources;
 use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
 use std::ops::Range;
@@ -79,12 +82,13 @@ struct Inner {
     changes: Changes,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
+    peer_caches: OnceLock<Arc<dyn PeerCaches>>,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs) = Default::default();
-        Self { backend, requests, cache, changes, local_copy, repairs }
+        let (cache, changes, local_copy, repairs, peer_caches) = Default::default();
+        Self { backend, requests, cache, changes, local_copy, repairs, peer_caches }
     }
 }
 
@@ -142,9 +146,13 @@ impl Bucket {
     /// The same objects as another process sees them, without cache and local copy, for tests.
     #[must_use]
     pub fn reconnect(&self) -> Self {
+        Self { inner: Arc::new(self.reconnected()), prefix: self.prefix.clone() }
+    }
+
+    fn reconnected(&self) -> Inner {
         let (backend, metrics) = (self.inner.backend.clone(), BucketMetrics::new(&Registry::default()));
         let requests = RequestExecutor::new(&backend, RETRIES_MAX, &FaultInjectionConfig::default(), metrics);
-        Self { inner: Arc::new(Inner::new(backend, requests)), prefix: self.prefix.clone() }
+        Inner::new(backend, requests)
     }
 
     /// Breaks or repairs the connection of this bucket and its clones, for tests.
@@ -266,8 +274,12 @@ impl Bucket {
         let get = || async {
             let response = self.inner.backend.store.get_opts(path, options.clone()).await?;
             let length = response.range.end - response.range.start;
-            progress.note();
-            collect_bytes(response.into_stream().inspect_ok(|_| progress.note()), Some(length)).await
+            let note_part = || {
+                progress.note();
+                self.inner.requests.availability.note_answer();
+            };
+            note_part();
+            collect_bytes(response.into_stream().inspect_ok(|_| note_part()), Some(length)).await
         };
         let request = Request::new(operation, path.as_ref(), 0);
         let bytes = self.inner.requests.execute_with_progress(request, &progress, get).await?;
@@ -318,6 +330,17 @@ impl Bucket {
         ranges: &'a [Range<u64>],
         requests: &'a AtomicU64,
     ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
+        self.read_ranges(name, object_bytes, ranges, requests, Sources::Backend)
+    }
+
+    fn read_ranges<'a>(
+        &'a self,
+        name: &'a str,
+        object_bytes: u64,
+        ranges: &'a [Range<u64>],
+        requests: &'a AtomicU64,
+        sources: Sources,
+    ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
         Box::pin(async move {
             let path = self.path(name)?;
             if let Some(range) = ranges.iter().find(|r| r.start > r.end || r.end > object_bytes) {
@@ -326,12 +349,12 @@ impl Bucket {
             let inner = &self.inner;
             let fetch = |range: Range<u64>| {
                 requests.fetch_add(1, Ordering::Relaxed);
-                self.fetch(&path, range)
+                self.fetch_from(sources, (name, &path), range)
             };
             let result = match (&inner.backend.directory, &inner.cache) {
                 (Some(directory), _) => {
                     requests.fetch_add(1, Ordering::Relaxed);
-                    self.read_local(directory, &path, ranges).await
+                    self.wait_for(sources, Box::pin(self.read_local(directory, &path, ranges))).await
                 }
                 (None, Some(cache)) => cache.read(path.as_ref(), object_bytes, ranges, fetch).await,
                 (None, None) => {
@@ -345,7 +368,7 @@ impl Bucket {
             let Err(error) = result else { return result };
             // Backends report a range beyond the end of an object in different ways, so its size is checked.
             if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Corrupt)
-                && let Ok(size) = self.size(name).await
+                && let Ok(size) = self.wait_for(sources, self.size(name)).await
                 && size != object_bytes
             {
                 let address = self.address();
@@ -493,7 +516,8 @@ impl Bucket {
         })
     }
 
-    /// Drops all objects from the cache on the local disk except for `names`, because the others were deleted.
+    /// Drops all objects from the cache on the local disk except for `names`, because the others were deleted. Objects of
+    /// [`Bucket::put_cached`] stay for some minutes, unless an earlier call has named them.
     ///
     /// # Errors
     /// [`ErrorKind::Bug`]; [`ErrorKind::Invalid`] for something that is no name of an object.

@@ -19,6 +19,11 @@ impl Bucket {
         self.inner.requests.availability.outage()
     }
 
+    /// Whether `error` of [`Bucket::unless_away`] is due to an outage, and not to a single request.
+    pub fn is_outage(&self, error: &Error) -> bool {
+        error.kind() == ErrorKind::Unavailable && self.outage().is_some()
+    }
+
     /// Waits for `read`, which consists of requests to this bucket, only as long as the bucket shows that it works: three seconds
     /// at the beginning of an outage, and not at all during it. `read` may be dropped at any point.
     ///
@@ -55,14 +60,18 @@ impl Bucket {
 
     fn probe(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
+            let availability = &self.inner.requests.availability;
+            let answers = availability.answers();
             let error = match timeout(PROBE_TIMEOUT, self.size(PROBE_NAME)).await {
                 Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
                 Ok(_) => return Ok(()),
+                // Large answers fill a slow connection.
+                Err(_) if availability.answers() != answers => return Ok(()),
                 Err(_) => {
                     Error::unavailable(format!("{}: no response within {PROBE_TIMEOUT:?}", self.address()))
                 }
             };
-            self.inner.requests.availability.note_outage(&error);
+            availability.note_outage(&error);
             Err(error)
         })
     }
@@ -89,6 +98,27 @@ mod tests {
         assert!(bucket.unless_away(bucket.get("a")).await.is_err(), "this read starts the probe");
         tokio::time::sleep(Duration::from_millis(1)).await;
         assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap(), "1");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_single_failed_request_is_no_outage() {
+        let bucket = Bucket::memory();
+        let failing = Box::pin(async { Err::<(), _>(Error::unavailable("the connection was reset")) });
+        assert!(!bucket.is_outage(&bucket.unless_away(failing).await.unwrap_err()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_probe_behind_large_answers_is_no_outage() {
+        let bucket = Bucket::memory();
+        bucket.set_connection(Connection::Hangs);
+        let arriving = async {
+            for _ in 0..20 {
+                tokio::time::sleep(Duration::from_millis(700)).await;
+                bucket.inner.requests.availability.note_answer();
+            }
+            Ok(())
+        };
+        bucket.unless_away(Box::pin(arriving)).await.unwrap();
     }
 
     #[tokio::test(start_paused = true)]

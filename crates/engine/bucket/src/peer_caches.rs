@@ -1,0 +1,179 @@
+//! Reads that outlast an outage of the bucket: new objects are kept in the disk caches of their writer and of one more node, and a
+//! node that cannot reach the bucket reads the caches of the others.
+
+use crate::disk_cache::DiskCache;
+use crate::metrics::BucketMetrics;
+use crate::{Bucket, Inner};
+use base::metrics::Registry;
+use base::{Error, Result};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use object_store::path::Path;
+use std::fmt::Debug;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+/// Disk caches of the other nodes of a cluster.
+pub trait PeerCaches: Debug + Send + Sync {
+    /// Returns `range` of the object `name` if any other node has it.
+    fn read<'a>(&'a self, name: &'a str, range: Range<u64>) -> BoxFuture<'a, Option<Bytes>>;
+
+    /// Copies the object `name`, which has `object_bytes`, from the cache of `bucket` to that of another node, in the background.
+    fn spread(&self, bucket: &Bucket, name: &str, object_bytes: u64);
+}
+
+/// Sources of ranges that are not cached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sources {
+    /// The backend, with the timeouts of its requests.
+    Backend,
+    /// The backend unless it is away, and then other nodes.
+    Any,
+}
+
+impl Bucket {
+    /// Lets this bucket use the caches of other nodes. Only the first call counts.
+    pub fn set_peer_caches(&self, peers: Arc<dyn PeerCaches>) {
+        let _ = self.inner.peer_caches.set(peers);
+    }
+
+    /// Like [`Bucket::reconnect`], with a disk cache in `directory`, for tests.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the directory cannot be created.
+    pub fn reconnect_with_cache(&self, directory: &std::path::Path) -> Result<Self> {
+        let metrics = BucketMetrics::new(&Registry::default());
+        let cache = Some(DiskCache::open(directory, 1 << 30, self.address(), metrics)?);
+        let inner = Inner { cache, ..self.reconnected() };
+        Ok(Self { inner: Arc::new(inner), prefix: self.prefix.clone() })
+    }
+
+    /// Reads ranges like [`Bucket::get_ranges_counted`], but waits only as long as [`Bucket::unless_away`], and then reads the caches
+    /// of other nodes.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::get_ranges`]. [`Bucket::is_outage`] tells those of an outage.
+    pub fn get_ranges_anywhere<'a>(
+        &'a self,
+        name: &'a str,
+        object_bytes: u64,
+        ranges: &'a [Range<u64>],
+        requests: &'a AtomicU64,
+    ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
+        self.read_ranges(name, object_bytes, ranges, requests, Sources::Any)
+    }
+
+    /// Fetches one range of a remote object from `sources`.
+    pub(crate) async fn fetch_from(
+        &self,
+        sources: Sources,
+        (name, path): (&str, &Path),
+        range: Range<u64>,
+    ) -> Result<Bytes> {
+        let error = match self.wait_for(sources, Box::pin(self.fetch(path, range.clone()))).await {
+            Err(error) if sources == Sources::Any && self.is_outage(&error) => error,
+            fetched => return fetched,
+        };
+        let Some(peers) = self.inner.peer_caches.get() else { return Err(error) };
+        let length = range.end - range.start;
+        peers.read(name, range).await.filter(|bytes| bytes.len() as u64 == length).ok_or(error)
+    }
+
+    /// Waits for requests to the backend as long as `sources` allow.
+    pub(crate) async fn wait_for<T>(&self, sources: Sources, read: BoxFuture<'_, Result<T>>) -> Result<T> {
+        match sources {
+            Sources::Backend => read.await,
+            Sources::Any => self.unless_away(read).await,
+        }
+    }
+
+    /// Keeps an object that was just put in the disk cache, and has it copied to that of another node.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::put_cached`].
+    pub fn keep_cached<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let object_bytes = bytes.len() as u64;
+            self.put_cached(name, object_bytes, 0, bytes).await?;
+            if let Some(peers) = self.inner.peer_caches.get().filter(|_| self.inner.cache.is_some()) {
+                peers.spread(self, name, object_bytes);
+            }
+            Ok(())
+        })
+    }
+
+    /// Puts the `bytes` from `start` on of a new object into the disk cache, if there is one. [`Bucket::retain_cached`] spares the
+    /// object for some minutes, because no catalogue may list it yet.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] unless the bytes are whole pages of an object with `object_bytes`.
+    pub fn put_cached<'a>(
+        &'a self,
+        name: &'a str,
+        object_bytes: u64,
+        start: u64,
+        bytes: Bytes,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let Some(cache) = &self.inner.cache else { return Ok(()) };
+            cache.insert(self.path(name)?.as_ref(), object_bytes, start, bytes).await
+        })
+    }
+
+    /// Reads a range from the disk cache alone.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Missing`] unless all of it is cached.
+    pub fn get_cached<'a>(&'a self, name: &'a str, range: Range<u64>) -> BoxFuture<'a, Result<Bytes>> {
+        Box::pin(async move {
+            let cached = match &self.inner.cache {
+                Some(cache) => cache.read_cached(self.path(name)?.as_ref(), &range).await?,
+                None => None,
+            };
+            cached.ok_or_else(|| Error::new(base::ErrorKind::Missing, format!("{name} is not cached")))
+        })
+    }
+
+    /// Lets the next [`Bucket::retain_cached`] drop an object although it is new, because it was deleted.
+    pub fn note_deleted(&self, name: &str) {
+        if let (Some(cache), Ok(path)) = (&self.inner.cache, self.path(name)) {
+            cache.stop_sparing(path.as_ref());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::page::PAGE_BYTES;
+    use crate::{Bucket, Connection};
+    use base::ErrorKind;
+    use bytes::Bytes;
+    use std::sync::atomic::AtomicU64;
+
+    #[tokio::test]
+    async fn a_new_object_is_cached_until_it_is_deleted() {
+        let directory = tempfile::tempdir().unwrap();
+        let bucket = Bucket::memory().reconnect_with_cache(directory.path()).unwrap();
+        let bytes: Bytes = (0..PAGE_BYTES + 100).map(|number| (number % 251) as u8).collect();
+        let (size, range) = (bytes.len() as u64, PAGE_BYTES as u64 - 5..PAGE_BYTES as u64 + 5);
+        for name in ["listed", "deleted", "new"] {
+            bucket.keep_cached(name, bytes.clone()).await.unwrap();
+        }
+        bucket.retain_cached(&["listed"]).await.unwrap();
+        bucket.note_deleted("deleted");
+        bucket.retain_cached(&[]).await.unwrap();
+        bucket.set_connection(Connection::Refuses);
+        let (ranges, requests) = ([range], AtomicU64::new(0));
+        for name in ["listed", "deleted"] {
+            let error = bucket.get_ranges_anywhere(name, size, &ranges, &requests).await.unwrap_err();
+            assert!(bucket.is_outage(&error), "{error}");
+        }
+        let read = bucket.get_ranges_anywhere("new", size, &ranges, &requests).await.unwrap();
+        assert_eq!(read, [bytes.slice(PAGE_BYTES - 5..PAGE_BYTES + 5)]);
+        for (start, length) in [(1, PAGE_BYTES), (0, 7), (PAGE_BYTES as u64, 101), (u64::MAX, 1)] {
+            let put = bucket.put_cached("cut", size, start, bytes.slice(..length)).await;
+            assert_eq!(put.unwrap_err().kind(), ErrorKind::Invalid);
+        }
+    }
+}
