@@ -21,6 +21,7 @@ use base::{Clock, Pool};
 use bucket::{Bucket, OtherServers};
 use cluster::Members;
 use cluster::disk_list::DiskList;
+use cluster::gather::share_block_caches;
 use cluster::gossip::{self, Gossip, MemberMetrics};
 use cluster::handoff::Handoff;
 use cluster::identity::Identity;
@@ -149,6 +150,9 @@ impl ClusterNode {
         let gossip = Gossip::new(members.clone(), client.clone(), bucket.clone(), identity, join, registry);
         let services = Services::default();
         services.add(gossip::OPERATION, gossip.clone());
+        for (operation, service) in share_block_caches(bucket, client.clone(), members.watch()) {
+            services.add(operation, service);
+        }
         let (stop, stopped) = oneshot::channel::<()>();
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));

@@ -150,11 +150,19 @@ impl Handoff {
         self.write_own_rows(&survey, progress);
         self.write_copies(&survey, progress).await;
         self.release(&survey, progress).await;
+        if !self.share_entries().await {
+            return false;
+        }
         if progress.is_listed && self.members.own().copies_number == 0 {
             self.replicator.replace_earlier_announcement(&self.log_states()).await;
         }
         self.replicator.prune(&self.log_states()).await;
         !health.is_changing()
+    }
+
+    /// Whether enough other ingesters know the catalogue entries of this node. Until then, its announcements of copies must stay.
+    async fn share_entries(&self) -> bool {
+        self.network.share_entries(self.stores.each_ref().map(|store| &*store.recent)).await
     }
 
     fn log_states(&self) -> Vec<LogState> {
@@ -322,7 +330,8 @@ impl Handoff {
                 }
                 let is_done = !has_orphans
                     && self.log_states().iter().all(LogState::is_stored)
-                    && !self.is_needed(&survey);
+                    && !self.is_needed(&survey)
+                    && self.share_entries().await;
                 // A row that was accepted just before the others knew may still be on its way to the log.
                 if is_done && std::mem::replace(&mut was_done, is_done) {
                     break;

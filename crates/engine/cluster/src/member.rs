@@ -11,6 +11,8 @@ use std::sync::Arc;
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
 /// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
 pub const PROTOCOL: u32 = 6;
+/// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
+const OUTAGE_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes read the journal of a [`bucket::Collection`].
 const JOURNAL_PROTOCOL: u32 = 5;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
@@ -135,6 +137,11 @@ impl Member {
     /// Whether it announces its changes of documents in the bucket.
     pub fn announces_changes(&self) -> bool {
         self.protocol >= ANNOUNCE_PROTOCOL
+    }
+
+    /// Whether it passes on catalogue entries and cached blocks.
+    pub fn shares_reads(&self) -> bool {
+        self.protocol >= OUTAGE_PROTOCOL
     }
 
     /// Whether it reads documents that are journals.

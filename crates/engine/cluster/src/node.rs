@@ -4,8 +4,8 @@ use crate::announcements::Announcements;
 use crate::disk_list::DiskList;
 use crate::distribute::{APPEND, APPEND_PART, AppendPartService, AppendService, Distributor};
 use crate::gather::{
-    COUNT, CountService, FOLLOW, FollowService, Gatherer, LOGS, LogsService, RECENT, RecentService, STREAMS,
-    StreamsService,
+    CATCH_UP, COUNT, CatchUpService, CountService, FOLLOW, FollowService, Gatherer, LOGS, LogsService,
+    OUTLINE, OutlineService, RECENT, RecentService, STREAMS, StreamsService,
 };
 use crate::handoff::{Handoff, LocalStore, WRITE_COPIES, WriteCopiesService};
 use crate::member::State;
@@ -130,6 +130,8 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
             named(STREAMS, StreamsService::new(recent(), pool())),
             named(COUNT, CountService::new(select, pool())),
             named(LOGS, LogsService::new(recent())),
+            named(CATCH_UP, CatchUpService(recent())),
+            named(OUTLINE, OutlineService(recent())),
             named(FOLLOW, FollowService::new(follow)),
             named(FLUSH, FlushService::new(operate.clone())),
             named(ERASE, EraseService::new(operate)),

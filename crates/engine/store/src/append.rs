@@ -23,6 +23,7 @@ use model::{Ack, Batch, LogCopy, RejectReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use wal::Position;
@@ -31,6 +32,8 @@ use wal::Position;
 const ROW_BYTES: u64 = 24;
 /// Upper bound for the memory of a new stream in a head, in addition to its rows.
 const STREAM_BYTES: u64 = 1024;
+/// Time that other nodes have to learn the catalogue entry with rows of which they have no copies.
+const SHARE_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Engine {
     /// Stores `batch` without the streams that exceed a limit.
@@ -113,7 +116,13 @@ impl Engine {
         let Some(copied) = copied else { return Ok(()) };
         match copied.await.map_err(|e| Error::bug("copying a record panicked").with_source(e))? {
             Err(error) if error.kind() == ErrorKind::Unavailable && self.accepts_blocks() => {
-                self.write_record(tenant, position).await
+                self.write_record(tenant, position).await?;
+                if let Some(peers) = self.peers.get() {
+                    // Nodes that cannot be told now must not delay the push. They are told later.
+                    let shared = peers.share_entry(self.signal, self.catalogue.state().sequence);
+                    let _ = tokio::time::timeout(SHARE_TIMEOUT, shared).await;
+                }
+                Ok(())
             }
             copied => copied,
         }

@@ -20,6 +20,7 @@ mod entry;
 mod group;
 mod load;
 mod outline;
+mod peer_outline;
 mod rebuild;
 mod state;
 

@@ -5,6 +5,7 @@ use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
 use crate::metrics::Metrics;
+use crate::outage::PeerCatalogue;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;
 use crate::retention_rules::RetentionSchedule;
@@ -74,6 +75,8 @@ pub struct Engine {
     pub retention_schedule: tokio::sync::Mutex<RetentionSchedule>,
     /// Lists the blocks.
     pub catalogue: Catalogue,
+    /// Stands in for the catalogue while the bucket is away.
+    pub peer_catalogue: PeerCatalogue,
     /// Finds the blocks that have a key.
     pub key_indexes: KeyIndexes,
     /// Write-ahead log.
@@ -151,6 +154,7 @@ impl Engine {
             },
             retention_schedule: tokio::sync::Mutex::default(),
             catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone()),
+            peer_catalogue: PeerCatalogue::default(),
             key_indexes: KeyIndexes::default(),
             followers: Followers::default(),
             wal_rejected_record: AtomicBool::new(false),

@@ -65,6 +65,7 @@ mod loaded_indexes;
 mod log_copies;
 mod metrics;
 mod on_drop;
+mod outage;
 mod recent;
 mod record_ranges;
 mod replay;

@@ -166,7 +166,9 @@ impl Store {
     /// Errors of [`Bucket::retain_cached`].
     pub fn clean_caches<'a>(stores: &'a [&'a Self]) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let Some(first) = stores.first() else { return Ok(()) };
+            // During an outage the catalogues may lack blocks that only the cache can return.
+            let is_behind = |store: &&Self| store.engine.lacks_entries();
+            let Some(first) = stores.first().filter(|_| !stores.iter().any(is_behind)) else { return Ok(()) };
             let states = stores.iter().map(|store| store.engine.catalogue.complete_state());
             let states = futures_util::future::try_join_all(states).await?;
             let parts =
@@ -326,6 +328,18 @@ impl Recent for Store {
         source: RecentSource,
     ) -> BoxFuture<'_, Result<RecentStreams>> {
         self.engine.recent_streams(query, source)
+    }
+
+    fn catch_up(&self, entry: u64, confirms: bool) -> BoxFuture<'_, Result<()>> {
+        self.engine.catch_up(entry, confirms)
+    }
+
+    fn catalogue_outline(&self, entry: u64) -> BoxFuture<'_, Result<Bytes>> {
+        self.engine.catalogue_outline(entry)
+    }
+
+    fn latest_row_ns(&self, tenant: &Tenant, received_ns: i64) -> i64 {
+        self.engine.latest_row_ns(tenant, received_ns)
     }
 }
 

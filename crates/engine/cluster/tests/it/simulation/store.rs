@@ -331,6 +331,15 @@ impl Recent for Store {
             Ok(RecentStreams { logs: self.logs(), streams: Vec::new() })
         })
     }
+
+    fn catch_up(&self, entry: u64, _: bool) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            self.work(20).await?;
+            let mut heads = self.heads.lock().unwrap();
+            heads.applied = heads.applied.max(entry as usize);
+            Ok(())
+        })
+    }
 }
 
 impl Copies for Store {

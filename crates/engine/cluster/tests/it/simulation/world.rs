@@ -391,7 +391,8 @@ impl World {
                 let texts = stream.rows().map(|row| String::from_utf8(row.body.to_vec()).unwrap());
                 texts.collect::<Vec<_>>()
             }));
-            entries = entries.max(part.catalogue_entry);
+            let is_told = part.newer_entries == model::NewerEntries::Unneeded;
+            entries = entries.max(if is_told { part.catalogue_entry } else { u64::MAX });
             if part.end_ns.is_none() {
                 reader = None;
             }
