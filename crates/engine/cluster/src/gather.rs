@@ -13,16 +13,21 @@
 //! there, perhaps in both places; equal rows are one.
 //!
 //! **Completeness.** An acknowledged row is in the logs of a quorum of ingesters. So nothing is missing while fewer nodes than
-//! that give no answer; otherwise the query gets a warning with their names.
+//! that give no answer; otherwise the query gets a warning with their names. The same holds for catalogue entries (`entries`).
 
+mod block_caches;
 mod count;
+mod entries;
 mod follow;
 mod message;
+mod others;
 mod peer_query;
 mod reader;
 mod service;
 
+pub use block_caches::share_block_caches;
 pub use count::{COUNT, CountService};
+pub use entries::{CATCH_UP, CatchUpService, OUTLINE, OutlineService};
 pub use follow::{FOLLOW, FollowAll, FollowService};
 pub(crate) use message::decode_logs;
 pub use message::decode_untrusted;
@@ -34,11 +39,13 @@ use crate::transport::{Request, Transport};
 use crate::view::ViewReceiver;
 use base::{Pool, Result};
 use bytes::Bytes;
+use entries::SharedEntry;
 use futures_util::future::{Either, join_all, select};
 use model::{
-    BoxFuture, Completeness, Follow, PeerReader, PeerStreams, Peers, Recent, RecentQuery, Run, Selection,
-    Signal, StreamQuery, TimeRange,
+    BoxFuture, Completeness, Follow, NewerEntries, PeerReader, PeerStreams, Peers, PerSignal, Recent,
+    RecentQuery, Run, Selection, Signal, StreamQuery, TimeRange, UNCONFIRMED_ENTRY,
 };
+use parking_lot::Mutex;
 use peer_query::PeerQuery;
 use reader::Reader;
 use std::sync::Arc;
@@ -73,6 +80,7 @@ pub struct Network {
     /// Number of logs that each row is written to.
     pub(crate) copies: usize,
     pool: Pool,
+    shared_entries: Mutex<PerSignal<SharedEntry>>,
 }
 
 impl Network {
@@ -107,7 +115,8 @@ impl Gatherer {
         copies: usize,
         pool: Pool,
     ) -> Self {
-        Self(Arc::new(Network { transport, view, suspects, copies, pool }))
+        let shared_entries = Mutex::new(PerSignal::new(|_| SharedEntry::default()));
+        Self(Arc::new(Network { transport, view, suspects, copies, pool, shared_entries }))
     }
 
     /// Follows `local`, the store of `signal` on this node, together with those of all other ingesters.
@@ -155,7 +164,11 @@ impl Peers for Gatherer {
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>> {
         Box::pin(async move {
             let mut found = PeerStreams::default();
-            let Some(mut peer_query) = self.peer_query(local, query.range, &query.completeness)? else {
+            let Some(mut peer_query) = self.peer_query(local.clone(), query.range, &query.completeness)?
+            else {
+                if local.logs().catalogue_entry == UNCONFIRMED_ENTRY {
+                    found.newer_entries = NewerEntries::Required;
+                }
                 return Ok(found);
             };
             let mut targets = peer_query.ingesters();
@@ -168,11 +181,19 @@ impl Peers for Gatherer {
                 }
                 targets = peer_query.next_targets();
             }
-            if let Some(warning) = peer_query.warning() {
+            if let Some(warning) = peer_query.warning(&query.tenant, query.range) {
                 query.completeness.report_missing(warning)?;
             }
-            found.catalogue_entry = peer_query.catalogue_entry();
+            (found.catalogue_entry, found.newer_entries) = peer_query.catalogue_entry();
             Ok(found)
         })
+    }
+
+    fn share_entry(&self, signal: Signal, entry: u64) -> BoxFuture<'_, bool> {
+        Box::pin(self.0.share_entry(signal, entry))
+    }
+
+    fn catalogue_outline(&self, signal: Signal, entry: u64) -> BoxFuture<'_, Option<Bytes>> {
+        Box::pin(self.0.catalogue_outline(signal, entry))
     }
 }

@@ -237,7 +237,7 @@ impl BlockCache {
         round_trips: &RoundTrips,
     ) -> Result<Vec<Bytes>> {
         let (requests, round) = (AtomicU64::new(0), round_trips.0.load(Ordering::Relaxed) + 1);
-        let fetched = self.bucket.get_ranges_counted(&meta.name, meta.size_bytes, ranges, &requests).await;
+        let fetched = self.bucket.get_ranges_anywhere(&meta.name, meta.size_bytes, ranges, &requests).await;
         let requests = requests.into_inner();
         if requests > 0 {
             round_trips.0.fetch_max(round, Ordering::Relaxed);
@@ -274,8 +274,10 @@ impl BlockCache {
         let key = (part.hash, range.start);
         let read = async {
             let ranges = std::slice::from_ref(&range);
-            let fetched =
-                self.bucket.get_ranges_counted(name, part.size_bytes, ranges, &stats.bucket_requests).await?;
+            let fetched = self
+                .bucket
+                .get_ranges_anywhere(name, part.size_bytes, ranges, &stats.bucket_requests)
+                .await?;
             // A copy, because a slice would keep the whole page of the disk cache in memory.
             let bytes = Bytes::from(fetched.concat());
             stats.fetched_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
@@ -290,7 +292,7 @@ impl BlockCache {
     /// Errors of [`Bucket::get`]; [`ErrorKind::Corrupt`].
     pub async fn label_summary(&self, name: &str) -> Result<Bytes> {
         let read = async {
-            let bytes = self.bucket.get(name).await?;
+            let bytes = self.bucket.unless_away(self.bucket.get(name)).await?;
             LabelSummary::check(&bytes).map(|()| bytes)
         };
         self.keys.get_or_insert_async(&summary_key(name), read).await
@@ -324,5 +326,6 @@ impl BlockCache {
                 .for_each(|page| drop(self.pages.remove(&(block.name().clone(), page))));
         }
         self.filters.remove(name);
+        self.bucket.note_deleted(name);
     }
 }

@@ -22,6 +22,7 @@ use crate::on_drop::OnDrop;
 use crate::resources::FLUSH_PERMITS;
 use crate::sync_points::SyncPoint;
 use crate::tenant::TenantState;
+use base::unit::HOUR_NS;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use encoder::{EncodeStep, HeadEncoder};
@@ -36,6 +37,8 @@ use tokio::sync::SemaphorePermit;
 const PERMITS_MAX: usize = FLUSH_PERMITS / 2;
 /// Size of a head for one permit.
 const PERMIT_BYTES: u64 = 256 << 10;
+/// A block with a row that is younger than this is cached when it is written. Rules read such rows, also while the bucket is away.
+const CACHED_AGE_NS: i64 = 3 * HOUR_NS;
 /// Pause before blocks are written again that are marked for deletion.
 pub(crate) const TOMBSTONE_WAIT: Duration = Duration::from_secs(10);
 
@@ -253,7 +256,7 @@ impl Engine {
         })
     }
 
-    /// Puts a block into the bucket.
+    /// Puts a block into the bucket, and a young one into the disk cache.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
@@ -265,9 +268,12 @@ impl Engine {
                 Err(e) if e.kind() == ErrorKind::Corrupt => {
                     tracing::error!(error = %e, "the object of a block is damaged in the bucket; replacing it");
                     self.bucket.delete(&meta.name).await?;
-                    self.bucket.put(&meta.name, bytes).await?;
+                    self.bucket.put(&meta.name, bytes.clone()).await?;
                 }
                 put => put?,
+            }
+            if meta.max_ns >= self.clock.now_ns().saturating_sub(CACHED_AGE_NS) {
+                self.bucket.keep_cached(&meta.name, bytes).await?;
             }
             self.metrics.blocks_written.inc();
             self.metrics.block_raw_bytes.add(meta.raw_bytes as f64);

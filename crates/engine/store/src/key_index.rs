@@ -55,13 +55,16 @@ impl Engine {
         {
             let (engine, tenant) = (self.clone(), tenant.clone());
             task::spawn_job("key_index_listing", async move {
-                if let Err(error) = engine.list_key_indexes(&tenant).await {
+                if let Err(error) =
+                    engine.bucket.unless_away(Box::pin(engine.list_key_indexes(&tenant))).await
+                    && !engine.bucket.is_outage(&error)
+                {
                     tracing::warn!(%tenant, %error, "cannot list the key indexes; will try again");
                 }
                 drop(turn);
             });
         }
-        if younger_than(2 * refresh_ns).is_none() {
+        if younger_than(2 * refresh_ns).is_none() && self.bucket.outage().is_none() {
             drop(slot.refreshing.lock().await);
         }
         younger_than(2 * refresh_ns).filter(|set| !set.indexes.is_empty())

@@ -3,11 +3,11 @@
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
-use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::QUICK_TEXTS;
 use crate::key_index::{RowConditions, find_blocks, find_label_texts};
 use crate::label_set::{LabelPart, TextSet, near};
+use crate::select::peer_streams;
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{ScanStats, StreamQuery};
@@ -33,26 +33,24 @@ pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPa
             move || heads.iter().for_each(|head| head.add_label_texts(&query, &part, &mut texts.lock()));
         engine.pool.run(read).await?;
     }
-    if let Some(peers) = engine.peers.get() {
-        let others = peers.streams(engine.clone(), (*query).clone()).await?;
-        engine.catalogue.read_up_to(others.catalogue_entry).await?;
-        let mut texts = texts.lock();
-        others.streams.iter().for_each(|(stream, _)| part.add_of(stream.labels.as_ref(), &mut texts));
+    for (stream, _) in peer_streams(engine, &query).await? {
+        part.add_of(stream.labels.as_ref(), &mut texts.lock());
     }
     let blocks_in = (&query.tenant, query.range);
     let metas = match query.matchers.as_slice() {
-        [] => find_label_texts(engine, blocks_in, &part, &texts).await?,
+        [] => find_label_texts(engine, blocks_in, &part, &texts, &query.completeness).await?,
         matchers => {
-            find_blocks(engine, blocks_in, RowConditions::streams(matchers), &ScanStats::default()).await?
+            let wanted = RowConditions::streams(matchers);
+            find_blocks(engine, blocks_in, wanted, &ScanStats::default(), &query.completeness).await?
         }
     };
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
         async move {
-            let (skipped, completeness) = (&engine.metrics.damaged_reads, query.completeness.clone());
+            let completeness = query.completeness.clone();
             add_block_texts(engine, &meta, query, part, texts)
                 .await
-                .or_else(|error| skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness))
+                .or_else(|error| engine.skip_unreadable(&meta, error, &completeness))
         }
     });
     blocks.buffer_unordered(PARALLEL_BLOCKS).try_collect::<()>().await?;

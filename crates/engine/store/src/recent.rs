@@ -5,9 +5,10 @@ mod nearest;
 use crate::engine::{Engine, Phase};
 use crate::head::Head;
 use base::Result;
+use bytes::Bytes;
 use model::{
     BatchBuilder, BoxFuture, LogName, LogState, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource,
-    RecentStreams, RecordPosition, ScanStats, ScannedRows, StreamQuery, Tenant,
+    RecentStreams, RecordPosition, ScanStats, ScannedRows, StreamQuery, Tenant, UNCONFIRMED_ENTRY,
 };
 use nearest::read_nearest;
 use std::sync::Arc;
@@ -21,7 +22,11 @@ impl Recent for Engine {
             own: is_ready.then(|| self.catalogue.writer()),
             copied: self.copies.names(),
             copies_log: self.copies.get().map(|copies| copies.name.clone()),
-            catalogue_entry: self.catalogue.state().sequence,
+            catalogue_entry: if self.is_state_confirmed() {
+                self.known_state().sequence
+            } else {
+                UNCONFIRMED_ENTRY
+            },
         }
     }
 
@@ -47,6 +52,18 @@ impl Recent for Engine {
         source: RecentSource,
     ) -> BoxFuture<'_, Result<RecentStreams>> {
         Box::pin(self.streams_for_peer(query, source))
+    }
+
+    fn catch_up(&self, entry: u64, confirms: bool) -> BoxFuture<'_, Result<()>> {
+        Box::pin(self.catch_up_with_peers(entry, confirms))
+    }
+
+    fn catalogue_outline(&self, entry: u64) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(self.outline_for_peer(entry))
+    }
+
+    fn latest_row_ns(&self, tenant: &Tenant, received_ns: i64) -> i64 {
+        received_ns.saturating_add((self.limits)(tenant).creation_grace_period.ns())
     }
 }
 

@@ -30,7 +30,6 @@ mod windows;
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
-use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::Head;
 use crate::key_index::{RowConditions, find_blocks};
@@ -153,16 +152,18 @@ pub async fn streams(
         (&query.tenant, query.range),
         RowConditions::streams(&query.matchers),
         &ScanStats::default(),
+        &query.completeness,
     )
     .await?;
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, deletions) =
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
         async move {
-            let (skipped, completeness) = (&engine.metrics.damaged_reads, query.completeness.clone());
-            let streams = block_streams(engine, &meta, query).await.map(Some).or_else(|error| {
-                skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness).map(|()| None)
-            });
+            let completeness = query.completeness.clone();
+            let streams = block_streams(engine, &meta, query)
+                .await
+                .map(Some)
+                .or_else(|error| engine.skip_unreadable(&meta, error, &completeness).map(|()| None));
             streams.map(|found| found.map(|(streams, lease)| (remaining(streams, &deletions), lease)))
         }
     });
@@ -205,13 +206,23 @@ async fn recent_streams(
         collect(&own_query.budget, heads.iter().flat_map(of_head).map(Ok))
     };
     let (mut streams, mut lease) = engine.pool.run(stats).await??;
-    if let Some(peers) = engine.peers.get() {
-        let others = peers.streams(engine.clone(), (**query).clone()).await?;
-        engine.catalogue.read_up_to(others.catalogue_entry).await?;
-        lease.grow(others.streams.iter().map(|(stream, runs)| held_bytes(stream, runs)).sum())?;
-        streams.extend(others.streams);
-    }
+    let others = peer_streams(engine, query).await?;
+    lease.grow(others.iter().map(|(stream, runs)| held_bytes(stream, runs)).sum())?;
+    streams.extend(others);
     Ok((streams, lease))
+}
+
+/// Statistics of the streams in the heads of all other nodes. Brings the catalogue up to date with them.
+///
+/// # Errors
+/// Errors of [`model::Peers::streams`] and [`Engine::read_told_entries`].
+pub async fn peer_streams(engine: &Arc<Engine>, query: &StreamQuery) -> Result<Vec<StreamRuns>> {
+    let Some(peers) = engine.peers.get() else {
+        return engine.confirm_state(&query.completeness).await.map(|()| Vec::new());
+    };
+    let others = peers.streams(engine.clone(), query.clone()).await?;
+    engine.read_told_entries(others.catalogue_entry, others.newer_entries, &query.completeness).await?;
+    Ok(others.streams)
 }
 
 /// Collects streams as far as the memory suffices.

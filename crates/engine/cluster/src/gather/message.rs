@@ -265,7 +265,7 @@ fn join(header: &AnswerHeader, rows: &Batch) -> Result<Bytes> {
     with_header(header, rows.bytes())
 }
 
-fn with_header(header: &impl Serialize, rest: &[u8]) -> Result<Bytes> {
+pub(super) fn with_header(header: &impl Serialize, rest: &[u8]) -> Result<Bytes> {
     let header = to_json(header)?;
     let mut out = Vec::with_capacity(4 + header.len() + rest.len());
     out.extend_from_slice(&(header.len() as u32).to_le_bytes());
@@ -275,7 +275,7 @@ fn with_header(header: &impl Serialize, rest: &[u8]) -> Result<Bytes> {
 }
 
 /// Header of an answer, and the bytes behind it.
-fn take_header<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8])> {
+pub(super) fn take_header<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8])> {
     let cut = || damaged("the header is cut");
     let (length, rest) = bytes.split_first_chunk::<4>().ok_or_else(cut)?;
     let (header, rest) = rest.split_at_checked(u32::from_le_bytes(*length) as usize).ok_or_else(cut)?;
@@ -347,12 +347,12 @@ fn predicate(message: PredicateMessage) -> Result<Predicate> {
     })
 }
 
-fn to_json(message: &impl Serialize) -> Result<Bytes> {
+pub(super) fn to_json(message: &impl Serialize) -> Result<Bytes> {
     let json = serde_json::to_vec(message).map_err(|e| Error::bug("a message has no JSON").with_source(e))?;
     Ok(json.into())
 }
 
-fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
+pub(super) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     let invalid = "this node does not understand the question of another one, which may have a newer version";
     serde_json::from_slice(bytes).map_err(|e| Error::invalid(invalid).with_source(e))
 }

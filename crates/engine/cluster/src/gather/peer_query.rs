@@ -1,13 +1,16 @@
 //! A query to all ingesters: whom to ask, and what their answers say about rows that are still missing.
 
 use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
-use crate::disks::names_text;
+use crate::disks::{Disk, names_text};
 use crate::member::State;
 use crate::membership::MemberStatus;
 use crate::transport::Request;
 use crate::view::View;
 use base::{ErrorKind, Result};
-use model::{Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, StreamQuery};
+use model::{
+    NewerEntries, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, StreamQuery,
+    Tenant, TimeRange, UNCONFIRMED_ENTRY,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +33,7 @@ pub struct Target {
     timeout: Duration,
 }
 
-/// PeerQuery to all ingesters, and what is known from their answers.
+/// Query to all ingesters, and what is known from their answers.
 pub struct PeerQuery {
     network: Arc<Network>,
     local: Arc<dyn Recent>,
@@ -46,6 +49,8 @@ pub struct PeerQuery {
     /// Silent nodes that are asked once more if too many are silent.
     left_out: Vec<Target>,
     catalogue_entry: u64,
+    /// Nodes that have answered with [`UNCONFIRMED_ENTRY`].
+    unconfirmed: BTreeSet<Arc<str>>,
     /// Whether a node has told nothing, which may have written an entry of the catalogue.
     lacks_entries: bool,
 }
@@ -64,6 +69,7 @@ impl PeerQuery {
             silent,
             left_out,
             catalogue_entry: 0,
+            unconfirmed: BTreeSet::new(),
             lacks_entries: false,
         };
         let (own_name, logs) = (peer_query.view.own_name().clone(), peer_query.local.logs());
@@ -111,7 +117,7 @@ impl PeerQuery {
             return targets;
         }
         let mut left_out = std::mem::take(&mut self.left_out);
-        if self.owners_of_missing_rows().is_empty() {
+        if self.disks_with_missing_rows().is_empty() {
             // One of two may have taken rows alone a moment ago, which its record here does not tell yet.
             let is_small = self.view.ingester_count() < SMALL_CLUSTER;
             left_out.retain(|target| is_small && self.view.is_healthy(&target.name));
@@ -180,7 +186,10 @@ impl PeerQuery {
     }
 
     fn accept_logs(&mut self, node: &Arc<str>, logs: &RecentLogs) {
-        self.catalogue_entry = self.catalogue_entry.max(logs.catalogue_entry);
+        match logs.catalogue_entry {
+            UNCONFIRMED_ENTRY => drop(self.unconfirmed.insert(node.clone())),
+            entry => self.catalogue_entry = self.catalogue_entry.max(entry),
+        }
         if let Some(own) = &logs.own {
             self.led.insert(node.clone(), own.clone());
         }
@@ -189,9 +198,16 @@ impl PeerQuery {
         }
     }
 
-    /// Newest catalogue entry that a node has applied, or `u64::MAX` for the newest of all if not all nodes have told it.
-    pub fn catalogue_entry(&self) -> u64 {
-        if self.lacks_entries { u64::MAX } else { self.catalogue_entry }
+    /// Newest catalogue entry that a node has told, and whether rows may be in newer ones.
+    pub fn catalogue_entry(&self) -> (u64, NewerEntries) {
+        let newer = if !self.lacks_entries && self.unconfirmed.is_empty() {
+            NewerEntries::Unneeded
+        } else if self.network.are_entries_known(&self.view, &self.silent, &self.unconfirmed) {
+            NewerEntries::Optional
+        } else {
+            NewerEntries::Required
+        };
+        (self.catalogue_entry, newer)
     }
 
     /// Number of logs that an acknowledged row is in at least.
@@ -199,8 +215,8 @@ impl PeerQuery {
         self.view.quorum(self.network.copies)
     }
 
-    /// Names of the nodes whose newest rows may be missing, because too few of those with copies answer.
-    fn owners_of_missing_rows(&self) -> BTreeSet<Arc<str>> {
+    /// Disks whose newest rows may be missing, because too few of the nodes with copies answer.
+    fn disks_with_missing_rows(&self) -> Vec<Disk> {
         let members = self.view.members().iter().filter(|status| !self.silent.contains(&status.member.name));
         let there: BTreeSet<Arc<str>> = members
             .filter(|status| status.is_healthy || !status.is_released)
@@ -208,18 +224,26 @@ impl PeerQuery {
             .collect();
         let mut disks = self.view.disks(self.network.copies);
         disks.retain(|disk| !there.contains(&disk.id) && disk.may_miss_rows(|id| there.contains(id)));
-        disks.into_iter().map(|disk| disk.node).collect()
+        disks
     }
 
-    /// Text that names the nodes whose rows may be missing.
-    pub fn warning(&self) -> Option<String> {
+    /// Latest time of a row of `tenant` on `disk`. Only a disk whose node has started with another one takes no more rows for sure.
+    fn latest_row_ns(&self, disk: &Disk, tenant: &Tenant) -> i64 {
+        let successor = self.view.member(&disk.node).map(|status| &status.member);
+        let successor = successor.filter(|member| !member.has_disk(disk) && member.registered_ns > 0);
+        successor.map_or(i64::MAX, |member| self.local.latest_row_ns(tenant, member.registered_ns))
+    }
+
+    /// Text that names the nodes whose rows of `tenant` in `range` may be missing.
+    pub fn warning(&self, tenant: &Tenant, range: TimeRange) -> Option<String> {
         if !self.view.knows_disks() {
             return Some("the newest rows may be missing, because the bucket has not told yet which ingesters there are".to_owned());
         }
-        let (silent, replaced): (Vec<Arc<str>>, Vec<Arc<str>>) = self
-            .owners_of_missing_rows()
-            .into_iter()
-            .partition(|name| self.silent.contains(name) || !self.view.is_healthy(name));
+        let mut disks = self.disks_with_missing_rows();
+        disks.retain(|disk| range.start_ns <= self.latest_row_ns(disk, tenant));
+        let owners: BTreeSet<Arc<str>> = disks.into_iter().map(|disk| disk.node).collect();
+        let (silent, replaced): (Vec<Arc<str>>, Vec<Arc<str>>) =
+            owners.into_iter().partition(|name| self.silent.contains(name) || !self.view.is_healthy(name));
         let text = "the newest rows may be missing, because";
         match (silent.is_empty(), replaced.is_empty()) {
             (true, true) => None,

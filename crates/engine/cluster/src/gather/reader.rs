@@ -95,14 +95,14 @@ impl Reader {
             self.add(targets);
             due = (known..self.progress.len()).collect();
         }
-        if let Some(warning) = self.peer_query.warning() {
+        if let Some(warning) = self.peer_query.warning(&self.query.tenant, self.query.range) {
             self.completeness.report_missing(warning)?;
         }
         let pending = self.progress.iter().filter(|progress| !progress.is_complete);
         self.next = pending.filter_map(|progress| progress.next).min_by_key(|next| self.order(Some(*next)));
         let part_bytes_max = PARTS_BYTES_MAX / self.progress.len().max(1) as u64;
         self.query.bytes_enough = (self.query.bytes_enough * GROWTH).min(part_bytes_max);
-        part.catalogue_entry = self.peer_query.catalogue_entry();
+        (part.catalogue_entry, part.newer_entries) = self.peer_query.catalogue_entry();
         part.end_ns = self.next.map(|next| next.ts_ns);
         Ok(part)
     }

@@ -3,4 +3,5 @@
 mod cluster;
 mod copies;
 mod faults;
+mod outage;
 mod queries;

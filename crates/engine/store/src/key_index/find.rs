@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashMap;
 use index::keys::Directory;
-use model::{FieldValue, Matcher, ScanStats, Tenant, TimeRange};
+use model::{Completeness, FieldValue, Matcher, ScanStats, Tenant, TimeRange};
 use page::ScanRequest;
 use page::index_keys::{Key, KeyCondition, field_keys, required_keys};
 use std::sync::Arc;
@@ -49,14 +49,15 @@ impl<'q> RowConditions<'q> {
 /// Returns the blocks of `tenant` that may have `wanted` rows in `range`, in the order of the catalogue.
 ///
 /// # Errors
-/// [`ErrorKind::Unavailable`] when the older blocks of the catalogue cannot be read.
+/// Errors of [`Engine::state_for_read`].
 pub async fn find_blocks(
     engine: &Arc<Engine>,
     (tenant, range): (&Tenant, TimeRange),
     wanted: RowConditions<'_>,
     stats: &ScanStats,
+    completeness: &Completeness,
 ) -> Result<Vec<Arc<BlockMeta>>> {
-    let state = engine.catalogue.state_of(range).await?;
+    let state = engine.state_for_read(range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant) else { return Ok(Vec::new()) };
     let count = blocks.overlapping(range).take(KEYS_MAX / KEYS_PER_BLOCK).count();
     if count >= BLOCKS_MIN {
@@ -67,6 +68,7 @@ pub async fn find_blocks(
         match tokio::time::timeout(TIMEOUT, lookup.blocks(blocks.clone(), range)).await {
             Ok(Ok(Some(found))) => return Ok(found),
             Ok(Ok(None)) => {}
+            Ok(Err(error)) if engine.bucket.is_outage(&error) => {}
             Ok(Err(error)) => tracing::warn!(%tenant, %error, "cannot read a key index; opening all blocks"),
             Err(_) => tracing::warn!(%tenant, "key indexes take longer than {TIMEOUT:?}; opening all blocks"),
         }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use index::keys::{LabelSummary, SummaryWriter};
-use model::{BoxFuture, Tenant, TimeRange};
+use model::{BoxFuture, Completeness, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -28,8 +28,9 @@ pub async fn find_label_texts(
     (tenant, range): (&Tenant, TimeRange),
     part: &Arc<LabelPart>,
     texts: &Arc<Mutex<TextSet>>,
+    completeness: &Completeness,
 ) -> Result<Vec<Arc<BlockMeta>>> {
-    let state = engine.catalogue.state_of(range).await?;
+    let state = engine.state_for_read(range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant).cloned() else { return Ok(Vec::new()) };
     let summaries = async {
         blocks.overlapping(range).nth(BLOCKS_MIN - 1)?;

@@ -2,7 +2,6 @@
 
 use super::plan::{self, BlockPlan, ReadPlan};
 use crate::block::BlockMeta;
-use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::key_index::{RowConditions, find_blocks};
 use base::Result;
@@ -32,19 +31,18 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
     }
     let wanted =
         RowConditions { matchers: &plan.matchers, request: Some(&plan.request), fields: &selection.fields };
-    let metas = find_blocks(engine, (&selection.tenant, range), wanted, &plan.stats).await?;
+    let metas =
+        find_blocks(engine, (&selection.tenant, range), wanted, &plan.stats, &plan.completeness).await?;
     let in_range =
-        engine.catalogue.state().blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
+        engine.known_state().blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
     estimate.blocks_in_range = in_range.saturating_sub(metas.len()) as u64;
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let plan = plan.clone();
         async move {
-            let (skipped, completeness) = (&engine.metrics.damaged_reads, plan.completeness.clone());
+            let completeness = plan.completeness.clone();
             match plan::plan_block(engine, &meta, plan, None).await {
                 Ok(block) => Ok(Some((block, meta))),
-                Err(error) => {
-                    skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness).map(|()| None)
-                }
+                Err(error) => engine.skip_unreadable(&meta, error, &completeness).map(|()| None),
             }
         }
     });

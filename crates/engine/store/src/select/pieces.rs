@@ -29,7 +29,7 @@ pub fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
     if !windows::counts_only(selection) || engine.peers.get().is_none_or(|peers| peers.queriers() < 2) {
         return Vec::new();
     }
-    let (state, mut bytes_by_hour) = (engine.catalogue.state(), BTreeMap::<i64, u64>::new());
+    let (state, mut bytes_by_hour) = (engine.known_state(), BTreeMap::<i64, u64>::new());
     if !state.covers(selection.range) {
         return Vec::new();
     }
@@ -155,7 +155,7 @@ async fn count(
         }
     }
     let key = || {
-        let blocks = engine.catalogue.state().blocks(&selection.tenant, selection.range);
+        let blocks = engine.known_state().blocks(&selection.tenant, selection.range);
         ResultKey::new(&selection, &blocks)
     };
     // No other query has the same hint, and its values must not outlive their query.

@@ -134,7 +134,11 @@ pub async fn plan_block(
         let range = block.planned_search_range(&scan);
         engine.block_cache.search_regions(&block, range, stats, &round_trips).await.map(Some)
     };
-    let (counts, filters) = futures_util::future::try_join(read_counts, read_filters).await?;
+    let (counts, filters) = match futures_util::future::try_join(read_counts, read_filters).await {
+        // Both only save work, and the pages may be cached.
+        Err(error) if engine.bucket.is_outage(&error) => (Vec::new(), None),
+        read => read?,
+    };
     let filter_bytes = filters.as_ref().map_or(0, SearchRegions::bytes);
     let finish = move || -> Result<BlockPlan> {
         let mut skipped_pages = 0;

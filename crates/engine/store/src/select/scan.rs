@@ -5,7 +5,6 @@ use super::read_order::KeyRange;
 use super::run_merger::{MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
 use super::task::{ExpectedRun, ScanTask, StartedTask, TaskInput, TaskOutput};
 use crate::block::BlockMeta;
-use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, StreamView};
 use crate::key_index::{RowConditions, find_blocks};
@@ -173,9 +172,9 @@ impl Scan {
     /// Finds the heads and blocks that may have matching rows. The heads come first: rows that are flushed in
     /// between are then seen twice and merged, instead of being missed.
     async fn find_sources(&mut self, heads: &[Arc<Head>], deletions: &Deletions) -> Result<()> {
-        let Selection { tenant, range, matchers, fields, stats, .. } = &self.selection;
+        let Selection { tenant, range, matchers, fields, stats, completeness, .. } = &self.selection;
         let wanted = RowConditions { matchers, request: Some(&self.plan.request), fields };
-        let metas = find_blocks(&self.engine, (tenant, *range), wanted, stats).await?;
+        let metas = find_blocks(&self.engine, (tenant, *range), wanted, stats, completeness).await?;
         let first_head = metas.len() as u32;
         if !deletions.is_empty() {
             let blocks = (0..).zip(metas.iter().map(|meta| (meta.received_min_ns, meta.received_max_ns)));
@@ -289,10 +288,11 @@ impl Scan {
         self.opening.insert(source, near);
         let (engine, plan) = (self.engine.clone(), self.plan.clone());
         self.jobs.spawn_job("scan_plan", async move {
-            let (skipped, completeness) = (&engine.metrics.damaged_reads, plan.completeness.clone());
+            let completeness = plan.completeness.clone();
             match plan::plan_block(&engine, &meta, plan, other_sources).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
-                Err(error) => skip_damaged(&meta, DamagedPart::Block, error, skipped, &completeness)
+                Err(error) => engine
+                    .skip_unreadable(&meta, error, &completeness)
                     .map(|()| JobOutput::BlockSkipped { source }),
             }
         });

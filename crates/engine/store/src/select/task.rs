@@ -309,13 +309,13 @@ impl CachedPagesScan {
         self.missing.iter().any(|missing| !missing.is_empty())
     }
 
-    /// Reads the missing ranges. `None` if the block is damaged and left out.
+    /// Reads the missing ranges. `None` if the block cannot be read and is left out.
     async fn fetch(&self, engine: &Engine) -> Result<Option<Vec<Bytes>>> {
         let (meta, ranges) = (self.open.block.meta(), self.missing.concat());
         match engine.block_cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await {
             Ok(fetched) => Ok(Some(fetched)),
             Err(error) => {
-                skip_damaged(meta, DamagedPart::Block, error, &self.skipped, &self.completeness)?;
+                engine.skip_unreadable(meta, error, &self.completeness)?;
                 Ok(None)
             }
         }

@@ -51,6 +51,7 @@ pub async fn run(
     let reader = engine.peers.get().map(read).transpose()?.flatten();
     match reader {
         None => {
+            engine.confirm_state(&selection.completeness).await?;
             let scan = Scan::run(engine, selection, &deletions, &own_heads, ScanEnd::default(), output);
             scan.await.map(drop)
         }
@@ -128,7 +129,9 @@ async fn run_with_peers(
         rest = behind;
         if !is_empty(window) {
             // Read after the rows: those that were moved to blocks in the meantime are found there.
-            engine.catalogue.read_up_to(part.catalogue_entry).await?;
+            engine
+                .read_told_entries(part.catalogue_entry, part.newer_entries, &selection.completeness)
+                .await?;
             let heads: Vec<Arc<Head>> =
                 own_heads.iter().chain(peer_heads.iter().map(|peer| &peer.head)).cloned().collect();
             let selection = Selection { range: window, ..selection.clone() };

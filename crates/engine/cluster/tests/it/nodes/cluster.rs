@@ -7,6 +7,7 @@ use base::{ByteBudget, Clock, Pool};
 use bucket::Bucket;
 use cluster::Members;
 use cluster::disk_list::DiskList;
+use cluster::gather::share_block_caches;
 use cluster::member::{Member, Role, State};
 use cluster::membership::Membership;
 use cluster::memory_network::{Fault, MemoryNetwork};
@@ -40,7 +41,9 @@ pub struct Cluster {
 pub struct Machine {
     pub name: String,
     dir: TempDir,
-    members: Members,
+    pub members: Members,
+    /// Connection of this node to the bucket.
+    pub bucket: Bucket,
     /// `None` while the process does not run.
     pub process: Option<Process>,
 }
@@ -57,16 +60,31 @@ fn member(name: &str) -> Member {
 
 impl Cluster {
     pub async fn start(count: usize, copies: usize) -> Self {
+        Self::start_with(count, copies, |bucket, _| bucket.clone()).await
+    }
+
+    /// Starts nodes that have connections of their own to the bucket, with disk caches.
+    pub async fn start_with_caches(count: usize, copies: usize) -> Self {
+        Self::start_with(count, copies, |bucket, dir| {
+            bucket.reconnect_with_cache(&dir.join("cache")).unwrap()
+        })
+        .await
+    }
+
+    async fn start_with(
+        count: usize,
+        copies: usize,
+        connect: fn(&Bucket, &std::path::Path) -> Bucket,
+    ) -> Self {
+        let bucket = Bucket::memory();
         let names: Vec<String> = (0..count).map(|number| format!("node-{number}")).collect();
-        let node = |name: &String| Machine {
-            name: name.clone(),
-            dir: tempfile::tempdir().unwrap(),
-            members: Members::new(member(name), Clock::manual(0)),
-            process: None,
+        let node = |name: &String| {
+            let (dir, members) = (tempfile::tempdir().unwrap(), Members::new(member(name), Clock::manual(0)));
+            Machine { name: name.clone(), bucket: connect(&bucket, dir.path()), dir, members, process: None }
         };
         let mut cluster = Self {
             network: MemoryNetwork::default(),
-            bucket: Bucket::memory(),
+            bucket: bucket.clone(),
             clock: Clock::manual(NOW_NS),
             copies,
             nodes: names.iter().map(node).collect(),
@@ -85,7 +103,7 @@ impl Cluster {
         config.common.path_prefix = node.dir.path().display().to_string();
         config.tuning.count_piece = ByteSize(3000);
         let limits = Limits { per_stream_rate_limit_burst: ByteSize(1 << 40), ..Limits::default() }.fixed();
-        let (bucket, clock) = (self.bucket.clone(), self.clock.clone());
+        let (bucket, clock) = (node.bucket.clone(), self.clock.clone());
         let shared =
             SharedResources::new(Arc::new(config), bucket, limits, clock, Registry::default(), POOL.clone());
         let store = loop {
@@ -100,7 +118,7 @@ impl Cluster {
         let links = Links {
             transport: self.network.transport(&node.name),
             members: node.members.clone(),
-            disks: Arc::new(DiskList::new(self.bucket.clone(), self.clock.clone())),
+            disks: Arc::new(DiskList::new(node.bucket.clone(), self.clock.clone())),
             copies: self.copies,
             is_ingester: true,
             pool: POOL.clone(),
@@ -109,7 +127,9 @@ impl Cluster {
         let joined = Node::new(stores, links);
         store.set_peers(joined.peers());
         store.set_replicate(joined.replicate());
-        for (operation, service) in joined.services() {
+        let caches =
+            share_block_caches(&node.bucket, self.network.transport(&node.name), node.members.watch());
+        for (operation, service) in joined.services().into_iter().chain(caches) {
             self.network.serve(&node.name, operation, service);
         }
         node.process = Some(Process { store, joined });

@@ -128,6 +128,7 @@ async fn a_search_opens_only_the_blocks_with_its_keys() {
         (&Tenant::single(), TimeRange::ALL),
         crate::key_index::RowConditions::streams(&matchers),
         &ScanStats::default(),
+        &model::Completeness::REQUIRED,
     )
     .await
     .unwrap();
@@ -213,10 +214,16 @@ async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64)
     assert_eq!(store.label_values(query.clone(), "app").await.unwrap(), expected);
     assert_eq!(store.label_names(query.clone()).await.unwrap(), ["app"]);
     let (part, texts) = (Arc::new(crate::label_set::LabelPart::Values("app".to_owned())), Arc::default());
-    crate::key_index::find_label_texts(&store.engine, (&query.tenant, range), &part, &texts)
-        .await
-        .unwrap()
-        .len()
+    crate::key_index::find_label_texts(
+        &store.engine,
+        (&query.tenant, range),
+        &part,
+        &texts,
+        &query.completeness,
+    )
+    .await
+    .unwrap()
+    .len()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -283,4 +290,18 @@ async fn indexes_of_a_newer_program_are_left_alone() {
     }
     assert_eq!(objects(&setup, "").await, names);
     assert_eq!(cost(&store, containing(&[&id(7, 2)], false)).await, (1, 10));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cached_blocks_are_searched_without_indexes_and_filters_during_an_outage() {
+    let setup = setup();
+    let store = setup.open().await;
+    write(&store, 0..9).await;
+    store.compact_now().await.unwrap();
+    let all = texts(&store).await.len();
+    setup.bucket.set_connection(bucket::Connection::Refuses);
+    assert_eq!(cost(&store, containing(&[&id(7, 2)], false)).await.0, 1);
+    assert_eq!(cost(&store, containing(&[&id(7, 2)], true)).await.0, all - 1);
+    let names = store.label_names(selection(Direction::Forward).stream_query()).await.unwrap();
+    assert_eq!(names, ["app"]);
 }

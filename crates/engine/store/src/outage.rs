@@ -1,0 +1,162 @@
+//! Reads while the bucket is away (`docs/design/queries.md`): they use the catalogue and the blocks that this node and the others
+//! have, and report what is left out.
+//!
+//! A catalogue from another node serves reads alone. The own one stays as it is, because a commit that waits for the bucket holds its
+//! lock, and because no copy of a row may be dropped for an entry that this node would forget in a restart.
+
+use crate::block::BlockMeta;
+use crate::catalogue::State;
+use crate::damage::{DamagedPart, skip_damaged};
+use crate::engine::Engine;
+use base::{Error, Result};
+use bytes::Bytes;
+use model::{BoxFuture, Completeness, NewerEntries, TimeRange};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Knowledge of other nodes about the catalogue.
+#[derive(Debug, Default)]
+pub struct PeerCatalogue {
+    /// State of another node, while it is newer than the own one.
+    state: parking_lot::Mutex<Option<Arc<State>>>,
+    /// Held while a state is fetched, so that concurrent reads share it.
+    fetching: tokio::sync::Mutex<()>,
+    /// Whether the other ingesters have confirmed that this node knows their entries.
+    is_confirmed: AtomicBool,
+}
+
+impl Engine {
+    /// Newest state of the catalogue that this node knows, for reads.
+    pub fn known_state(&self) -> Arc<State> {
+        let mut of_peer = self.peer_catalogue.state.lock();
+        let own = self.catalogue.state();
+        of_peer.take_if(|state| state.sequence <= own.sequence);
+        of_peer.clone().unwrap_or(own)
+    }
+
+    /// Whether [`Engine::known_state`] has all entries that this node has applied, also before its start.
+    pub fn is_state_confirmed(&self) -> bool {
+        self.catalogue.is_confirmed() || self.peer_catalogue.is_confirmed.load(Ordering::Acquire)
+    }
+
+    /// Whether the own catalogue may lack entries because of an outage.
+    pub fn lacks_entries(&self) -> bool {
+        !self.catalogue.is_confirmed() || self.known_state().sequence > self.catalogue.state().sequence
+    }
+
+    /// A state with the blocks that may have rows in `range`. Reports to `completeness` if the older ones are unknown.
+    ///
+    /// # Errors
+    /// Errors of [`crate::catalogue::Catalogue::complete_state`] other than an outage, and of [`Completeness::report_missing`].
+    pub async fn state_for_read(&self, range: TimeRange, completeness: &Completeness) -> Result<Arc<State>> {
+        let known = self.known_state();
+        if known.covers(range) {
+            return Ok(known);
+        }
+        let read = async {
+            self.catalogue.read_up_to(known.sequence).await?;
+            self.catalogue.complete_state().await
+        };
+        self.bucket.unless_away(Box::pin(read)).await.or_else(|error| {
+            self.report_outage(error, "the list of older blocks", completeness).map(|()| known)
+        })
+    }
+
+    /// Brings the catalogue up to the `entry` that the ingesters have told, and further if `newer` asks for it. Reports to
+    /// `completeness` if rows may be in entries that nobody has.
+    ///
+    /// # Errors
+    /// Errors of [`crate::catalogue::Catalogue::refresh`] other than an outage, and of [`Completeness::report_missing`].
+    pub fn read_told_entries<'a>(
+        &'a self,
+        entry: u64,
+        newer: NewerEntries,
+        completeness: &'a Completeness,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let report = |error| self.report_outage(error, "the list of the newest blocks", completeness);
+            if newer != NewerEntries::Unneeded {
+                match self.bucket.unless_away(self.catalogue.refresh()).await {
+                    Err(error) if newer == NewerEntries::Optional && self.bucket.is_outage(&error) => {}
+                    refreshed => refreshed.or_else(report)?,
+                }
+            }
+            self.learn_entry(entry).await.or_else(report)
+        })
+    }
+
+    /// The same for a read that has no other ingester to ask.
+    ///
+    /// # Errors
+    /// Errors of [`Engine::read_told_entries`].
+    pub async fn confirm_state(&self, completeness: &Completeness) -> Result<()> {
+        match self.is_state_confirmed() {
+            true => Ok(()),
+            false => self.read_told_entries(0, NewerEntries::Required, completeness).await,
+        }
+    }
+
+    /// Implements [`model::Recent::catch_up`].
+    pub(crate) async fn catch_up_with_peers(&self, entry: u64, confirms: bool) -> Result<()> {
+        self.check_ready()?;
+        self.learn_entry(entry).await?;
+        self.peer_catalogue.is_confirmed.fetch_or(confirms, Ordering::Release);
+        Ok(())
+    }
+
+    /// Makes [`Engine::known_state`] at least as new as `entry`.
+    async fn learn_entry(&self, entry: u64) -> Result<()> {
+        let is_known = || self.known_state().sequence >= entry;
+        if is_known() {
+            return Ok(());
+        }
+        let error = match self.bucket.unless_away(self.catalogue.read_up_to(entry)).await {
+            Err(error) if self.bucket.is_outage(&error) => error,
+            read => return read,
+        };
+        let _turn = self.peer_catalogue.fetching.lock().await;
+        if let Some(peers) = self.peers.get().filter(|_| !is_known())
+            && let Some(bytes) = peers.catalogue_outline(self.signal, entry).await
+        {
+            let signal = self.signal;
+            let state = self.pool.run(move || State::decode_from_peer(signal, &bytes)).await??;
+            if state.sequence >= entry {
+                *self.peer_catalogue.state.lock() = Some(Arc::new(state));
+            }
+        }
+        if is_known() { Ok(()) } else { Err(error) }
+    }
+
+    /// Implements [`model::Recent::catalogue_outline`].
+    pub(crate) async fn outline_for_peer(&self, entry: u64) -> Result<Bytes> {
+        let (state, signal, now_ns) = (self.known_state(), self.signal, self.clock.now_ns());
+        if state.sequence < entry {
+            return Err(Error::unavailable(format!("this node does not know catalogue entry {entry}")));
+        }
+        self.pool.run(move || state.encode_for_peer(signal, now_ns)).await?
+    }
+
+    /// Handles an error of reading a block. The caller continues without a block that is damaged or out of reach.
+    ///
+    /// # Errors
+    /// Errors of [`skip_damaged`].
+    pub fn skip_unreadable(&self, meta: &BlockMeta, error: Error, completeness: &Completeness) -> Result<()> {
+        match error.kind() {
+            base::ErrorKind::Unavailable => {
+                self.report_outage(error, "some blocks of this time range", completeness)
+            }
+            _ => skip_damaged(meta, DamagedPart::Block, error, &self.metrics.damaged_reads, completeness),
+        }
+    }
+
+    /// Reports that `what` cannot be read if `error` is due to an outage, and returns other errors.
+    fn report_outage(&self, error: Error, what: &str, completeness: &Completeness) -> Result<()> {
+        match self.bucket.outage().filter(|_| self.bucket.is_outage(&error)) {
+            // The cause is the same for all blocks, so they share one reason.
+            Some(cause) => completeness.report_missing(format!(
+                "data may be missing, because {what} cannot be read while the object store is down: {cause}"
+            )),
+            None => Err(error),
+        }
+    }
+}
