@@ -13,7 +13,9 @@ fn is_complete(found: (Vec<String>, Vec<String>), texts: &[&str]) {
 
 /// Number of blocks that a node finds.
 async fn blocks(cluster: &Cluster, node: usize) -> u64 {
-    cluster.process(node).store.estimate(selection(Direction::Forward)).await.unwrap().blocks
+    let completeness = model::PartialResponse::default().completeness();
+    let selection = model::Selection { completeness, ..selection(Direction::Forward) };
+    cluster.process(node).store.estimate(selection).await.unwrap().blocks
 }
 
 #[tokio::test(flavor = "multi_thread")]
