@@ -27,15 +27,16 @@ pub type Ownership = Arc<dyn Fn(&GroupKey) -> bool + Send + Sync>;
 
 /// Rulers of other processes.
 pub trait OtherRulers: Send + Sync {
-    /// Newest results of the groups of `tenant` that others evaluate. Those of a ruler that does not answer are missing.
-    /// `memory` grows by their size.
+    /// Newest results of the groups of `tenant` that others evaluate. A ruler that does not answer is reported to
+    /// `completeness`. `memory` grows by their size.
     ///
     /// # Errors
-    /// The refusal of `memory`.
+    /// The refusal of `memory`, and that of `completeness`.
     fn statuses<'a>(
         &'a self,
         tenant: &Tenant,
         memory: &'a mut Lease,
+        completeness: model::Completeness,
     ) -> BoxFuture<'a, Result<Vec<(GroupKey, GroupStatus)>>>;
 }
 

@@ -7,7 +7,7 @@ use cluster::member::Role;
 use cluster::rpc::{Client, Services};
 use cluster::transport::{Request, Service, Transport as _};
 use futures_util::future::{BoxFuture, join_all};
-use model::Tenant;
+use model::{Completeness, Tenant};
 use rules::Ruler;
 use rules::group::{GroupKey, GroupStatus};
 use rules::ruler::OtherRulers;
@@ -43,36 +43,49 @@ impl RulerPeers {
         Self { members, client }
     }
 
-    /// The answer of a ruler; `None` without one.
-    async fn ask(&self, name: String, address: &str, body: Bytes) -> Option<(String, Bytes)> {
-        let answer = self.client.send(address, Request { operation: RULES, body, timeout: TIMEOUT }).await;
-        let answer = answer.inspect_err(|error| warn_of_missing(&name, error)).ok()?;
-        Some((name, answer))
+    /// The name of a ruler with its answer.
+    async fn ask(&self, name: String, address: &str, body: Bytes) -> (String, Result<Bytes>) {
+        (name, self.client.send(address, Request { operation: RULES, body, timeout: TIMEOUT }).await)
     }
 }
 
 impl OtherRulers for RulerPeers {
-    fn statuses<'a>(&'a self, tenant: &Tenant, memory: &'a mut Lease) -> BoxFuture<'a, Result<Statuses>> {
+    fn statuses<'a>(
+        &'a self,
+        tenant: &Tenant,
+        memory: &'a mut Lease,
+        completeness: Completeness,
+    ) -> BoxFuture<'a, Result<Statuses>> {
         let body = Bytes::copy_from_slice(tenant.as_str().as_bytes());
         Box::pin(async move {
             let view = self.members.view();
             let rulers = self.members.with_role(Role::Ruler);
             let others = rulers.iter().filter(|member| !view.is_own(&member.name));
             let asked = others.map(|member| self.ask(member.name.to_string(), &member.address, body.clone()));
-            let answers: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
-            memory.grow(answers.iter().map(|(_, answer)| PARSED_FACTOR * answer.len() as u64).sum())?;
-            let parse = |(name, answer): (String, Bytes)| {
-                serde_json::from_slice::<Statuses>(&answer)
-                    .inspect_err(|error| warn_of_missing(&name, error))
-                    .ok()
-            };
-            Ok(task::run_blocking(move || answers.into_iter().filter_map(parse).flatten().collect()).await)
+            let answers = join_all(asked).await;
+            let bytes = answers.iter().flat_map(|(_, answer)| answer).map(|answer| answer.len() as u64);
+            memory.grow(PARSED_FACTOR * bytes.sum::<u64>())?;
+            task::run_blocking(move || parse(answers, &completeness)).await
         })
     }
 }
 
-fn warn_of_missing(ruler: &str, error: &dyn std::fmt::Display) {
-    tracing::warn!(ruler, %error, "the results of some rules are missing");
+/// The results in the `answers` of rulers. Reports the rulers whose results are missing.
+fn parse(answers: Vec<(String, Result<Bytes>)>, completeness: &Completeness) -> Result<Statuses> {
+    let mut statuses = Statuses::new();
+    for (ruler, answer) in answers {
+        let unreadable = |error| Error::corrupt("the answer cannot be read").with_source(error);
+        match answer.and_then(|answer| serde_json::from_slice::<Statuses>(&answer).map_err(unreadable)) {
+            Ok(more) => statuses.extend(more),
+            Err(error) => {
+                tracing::warn!(ruler, %error, "the results of some rules are missing");
+                completeness.report_missing(format!(
+                    "alerts and states of rules may be missing, because the ruler {ruler} does not answer"
+                ))?;
+            }
+        }
+    }
+    Ok(statuses)
 }
 
 /// Answers the operation [`RULES`].
