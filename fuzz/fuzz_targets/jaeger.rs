@@ -13,7 +13,7 @@ fuzz_target!(|body: &[u8]| {
         jaeger::post_spans(body),
     ];
     for traces in decoded.into_iter().flatten() {
-        let json = jaeger::response::traces(&[traces.scopes]);
+        let json = jaeger::response::traces(&[traces.scopes], &[]);
         serde_json::from_slice::<serde_json::Value>(&json).expect("the response is JSON");
     }
 });

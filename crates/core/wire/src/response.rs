@@ -4,6 +4,7 @@
 
 pub mod detected;
 pub mod metadata;
+pub mod missing_data;
 pub mod prometheus;
 pub mod result;
 pub mod stats;

@@ -63,7 +63,9 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         pool: request.resources.pool.clone(),
         memory: request.resources.memory.clone(),
     };
-    let (file, memory) = incident::export(export).await?;
+    let (mut file, memory) = incident::export(export).await?;
+    // The file is needed most while something is broken, so it is made, and says what it lacks to everybody who opens it.
+    file.manifest.warnings.splice(..0, request.missing.tell());
     // Only the dashboards of the file are left, and no tree.
     dashboard_memory.resize(file.documents.iter().map(|one| one.content.len() as u64).sum())?;
     let name = format!("attachment; filename=\"{}\"", file.manifest.file_name());
@@ -258,7 +260,7 @@ fn document_name(kind: Kind, name: &str) -> String {
 /// The alerting rules of the tenant, from whichever nodes evaluate them.
 async fn rules(caller: &InternalClient, manifest: &mut Manifest) -> Vec<Rule> {
     let answer = caller.get("/prometheus/api/v1/rules", &[("type", "alert".to_owned())]).await;
-    let answer = answer.unwrap_or_else(|error| {
+    let answer = answer.map(|answer| answer.json).unwrap_or_else(|error| {
         manifest.warnings.push(format!("alerts lack their queries and evidence: {}", error.text));
         Value::Null
     });

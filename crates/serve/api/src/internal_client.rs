@@ -5,6 +5,7 @@ use crate::client_address::ClientAddress;
 use crate::cluster::keep_uri;
 use crate::context::Context;
 use crate::error::HttpError;
+use crate::missing_data::MissingData;
 use crate::query::tempo::streaming::HttpApi;
 use crate::shutdown::ShutdownSignal;
 use crate::tenant::Tenants;
@@ -20,8 +21,9 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use std::sync::Arc;
 use tools::mcp::Runner;
-use tools::{Api, Tool, ToolError};
+use tools::{Api, ApiAnswer, Tool, ToolError};
 use tower::ServiceExt as _;
+use wire::response::missing_data;
 
 /// Largest answer that is read, in bytes.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
@@ -40,6 +42,8 @@ pub struct InternalClient {
     api: HttpApi,
     headers: HeaderMap,
     extensions: Extensions,
+    /// Reasons of the client's own request, to which those of all answers are added.
+    missing: MissingData,
     /// Memory of the answers, until the client's request ends.
     memory: Mutex<Vec<Lease>>,
 }
@@ -62,7 +66,8 @@ impl FromRequestParts<Context> for InternalClient {
         copy::<Arc<Token>>(&request.extensions, &mut extensions);
         copy::<ShutdownSignal>(&request.extensions, &mut extensions);
         copy::<ClientAddress>(&request.extensions, &mut extensions);
-        Ok(Self { api, headers, extensions, memory: Mutex::default() })
+        let Ok(missing) = MissingData::from_request_parts(request, context).await;
+        Ok(Self { api, headers, extensions, missing, memory: Mutex::default() })
     }
 }
 
@@ -90,9 +95,9 @@ impl InternalClient {
         Ok(request)
     }
 
-    async fn send(&self, request: Request) -> Result<Value, ToolError> {
+    async fn send(&self, request: Request) -> Result<ApiAnswer, ToolError> {
         let Ok(response) = self.api.router.clone().oneshot(request).await;
-        let status = response.status();
+        let (status, missing) = (response.status(), missing_data::reasons(response.headers()));
         let body = axum::body::to_bytes(response.into_body(), ANSWER_BYTES_MAX).await.map_err(|_| {
             let text = format!(
                 "the query returns more than {} MiB; narrow it, or aggregate with sum by or topk",
@@ -109,12 +114,17 @@ impl InternalClient {
         let failed = |error: base::Error| {
             ToolError::new(crate::error::status_of(error.kind()).as_u16(), &error.to_string())
         };
+        for reason in &missing {
+            self.missing.completeness().report_missing(reason.clone()).map_err(failed)?;
+        }
         let lease = context.query_memory().lease(PARSED_FACTOR * body.len() as u64).map_err(failed)?;
         self.memory.lock().push(lease);
         let is_short = body.len() <= SHORT_ANSWER_BYTES;
         let parse = move || serde_json::from_str(&String::from_utf8_lossy(&body));
         let parsed = context.pool().run_unless_short(is_short, parse).await.map_err(failed)?;
-        parsed.map_err(|error| ToolError::new(502, &format!("the answer of a query is no JSON: {error}")))
+        let json = parsed
+            .map_err(|error| ToolError::new(502, &format!("the answer of a query is no JSON: {error}")))?;
+        Ok(ApiAnswer { json, missing })
     }
 }
 
@@ -127,7 +137,7 @@ impl Api for InternalClient {
         &'a self,
         path: &'a str,
         params: &'a [(&str, String)],
-    ) -> BoxFuture<'a, Result<Value, ToolError>> {
+    ) -> BoxFuture<'a, Result<ApiAnswer, ToolError>> {
         Box::pin(async move { self.send(self.request(path, params)?).await })
     }
 }
@@ -141,6 +151,8 @@ impl Runner for InternalClient {
         Box::pin(async move {
             let answer = tool.call(self, arguments, self.api.context.clock().now_ns()).await;
             self.memory.lock().clear();
+            // The tool has put the reasons of its own queries into its answer or its error.
+            self.missing.tell_in_header();
             answer
         })
     }

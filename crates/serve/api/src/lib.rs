@@ -15,6 +15,7 @@ mod internal_client;
 mod list_reply;
 pub mod long_query;
 mod mcp;
+mod missing_data;
 pub mod params;
 pub mod patterns;
 pub mod push;

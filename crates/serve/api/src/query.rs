@@ -31,6 +31,10 @@ pub(crate) fn json_response(body: impl IntoResponse) -> Response {
 
 /// Response with `value` as JSON.
 pub(crate) fn json_of(value: &impl Serialize) -> HttpResult {
-    let body = serde_json::to_vec(value);
-    Ok(json_response(body.map_err(|e| Error::bug("a response cannot be written as JSON").with_source(e))?))
+    Ok(json_response(json_text(value)?))
+}
+
+/// `value` as JSON.
+pub(crate) fn json_text(value: &impl Serialize) -> base::Result<Vec<u8>> {
+    serde_json::to_vec(value).map_err(|e| Error::bug("a response cannot be written as JSON").with_source(e))
 }

@@ -16,8 +16,8 @@ use futures_util::TryStreamExt as _;
 use model::filter::KeySet;
 use model::span::{TraceId, trace_id_of};
 use model::{
-    BoxFuture, Labels, MatchOp, Matcher, PartialResponse, PerSignal, Predicate, Projection, RowColumns, Run,
-    RunStream, ScanStats, Select, Selection, Signal, Tenant, TimeRange,
+    BoxFuture, Labels, MatchOp, Matcher, PerSignal, Predicate, Projection, RowColumns, Run, RunStream,
+    ScanStats, Select, Selection, Signal, Tenant, TimeRange,
 };
 use redact::Redactor;
 use std::collections::HashSet;
@@ -85,7 +85,6 @@ pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)
         let mut collector = Collector {
             blocks: BlockWriter::new(&export)?,
             stats: Arc::default(),
-            partial: PartialResponse::default(),
             metric_names: HashSet::new(),
             firing: FiringTimes::new(export.memory.lease(0)?),
             export,
@@ -99,8 +98,7 @@ pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)
             manifest.lines += collector.copy_history(range).await?;
         }
         (manifest.traces, manifest.spans) = collector.copy_traces(range).await?;
-        let Collector { export, blocks, partial, metric_names, firing, .. } = collector;
-        manifest.warnings.extend(partial.reasons());
+        let Collector { export, blocks, metric_names, firing, .. } = collector;
         let redactor = export.redactor.clone();
         manifest.alerts = firing.into_alerts(&export.rules, redactor.as_deref(), &mut manifest);
         let is_all = export.has_chosen_dashboards || manifest.services.is_empty();
@@ -118,7 +116,6 @@ struct Collector {
     export: Export,
     blocks: BlockWriter,
     stats: Arc<ScanStats>,
-    partial: PartialResponse,
     metric_names: HashSet<String>,
     firing: FiringTimes,
 }
@@ -149,7 +146,7 @@ impl Collector {
         let Export { tenant, memory, oldest_ns, .. } = &self.export;
         let range = TimeRange::new(range.start_ns.max(*oldest_ns), range.end_ns);
         let all = Selection::new(tenant.clone(), signal, range, memory.clone());
-        Selection { matchers, stats: self.stats.clone(), completeness: self.partial.completeness(), ..all }
+        Selection { matchers, stats: self.stats.clone(), ..all }
     }
 
     async fn next_run(&self, runs: &mut RunStream) -> Result<Option<Run>> {

@@ -13,6 +13,9 @@ const NOTES_MAX: usize = 6;
 const NOTE_CHARS_MAX: usize = 250;
 const ERROR_CHARS_MAX: usize = 1500;
 
+/// Most reasons why data may be missing in an answer.
+const REASONS_MAX: usize = 3;
+
 /// The HTTP API of a server, with the rights of one caller.
 pub trait Api: Send + Sync {
     /// Sends a GET request, and returns the JSON of its answer, in which structured metadata stand apart from labels.
@@ -20,7 +23,14 @@ pub trait Api: Send + Sync {
         &'a self,
         path: &'a str,
         params: &'a [(&str, String)],
-    ) -> BoxFuture<'a, Result<Value, ToolError>>;
+    ) -> BoxFuture<'a, Result<ApiAnswer, ToolError>>;
+}
+
+/// A successful answer of the API.
+pub struct ApiAnswer {
+    pub json: Value,
+    /// Reasons why it may lack data.
+    pub missing: Vec<String>,
 }
 
 /// Reason why a tool has no answer.
@@ -59,11 +69,13 @@ pub struct Call<'a> {
     arguments: Value,
     pub now_ns: i64,
     notes: Mutex<Vec<String>>,
+    /// Reasons why data may be missing. They are kept apart, so that other notes cannot crowd them out.
+    missing: Mutex<Vec<String>>,
 }
 
 impl<'a> Call<'a> {
     pub fn new(api: &'a dyn Api, arguments: Value, now_ns: i64) -> Self {
-        Self { api, arguments, now_ns, notes: Mutex::default() }
+        Self { api, arguments, now_ns, notes: Mutex::default(), missing: Mutex::default() }
     }
 
     /// An argument; empty if it was left out.
@@ -128,13 +140,7 @@ impl<'a> Call<'a> {
 
     /// Tells the caller what the answer lacks, or how to go on.
     pub fn note(&self, text: impl AsRef<str>) {
-        let text = cut(text.as_ref(), NOTE_CHARS_MAX);
-        if let Ok(mut notes) = self.notes.lock()
-            && notes.len() < NOTES_MAX
-            && !notes.contains(&text)
-        {
-            notes.push(text);
-        }
+        add_text(&self.notes, NOTES_MAX, text.as_ref());
     }
 
     /// Cuts `list` to `limit` items, with a note.
@@ -145,15 +151,23 @@ impl<'a> Call<'a> {
         }
     }
 
+    /// The sentence that tells a model that data may be missing; `None` if all answers were complete.
+    pub fn incompleteness(&self) -> Option<String> {
+        let reasons = self.missing.lock().ok().filter(|reasons| !reasons.is_empty())?.join("; ");
+        Some(format!("Data may be missing, so counts may be too low and absence proves nothing: {reasons}"))
+    }
+
     pub fn into_notes(self) -> Vec<String> {
         self.notes.into_inner().unwrap_or_default()
     }
 
-    /// Asks the API. Its warnings become notes.
+    /// Asks the API. Its warnings become notes, except for those about missing data.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> ToolResult {
-        let answer = self.api.get(path, params).await?;
-        items(&answer["warnings"]).iter().for_each(|warning| self.note(text_of(warning)));
-        Ok(answer)
+        let ApiAnswer { json, missing } = self.api.get(path, params).await?;
+        missing.iter().for_each(|reason| add_text(&self.missing, REASONS_MAX, reason));
+        let warnings = items(&json["warnings"]).iter().map(text_of);
+        warnings.filter(|text| !missing.iter().any(|reason| reason == text)).for_each(|text| self.note(text));
+        Ok(json)
     }
 
     /// Asks the API about `range`.
@@ -171,5 +185,16 @@ impl<'a> Call<'a> {
             }
             result => result,
         }
+    }
+}
+
+/// Adds the start of `text` to `texts`, unless it is there already or there are `count_max`.
+fn add_text(texts: &Mutex<Vec<String>>, count_max: usize, text: &str) {
+    let text = cut(text, NOTE_CHARS_MAX);
+    if let Ok(mut texts) = texts.lock()
+        && texts.len() < count_max
+        && !texts.contains(&text)
+    {
+        texts.push(text);
     }
 }

@@ -11,7 +11,7 @@ mod parameter;
 mod schema;
 mod tool;
 
-pub use call::{Api, ToolError};
+pub use call::{Api, ApiAnswer, ToolError};
 pub use tool::{TOOLS, Tool};
 
 /// Path of the tools as plain HTTP, before their names.

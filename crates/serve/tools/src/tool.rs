@@ -65,7 +65,18 @@ impl Tool {
     ) -> BoxFuture<'a, Result<Value, ToolError>> {
         Box::pin(async move {
             let call = Call::new(api, parameter::check(self.parameters, arguments)?, now_ns);
-            let answer = (self.run)(&call).await?;
+            let answer = match ((self.run)(&call).await, call.incompleteness()) {
+                (answer, None) => answer?,
+                (Ok(mut answer), Some(text)) => {
+                    answer["incomplete"] = text.into();
+                    answer
+                }
+                (Err(error), Some(text)) => {
+                    // A thing that was not found may exist.
+                    let status = if error.status == 404 { 503 } else { error.status };
+                    return Err(ToolError { status, text: format!("{}\n{text}", error.text) });
+                }
+            };
             Ok(answer::finish(answer, call.into_notes()))
         })
     }
@@ -80,6 +91,7 @@ impl Tool {
 
     pub(crate) fn output_schema(&self) -> Value {
         let notes = schema::texts("What the answer lacks, and how to go on.");
-        schema::object((self.fields)().into_iter().chain([("notes?", notes)]))
+        let incomplete = schema::text("Says why stored data may be missing. Tell the user.");
+        schema::object((self.fields)().into_iter().chain([("incomplete?", incomplete), ("notes?", notes)]))
     }
 }

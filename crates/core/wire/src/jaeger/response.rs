@@ -30,24 +30,52 @@ pub struct Dependency {
     pub call_count: u64,
 }
 
-/// Encodes a response whose data are `items`. `put` writes each.
-fn response<T>(items: &[T], put: impl FnMut(&mut Vec<u8>, &T)) -> Vec<u8> {
+/// Status in the errors that say why data may be missing.
+const UNAVAILABLE: u16 = 503;
+
+/// Encodes a response whose data are `items`. `put` writes each. `missing` has the reasons why data may be missing; Jaeger, too,
+/// sends such errors beside the data.
+fn response<T>(items: &[T], missing: &[String], put: impl FnMut(&mut Vec<u8>, &T)) -> Vec<u8> {
     let mut out = b"{\"data\":".to_vec();
     put_array(&mut out, items, put);
     put_key(&mut out, "total");
     put_integer(&mut out, items.len());
-    out.extend_from_slice(b",\"limit\":0,\"offset\":0,\"errors\":null}");
+    out.extend_from_slice(b",\"limit\":0,\"offset\":0");
+    put_or_null(&mut out, "errors", missing, |out, reason| put_error(out, UNAVAILABLE, reason));
+    out.push(b'}');
     out
 }
 
+/// Appends the field `key` with a list that `put` makes of `texts`, or with `null` without any.
+fn put_or_null(out: &mut Vec<u8>, key: &str, texts: &[String], put: fn(&mut Vec<u8>, &str)) {
+    put_key(out, key);
+    match texts {
+        [] => out.extend_from_slice(b"null"),
+        _ => put_array(out, texts, |out, text| put(out, text)),
+    }
+}
+
+/// Appends the last field of a trace or a span, and closes it.
+fn put_warnings(out: &mut Vec<u8>, warnings: &[String]) {
+    put_or_null(out, "warnings", warnings, |out, text| put_string(out, text.as_bytes()));
+    out.push(b'}');
+}
+
+fn put_error(out: &mut Vec<u8>, code: u16, message: &str) {
+    out.extend_from_slice(b"{\"code\":");
+    put_integer(out, code);
+    put_text(out, "msg", message);
+    out.push(b'}');
+}
+
 /// Encodes a list of names of services or operations.
-pub fn names(names: &[String]) -> Vec<u8> {
-    response(names, |out, name| put_string(out, name.as_bytes()))
+pub fn names(names: &[String], missing: &[String]) -> Vec<u8> {
+    response(names, missing, |out, name| put_string(out, name.as_bytes()))
 }
 
 /// Encodes a list of operations.
-pub fn operations(operations: &[Operation]) -> Vec<u8> {
-    response(operations, put_operation)
+pub fn operations(operations: &[Operation], missing: &[String]) -> Vec<u8> {
+    response(operations, missing, put_operation)
 }
 
 fn put_operation(out: &mut Vec<u8>, operation: &Operation) {
@@ -58,8 +86,8 @@ fn put_operation(out: &mut Vec<u8>, operation: &Operation) {
 }
 
 /// Encodes calls between services.
-pub fn dependencies(dependencies: &[Dependency]) -> Vec<u8> {
-    response(dependencies, |out, dependency| {
+pub fn dependencies(dependencies: &[Dependency], missing: &[String]) -> Vec<u8> {
+    response(dependencies, missing, |out, dependency| {
         out.push(b'{');
         put_text(out, "parent", &dependency.parent);
         put_text(out, "child", &dependency.child);
@@ -130,19 +158,19 @@ fn put_counts(out: &mut Vec<u8>, counts: ServiceCounts) {
 
 /// Encodes an error with the status `code`.
 pub fn error(code: u16, message: &str) -> Vec<u8> {
-    let mut out = b"{\"data\":null,\"total\":0,\"limit\":0,\"offset\":0,\"errors\":[{\"code\":".to_vec();
-    put_integer(&mut out, code);
-    put_text(&mut out, "msg", message);
-    out.extend_from_slice(b"}]}");
+    let mut out = b"{\"data\":null,\"total\":0,\"limit\":0,\"offset\":0,\"errors\":[".to_vec();
+    put_error(&mut out, code, message);
+    out.extend_from_slice(b"]}");
     out
 }
 
-/// Encodes traces. Each has at least one span.
-pub fn traces(traces: &[Vec<ScopeSpans>]) -> Vec<u8> {
-    response(traces, |out, trace| put_trace(out, trace))
+/// Encodes traces. Each has at least one span. Jaeger's UI shows only the warnings of spans, so the earliest span of each trace has
+/// the reasons in `missing`, too.
+pub fn traces(traces: &[Vec<ScopeSpans>], missing: &[String]) -> Vec<u8> {
+    response(traces, missing, |out, trace| put_trace(out, trace, missing))
 }
 
-fn put_trace(out: &mut Vec<u8>, scopes: &[ScopeSpans]) {
+fn put_trace(out: &mut Vec<u8>, scopes: &[ScopeSpans], missing: &[String]) {
     let trace_id = scopes.iter().flat_map(|scope| &scope.spans).map(|span| span.trace_id).next();
     // A process is a resource. Spans name theirs by its position.
     let mut resources: Vec<&Resource> = Vec::new();
@@ -159,7 +187,10 @@ fn put_trace(out: &mut Vec<u8>, scopes: &[ScopeSpans]) {
     out.push(b'{');
     put_text(out, "traceID", &trace_id_text(&trace_id.unwrap_or_default()));
     put_key(out, "spans");
-    put_array(out, &spans, |out, (process, origin, span)| put_span(out, *process, origin, span));
+    let earliest = spans.iter().enumerate().min_by_key(|(_, (.., span))| span.start_ns).map(|(at, _)| at);
+    put_array(out, spans.iter().enumerate(), |out, (at, (process, origin, span))| {
+        put_span(out, *process, origin, span, if Some(at) == earliest { missing } else { &[] });
+    });
     put_key(out, "processes");
     out.push(b'{');
     for (process, resource) in resources.iter().enumerate() {
@@ -167,7 +198,7 @@ fn put_trace(out: &mut Vec<u8>, scopes: &[ScopeSpans]) {
         put_process(out, resource);
     }
     out.push(b'}');
-    out.extend_from_slice(b",\"warnings\":null}");
+    put_warnings(out, missing);
 }
 
 fn process_id(position: usize) -> String {
@@ -195,7 +226,7 @@ fn put_process(out: &mut Vec<u8>, resource: &Resource) {
     out.push(b'}');
 }
 
-fn put_span(out: &mut Vec<u8>, process: usize, origin: &Origin, span: &Span) {
+fn put_span(out: &mut Vec<u8>, process: usize, origin: &Origin, span: &Span, warnings: &[String]) {
     out.push(b'{');
     put_text(out, "traceID", &trace_id_text(&span.trace_id));
     put_text(out, "spanID", &hex::encode(&span.span_id));
@@ -222,7 +253,7 @@ fn put_span(out: &mut Vec<u8>, process: usize, origin: &Origin, span: &Span) {
     put_key(out, "logs");
     put_array(out, &span.details.events, put_log);
     put_text(out, "processID", &process_id(process));
-    out.extend_from_slice(b",\"warnings\":null}");
+    put_warnings(out, warnings);
 }
 
 /// Attributes of a span, with tags for the fields that Jaeger's spans do not have.

@@ -197,7 +197,7 @@ fn the_status_follows_from_tags() {
 
 #[test]
 fn traces_are_encoded_for_jaegers_ui() {
-    let body = response::traces(&[vec![expected()]]);
+    let body = response::traces(&[vec![expected()]], &[]);
     let json: serde_json::Value = serde_json::from_slice(&body).unwrap();
     let trace = &json["data"][0];
     assert_eq!(trace["traceID"], "00000000000000010000000000001234");

@@ -21,19 +21,20 @@ const CALLS_LOOKBACK_NS: i64 = DAY_NS;
 
 /// `/api/services`: names of all services.
 pub async fn services(request: QueryRequest) -> HttpResult {
-    Ok(json_response(response::names(&span_search::services(&request).await?)))
+    let names = span_search::services(&request).await?;
+    Ok(json_response(response::names(&names, &request.missing.tell())))
 }
 
 /// `/api/services/{service}/operations`: names of the operations of a service.
 pub async fn operation_names(Path(service): Path<String>, request: QueryRequest) -> HttpResult {
     let names = span_search::span_names(&request, &service, None).await?;
-    Ok(json_response(response::names(&names)))
+    Ok(json_response(response::names(&names, &request.missing.tell())))
 }
 
 /// `/api/operations`: operations of a service with the kinds of their spans.
 pub async fn operations(request: QueryRequest) -> HttpResult {
     let operations = operations_of(&request, request.params.get("spanKind")).await?;
-    Ok(json_response(response::operations(&operations)))
+    Ok(json_response(response::operations(&operations, &request.missing.tell())))
 }
 
 /// Operations of the service in the parameter `service`, sorted. An empty `kind` means all.
@@ -62,7 +63,8 @@ pub async fn dependencies(request: QueryRequest) -> HttpResult {
     };
     let (end_ns, lookback_ns) = (number("endTs", request.now_ns)?, number("lookback", CALLS_LOOKBACK_NS)?);
     let range = TimeRange::new(end_ns.saturating_sub(lookback_ns), end_ns);
-    Ok(json_response(response::dependencies(&calls(&request, range).await?)))
+    let calls = calls(&request, range).await?;
+    Ok(json_response(response::dependencies(&calls, &request.missing.tell())))
 }
 
 /// Calls between services in `range`, sorted.

@@ -2,9 +2,10 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::missing_data::MissingData;
 use crate::params::Params;
-use crate::query::limits;
 use crate::query::resources::QueryResources;
+use crate::query::{json_response, limits, reply};
 use crate::slow_queries::QueryTimer;
 use crate::tenant::Tenants;
 use axum::extract::{FromRequest, FromRequestParts as _, OriginalUri, Request};
@@ -14,13 +15,14 @@ use bytes::Bytes;
 use hashbrown::HashSet;
 use http::{HeaderMap, Uri};
 use model::{
-    LabelsBuilder, Limits, Matcher, PartialResponse, PerSignal, Select, Signal, Stream, StreamQuery,
-    StreamStats, Tenant, TimeRange,
+    LabelsBuilder, Limits, Matcher, PerSignal, Select, Signal, Stream, StreamQuery, StreamStats, Tenant,
+    TimeRange,
 };
 use query::join::Stores;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Instant;
+use wire::response::missing_data::add_warnings;
 
 /// Label with the tenant of a stream, in answers to requests that name several tenants.
 const TENANT_LABEL: &str = "__tenant_id__";
@@ -41,8 +43,9 @@ pub struct QueryRequest {
     pub now_ns: i64,
     /// Memory and compute threads of the query.
     pub resources: QueryResources,
-    /// Reasons why data may be missing in what was read from [`QueryRequest::store`].
-    pub partial: PartialResponse,
+    /// Reasons why data may be missing in what was read from [`QueryRequest::store`]. The request fails unless its handler tells
+    /// them.
+    pub missing: MissingData,
     /// Notes the query when it ends, if it was slow.
     _timer: QueryTimer,
 }
@@ -85,6 +88,7 @@ impl FromRequest<Context> for QueryRequest {
     async fn from_request(request: Request, context: &Context) -> HttpResult<Self> {
         let (mut parts, body) = request.into_parts();
         let tenants = Tenants::from_request_parts(&mut parts, context).await?;
+        let Ok(missing) = MissingData::from_request_parts(&mut parts, context).await;
         let headers = parts.headers.clone();
         let resources = parts.extensions.remove().unwrap_or_else(|| {
             let limits = limits::strictest(context.limits(), &tenants);
@@ -110,7 +114,7 @@ impl FromRequest<Context> for QueryRequest {
             headers,
             now_ns,
             resources,
-            partial: PartialResponse::default(),
+            missing,
             _timer: timer,
         })
     }
@@ -139,7 +143,7 @@ impl QueryRequest {
         self.resources.in_turns(
             &self.context.stores()[signal].select,
             self.now_ns,
-            self.partial.completeness(),
+            self.missing.completeness(),
         )
     }
 
@@ -159,6 +163,23 @@ impl QueryRequest {
         encode: impl FnOnce() -> Vec<u8> + Send + 'static,
     ) -> Result<Bytes> {
         self.resources.encode(bytes, encode).await
+    }
+
+    /// Response with `object`, the text of a JSON object. The reasons why data may be missing are added as its field `warnings`.
+    ///
+    /// # Errors
+    /// The reply does not fit into the memory of the tenant.
+    pub fn json_with_warnings(&self, object: impl Into<Bytes>) -> HttpResult {
+        let (object, warnings) = (object.into(), self.missing.tell());
+        if warnings.is_empty() {
+            return Ok(json_response(object));
+        }
+        let mut lease = self.resources.reply_memory.lease(object.len() as u64)?;
+        let mut object = Vec::from(object);
+        add_warnings(&mut object, &warnings);
+        object.shrink_to_fit();
+        lease.resize(object.len() as u64)?;
+        Ok(json_response(reply::counted(object, lease)))
     }
 
     /// Encodes a reply about `streams`, as [`QueryRequest::encode`] does.

@@ -84,7 +84,7 @@ impl SpanSearch {
     /// The newest traces with such a span.
     ///
     /// # Errors
-    /// Errors of the query engine.
+    /// Errors of the query engine; 503 if none is found although some may exist.
     pub async fn find(
         &self,
         request: &QueryRequest,
@@ -103,7 +103,11 @@ impl SpanSearch {
             limit: limit.min(LIMIT_MAX),
             spans_per_spanset: 1,
         };
-        Ok(engine(request).search(&search, &request.limits()).await?.traces)
+        let traces = engine(request).search(&search, &request.limits()).await?.traces;
+        if traces.is_empty() {
+            request.missing.require_none()?;
+        }
+        Ok(traces)
     }
 }
 
@@ -164,8 +168,11 @@ impl Traces {
     ) -> HttpResult<()> {
         let limits = request.limits();
         let trace = engine(request).trace_by_id(request.tenants.all(), id, near, &limits).await?;
-        if let (true, Some(reason)) = (trace.groups.is_empty(), &trace.partial) {
-            return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason.as_str()));
+        if let Some(reason) = trace.partial {
+            if trace.groups.is_empty() {
+                return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason));
+            }
+            request.missing.completeness().report_missing(reason)?;
         }
         if !trace.groups.is_empty() {
             self.traces.push(trace.groups);

@@ -24,6 +24,13 @@ pub fn engine(request: &QueryRequest) -> TraceEngine {
     request.stores().traces().with_memory(request.resources.memory.clone())
 }
 
+/// Statistics in the response to a search or a list of tags. These formats have no status, and Grafana rejects unknown fields. So
+/// the header tells why data may be missing, and a job that was not completed stands for that data.
+fn search_metrics(request: &QueryRequest, stats: &TraceQueryStats) -> Metrics {
+    let metrics = response_metrics(stats);
+    Metrics { total_jobs: metrics.total_jobs + u64::from(!request.missing.tell().is_empty()), ..metrics }
+}
+
 /// Statistics in a response, under the names of Tempo.
 fn response_metrics(stats: &TraceQueryStats) -> Metrics {
     Metrics {

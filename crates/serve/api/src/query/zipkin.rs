@@ -1,4 +1,5 @@
-//! Zipkin's query API, version 2, for its user interface and for Grafana's data source of this type.
+//! Zipkin's query API, version 2, for its user interface and for Grafana's data source of this type. Its formats have no place for
+//! warnings: lists and searches tell in the header that data may be missing, and traces by id and counts of calls fail.
 
 use crate::client_address::ClientAddress;
 use crate::error::{HttpError, HttpResult};
@@ -59,12 +60,15 @@ pub fn forwarded_to(http: Router, prefix: &str) -> Router {
 
 /// `/api/v2/services`
 pub async fn services(request: QueryRequest) -> HttpResult {
-    Ok(json_response(response::names(&span_search::services(&request).await?)))
+    let names = span_search::services(&request).await?;
+    request.missing.tell_in_header();
+    Ok(json_response(response::names(&names)))
 }
 
 /// `/api/v2/spans`: names of the spans of a service.
 pub async fn span_names(request: QueryRequest) -> HttpResult {
     let names = span_search::span_names(&request, service(&request)?, None).await?;
+    request.missing.tell_in_header();
     Ok(json_response(response::names(&names)))
 }
 
@@ -84,7 +88,9 @@ pub async fn search(request: QueryRequest) -> HttpResult {
     });
     let limit = number(&request, "limit")?.unwrap_or(LIMIT_DEFAULT);
     let found = search.find(&request, range(&request)?, usize::try_from(limit).unwrap_or(1).max(1)).await?;
-    Traces::read(&request, &found).await?.response(&request, response::traces).await
+    let traces = Traces::read(&request, &found).await?;
+    request.missing.tell_in_header();
+    traces.response(&request, response::traces).await
 }
 
 /// `/api/v2/trace/{id}`

@@ -5,6 +5,7 @@ use super::admission;
 use super::effect::Effect;
 use crate::audit_middleware;
 use crate::context::Context;
+use crate::missing_data;
 use crate::tenant::RequiredPermission;
 use axum::extract::Request;
 use axum::handler::Handler;
@@ -37,7 +38,7 @@ impl Handler<(), Context> for Endpoint {
         let Self { handler, effect } = self;
         request.extensions_mut().insert(RequiredPermission(effect.permission()));
         if effect == Effect::Reads {
-            return handler(request, context);
+            return missing_data::answer(request, |request| handler(request, context));
         }
         Box::pin(async move {
             let (request, turn) = match admission::admit(request, &context, effect).await {
@@ -48,7 +49,8 @@ impl Handler<(), Context> for Endpoint {
             let entry = effect
                 .audit_kind()
                 .map(|kind| audit_middleware::entry(&parts, &context, kind, effect.permission()));
-            let response = handler(Request::from_parts(parts, body), context.clone());
+            let request = Request::from_parts(parts, body);
+            let response = missing_data::answer(request, |request| handler(request, context.clone()));
             let response = Box::pin(async move {
                 let _turn = turn;
                 response.await

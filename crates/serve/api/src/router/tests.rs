@@ -1,3 +1,6 @@
+mod incomplete;
+mod outage;
+
 use super::methods::Row;
 use super::*;
 use axum::body::Body;

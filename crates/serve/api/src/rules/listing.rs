@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::list_reply::ListReply;
+use crate::missing_data::MissingData;
 use crate::tenant::Tenants;
 use base::Lease;
 use model::time::rfc3339;
@@ -32,17 +33,21 @@ pub struct ListedGroup {
 pub struct Listing {
     pub groups: Vec<ListedGroup>,
     leases: Vec<Lease>,
+    /// Reasons why the results of some groups may be missing or old.
+    warnings: Vec<String>,
 }
 
 impl Listing {
     /// All groups of `tenants`, wherever they are evaluated.
-    pub async fn gather(context: &Context, tenants: &Tenants) -> HttpResult<Self> {
-        let mut listing = Self { groups: Vec::new(), leases: Vec::new() };
+    pub async fn gather(context: &Context, tenants: &Tenants, missing: &MissingData) -> HttpResult<Self> {
+        let mut listing = Self { groups: Vec::new(), leases: Vec::new(), warnings: Vec::new() };
         let Some(rules) = &context.services().rules else { return Ok(listing) };
         for tenant in tenants.all() {
             let mut lease = context.request_resources(tenant).memory.lease(0)?;
             let mut others: BTreeMap<_, _> = match &rules.others {
-                Some(others) => others.statuses(tenant, &mut lease).await?.into_iter().collect(),
+                Some(others) => {
+                    others.statuses(tenant, &mut lease, missing.completeness()).await?.into_iter().collect()
+                }
                 None => BTreeMap::new(),
             };
             let limits = context.quotas().limits(tenant);
@@ -53,6 +58,7 @@ impl Listing {
                 group,
             }));
         }
+        listing.warnings = missing.tell();
         Ok(listing)
     }
 
@@ -66,7 +72,7 @@ impl Listing {
     ) -> HttpResult {
         let tenant = tenants.all().first().map_or_else(|| tenants.single(), Ok)?;
         // The reply holds the results of one group at a time, which outlive the next evaluation if the client is slow.
-        let (held_bytes, Self { groups, leases }) = task::run_blocking(move || {
+        let (held_bytes, Self { groups, leases, warnings }) = task::run_blocking(move || {
             let largest = self.groups.iter().map(ListedGroup::held_bytes).max().unwrap_or(0);
             (largest + size_of_val(self.groups.as_slice()) as u64, self)
         })
@@ -75,7 +81,9 @@ impl Listing {
         let held_bytes = held_bytes.min(context.request_resources(tenant).memory.limit_bytes() / 2);
         let reply = ListReply::new(context, tenant, held_bytes)?;
         let open = format!(r#"{{"status":"success","data":{{{more}"{key}":["#);
-        let close = r#"]},"errorType":"","error":""}"#.to_owned();
+        let warnings =
+            if warnings.is_empty() { String::new() } else { format!(r#","warnings":{}"#, json!(warnings)) };
+        let close = format!(r#"]}},"errorType":"","error":""{warnings}}}"#);
         let mut parts = list(open, Box::new(groups.into_iter().flat_map(items)), close);
         let write = move |buffer: &mut Vec<u8>| {
             let _held = &leases;

@@ -5,6 +5,7 @@ use super::manage;
 use crate::alerts;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::missing_data::MissingData;
 use crate::params::Params;
 use crate::tenant::Tenants;
 use axum::Extension;
@@ -23,6 +24,7 @@ use serde_json::{Value, json};
 pub async fn rules(
     State(context): State<Context>,
     tenants: Tenants,
+    missing: MissingData,
     headers: HeaderMap,
     params: Params,
 ) -> HttpResult {
@@ -30,7 +32,7 @@ pub async fn rules(
         return manage::all(State(context), Extension(Origin::PrometheusApi), tenants).await;
     }
     let filter = RuleFilter::new(&params)?;
-    let mut listing = Listing::gather(&context, &tenants).await?;
+    let mut listing = Listing::gather(&context, &tenants, &missing).await?;
     let groups = &mut listing.groups;
     groups.retain(|listed| filter.accepts_group(&listed.group));
     let limit = match params.get("group_limit") {
@@ -51,13 +53,17 @@ pub async fn rules(
 }
 
 /// Returns all groups as `/rules` does, and with each its source and its definition, from which the web application changes it.
-pub async fn definitions(State(context): State<Context>, tenants: Tenants) -> HttpResult {
+pub async fn definitions(
+    State(context): State<Context>,
+    tenants: Tenants,
+    missing: MissingData,
+) -> HttpResult {
     let filter = RuleFilter::new(&Params::default())?;
     let items = Box::new(move |listed: ListedGroup| {
         let (source, definition) = (source_name(listed.group.key.origin), json!(listed.group.definition));
         group_items(listed, &filter, &format!(r#""source":"{source}","definition":{definition},"#))
     });
-    Listing::gather(&context, &tenants)
+    Listing::gather(&context, &tenants, &missing)
         .await?
         .reply(&context, &tenants, ("groups", String::new()), items)
         .await
@@ -77,6 +83,7 @@ fn source_name(origin: Origin) -> &'static str {
 pub async fn alerts(
     State(context): State<Context>,
     tenants: Tenants,
+    missing: MissingData,
     OriginalUri(uri): OriginalUri,
     secrets: alerts::config::Secrets,
     headers: HeaderMap,
@@ -87,7 +94,7 @@ pub async fn alerts(
         return alerts::config::get(State(context), tenants, secrets, headers).await;
     }
     let items = Box::new(|listed: ListedGroup| listed.alerts());
-    Listing::gather(&context, &tenants)
+    Listing::gather(&context, &tenants, &missing)
         .await?
         .reply(&context, &tenants, ("alerts", String::new()), items)
         .await

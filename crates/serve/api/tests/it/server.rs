@@ -20,6 +20,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
 const START_NS: i64 = 1_741_640_400_000_000_000;
@@ -194,6 +195,52 @@ async fn a_tail_sends_lines_in_the_order_of_their_time() {
         texts.extend(streams.iter().map(|stream| stream["values"][0][1].as_str().unwrap().to_owned()));
     }
     assert_eq!(texts, ["x1", "x2", "x3", "x4", "x5"]);
+}
+
+/// A store without lines whose ingesters are down: its past may lack lines, and its subscriptions have a gap.
+struct UnreachableStore;
+
+impl Select for UnreachableStore {
+    fn select(&self, selection: Selection) -> RunStream {
+        selection.completeness.report_missing("all ingesters are down".to_owned()).unwrap();
+        Box::pin(futures_util::stream::empty())
+    }
+
+    fn streams(&self, _: StreamQuery) -> BoxFuture<'_, base::Result<Vec<StreamStats>>> {
+        Box::pin(std::future::ready(Ok(Vec::new())))
+    }
+}
+
+impl model::Follow for UnreachableStore {
+    fn follow(&self, _: &Tenant) -> futures_util::stream::BoxStream<'static, model::FollowEvent> {
+        futures_util::stream::iter([model::FollowEvent::Missed(0)])
+            .chain(futures_util::stream::pending())
+            .boxed()
+    }
+}
+
+#[tokio::test]
+async fn a_tail_tells_of_missing_lines_without_waiting_for_a_line() {
+    let running =
+        Running::start_with(|parts| parts.core.stores.logs.select = Arc::new(UnreachableStore)).await;
+    let (reason, now_ns) = ("all ingesters are down", (START_NS + 60 * SECOND_NS).to_string());
+    let dropped = json!({"timestamp": now_ns, "labels": {"trefoil_warning": reason}});
+    let frame = running.tail(&format!("/loki/api/v1/tail?{QUERY}")).await.frame().await;
+    assert_eq!(frame, json!({"streams": [], "dropped_entries": [dropped], "warnings": [reason]}));
+    let legacy = running.tail(&format!("/api/prom/tail?{QUERY}")).await.frame().await;
+    assert_eq!(legacy["dropped_entries"][0]["Labels"], format!("{{trefoil_warning={reason:?}}}"));
+}
+
+#[tokio::test]
+async fn grafana_gets_the_gap_in_a_tail_as_a_line() {
+    let running =
+        Running::start_with(|parts| parts.core.stores.logs.follow = Arc::new(UnreachableStore)).await;
+    let mut request =
+        format!("ws://{}/loki/api/v1/tail?{QUERY}", running.address).into_client_request().unwrap();
+    request.headers_mut().insert("user-agent", "Grafana/12.0.0".parse().unwrap());
+    let frame = Tail(connect_async(request).await.unwrap().0).frame().await;
+    let line = frame["streams"][0]["values"][0][1].as_str().unwrap();
+    assert!(line.starts_with("Trefoil: lines may be missing, because an ingester"), "{frame}");
 }
 
 #[tokio::test]

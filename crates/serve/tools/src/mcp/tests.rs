@@ -1,11 +1,15 @@
 use super::*;
-use crate::Api;
+use crate::{Api, ApiAnswer};
 
 /// A server that refuses every query.
 struct Refusing;
 
 impl Api for Refusing {
-    fn get<'a>(&'a self, path: &'a str, _: &'a [(&str, String)]) -> BoxFuture<'a, Result<Value, ToolError>> {
+    fn get<'a>(
+        &'a self,
+        path: &'a str,
+        _: &'a [(&str, String)],
+    ) -> BoxFuture<'a, Result<ApiAnswer, ToolError>> {
         Box::pin(async move { Err(ToolError::new(403, &format!("no {path}"))) })
     }
 }

@@ -20,7 +20,7 @@ const SINCE_DEFAULT_NS: i64 = HOUR_NS;
 pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
     let mut traces = Traces::default();
     traces.add(&request, path::trace_id(&id)?, range(&request)?).await?;
-    traces.or_not_found()?.response(&request, response::traces).await
+    respond(&request, traces.or_not_found()?).await
 }
 
 /// `/api/traces`
@@ -38,7 +38,12 @@ pub async fn search(request: QueryRequest) -> HttpResult {
         }
         traces
     };
-    traces.response(&request, response::traces).await
+    respond(&request, traces).await
+}
+
+async fn respond(request: &QueryRequest, traces: Traces) -> HttpResult {
+    let missing = request.missing.tell();
+    traces.response(request, move |traces| response::traces(traces, &missing)).await
 }
 
 /// The number of traces in the parameter `name`.

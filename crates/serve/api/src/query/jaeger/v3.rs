@@ -1,4 +1,5 @@
-//! Version 3 of Jaeger's query API, from which its user interface reads services, operations and results since 2.15.
+//! Version 3 of Jaeger's query API, from which its user interface reads services, operations and results since 2.15. Its formats have
+//! no place for warnings: lists tell in the header that data may be missing, and whole traces fail.
 
 use super::operations_of;
 use super::search::{duration, limit, with_tags};
@@ -13,18 +14,23 @@ use wire::jaeger::response;
 
 /// `/api/v3/services`
 pub async fn services(request: QueryRequest) -> HttpResult {
-    Ok(json_response(response::services_v3(&span_search::services(&request).await?)))
+    let names = span_search::services(&request).await?;
+    request.missing.tell_in_header();
+    Ok(json_response(response::services_v3(&names)))
 }
 
 /// `/api/v3/operations`
 pub async fn operations(request: QueryRequest) -> HttpResult {
     let kind = request.params.get(name(&request, "spanKind", "span_kind"));
-    Ok(json_response(response::operations_v3(&operations_of(&request, kind).await?)))
+    let operations = operations_of(&request, kind).await?;
+    request.missing.tell_in_header();
+    Ok(json_response(response::operations_v3(&operations)))
 }
 
 /// `/api/v3/trace-summaries`: the found traces without their spans.
 pub async fn summaries(request: QueryRequest) -> HttpResult {
     let found = find(&request).await?;
+    request.missing.tell_in_header();
     Ok(json_response(response::summaries_v3(&found)))
 }
 

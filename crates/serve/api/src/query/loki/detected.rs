@@ -4,7 +4,7 @@
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::query::{range_query_in, run_range};
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
+use crate::query::{QueryRequest, limits};
 use axum::extract::Path;
 use base::Lease;
 use model::{QueryResult, ResultStream, Signal};
@@ -45,7 +45,7 @@ pub async fn labels(request: QueryRequest) -> HttpResult {
         });
         encode::detected_labels(&labels.collect::<Vec<_>>())
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 /// Returns the fields in the newest lines of a query.
@@ -59,7 +59,7 @@ pub async fn fields(request: QueryRequest) -> HttpResult {
         parsers: field.parsers.into_iter().map(detect::Parser::text).collect(),
         json_path: field.json_path,
     });
-    Ok(json_response(encode::detected_fields(&fields.collect::<Vec<_>>(), limit as u64)))
+    request.json_with_warnings(encode::detected_fields(&fields.collect::<Vec<_>>(), limit as u64))
 }
 
 /// Returns the values of one field in the newest lines of a query.
@@ -67,7 +67,7 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
     let (lines, limit) = newest_lines(&request).await?;
     let values = move || detect::field_values(&lines.streams, &name, limit);
     let values = request.resources.pool.run(values).await??;
-    Ok(json_response(encode::detected_field_values(&values, limit as u64)))
+    request.json_with_warnings(encode::detected_field_values(&values, limit as u64))
 }
 
 /// Lines to search, with the lease on their memory.

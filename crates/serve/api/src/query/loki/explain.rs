@@ -2,7 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::query::{engine, instant_query, range_query, run_instant, run_range};
-use crate::query::{QueryRequest, json_of};
+use crate::query::{QueryRequest, json_text};
 use model::QueryResult;
 use query::logql::run::QueryOutcome;
 use query::logql::run::explain::Explanation;
@@ -61,7 +61,7 @@ pub async fn explain(request: QueryRequest) -> HttpResult {
             return Err(HttpError::bad_request("only LogQL is run for an explanation; leave run out"));
         }
         let data = Data { explanation: &explanation, actual: None };
-        return json_of(&ExplainResponse { status: "success", data });
+        return request.json_with_warnings(json_text(&ExplainResponse { status: "success", data })?);
     }
     let (mut explanation, outcome) = if is_instant {
         let query = instant_query(&request)?;
@@ -76,7 +76,7 @@ pub async fn explain(request: QueryRequest) -> HttpResult {
     };
     stores.explain_joins(&mut explanation, tenants, &limits).await?;
     let data = Data { explanation: &explanation, actual: outcome.as_ref().map(execution) };
-    json_of(&ExplainResponse { status: "success", data })
+    request.json_with_warnings(json_text(&ExplainResponse { status: "success", data })?)
 }
 
 fn execution(outcome: &QueryOutcome) -> Execution<'_> {

@@ -2,7 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
+use crate::query::{QueryRequest, limits};
 use base::unit::ByteSize;
 use model::Signal;
 use serde_json::json;
@@ -31,7 +31,7 @@ pub async fn shards(request: QueryRequest) -> HttpResult {
         });
         json!({"bounds": {"min": min, "max": max}, "stats": stats})
     });
-    Ok(json_response(json!({"shards": shards.collect::<Vec<_>>()}).to_string().into_bytes()))
+    request.json_with_warnings(json!({"shards": shards.collect::<Vec<_>>()}).to_string().into_bytes())
 }
 
 fn target_bytes(text: &str) -> HttpResult<u64> {

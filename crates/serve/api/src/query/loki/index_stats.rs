@@ -2,7 +2,7 @@
 
 use crate::error::HttpResult;
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
+use crate::query::{QueryRequest, limits};
 use model::Signal;
 use wire::response::metadata::{IndexStats, index_stats};
 
@@ -13,10 +13,10 @@ pub async fn stats(request: QueryRequest) -> HttpResult {
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
     let streams = request.streams(Signal::Line, range, &matchers).await?;
     let totals = query::logql::volume::index_stats(&streams, range);
-    Ok(json_response(index_stats(&IndexStats {
+    request.json_with_warnings(index_stats(&IndexStats {
         streams: totals.streams,
         chunks: totals.runs,
         bytes: totals.bytes,
         entries: totals.rows,
-    })))
+    }))
 }

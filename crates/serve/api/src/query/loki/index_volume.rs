@@ -2,8 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
-use axum::response::Response;
+use crate::query::{QueryRequest, limits};
 use base::unit::MS_NS;
 use http::StatusCode;
 use model::{MatchOp, Matcher, Point, QueryResult, Series, Signal, TimeRange};
@@ -17,7 +16,7 @@ const GROUPS_DEFAULT: usize = 100;
 pub async fn volume(request: QueryRequest) -> HttpResult {
     let query = VolumeQuery::new(&request)?;
     let volumes = query.run(&request, &[query.range]).await?;
-    Ok(response(&to_vector(&volumes, query.range.end_ns)))
+    response(&request, &to_vector(&volumes, query.range.end_ns))
 }
 
 /// Returns the bytes of each group in each step of the range.
@@ -28,7 +27,7 @@ pub async fn volume_range(request: QueryRequest) -> HttpResult {
     let steps = aligned_ranges(query.range, step_ns);
     let volumes = query.run(&request, &steps).await?;
     if volumes.iter().all(|volume| volume.bytes.len() <= 1) {
-        return Ok(response(&to_vector(&volumes, query.range.end_ns)));
+        return response(&request, &to_vector(&volumes, query.range.end_ns));
     }
     let series = volumes.into_iter().map(|volume| Series {
         labels: volume.labels,
@@ -36,7 +35,7 @@ pub async fn volume_range(request: QueryRequest) -> HttpResult {
     });
     let mut series: Vec<_> = series.collect();
     series.sort_by(|a, b| a.labels.cmp(&b.labels));
-    Ok(response(&QueryResult::Matrix(series)))
+    response(&request, &QueryResult::Matrix(series))
 }
 
 /// Time of the point for step `at`: its last millisecond, and for the last step the end of the range.
@@ -51,8 +50,8 @@ fn to_vector(volumes: &[Volume], ts_ns: i64) -> QueryResult {
     QueryResult::Vector(volumes.iter().map(point).collect())
 }
 
-fn response(answer: &QueryResult) -> Response {
-    json_response(wire::response::result::query(answer, &ResponseMetadata::default()))
+fn response(request: &QueryRequest, answer: &QueryResult) -> HttpResult {
+    request.json_with_warnings(wire::response::result::query(answer, &ResponseMetadata::default()))
 }
 
 /// Parameters of both endpoints.

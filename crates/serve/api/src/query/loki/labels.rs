@@ -2,7 +2,7 @@
 
 use crate::error::HttpResult;
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
+use crate::query::{QueryRequest, limits};
 use axum::extract::Path;
 use base::unit::DAY_NS;
 use model::{Signal, TimeRange};
@@ -34,7 +34,7 @@ pub async fn respond(
         texts.sort_unstable();
         encode(&texts)
     };
-    Ok(json_response(request.encode(bytes, encode).await?))
+    request.json_with_warnings(request.encode(bytes, encode).await?)
 }
 
 /// Texts of the streams with lines in the range or within [`MARGIN_NS`] of it; none when no stream has lines in the range itself.

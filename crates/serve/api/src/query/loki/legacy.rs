@@ -1,9 +1,9 @@
 //! Loki's first API below `/api/prom`, whose responses have another format.
 
 use crate::error::{HttpError, HttpResult};
+use crate::query::QueryRequest;
 use crate::query::loki::labels;
 use crate::query::loki::query::{range_query, run_range};
-use crate::query::{QueryRequest, json_response};
 use axum::extract::Path;
 use model::labels::GoQuoted;
 use model::{QueryResult, ResultStream};
@@ -26,7 +26,7 @@ pub async fn query(request: QueryRequest) -> HttpResult {
         let streams: Vec<Value> = streams.iter().map(stream_json).collect();
         (json!({ "streams": streams }).to_string() + "\n").into_bytes()
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 /// A stream in the format of this API: labels as a text, times in RFC 3339.

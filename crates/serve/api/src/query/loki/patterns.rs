@@ -6,6 +6,10 @@ use crate::query::{QueryRequest, json_response, limits};
 use base::unit::SECOND_NS;
 use model::TimeRange;
 use wire::response::metadata::{Pattern, patterns as encode};
+use wire::response::missing_data::add_warnings;
+
+/// Warning in a cluster, whose nodes do not exchange patterns.
+const LOCAL_WARNING: &str = "patterns count only the lines that were pushed through the node that answers";
 
 /// Returns the patterns in the selected streams; none when `pattern_ingester` is disabled.
 pub async fn patterns(request: QueryRequest) -> HttpResult {
@@ -25,5 +29,9 @@ pub async fn patterns(request: QueryRequest) -> HttpResult {
         level: pattern.level,
         samples: pattern.samples.iter().map(|(ts_ns, lines)| (ts_ns / SECOND_NS, *lines)).collect(),
     });
-    Ok(json_response(encode(&patterns.collect::<Vec<_>>())))
+    let mut body = encode(&patterns.collect::<Vec<_>>());
+    if !request.context.cluster().is_alone() {
+        add_warnings(&mut body, &[LOCAL_WARNING.to_owned()]);
+    }
+    Ok(json_response(body))
 }

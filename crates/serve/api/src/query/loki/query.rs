@@ -108,7 +108,7 @@ pub async fn response(request: &QueryRequest, outcome: QueryOutcome, categorize:
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
-        warnings: [outcome.warnings, request.partial.reasons()].concat(),
+        warnings: [outcome.warnings, request.missing.tell()].concat(),
         cursor: outcome.next_cursor.map(pagination::cursor_text),
         columns: outcome.columns,
         stats,

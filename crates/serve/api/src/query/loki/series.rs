@@ -2,7 +2,7 @@
 
 use crate::error::HttpResult;
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, json_response, limits};
+use crate::query::{QueryRequest, limits};
 use model::{Labels, Signal};
 use std::collections::BTreeSet;
 
@@ -21,5 +21,5 @@ pub async fn series(request: QueryRequest) -> HttpResult {
         let label_sets: BTreeSet<&Labels> = streams.iter().map(|stats| &stats.stream.labels).collect();
         wire::response::metadata::series(label_sets.into_iter().map(Labels::as_ref))
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }

@@ -2,6 +2,7 @@
 //! they are pushed.
 //!
 //! Errors in the parameters are HTTP responses. Errors after the upgrade to a websocket are the reason in its close frame.
+//! Frames tell when lines may be missing.
 
 mod filter;
 mod limiter;
@@ -20,6 +21,7 @@ use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
 use base::budget::Refusal;
 use base::unit::SECOND_NS;
 use filter::TailFilter;
+use http::header;
 use model::{Direction, QueryResult, ResultStream, Tenant};
 use query::logql::parse::ast::{Expr, LogExpr};
 use query::logql::run::RangeQuery;
@@ -171,10 +173,16 @@ async fn start_session(
         subscription,
         filter,
         format,
+        shows_only_lines: is_grafana(request),
+        clock: request.context.clock().clone(),
         delay: query.delay,
         duration_max: request.context.config().querier.tail_max_duration.duration(),
     };
-    Ok(TailSession::new(config, oldest_first(streams)))
+    Ok(TailSession::new(config, oldest_first(streams), request.missing.tell()))
+}
+
+fn is_grafana(request: &QueryRequest) -> bool {
+    request.headers.get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Grafana/"))
 }
 
 fn oldest_first(streams: Vec<ResultStream>) -> Vec<TailLine> {

@@ -3,7 +3,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::prometheus::params;
-use crate::query::{QueryRequest, StreamList, json_response};
+use crate::query::{QueryRequest, StreamList};
 use base::unit::HOUR_NS;
 use hashbrown::HashMap;
 use model::{Signal, StreamStats, TimeRange};
@@ -36,7 +36,7 @@ pub async fn label_names(request: QueryRequest) -> HttpResult {
         });
         answer.to_string().into_bytes()
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 /// Returns the values of the labels in `label_names[]` with their number of series, most series first.
@@ -64,7 +64,7 @@ pub async fn label_values(request: QueryRequest) -> HttpResult {
         let labels: Vec<Value> = labels.collect();
         json!({"series_count_total": series.len(), "labels": labels}).to_string().into_bytes()
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 /// Returns the label sets of all series.
@@ -77,7 +77,7 @@ pub async fn active_series(request: QueryRequest) -> HttpResult {
         });
         json!({"data": labels.collect::<Vec<_>>()}).to_string().into_bytes()
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 /// Reads the series that the parameter `selector` matches, and the parameter `limit`.

@@ -1,8 +1,8 @@
 //! `query_exemplars`
 
 use crate::error::HttpResult;
+use crate::query::QueryRequest;
 use crate::query::prometheus::{engine, params};
-use crate::query::{QueryRequest, json_response};
 use model::TimeRange;
 use query::promql::run::ExemplarQuery;
 use wire::json_text::{put_array, put_key};
@@ -28,5 +28,5 @@ pub async fn exemplars(request: QueryRequest) -> HttpResult {
             });
         })
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }

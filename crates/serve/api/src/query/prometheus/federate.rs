@@ -21,7 +21,7 @@ const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 type NewestSamples = BTreeMap<String, BTreeMap<Labels, (f64, i64)>>;
 
 /// Returns the newest sample of each series that matches any selector in `match[]`. Native histograms are left out: the text format
-/// has none.
+/// has none. Fails if samples may be missing, because a scraper would take their series for ended.
 pub async fn federate(request: QueryRequest) -> HttpResult {
     let selectors = params::selectors(&request.params)?;
     if selectors.is_empty() {
@@ -37,6 +37,7 @@ pub async fn federate(request: QueryRequest) -> HttpResult {
         let query = ReadQuery { start_ms: start_ns / 1_000_000 + 1, end_ms: end_ns / 1_000_000, matchers };
         add_newest(&mut newest, select(&*store, tenant, query, memory, &mut lease).await?);
     }
+    request.missing.require_none()?;
     let external = request.context.config().global.external_labels.clone();
     let body = request.encode(lease.bytes(), move || text(&newest, &external).into_bytes()).await?;
     Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], body).into_response())

@@ -8,6 +8,9 @@ use std::collections::BTreeMap;
 use wire::json_text::{put_array, put_key};
 use wire::response::prometheus::{Annotations, put_object, success};
 
+/// Warning in a cluster, whose nodes do not exchange metadata.
+const LOCAL_WARNING: &str = "the list has only the metadata that was pushed through the node that answers";
+
 /// Returns the metadata that sources have sent; different metadata of one metric in several tenants is all returned.
 pub async fn metadata(request: QueryRequest) -> HttpResult {
     let limit = params::limit(&request.params)?.unwrap_or(usize::MAX);
@@ -23,7 +26,9 @@ pub async fn metadata(request: QueryRequest) -> HttpResult {
             }
         }
     }
-    Ok(json_response(success(&Annotations::default(), |out| {
+    let warnings = (!request.context.cluster().is_alone()).then(|| LOCAL_WARNING.to_owned());
+    let annotations = Annotations { warnings: warnings.into_iter().collect(), infos: Vec::new() };
+    Ok(json_response(success(&annotations, |out| {
         out.push(b'{');
         for (name, entries) in by_metric.iter().take(limit) {
             put_key(out, name);

@@ -119,7 +119,7 @@ async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) ->
         },
     };
     let mut outcome = result.map_err(evaluation_error)?;
-    outcome.annotations.warnings.extend(request.partial.reasons());
+    outcome.annotations.warnings.extend(request.missing.tell());
     log(request, &outcome, steps);
     let stats = match request.params.get("stats") {
         "" => None,

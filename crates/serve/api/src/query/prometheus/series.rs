@@ -5,7 +5,7 @@ use crate::query::prometheus::{TRUNCATED_WARNING, params};
 use crate::query::{QueryRequest, StreamList, json_response};
 use axum::extract::Path;
 use base::Lease;
-use model::{Labels, Matcher, PartialResponse, Signal, TimeRange};
+use model::{Labels, Matcher, Signal, TimeRange};
 use std::collections::BTreeSet;
 use wire::response::prometheus::{Annotations, put_label_sets, put_strings, success};
 
@@ -20,10 +20,10 @@ pub async fn series(request: QueryRequest) -> HttpResult {
     }
     let limit = params::limit(&request.params)?;
     let series = matching_series(&request, selectors).await?;
-    let warnings = request.partial.clone();
+    let warnings = request.missing.tell();
     let reply = request.encode_streams(series, move |series| {
         let label_sets: BTreeSet<&Labels> = series.iter().map(|stats| &stats.stream.labels).collect();
-        let (label_sets, annotations) = truncate(label_sets, limit, &warnings);
+        let (label_sets, annotations) = truncate(label_sets, limit, warnings);
         success(&annotations, |out| put_label_sets(out, label_sets.iter().map(|labels| labels.as_ref())))
     });
     Ok(json_response(reply.await?))
@@ -83,9 +83,9 @@ impl TextList {
     /// Response with the first `limit` texts in order.
     async fn into_response(self, request: &QueryRequest, limit: Option<usize>) -> HttpResult {
         let Self { texts, lease } = self;
-        let warnings = request.partial.clone();
+        let warnings = request.missing.tell();
         let reply = request.encode(lease.bytes(), move || {
-            let (texts, annotations) = truncate(texts, limit, &warnings);
+            let (texts, annotations) = truncate(texts, limit, warnings);
             let reply = success(&annotations, |out| put_strings(out, &texts));
             drop(lease);
             reply
@@ -98,10 +98,9 @@ impl TextList {
 fn truncate<T: Ord>(
     items: BTreeSet<T>,
     limit: Option<usize>,
-    warnings: &PartialResponse,
+    mut warnings: Vec<String>,
 ) -> (Vec<T>, Annotations) {
     let limit = limit.unwrap_or(usize::MAX);
-    let mut warnings = warnings.reasons();
     warnings.extend((items.len() > limit).then(|| TRUNCATED_WARNING.to_owned()));
     (items.into_iter().take(limit).collect(), Annotations { warnings, infos: Vec::new() })
 }

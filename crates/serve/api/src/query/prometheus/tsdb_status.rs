@@ -1,8 +1,8 @@
 //! `status/tsdb`: the metrics, labels and values with the most series. Only series of the last hour count.
 
 use crate::error::HttpResult;
+use crate::query::QueryRequest;
 use crate::query::prometheus::params;
-use crate::query::{QueryRequest, json_response};
 use base::unit::HOUR_NS;
 use hashbrown::{HashMap, HashSet};
 use model::{Signal, StreamStats, TimeRange};
@@ -24,7 +24,7 @@ pub async fn tsdb(request: QueryRequest) -> HttpResult {
         let data = statistics(series, limit);
         json!({"status": "success", "data": data}).to_string().into_bytes()
     });
-    Ok(json_response(reply.await?))
+    request.json_with_warnings(reply.await?)
 }
 
 fn statistics(series: &[StreamStats], limit: usize) -> Value {

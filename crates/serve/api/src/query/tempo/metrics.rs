@@ -50,7 +50,8 @@ async fn run(
     encode_proto: Encode,
 ) -> HttpResult {
     let result = engine(request).metrics(query, &request.limits()).await?;
-    let partial = result.partial.or(request.partial.reasons().into_iter().next());
+    let reasons: Vec<String> = result.partial.into_iter().chain(request.missing.tell()).collect();
+    let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus { metrics: response_metrics(&result.stats), partial };
     let (series, exemplars) = (result.series, result.exemplars);
     let format = ReplyFormat::of(request);

@@ -3,7 +3,7 @@
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
 use crate::query::tempo::reply_format::ReplyFormat;
-use crate::query::tempo::{engine, params, response_metrics, tags_param};
+use crate::query::tempo::{engine, params, search_metrics, tags_param};
 use base::unit::Period;
 use query::traceql;
 use query::traceql::parse::ast::{Expr, Pipeline};
@@ -42,7 +42,11 @@ pub async fn search(request: QueryRequest) -> HttpResult {
         spans_per_spanset,
     };
     let result = engine(&request).search(&search, &request.limits()).await?;
-    let (metrics, traces) = (response_metrics(&result.stats), result.traces);
+    if result.traces.is_empty() {
+        // Grafana would show that no trace matches.
+        request.missing.require_none()?;
+    }
+    let (metrics, traces) = (search_metrics(&request, &result.stats), result.traces);
     let format = ReplyFormat::of(&request);
     let encode = move || match format {
         ReplyFormat::Protobuf => tempo::proto::search(&traces, &metrics),

@@ -27,6 +27,7 @@ use wire::WireError;
 use wire::port::grpc::{self, Code};
 use wire::port::unpack;
 use wire::protobuf::{FieldReader, FieldValue, split};
+use wire::response::missing_data;
 
 /// Path of the methods.
 pub const METHODS: &str = "/tempopb.StreamingQuerier/{method}";
@@ -66,13 +67,20 @@ pub fn forwarded_to(http: Router) -> Router {
 /// Answers a call. The method is the end of its path: [`axum::extract::Path`] fails for requests that another router forwarded.
 pub async fn call(State(api): State<HttpApi>, request: Request) -> Response {
     let method = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
-    let answer = answer(api, &method, request)
-        .await
-        .and_then(|answer| Ok(grpc::answer(Ok(&split(&answer, ANSWER_BYTES_MAX)?))));
+    let answer = answer(api, &method, request).await.and_then(|(body, missing)| {
+        let mut answer = grpc::answer(Ok(&split(&body, ANSWER_BYTES_MAX)?));
+        answer.headers.extend(missing.map(|reasons| (missing_data::HEADER, reasons)));
+        Ok(answer)
+    });
     push::response(answer.unwrap_or_else(|error| grpc::refusal(&error)))
 }
 
-async fn answer(api: HttpApi, method: &str, request: Request) -> Result<Bytes, PushError> {
+/// The message that answers a call, with the header that says why it may lack data.
+async fn answer(
+    api: HttpApi,
+    method: &str,
+    request: Request,
+) -> Result<(Bytes, Option<HeaderValue>), PushError> {
     let (mut parts, body) = request.into_parts();
     let body = body::read(&api.context, body).await?;
     let (compression, message) = grpc::unframe(&parts.headers, &body.bytes)?;
@@ -103,12 +111,12 @@ async fn answer(api: HttpApi, method: &str, request: Request) -> Result<Bytes, P
         Ok(response) => response,
         Err(never) => match never {},
     };
-    let status = response.status();
+    let (status, missing) = (response.status(), response.headers().get(missing_data::HEADER).cloned());
     let body = response.into_body().collect().await;
     let body =
         body.map_err(|error| PushError::new(http::StatusCode::BAD_GATEWAY, error.to_string()))?.to_bytes();
     match status.is_success() {
-        true => Ok(body),
+        true => Ok((body, missing)),
         false => Err(PushError::new(status, body.trim_ascii_end())),
     }
 }

@@ -3,7 +3,7 @@
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
 use crate::query::tempo::reply_format::ReplyFormat;
-use crate::query::tempo::{engine, params, path, response_metrics};
+use crate::query::tempo::{engine, params, path, search_metrics};
 use axum::extract::Path;
 use query::traceql::parse::ast::Intrinsic;
 use query::traceql::run::{TagScope, TagsRequest, TraceQueryStats};
@@ -21,7 +21,7 @@ pub async fn names(request: QueryRequest) -> HttpResult {
     let (scopes, stats) = names_by_scope(&request).await?;
     let names: BTreeSet<String> = scopes.into_iter().flat_map(|(_, names)| names).collect();
     let names: Vec<String> = names.into_iter().collect();
-    let (format, metrics) = (ReplyFormat::of(&request), response_metrics(&stats));
+    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::texts(&names, &metrics),
         ReplyFormat::Json => tempo::tags(&names, &metrics),
@@ -35,7 +35,7 @@ pub async fn names_v2(request: QueryRequest) -> HttpResult {
         scopes.push((INTRINSIC_SCOPE, intrinsic_names()));
     }
     scopes.retain(|(_, names)| !names.is_empty());
-    let (format, metrics) = (ReplyFormat::of(&request), response_metrics(&stats));
+    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::scoped_tags(&scopes, &metrics),
         ReplyFormat::Json => tempo::scoped_tags(&scopes, &metrics),
@@ -88,7 +88,7 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
     let (values, stats) = tag_values(&request, &name).await?;
     let texts: BTreeSet<String> = values.into_iter().map(|value| value.text).collect();
     let texts: Vec<String> = texts.into_iter().collect();
-    let (format, metrics) = (ReplyFormat::of(&request), response_metrics(&stats));
+    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::texts(&texts, &metrics),
         ReplyFormat::Json => tempo::tag_values(&texts, &metrics),
@@ -98,7 +98,7 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
 /// `/api/v2/search/tag/{name}/values`: returns values with their types.
 pub async fn values_v2(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
     let (values, stats) = tag_values(&request, &name).await?;
-    let (format, metrics) = (ReplyFormat::of(&request), response_metrics(&stats));
+    let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::typed_tag_values(&values, &metrics),
         ReplyFormat::Json => tempo::typed_tag_values(&values, &metrics),

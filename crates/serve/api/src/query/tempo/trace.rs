@@ -17,6 +17,7 @@ pub async fn by_id(Path(id): Path<String>, request: QueryRequest) -> HttpResult 
         let text = format!("{reason}; /api/v2/traces/{id} returns the part that fits");
         return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, text));
     }
+    request.missing.require_none()?;
     let (groups, format) = (trace.groups, ReplyFormat::of(&request));
     let encode = move || match format {
         ReplyFormat::Protobuf => tempo::trace_proto(&groups),
@@ -33,7 +34,7 @@ pub async fn by_id_v2(Path(id): Path<String>, request: QueryRequest) -> HttpResu
         count => Some(format!("{count} spans of the trace were left out, because they do not match q")),
     };
     let reasons: Vec<String> =
-        trace.partial.into_iter().chain(request.partial.reasons()).chain(left_out).collect();
+        trace.partial.into_iter().chain(request.missing.tell()).chain(left_out).collect();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus { metrics: response_metrics(&trace.stats), partial };
     let (groups, format) = (trace.groups, ReplyFormat::of(&request));
@@ -66,16 +67,13 @@ fn part(request: &QueryRequest) -> HttpResult<Option<TracePart>> {
 /// Reads a trace, or a part of it. With `start` or `end` only that range and its surroundings are searched.
 ///
 /// # Errors
-/// 404 for an unknown trace, 422 for one that exceeds the memory of a query, or that may be where the search has found damage.
+/// 404 for an unknown trace, 422 for one that exceeds the memory of a query.
 async fn find(request: &QueryRequest, id: &str, part: Option<TracePart>) -> HttpResult<TraceOutcome> {
     let id = path::trace_id(id)?;
     let near = params::range(request)?;
     let (engine, limits) = (engine(request), request.limits());
     let trace = engine.trace_part_by_id(request.tenants.all(), id, near, part, &limits).await?;
-    match (
-        trace.groups.is_empty() && trace.left_out == 0,
-        trace.partial.as_ref().or(request.partial.reasons().first()),
-    ) {
+    match (trace.groups.is_empty() && trace.left_out == 0, &trace.partial) {
         (true, Some(reason)) => Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason.as_str())),
         (true, None) => Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found")),
         (false, _) => Ok(trace),

@@ -3,8 +3,7 @@
 
 use crate::error::HttpResult;
 use crate::query::loki::query::{range_query_in, run_range};
-use crate::query::{QueryRequest, json_response};
-use base::Error;
+use crate::query::{QueryRequest, json_text};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use model::{Direction, QueryResult, TimeRange};
 use query::logql::run::RangeQuery;
@@ -67,8 +66,7 @@ pub async fn list(request: QueryRequest) -> HttpResult {
     }
     deployments.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
     deployments.drain(..deployments.len().saturating_sub(DEPLOYMENTS_MAX));
-    let body = serde_json::to_vec(&DeploymentList { deployments });
-    Ok(json_response(body.map_err(|e| Error::bug("the deployments cannot be written").with_source(e))?))
+    request.json_with_warnings(json_text(&DeploymentList { deployments })?)
 }
 
 /// Deployments that were reported in `range`.

@@ -2,8 +2,7 @@
 //! same.
 
 use crate::error::{HttpError, HttpResult};
-use crate::query::{QueryRequest, json_response};
-use base::Error;
+use crate::query::{QueryRequest, json_text};
 use base::unit::MS_NS;
 use model::PerSignal;
 use rules::engines::{Engines, Scope};
@@ -30,8 +29,7 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
         message::most_frequent(&engines, &scope, &service.lines, times.during(), times.before()).await?;
     let deployment = deployments::near(&engines, &scope, &service.name, times).await?;
     let body = json!({"message": message.map(message_json), "deployment": deployment.map(deployment_json)});
-    let body = serde_json::to_vec(&body);
-    Ok(json_response(body.map_err(|e| Error::bug("the evidence cannot be written").with_source(e))?))
+    request.json_with_warnings(json_text(&body)?)
 }
 
 fn message_json(Message { text, query, share, before }: Message) -> Value {

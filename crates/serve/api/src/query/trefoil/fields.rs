@@ -8,7 +8,7 @@ mod lines;
 mod spans;
 
 use crate::error::{HttpError, HttpResult};
-use crate::query::{QueryRequest, json_of};
+use crate::query::{QueryRequest, json_text};
 use counts::{FieldCounts, FieldValues};
 use model::TimeRange;
 use serde::Serialize;
@@ -56,7 +56,7 @@ pub async fn fields(request: QueryRequest) -> HttpResult {
         }
     }
     let response = FieldsResponse { rows: counts.rows(), fields: counts.into_fields(values_max) };
-    json_of(&response)
+    request.json_with_warnings(json_text(&response)?)
 }
 
 /// The selection of `vs_query`, `vs_start` and `vs_end`. Parameters that are missing are those of the first selection; `None`

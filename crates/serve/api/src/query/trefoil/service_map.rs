@@ -3,8 +3,7 @@
 
 use crate::error::HttpResult;
 use crate::query::prometheus::instant_values;
-use crate::query::{QueryRequest, json_response};
-use base::Error;
+use crate::query::{QueryRequest, json_text};
 use base::unit::SECOND_NS;
 use rules::service::graph::request_rate;
 use serde::Serialize;
@@ -57,8 +56,7 @@ pub async fn service_map(request: QueryRequest) -> HttpResult {
         connection_type,
         ..calls
     });
-    let body = serde_json::to_vec(&ServiceMap { calls: calls.collect() });
-    Ok(json_response(body.map_err(|e| Error::bug("the service map cannot be written").with_source(e))?))
+    request.json_with_warnings(json_text(&ServiceMap { calls: calls.collect() })?)
 }
 
 /// Stores a value of a query.

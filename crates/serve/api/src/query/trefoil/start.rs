@@ -2,6 +2,7 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::missing_data::MissingData;
 use crate::query::json_of;
 use crate::tenant::Tenants;
 use axum::extract::State;
@@ -33,6 +34,9 @@ struct StartResponse<'a> {
     /// The file that this server shows.
     #[serde(skip_serializing_if = "Option::is_none")]
     incident: Option<&'a incident::Manifest>,
+    /// Reasons why newer data may exist.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// Time of a new row of each signal, as text because browsers have no such large integers; `None` without rows.
@@ -44,7 +48,11 @@ struct NewestRows {
 }
 
 /// Answers also without a tenant, because the application learns here that it must ask for one.
-pub async fn start(State(context): State<Context>, tenants: Result<Tenants, HttpError>) -> HttpResult {
+pub async fn start(
+    State(context): State<Context>,
+    missing: MissingData,
+    tenants: Result<Tenants, HttpError>,
+) -> HttpResult {
     let tenant = match &tenants {
         Ok(tenants) => tenants.all().first(),
         Err(error) if error.status() == StatusCode::UNAUTHORIZED => None,
@@ -53,9 +61,9 @@ pub async fn start(State(context): State<Context>, tenants: Result<Tenants, Http
     let mut newest_ns = NewestRows::default();
     if let Some(tenant) = tenant {
         let (logs, metrics, traces) = tokio::join!(
-            newest_row(&context, tenant, Signal::Line),
-            newest_row(&context, tenant, Signal::Sample),
-            newest_row(&context, tenant, Signal::Span),
+            newest_row(&context, &missing, tenant, Signal::Line),
+            newest_row(&context, &missing, tenant, Signal::Sample),
+            newest_row(&context, &missing, tenant, Signal::Span),
         );
         newest_ns = NewestRows { logs: logs?, metrics: metrics?, traces: traces? };
     }
@@ -77,12 +85,18 @@ pub async fn start(State(context): State<Context>, tenants: Result<Tenants, Http
         features,
         newest_ns,
         incident: context.services().incidents.opened.as_deref(),
+        warnings: missing.tell(),
     };
     json_of(&response)
 }
 
 /// Time of one of the newest rows. Runs come only roughly in the order of time, so a few rows may be newer.
-async fn newest_row(context: &Context, tenant: &Tenant, signal: Signal) -> HttpResult<Option<String>> {
+async fn newest_row(
+    context: &Context,
+    missing: &MissingData,
+    tenant: &Tenant,
+    signal: Signal,
+) -> HttpResult<Option<String>> {
     let now_ns = context.clock().now_ns();
     let range = TimeRange::new(now_ns.saturating_sub(LOOKBACK_NS), now_ns.saturating_add(AHEAD_NS));
     let budget = ByteBudget::new("query", context.limits()(tenant).max_query_memory.0);
@@ -91,6 +105,7 @@ async fn newest_row(context: &Context, tenant: &Tenant, signal: Signal) -> HttpR
         direction: Direction::Backward,
         limit_hint: Some(1),
         row_limit: Some(1),
+        completeness: missing.completeness(),
         ..Selection::new(tenant.clone(), signal, range, budget)
     };
     let mut runs = context.stores()[signal].select.select(selection);

@@ -4,16 +4,17 @@ use crate::query::loki::legacy;
 use crate::query::loki::tail::filter::TailFilter;
 use crate::shutdown::ShutdownSignal;
 use axum::extract::ws::{Message, WebSocket};
-use base::Error;
-use base::{Lease, Pool};
+use base::{Clock, Error, Lease, Pool};
 use futures_util::StreamExt as _;
 use hashbrown::HashSet;
-use model::{Batch, FollowEvent, Labels, ResultStream};
+use model::{Batch, FollowEvent, Labels, ResultLine, ResultStream};
+use serde_json::json;
 use std::collections::VecDeque;
 use std::hash::{BuildHasher as _, RandomState};
 use std::pin::Pin;
 use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
+use wire::response::missing_data::add_warnings;
 use wire::response::tail::{DroppedLine, TailLine, frame};
 
 /// Most lines in a frame.
@@ -27,6 +28,17 @@ const QUEUED_LINES_MAX: usize = 10_000;
 
 /// Most dropped lines that a frame reports one by one.
 const REPORTED_LINES_MAX: usize = 1000;
+
+/// Label of the entries and lines that stand for a warning.
+const WARNING_LABEL: &str = "trefoil_warning";
+
+/// Warning when an ingester could not be followed all the time.
+const GAP_WARNING: &str =
+    "lines may be missing, because an ingester could not be followed; a query of this time range shows them";
+
+/// Warning when lines arrived faster than they were sent.
+const OVERFLOW_WARNING: &str =
+    "lines may be missing, because they arrive faster than this tail sends them; narrow the query";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameFormat {
@@ -47,6 +59,10 @@ pub struct SessionConfig {
     /// Query of the tail.
     pub filter: TailFilter,
     pub format: FrameFormat,
+    /// Whether the client ignores all other fields of frames, as Grafana does. It gets warnings as lines then.
+    pub shows_only_lines: bool,
+    /// Clock for the times of warnings.
+    pub clock: Clock,
     /// Time by which new lines are held back.
     pub delay: Duration,
     /// Longest duration of the session.
@@ -60,6 +76,8 @@ pub struct TailSession {
     queue: VecDeque<(Instant, TailLine)>,
     /// Lines that were dropped and not yet reported to the client.
     dropped: Vec<DroppedLine>,
+    /// Reasons why lines may be missing that were not yet sent.
+    warnings: Vec<String>,
     /// Hashes of the lines of the past. Lines that were pushed while the past was read arrive from the subscription too, and
     /// must not be sent twice.
     history: HashSet<u64>,
@@ -67,12 +85,12 @@ pub struct TailSession {
 }
 
 impl TailSession {
-    /// A session that first sends `history`.
-    pub fn new(config: SessionConfig, history: Vec<TailLine>) -> Self {
+    /// A session that first sends `history`, with the `warnings` that say why it may lack lines.
+    pub fn new(config: SessionConfig, history: Vec<TailLine>, warnings: Vec<String>) -> Self {
         let (hasher, now) = (RandomState::new(), Instant::now());
         let hashes = history.iter().map(|line| hash(&hasher, line)).collect();
         let (queue, dropped) = (VecDeque::new(), Vec::new());
-        let mut session = Self { config, queue, dropped, history: hashes, hasher };
+        let mut session = Self { config, queue, dropped, warnings, history: hashes, hasher };
         history.into_iter().for_each(|line| session.push(now, line));
         session
     }
@@ -87,7 +105,12 @@ impl TailSession {
         let mut ping = interval(PING_INTERVAL);
         ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            let due = self.queue.front().map(|(due, _)| *due);
+            // Reports do not wait for the next line, which may never come.
+            let due = if self.has_reports() {
+                Some(Instant::now())
+            } else {
+                self.queue.front().map(|(due, _)| *due)
+            };
             tokio::select! {
                 event = self.config.subscription.next() => self.receive(event).await?,
                 () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
@@ -114,9 +137,8 @@ impl TailSession {
     async fn receive(&mut self, event: Option<FollowEvent>) -> base::Result<()> {
         match event {
             None => Err(Error::unavailable("all ingesters closed the connection")),
-            // Neither number nor labels of the missed lines are known.
-            Some(FollowEvent::Missed(_)) => {
-                self.report_dropped(DroppedLine { ts_ns: 0, labels: Labels::default() });
+            Some(FollowEvent::Missed(batches)) => {
+                self.warn(if batches == 0 { GAP_WARNING } else { OVERFLOW_WARNING });
                 Ok(())
             }
             // Most batches have no matching stream. This check is cheaper than a switch to a compute thread.
@@ -162,32 +184,68 @@ impl TailSession {
         if self.dropped.len() < REPORTED_LINES_MAX {
             self.dropped.push(dropped);
         }
+        if self.config.shows_only_lines {
+            self.warn(OVERFLOW_WARNING);
+        }
     }
 
-    /// Sends a frame with the lines that are due.
+    /// Sends `warning` in the next frame.
+    fn warn(&mut self, warning: &str) {
+        if !self.warnings.iter().any(|known| known == warning) {
+            self.warnings.push(warning.to_owned());
+        }
+    }
+
+    fn has_reports(&self) -> bool {
+        !self.dropped.is_empty() || !self.warnings.is_empty()
+    }
+
+    /// Sends a frame with the lines that are due, and with all reports.
     async fn send_due_lines(&mut self, socket: &mut WebSocket) -> Result<(), axum::Error> {
         let now = Instant::now();
         let count = self.queue.iter().take(FRAME_LINES_MAX).take_while(|(due, _)| *due <= now).count();
-        if count == 0 {
+        if count == 0 && !self.has_reports() {
             return Ok(());
         }
-        let lines: Vec<TailLine> = self.queue.drain(..count).map(|(_, line)| line).collect();
+        let mut lines: Vec<TailLine> = self.queue.drain(..count).map(|(_, line)| line).collect();
         self.config.queue_memory.shrink(lines.iter().map(held_bytes).sum());
-        let dropped = std::mem::take(&mut self.dropped);
-        let body = match self.config.format {
+        let (mut dropped, warnings) = (std::mem::take(&mut self.dropped), std::mem::take(&mut self.warnings));
+        for warning in &warnings {
+            // logcli prints the time and the labels of dropped entries, and does not know the field `warnings`.
+            let ts_ns = self.config.clock.now_ns();
+            dropped
+                .push(DroppedLine { ts_ns, labels: Labels::from_pairs([(WARNING_LABEL, warning.as_str())]) });
+            lines.extend(self.config.shows_only_lines.then(|| warning_line(ts_ns, warning)));
+        }
+        let mut body = match self.config.format {
             FrameFormat::Current => frame(&lines, &dropped, self.config.filter.has_categorized_labels()),
-            FrameFormat::Legacy => legacy_frame(lines),
+            FrameFormat::Legacy => legacy_frame(lines, &dropped),
         };
+        add_warnings(&mut body, &warnings);
         let text = String::from_utf8(body).unwrap_or_default();
         socket.send(Message::Text(text.into())).await
     }
 }
 
-fn legacy_frame(lines: Vec<TailLine>) -> Vec<u8> {
+fn warning_line(ts_ns: i64, warning: &str) -> TailLine {
+    let labels = Labels::from_pairs([("level", "warning"), (WARNING_LABEL, "true")]);
+    let text = format!("Trefoil: {warning}").into_bytes().into();
+    TailLine {
+        labels,
+        line: ResultLine { ts_ns, text, metadata: Labels::default(), parsed: Labels::default() },
+    }
+}
+
+fn legacy_frame(lines: Vec<TailLine>, dropped: &[DroppedLine]) -> Vec<u8> {
     let streams = lines
         .into_iter()
         .map(|TailLine { labels, line }| legacy::stream_json(&ResultStream { labels, lines: vec![line] }));
-    serde_json::json!({ "streams": streams.collect::<Vec<_>>() }).to_string().into_bytes()
+    let mut frame = json!({ "streams": streams.collect::<Vec<_>>() });
+    if !dropped.is_empty() {
+        let entry = |line: &DroppedLine| json!({"Timestamp": model::time::rfc3339(line.ts_ns), "Labels": line.labels.to_string()});
+        frame["dropped_entries"] = dropped.iter().map(entry).collect();
+    }
+    frame.to_string().into_bytes()
 }
 
 fn held_bytes(TailLine { labels, line }: &TailLine) -> u64 {

@@ -17,8 +17,8 @@ fn escaped_names_in_paths_are_resolved() {
 #[test]
 fn truncation_has_a_warning() {
     let all: BTreeSet<u8> = (0..5).collect();
-    let (first, annotations) = truncate(all.clone(), Some(2), &PartialResponse::default());
+    let (first, annotations) = truncate(all.clone(), Some(2), Vec::new());
     assert_eq!((first, annotations.warnings.len()), (vec![0, 1], 1));
-    let (whole, annotations) = truncate(all, Some(5), &PartialResponse::default());
+    let (whole, annotations) = truncate(all, Some(5), Vec::new());
     assert_eq!((whole.len(), annotations.warnings.len()), (5, 0));
 }

@@ -1,0 +1,101 @@
+//! Answers that may lack data. A handler reads incomplete data only through the [`MissingData`] of its request, and [`answer`], which
+//! stands before every handler, lets its answer leave only if it has told all reasons.
+
+use crate::error::HttpError;
+use axum::extract::{FromRequestParts, Request};
+use axum::response::{IntoResponse as _, Response};
+use base::{Error, Result};
+use http::StatusCode;
+use http::request::Parts;
+use model::{BoxFuture, Completeness, PartialResponse};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use wire::response::missing_data::{HEADER, header_value};
+
+/// Reasons why the answer to one request may lack data. Clones share them.
+#[derive(Clone)]
+pub struct MissingData(Option<Arc<Reasons>>);
+
+#[derive(Default)]
+struct Reasons {
+    partial: PartialResponse,
+    /// Number of reasons that the handler has told. Reasons are only ever added.
+    told: AtomicUsize,
+}
+
+impl MissingData {
+    /// Demand for the reads of the request. Outside of [`answer`] nobody would check the reasons, so reads must be complete there.
+    pub fn completeness(&self) -> Completeness {
+        self.0.as_ref().map_or(Completeness::REQUIRED, |reasons| reasons.partial.completeness())
+    }
+
+    /// Returns the reasons so far, which the caller puts into the body of its answer.
+    #[must_use]
+    pub fn tell(&self) -> Vec<String> {
+        let texts = self.texts();
+        if let Some(reasons) = &self.0 {
+            reasons.told.store(texts.len(), Ordering::Relaxed);
+        }
+        texts
+    }
+
+    /// Lets the header alone tell the reasons so far. This suits lists from which people choose, in formats without a place for
+    /// warnings: one damaged block would otherwise make them fail until it expires.
+    pub fn tell_in_header(&self) {
+        drop(self.tell());
+    }
+
+    /// Fails if data may be missing.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] with the reasons.
+    pub fn require_none(&self) -> Result<()> {
+        let texts = self.texts();
+        if texts.is_empty() { Ok(()) } else { Err(refusal(&texts)) }
+    }
+
+    fn texts(&self) -> Vec<String> {
+        self.0.as_ref().map_or_else(Vec::new, |reasons| reasons.partial.reasons())
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for MissingData {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(parts.extensions.get().cloned().unwrap_or(Self(None)))
+    }
+}
+
+fn refusal(reasons: &[String]) -> Error {
+    Error::unavailable(format!("the answer would be incomplete: {}", reasons.join("; ")))
+}
+
+/// Answers `request` with `handler`. An answer that may lack data gets the header with the reasons. It becomes a 503 if the handler
+/// has not told them all, and so does a 404, because the thing may exist.
+pub fn answer(
+    mut request: Request,
+    handler: impl FnOnce(Request) -> BoxFuture<'static, Response>,
+) -> BoxFuture<'static, Response> {
+    let reasons = Arc::new(Reasons::default());
+    request.extensions_mut().insert(MissingData(Some(reasons.clone())));
+    let response = handler(request);
+    Box::pin(async move { checked(response.await, &reasons) })
+}
+
+fn checked(mut response: Response, reasons: &Reasons) -> Response {
+    let (texts, status) = (reasons.partial.reasons(), response.status());
+    let is_failure = status.as_u16() >= 400 && status != StatusCode::NOT_FOUND;
+    if texts.is_empty() || is_failure {
+        return response;
+    }
+    if status == StatusCode::NOT_FOUND || reasons.told.load(Ordering::Relaxed) < texts.len() {
+        return HttpError::from(refusal(&texts)).into_response();
+    }
+    response.headers_mut().insert(HEADER, header_value(&texts));
+    response
+}
+
+#[cfg(test)]
+mod tests;
