@@ -3,9 +3,11 @@
 use base::{ByteBudget, Lease};
 use futures_util::Stream;
 use model::{Batch, FollowEvent, Tenant};
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll, ready};
 use tokio::sync::mpsc;
 
 /// Maximum number of batches in the queue of a follower.
@@ -23,30 +25,34 @@ pub struct Followers {
 #[derive(Debug)]
 struct Follower {
     tenant: Tenant,
-    queue: mpsc::Sender<(FollowEvent, Option<Lease>)>,
+    /// `None` only wakes the follower, so that it learns of missed batches.
+    queue: mpsc::Sender<Option<(Batch, Lease)>>,
     budget: ByteBudget,
-    missed: Mutex<u64>,
+    /// Batches that were dropped and not yet reported.
+    missed: Arc<AtomicU64>,
 }
 
 /// Stream of events for one follower.
 struct FollowStream {
-    queue: mpsc::Receiver<(FollowEvent, Option<Lease>)>,
+    queue: mpsc::Receiver<Option<(Batch, Lease)>>,
+    missed: Arc<AtomicU64>,
 }
 
 impl Followers {
     /// Subscribes to new batches of `tenant`.
     pub fn follow(&self, tenant: &Tenant) -> Pin<Box<dyn Stream<Item = FollowEvent> + Send>> {
         let (sender, queue) = mpsc::channel(QUEUE_BATCHES);
+        let missed = Arc::new(AtomicU64::new(0));
         let follower = Follower {
             tenant: tenant.clone(),
             queue: sender,
             budget: ByteBudget::new("follower", QUEUE_BYTES),
-            missed: Mutex::default(),
+            missed: missed.clone(),
         };
         let mut followers = self.followers.write();
         followers.retain(|follower| !follower.queue.is_closed());
         followers.push(follower);
-        Box::pin(FollowStream { queue })
+        Box::pin(FollowStream { queue, missed })
     }
 
     /// Sends `batch` to the followers of its tenant.
@@ -66,23 +72,12 @@ impl Followers {
 
 impl Follower {
     fn publish(&self, batch: &Batch) {
-        let mut missed = self.missed.lock();
-        if !self.queue_batch(batch, &mut missed) {
-            *missed += 1;
+        let lease = self.budget.lease(batch.bytes().len() as u64);
+        let is_queued = lease.is_ok_and(|lease| self.queue.try_send(Some((batch.clone(), lease))).is_ok());
+        if !is_queued && self.missed.fetch_add(1, Ordering::AcqRel) == 0 {
+            // With a full queue the follower is awake anyway.
+            let _ = self.queue.try_send(None);
         }
-    }
-
-    /// Queues `batch`, and before it the number of missed batches if there were any. Returns false if the
-    /// queue is full.
-    fn queue_batch(&self, batch: &Batch, missed: &mut u64) -> bool {
-        let Ok(lease) = self.budget.lease(batch.bytes().len() as u64) else { return false };
-        if *missed > 0 {
-            if self.queue.try_send((FollowEvent::Missed(*missed), None)).is_err() {
-                return false;
-            }
-            *missed = 0;
-        }
-        self.queue.try_send((FollowEvent::Batch(batch.clone()), Some(lease))).is_ok()
     }
 }
 
@@ -90,7 +85,16 @@ impl Stream for FollowStream {
     type Item = FollowEvent;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<FollowEvent>> {
-        self.queue.poll_recv(context).map(|event| event.map(|(event, _)| event))
+        loop {
+            if let missed @ 1.. = self.missed.swap(0, Ordering::AcqRel) {
+                return Poll::Ready(Some(FollowEvent::Missed(missed)));
+            }
+            match ready!(self.queue.poll_recv(context)) {
+                Some(Some((batch, _))) => return Poll::Ready(Some(FollowEvent::Batch(batch))),
+                Some(None) => {}
+                None => return Poll::Ready(None),
+            }
+        }
     }
 }
 

@@ -1,10 +1,12 @@
 //! Following what all ingesters append.
 //!
 //! Each node is asked again and again for the batches since the last answer (long polling). The ingester keeps a subscription
-//! between the queries and drops it when they stop.
+//! between the queries and drops it when they stop. Batches are lost with a subscription or with an answer, so the follower reports a
+//! gap whenever one of these may have been lost.
 
 use super::Network;
-use crate::transport::{MESSAGE_BYTES_MAX, Request, Service};
+use crate::member::State;
+use crate::transport::{MESSAGE_BYTES_MAX, Request, Service, Transport};
 use base::{Error, Result};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, stream};
@@ -35,6 +37,9 @@ const SUBSCRIPTIONS_MAX: usize = 10_000;
 const ANSWER_BYTES: usize = 4 << 20;
 /// Events of other nodes that wait for the caller.
 const QUEUED_EVENTS: usize = 64;
+
+/// Event for a time in which an unknown number of batches may have been missed.
+const GAP: FollowEvent = FollowEvent::Missed(0);
 
 const MISSED: u64 = 0;
 const BATCH: u64 = 1;
@@ -88,6 +93,7 @@ async fn follow_peers(
 ) {
     let mut view = network.view.clone();
     let mut followed: BTreeMap<String, AbortOnDrop> = BTreeMap::new();
+    let mut is_late = false;
     loop {
         let current = view.borrow_and_update().clone();
         let others = current.ingesters().filter(|status| !current.is_own(&status.member.name));
@@ -96,13 +102,14 @@ async fn follow_peers(
         for address in addresses {
             if !followed.contains_key(address) {
                 let message = FollowMessage { tenant: tenant.clone(), signal, subscription: rand::random() };
-                let following = follow_node(network.clone(), address.to_owned(), message, sender.clone());
+                let following = follow_node(ingester(&network, address), message, is_late, sender.clone());
                 followed.insert(
                     address.to_owned(),
                     AbortOnDrop(task::spawn_job("follow_node", following).abort_handle()),
                 );
             }
         }
+        is_late = true;
         tokio::select! {
             changed = view.changed() => if changed.is_err() {
                 // Members change no more, for example in a test.
@@ -114,27 +121,67 @@ async fn follow_peers(
     }
 }
 
-async fn follow_node(
-    network: Arc<Network>,
+/// An ingester that is followed.
+struct Ingester {
+    transport: Arc<dyn Transport>,
     address: String,
+    /// Whether it may take rows now. While it joins or leaves, nothing is missed without it.
+    is_active: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+fn ingester(network: &Network, address: &str) -> Ingester {
+    let (view, own_address) = (network.view.clone(), address.to_owned());
+    let is_active = move || {
+        let view = view.borrow();
+        view.ingesters()
+            .any(|status| status.member.address == own_address && status.member.state == State::Active)
+    };
+    Ingester {
+        transport: network.transport.clone(),
+        address: address.to_owned(),
+        is_active: Box::new(is_active),
+    }
+}
+
+/// Passes on the events of `ingester`, and a [`GAP`] where contact with it is lost and where it is regained. `is_late` says that the
+/// ingester became known only after the tail began.
+async fn follow_node(
+    ingester: Ingester,
     message: FollowMessage,
+    is_late: bool,
     sender: mpsc::Sender<FollowEvent>,
 ) {
     let Ok(body) = serde_json::to_vec(&message).map(Bytes::from) else { return };
+    let Ingester { transport, address, is_active } = ingester;
+    let (mut is_in_contact, mut is_loss_told, mut asked_before) = (!is_late, false, Instant::now());
     loop {
+        let (asked, was_active) = (Instant::now(), is_active());
         let request = Request { operation: FOLLOW, body: body.clone(), timeout: POLL + POLL_MARGIN };
-        match network.transport.send(&address, request).await.and_then(decode) {
-            Ok(events) => {
-                for event in events {
-                    if sender.send(event).await.is_err() {
-                        return;
-                    }
-                }
+        let answer = transport.send(&address, request).await.and_then(decode);
+        let has_gap = match &answer {
+            // After a long pause of this process, the ingester answers from a new subscription without an error.
+            Ok(_) => was_active && (!is_in_contact || asked_before.elapsed() >= EXPIRY),
+            Err(_) => is_active() && !is_loss_told,
+        };
+        if has_gap {
+            let error = answer.as_ref().err().map(Error::to_string);
+            tracing::warn!(
+                address,
+                error,
+                "a tail may miss lines, because an ingester could not be followed"
+            );
+        }
+        is_in_contact = answer.is_ok();
+        is_loss_told = !is_in_contact && (is_loss_told || has_gap);
+        // A pause inside this request is told now, and must not be told again after the next one.
+        asked_before = if has_gap { Instant::now() } else { asked };
+        for event in has_gap.then_some(GAP).into_iter().chain(answer.unwrap_or_default()) {
+            if sender.send(event).await.is_err() {
+                return;
             }
-            Err(error) => {
-                tracing::debug!(address, %error, "cannot follow an ingester; trying again");
-                sleep(RETRY_PAUSE).await;
-            }
+        }
+        if !is_in_contact {
+            sleep(RETRY_PAUSE).await;
         }
     }
 }
@@ -224,3 +271,6 @@ fn decode(answer: Bytes) -> Result<Vec<FollowEvent>> {
     }
     Ok(events)
 }
+
+#[cfg(test)]
+mod tests;

@@ -40,10 +40,9 @@ fn a_slow_follower_receives_the_number_of_missed_batches() {
     for _ in 0..total {
         followers.publish(&batch(&tenant, 1));
     }
-    let (batches, _) = received(&mut following);
-    assert_eq!(batches, QUEUE_BATCHES as u64);
+    assert_eq!(received(&mut following), (QUEUE_BATCHES as u64, 10), "without waiting for another batch");
     followers.publish(&batch(&tenant, 1));
-    assert_eq!(received(&mut following), (1, 10));
+    assert_eq!(received(&mut following), (1, 0));
 }
 
 #[test]
@@ -53,9 +52,9 @@ fn the_queue_of_a_follower_is_bounded_in_bytes() {
     for _ in 0..5 {
         followers.publish(&batch(&tenant, 5 << 20));
     }
-    assert_eq!(received(&mut following), (3, 0));
+    assert_eq!(received(&mut following), (3, 2));
     followers.publish(&batch(&tenant, 5 << 20));
-    assert_eq!(received(&mut following), (1, 2));
+    assert_eq!(received(&mut following), (1, 0));
 }
 
 #[test]
