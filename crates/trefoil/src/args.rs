@@ -400,7 +400,7 @@ pub struct QueryOptions {
     /// Do not print labels
     #[arg(long)]
     pub no_labels: bool,
-    /// Print a partial result with a warning when a limit or timeout is reached
+    /// Print a partial result with a warning when a limit or timeout is reached, or when data may be missing
     #[arg(long)]
     pub partial: bool,
     /// Print the server's statistics at the end

@@ -1,15 +1,21 @@
 //! HTTP client for the APIs of Loki, Prometheus and Tempo.
 
 use crate::args::ConnectionOptions;
+use crate::output;
+use crate::terminal::{Colors, clear_progress};
 use anyhow::{Context, Result, anyhow, bail};
 use config::client::{ClientOptions, TlsClientConfig};
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, StatusCode, Upgraded};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::handshake::client::generate_key;
 use tokio_tungstenite::tungstenite::protocol::Role;
+use wire::response::missing_data;
 
 /// Sends requests to one server as one tenant.
 pub struct Client {
@@ -18,12 +24,18 @@ pub struct Client {
     uploads: reqwest::Client,
     base_url: String,
     connection: ConnectionOptions,
+    /// Warnings that were printed, so that the pages of one query do not repeat them.
+    warnings: Mutex<BTreeSet<String>>,
+    /// Whether a response has said that it may lack data.
+    is_incomplete: AtomicBool,
 }
 
 /// Longest wait for a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Most warnings that are remembered as printed.
+const WARNINGS_MAX: usize = 1000;
 /// Header with which structured metadata and parsed labels come apart from the labels of a stream.
 const CATEGORIZE: (&str, &str) = ("x-loki-response-encoding-flags", "categorize-labels");
 
@@ -45,7 +57,14 @@ impl Client {
         };
         let http = client(builder(connection, true)?)?;
         let uploads = client(builder(connection, true)?.redirect(connect::whole_redirects()))?;
-        Ok(Self { http, uploads, base_url: base_url(&connection.addr)?, connection: connection.clone() })
+        Ok(Self {
+            http,
+            uploads,
+            base_url: base_url(&connection.addr)?,
+            connection: connection.clone(),
+            warnings: Mutex::default(),
+            is_incomplete: AtomicBool::new(false),
+        })
     }
 
     /// Address of the server, without a slash at its end.
@@ -62,30 +81,63 @@ impl Client {
         }
     }
 
-    /// Sends a GET request and parses the JSON response.
+    /// Sends `request`, and prints the reasons why its response may lack data.
+    async fn execute(&self, request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
+        let response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        for reason in missing_data::reasons(response.headers()) {
+            self.is_incomplete.store(true, Ordering::Relaxed);
+            self.warn(&reason);
+        }
+        Ok(response)
+    }
+
+    /// Prints a warning of the server to standard error, unless it was printed before.
+    pub fn warn(&self, text: &str) {
+        let mut printed = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        if printed.len() >= WARNINGS_MAX {
+            printed.clear();
+        }
+        if printed.insert(text.to_owned()) {
+            clear_progress();
+            eprintln!("{}", Colors::stderr().warning(&output::visible(text)));
+        }
+    }
+
+    /// Fails if a response so far may have lacked data. `consequence` says what this means for the command.
+    pub fn require_complete(&self, consequence: &str) -> Result<()> {
+        if self.is_incomplete.load(Ordering::Relaxed) {
+            bail!("data may be missing, so {consequence}");
+        }
+        Ok(())
+    }
+
+    /// Sends a GET request and parses the JSON response. Prints its warnings.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Result<serde_json::Value> {
         let url = format!("{}{path}", self.base_url);
         let request = self.with_credentials(self.http.get(&url)).query(params);
         let request = request.header(CATEGORIZE.0, CATEGORIZE.1);
-        let response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        let response = self.execute(request).await?;
         let status = response.status();
         let text = response.text().await?;
         if !status.is_success() {
             bail!("{}", refusal(status.as_u16(), &text, path));
         }
-        serde_json::from_str(&text).with_context(|| {
+        let json: serde_json::Value = serde_json::from_str(&text).with_context(|| {
             format!(
                 "{} does not answer as Trefoil, Loki, Prometheus or Tempo: {path} is not JSON",
                 self.base_url
             )
-        })
+        })?;
+        let warnings = json["warnings"].as_array().into_iter().flatten();
+        warnings.filter_map(serde_json::Value::as_str).for_each(|warning| self.warn(warning));
+        Ok(json)
     }
 
     /// Sends a GET request and returns the response in protobuf.
     pub async fn get_protobuf(&self, path: &str) -> Result<Vec<u8>> {
         let request = self.with_credentials(self.http.get(format!("{}{path}", self.base_url)));
         let request = request.header("accept", "application/protobuf");
-        let response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        let response = self.execute(request).await?;
         let status = response.status();
         let body = response.bytes().await?;
         match (status.is_success(), String::from_utf8_lossy(&body).trim()) {
@@ -103,7 +155,7 @@ impl Client {
         bytes_max: u64,
     ) -> Result<bytes::Bytes> {
         let request = self.with_credentials(self.http.get(format!("{}{path}", self.base_url))).query(params);
-        let mut response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        let mut response = self.execute(request).await?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await? {
             body.extend_from_slice(&chunk);
@@ -129,7 +181,7 @@ impl Client {
         if let Some(body) = body {
             request = request.header("content-type", "application/json").body(body.to_string());
         }
-        let response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        let response = self.execute(request).await?;
         let status = response.status().as_u16();
         Ok((status, response.text().await?))
     }

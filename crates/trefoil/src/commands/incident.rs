@@ -33,6 +33,7 @@ pub async fn run(options: IncidentOptions) -> Result<()> {
     let bytes = client.download("/trefoil/api/v1/incident", &params, FILE_BYTES_MAX).await?;
     let manifest = IncidentFile::decode(&bytes).context("the answer of the server cannot be used")?.manifest;
     if manifest.lines + manifest.samples + manifest.spans == 0 {
+        client.require_complete("nothing was found and no file was written")?;
         bail!(
             "there are no rows of these services in this range; `trefoil labels service_name` lists services"
         );
@@ -42,7 +43,7 @@ pub async fn run(options: IncidentOptions) -> Result<()> {
         .with_context(|| format!("cannot write {}; --output names another file", path.display()))?;
     println!("{} ({})\n{}", path.display(), bytes_text(bytes.len() as u64), summary(&manifest));
     println!("`trefoil open {}` shows it on any machine.", path.display());
-    Ok(())
+    client.require_complete("the file may be incomplete; it says so when it is opened")
 }
 
 /// The file appears complete or not at all, replaces none, and only its owner can read it.

@@ -33,7 +33,12 @@ pub async fn query(options: QueryOptions) -> Result<()> {
         }
         (_, false) => lines(&client, &options, range_ns).await,
     };
-    result.map_err(|error| language::with_example(error, language, &options.query))
+    result.map_err(|error| language::with_example(error, language, &options.query))?;
+    // Whoever asks for all results exports them, and a script sees only the exit code.
+    if options.limit == 0 && !options.partial {
+        client.require_complete("the output may be incomplete; --partial accepts that")?;
+    }
+    Ok(())
 }
 
 async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64, i64)) -> Result<()> {
@@ -44,9 +49,6 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
         let response = client.get("/loki/api/v1/query_range", &pager.params(options)).await?;
         progress.clear();
         let data = &response["data"];
-        for warning in response["warnings"].as_array().into_iter().flatten() {
-            eprintln!("{}", Colors::stderr().error(warning.as_str().unwrap_or("")));
-        }
         for line in pager.add_page(parse_lines(data)?) {
             printer.print(&line);
         }

@@ -4,7 +4,7 @@ use super::client::Client;
 use super::metric_result::{number, short};
 use super::query::print_stats;
 use crate::args::{OutputFormat, QueryOptions};
-use crate::terminal::{Colors, print_table};
+use crate::terminal::print_table;
 use anyhow::Result;
 use query::logql::parse::ast::Expr;
 use serde_json::Value;
@@ -40,9 +40,6 @@ pub async fn print(client: &Client, options: &QueryOptions, (start_ns, end_ns): 
                 println!("{}", heading.iter().copied().zip(row).collect::<Value>());
             }
         }
-    }
-    for warning in response["warnings"].as_array().into_iter().flatten() {
-        eprintln!("{}", Colors::stderr().warning(warning.as_str().unwrap_or("")));
     }
     if options.stats {
         print_stats(&response["data"]);

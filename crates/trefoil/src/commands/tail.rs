@@ -6,6 +6,7 @@ use super::client::{Client, ConnectError};
 use super::language;
 use super::lines::{LinePrinter, parse_lines};
 use crate::args::{Language, TailOptions};
+use crate::output;
 use crate::terminal::Colors;
 use anyhow::{Context, Result, anyhow, bail};
 use futures_util::StreamExt;
@@ -121,7 +122,12 @@ fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines
             printer.print(&line);
         }
     }
-    let dropped = frame["dropped_entries"].as_array().map_or(0, Vec::len);
+    let warnings = frame["warnings"].as_array().map_or(&[][..], Vec::as_slice);
+    for warning in warnings.iter().filter_map(Value::as_str) {
+        eprintln!("{}", Colors::stderr().warning(&output::visible(warning)));
+    }
+    // Each warning is a dropped entry, too.
+    let dropped = frame["dropped_entries"].as_array().map_or(0, Vec::len).saturating_sub(warnings.len());
     if dropped > 0 {
         let warning = format!("the server dropped {dropped} lines because this client is too slow");
         eprintln!("{}", Colors::stderr().warning(&warning));

@@ -26,13 +26,14 @@ pub async fn run(options: TraceOptions) -> Result<()> {
     let response =
         decode(&client.get_protobuf(&path).await?).context("the server returned no valid trace")?;
     if !response.warning.is_empty() {
-        eprintln!("{}", Colors::stderr().error(&response.warning));
+        client.warn(&response.warning);
     }
     match options.output {
         TraceFormat::Json => {
             let mut json = b"{\"resourceSpans\":".to_vec();
             put_resource_spans(&mut json, &response.scopes, JsonDialect::Otlp);
             println!("{}}}", String::from_utf8_lossy(&json));
+            client.require_complete("the trace may lack spans")?;
         }
         TraceFormat::Waterfall => {
             let layout = waterfall::Layout {

@@ -10,6 +10,13 @@ const WIDTH: usize = 28;
 /// Clears the current line of a terminal.
 pub const CLEAR_LINE: &str = "\r\x1b[2K";
 
+/// Makes room for a message where a bar may be drawn. The bar comes back with its next redraw.
+pub fn clear_progress() {
+    if std::io::stderr().is_terminal() {
+        eprint!("{CLEAR_LINE}");
+    }
+}
+
 /// Progress towards a known total, in any unit.
 #[derive(Debug)]
 pub struct ProgressBar {

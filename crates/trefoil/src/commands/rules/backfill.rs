@@ -107,7 +107,10 @@ impl Backfill<'_> {
 
     async fn evaluate(&self, language: Language, query: &str, times: &[i64]) -> Result<Vec<ResultSeries>> {
         let (Some(first_ns), Some(last_ns)) = (times.first(), times.last()) else { return Ok(Vec::new()) };
-        range_series(self.client, language, query, (*first_ns, *last_ns), self.step_ns, |_| {}).await
+        let series =
+            range_series(self.client, language, query, (*first_ns, *last_ns), self.step_ns, |_| {}).await?;
+        self.client.require_complete("nothing is recorded from it; run the command again later")?;
+        Ok(series)
     }
 
     /// Sends samples and returns their number.
