@@ -13,6 +13,8 @@ const START_MS_MAX = 120_000
 
 export interface TestServer {
   url: string
+  /** The data directory. */
+  data: string
   /** Ends the program, which `start` runs again with its data and port. */
   end(signal?: NodeJS.Signals): Promise<void>
   start(): Promise<void>
@@ -69,6 +71,7 @@ export async function launchServer(settings: string[] = []): Promise<TestServer>
   await start()
   return {
     url,
+    data,
     start,
     end,
     async stop() {

@@ -1,5 +1,6 @@
 // Requests to the server: tenant, errors, and how many run at once.
 
+import { incomplete } from '../state/incomplete.svelte'
 import { route, serverPath } from '../state/route.svelte'
 import { connection } from './connection.svelte'
 
@@ -7,6 +8,8 @@ import { connection } from './connection.svelte'
 const CONCURRENT_MAX = 4
 /** Others wait so long for an urgent request, in milliseconds, because counts would take the server's time from the lines. */
 const HOLD_MS = 300
+/** Header with the reasons why an answer may lack data. */
+const MISSING_DATA = 'X-Trefoil-Missing-Data'
 
 export type Params = Record<string, string | number | string[] | undefined>
 
@@ -132,6 +135,8 @@ export async function send(path: string, params: Params = {}, options: RequestOp
       throw new ApiError('The server cannot be reached.', 0)
     }
     if (!response.ok) throw await errorOf(response)
+    const missing = response.headers.get(MISSING_DATA)
+    if (missing) incomplete.add(missing.split(' | '), signal)
     return response
   })
 }

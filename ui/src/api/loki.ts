@@ -285,10 +285,15 @@ export async function fetchVolume(
 export interface TailFrame {
   lines: Line[]
   dropped: number
+  /** Reasons why lines may be missing. */
+  warnings: string[]
 }
 
 /** Parses a message of a live tail. */
 export function tailFrame(text: string): TailFrame {
-  const frame = JSON.parse(text) as { streams?: StreamEntry[]; dropped_entries?: unknown[] | null }
-  return { lines: linesOf(frame.streams ?? []), dropped: frame.dropped_entries?.length ?? 0 }
+  const frame = JSON.parse(text) as { streams?: StreamEntry[]; dropped_entries?: unknown[] | null; warnings?: string[] }
+  const warnings = frame.warnings ?? []
+  // Each warning is a dropped entry, too.
+  const dropped = (frame.dropped_entries?.length ?? 0) - warnings.length
+  return { lines: linesOf(frame.streams ?? []), dropped, warnings }
 }

@@ -1,6 +1,7 @@
 <!-- Saves what is seen as a table. -->
 <script lang="ts">
   import { fileName, tableFile, type FileColumn, type TableFormat } from '../state/files'
+  import { incomplete } from '../state/incomplete.svelte'
   import { download } from '../state/notice.svelte'
   import { route } from '../state/route.svelte'
   import Icon from './Icon.svelte'
@@ -17,7 +18,7 @@
 
   function save(format: TableFormat): void {
     const type = format === 'csv' ? 'text/csv' : 'application/json'
-    download(fileName(title, route.range.endMs, format), tableFile(columns(), format), type)
+    download(incomplete.fileName(fileName(title, route.range.endMs, format)), tableFile(columns(), format), type)
   }
 </script>
 

@@ -11,6 +11,7 @@
   import { server } from '../api/info.svelte'
   import AwayNotice from './AwayNotice.svelte'
   import Bar from './Bar.svelte'
+  import IncompleteNotice from './IncompleteNotice.svelte'
   import Palette from './Palette.svelte'
   import { PLACE_LIST } from './places'
   import Rail from './Rail.svelte'
@@ -24,6 +25,7 @@
     () => import('../components/codemirror'),
     () => import('../places/logs/Differs.svelte'),
     () => import('../places/logs/Patterns.svelte'),
+    () => import('../places/logs/MetricResult.svelte'),
   ]
 
   let isPaletteOpen = $state(false)
@@ -109,6 +111,7 @@
       <shown.View />
     {/if}
   </main>
+  <IncompleteNotice />
 </div>
 {#if isPaletteOpen}<Palette {places} close={() => (isPaletteOpen = false)} />{/if}
 {#if isHelpOpen}<ShortcutList close={() => (isHelpOpen = false)} />{/if}

@@ -8,6 +8,7 @@
   import Menu from '../../components/Menu.svelte'
   import { withIntervals } from '../../language/promql'
   import { fileName, tableFile, type TableFormat } from '../../state/files'
+  import { incomplete } from '../../state/incomplete.svelte'
   import { download } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import { whyEmpty } from './emptiness'
@@ -95,7 +96,7 @@
   function save(format: TableFormat): void {
     const type = format === 'csv' ? 'text/csv' : 'application/json'
     download(
-      fileName(title || panel.type, range.endMs, format),
+      incomplete.fileName(fileName(title || panel.type, range.endMs, format)),
       tableFile(panelTable(panel, frames, lines), format),
       type,
     )

@@ -36,7 +36,6 @@
   import LineDetail from './LineDetail.svelte'
   import { LineLoader } from './lines.svelte'
   import LogList from './LogList.svelte'
-  import MetricResult from './MetricResult.svelte'
   import NoLines from './NoLines.svelte'
   import { Tail } from './tail.svelte'
   import Toolbar from './Toolbar.svelte'
@@ -251,7 +250,11 @@
       {/await}
     </div>
   {:else if isMetric}
-    <div class="metric"><MetricResult {query} /></div>
+    <div class="metric">
+      {#await loadPart(() => import('./MetricResult.svelte')) then part}
+        {#if part}<part.default {query} />{/if}
+      {/await}
+    </div>
   {:else if isEditorDrawn}
     <FieldPanel {query} {columns} {keep} {toggleColumn} />
     <section>

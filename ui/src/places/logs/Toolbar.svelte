@@ -6,6 +6,7 @@
   import Menu from '../../components/Menu.svelte'
   import { selectorOf } from '../../language/logql'
   import { addShortcuts } from '../../state/keys.svelte'
+  import { incomplete } from '../../state/incomplete.svelte'
   import { download, notice } from '../../state/notice.svelte'
   import { loadPart } from '../../state/parts'
   import { go, route } from '../../state/route.svelte'
@@ -72,9 +73,11 @@
             (count) => notice.show(`${fullCount(count)} lines…`),
             controller.signal,
           )
-      download(`trefoil-logs.${format}`, fileOf(all, format))
+      download(incomplete.fileName(`trefoil-logs.${format}`), fileOf(all, format))
     } catch (error) {
       notice.show(asApiError(error).message)
+    } finally {
+      controller.abort()
     }
   }
 
@@ -102,7 +105,12 @@
   {:else}
     <span class="sum" role="status">{sum}</span>
     {#if partial}<span class="level-warn">in part</span>{/if}
-    {#each warnings as warning, at (at)}<span class="level-warn cut" title={warning}>{warning}</span>{/each}
+    {#each warnings.filter((text) => !incomplete.reasons.includes(text)) as warning, at (at)}<span
+        class="level-warn cut"
+        title={warning}
+      >
+        {warning}
+      </span>{/each}
   {/if}
   <span class="gap"></span>
   <span class="find">

@@ -27,7 +27,8 @@ export class LineLoader {
   moreError = $state.raw<ApiError | undefined>()
   readonly first: Query<LinePage>
   #cursor = $state<string | undefined>()
-  #question: LineQuestion | undefined
+  /** The question with the signal of its first page, which ends the later pages, too. */
+  #question: (LineQuestion & { signal: AbortSignal }) | undefined
   /** Numbers of loaded lines by their time. */
   #counts = new Map<string, number>()
 
@@ -36,7 +37,7 @@ export class LineLoader {
     this.first = query((signal) => {
       const asked = question()
       if (!asked) return undefined
-      this.#question = asked
+      this.#question = { ...asked, signal }
       const sorted = isSorted(asked.query)
       const options = { ...asked, sorted, signal, urgent: true, limit: sorted ? 1000 : FIRST_PAGE, cursor: 'start' }
       return fetchLines(asked.query, asked.range, options)
@@ -68,7 +69,7 @@ export class LineLoader {
       this.lines = [...before, ...withIds(page.lines, this.#counts)]
       this.#cursor = page.cursor
     } catch (error) {
-      this.moreError = asApiError(error)
+      if (!asked.signal.aborted) this.moreError = asApiError(error)
     } finally {
       this.isLoadingMore = false
     }

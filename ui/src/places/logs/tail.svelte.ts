@@ -2,6 +2,7 @@
 
 import { url } from '../../api/client'
 import { tailFrame, withIds, type Line } from '../../api/loki'
+import { incomplete } from '../../state/incomplete.svelte'
 import { route } from '../../state/route.svelte'
 
 /** Most lines that stay on screen, and that wait. */
@@ -19,6 +20,8 @@ export class Tail {
   error = $state('')
   #pending: Line[] = []
   #frame = 0
+  /** Ends the notice about missing lines with the tail. */
+  readonly #closing = new AbortController()
   #socket: WebSocket | undefined
   #retry: ReturnType<typeof setTimeout> | undefined
   /** Time from which lines may be missing, because the connection ended. */
@@ -52,6 +55,7 @@ export class Tail {
     socket.onmessage = (event: MessageEvent<string>) => {
       const frame = tailFrame(event.data)
       this.dropped += frame.dropped
+      incomplete.add(frame.warnings, this.#closing.signal)
       this.#receive(frame.lines)
     }
     socket.onclose = (event) => {
@@ -90,6 +94,7 @@ export class Tail {
     this.#socket = undefined
     clearTimeout(this.#retry)
     cancelAnimationFrame(this.#frame)
+    this.#closing.abort()
     socket?.close()
   }
 }

@@ -9,6 +9,7 @@
   import { ALL_STREAMS } from '../../language/logql'
   import { quoted } from '../../language/tokens'
   import { addShortcuts } from '../../state/keys.svelte'
+  import { incomplete } from '../../state/incomplete.svelte'
   import { copyText, download } from '../../state/notice.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { go, href, hrefHere, route } from '../../state/route.svelte'
@@ -116,7 +117,7 @@
       class="button small quiet icon"
       aria-label="Download as JSON"
       title="Download as JSON"
-      onclick={() => download(`${id}.json`, JSON.stringify(trace.data, null, 2))}
+      onclick={() => download(incomplete.fileName(`${id}.json`), JSON.stringify(trace.data, null, 2))}
     >
       <Icon name="download" size={14} />
     </button>

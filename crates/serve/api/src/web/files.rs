@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-3791a49488f3";
+pub const VERSION: &str = "v-a73f1d3b055c";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -19,6 +19,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Incident.js", include_bytes!("files/Incident.js")),
     ("Kubernetes.js", include_bytes!("files/Kubernetes.js")),
     ("Logs.js", include_bytes!("files/Logs.js")),
+    ("MetricResult.js", include_bytes!("files/MetricResult.js")),
     ("Metrics.js", include_bytes!("files/Metrics.js")),
     ("Patterns.js", include_bytes!("files/Patterns.js")),
     ("SaveMenu.js", include_bytes!("files/SaveMenu.js")),
