@@ -119,7 +119,8 @@ pub trait Follow: Send + Sync {
 pub enum FollowEvent {
     /// An acknowledged batch.
     Batch(Batch),
-    /// Number of batches that were dropped because the follower was too slow.
+    /// Number of batches that were dropped because the follower was too slow. 0 stands for an unknown number, because another node
+    /// could not be followed.
     Missed(u64),
 }
 
