@@ -170,6 +170,11 @@ impl Bucket {
         &self.inner.backend.address
     }
 
+    /// Prefix of every name: empty, or ends with `/`.
+    pub fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
     /// Directory of the objects; `None` for an object store.
     pub fn local_directory(&self) -> Option<&std::path::Path> {
         self.inner.backend.directory.as_deref()
