@@ -86,6 +86,14 @@ fn client_options(http: &HttpClientConfig, allow_http: bool) -> Result<(ClientOp
     Ok((options, RetryConfig { max_retries: 0, ..RetryConfig::default() }))
 }
 
+/// Checks `url`, which is made of the `settings`. The client panics with its first request to an invalid one.
+fn check_url(url: &str, settings: &str) -> Result<()> {
+    let invalid = || Error::invalid(format!("{url:?} is not a valid URL; correct {settings}"));
+    // The client uses both parsers, and each accepts some texts that the other one rejects.
+    reqwest::Url::parse(url).map_err(|e| invalid().with_source(e))?;
+    url.parse::<http::Uri>().map(drop).map_err(|e| invalid().with_source(e))
+}
+
 fn first_non_empty<const N: usize>(texts: [&str; N]) -> Option<String> {
     texts.into_iter().find(|text| !text.is_empty()).map(str::to_owned)
 }

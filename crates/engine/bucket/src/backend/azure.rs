@@ -1,6 +1,6 @@
 //! Azure Blob Storage.
 
-use super::{Backend, client_options, first_non_empty};
+use super::{Backend, check_url, client_options, first_non_empty};
 use base::{Error, Result};
 use config::Config;
 use config::storage::{AzureConfig, HttpClientConfig};
@@ -33,6 +33,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
         builder = builder.with_account(account);
     }
     if let Some(url) = &endpoint {
+        check_url(url, "account_name, endpoint_suffix or connection_string in common.storage.azure")?;
         builder = builder.with_endpoint(url.clone());
     }
     builder = builder.with_container_name(&config.container_name);

@@ -1,6 +1,6 @@
 //! Amazon S3 and compatible services.
 
-use super::{Backend, Conflicts, client_options, first_non_empty};
+use super::{Backend, Conflicts, check_url, client_options, first_non_empty};
 use base::{Error, Result};
 use config::Config;
 use config::storage::{Encryption, EncryptionConfig, S3Config};
@@ -28,6 +28,9 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     }
     let (builder, region) = with_identity(from_environment(config), config)?;
     let endpoint = Endpoint::new(&address(&region, config), config);
+    let service = endpoint.url.clone().unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com"));
+    let settings = "endpoint (or AWS_ENDPOINT_URL), region or bucketnames in common.storage.s3";
+    check_url(&format!("{service}/{}", config.bucketnames), settings)?;
     let (options, retry) = client_options(&config.http_config, endpoint.is_plain_http)?;
     let mut builder = with_token_service(builder, &region)
         .with_client_options(options)
