@@ -3,9 +3,13 @@
 //! Each message says which cluster its sender belongs to. Nodes of another cluster are refused with the reason.
 
 mod metrics;
+mod notices;
+mod second_cluster;
 mod start;
+mod upkeep;
 
 use crate::identity::Identity;
+use crate::identity::presence::Presence;
 use crate::join::{JoinAddresses, JoinTargets};
 use crate::member::{Member, State};
 use crate::members::Members;
@@ -14,11 +18,12 @@ use crate::rpc::is_refused;
 use crate::transport::{Request, Service, Transport};
 use crate::view::View;
 use base::metrics::Registry;
-use base::{Error, ErrorKind, Result};
+use base::{Error, Result};
 use bucket::Bucket;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 pub use metrics::MemberMetrics;
+pub use notices::Notices;
 use parking_lot::Mutex;
 use rand::seq::IteratorRandom as _;
 use serde::{Deserialize, Serialize};
@@ -29,6 +34,8 @@ use std::time::{Duration, Instant};
 /// Name of the operation by which nodes exchange what they know.
 pub const OPERATION: &str = "gossip";
 
+/// First version of the protocol in which nodes keep a presence record and answer [`Message::Notices`].
+const PRESENCE_PROTOCOL: u32 = 6;
 /// Time for one message.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time for telling all others that this node leaves.
@@ -49,6 +56,9 @@ pub struct Gossip {
     transport: Arc<dyn Transport>,
     bucket: Bucket,
     identity: Mutex<Identity>,
+    /// Error of the last look at the id in the bucket, if it was not that of this cluster.
+    id_conflict: Mutex<Option<String>>,
+    presence: Presence,
     join_addresses: JoinAddresses,
     contacts: Mutex<BTreeMap<String, Contact>>,
     /// Another process has this node's name. Wakes [`Gossip::run`].
@@ -77,12 +87,19 @@ enum Message {
     Digest(Digest),
     /// Records that the receiver asked for.
     News(News),
+    /// Request for the [`Notices`] of the receiver.
+    Notices,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Answer {
     from: SenderInfo,
     reply: Reply,
+    /// The mark of the caller is in the bucket of the node that answers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_seen_mark: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    notices: Option<Notices>,
 }
 
 /// The node that sends a message.
@@ -104,6 +121,8 @@ impl Gossip {
         registry: &Registry,
     ) -> Arc<Self> {
         Arc::new(Self {
+            presence: Presence::new(bucket.clone(), members.clone()),
+            id_conflict: Mutex::default(),
             members,
             transport,
             identity: Mutex::new(identity),
@@ -120,8 +139,8 @@ impl Gossip {
         self.contacts.lock().clone()
     }
 
-    /// Exchanges records once a second. Returns only when another process with this node's name has started later: then this
-    /// one must stop.
+    /// Exchanges records once a second. Returns only when this process must stop: another one with its name has started later,
+    /// or the bucket, which was away at the start, is not that of the cluster.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, Error> {
         Box::pin(async move {
             let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));
@@ -130,6 +149,7 @@ impl Gossip {
             let mut exchanges = task::Group::new();
             let mut view = self.members.view();
             let mut search = std::pin::pin!(self.search());
+            let mut upkeep = std::pin::pin!(self.upkeep());
             loop {
                 tokio::select! {
                     _ = round.tick() => {
@@ -140,6 +160,7 @@ impl Gossip {
                     }
                     Some(_) = exchanges.join_next() => {}
                     () = &mut search => {}
+                    error = &mut upkeep => return error,
                     Ok(()) = conflict.changed() => {
                         let other = conflict.borrow_and_update().clone();
                         if let Some(other) = other && self.is_alive(&other).await {
@@ -175,6 +196,9 @@ impl Gossip {
             });
             // A member that does not hear it notices that the heartbeats end.
             let _ = tokio::time::timeout(LEAVE_TIMEOUT, join_all(telling)).await;
+            if self.keeper().is_none() {
+                let _ = tokio::time::timeout(LEAVE_TIMEOUT, self.presence.withdraw()).await;
+            }
         })
     }
 
@@ -190,9 +214,6 @@ impl Gossip {
         loop {
             let is_alone = self.others().is_empty();
             tokio::time::sleep(if is_alone { LONELY_JOIN_INTERVAL } else { JOIN_INTERVAL }).await;
-            if let Err(error) = self.complete_identity().await {
-                tracing::error!(%error, "this node belongs to no cluster");
-            }
             let resolved = self.search_once().await;
             if !has_warned && started.elapsed() >= LONELY_WARNING && self.others().is_empty() {
                 has_warned = self.warn_of_loneliness(&resolved);
@@ -235,7 +256,8 @@ impl Gossip {
     }
 
     async fn resolve(&self) -> JoinTargets {
-        let resolved = self.join_addresses.resolve(&self.members.own().address).await;
+        let (own, identity) = (self.members.own(), self.identity());
+        let resolved = self.join_addresses.resolve(&own.address, identity.last_addresses()).await;
         self.contacts.lock().retain(|address, _| resolved.addresses.contains(address));
         resolved
     }
@@ -247,26 +269,8 @@ impl Gossip {
         self.contacts.lock().insert(address.to_owned(), Contact { answer, at_ns });
     }
 
-    /// Reads the id of the bucket if that has not succeeded yet. Without it, this node is accepted by its label alone.
-    async fn complete_identity(&self) -> Result<()> {
-        let identity = self.identity();
-        if identity.is_complete() { Ok(()) } else { self.keep(identity.complete(&self.bucket).await) }
-    }
-
     fn identity(&self) -> Identity {
         self.identity.lock().clone()
-    }
-
-    /// Takes over a changed identity. The previous one stays while the bucket does not answer.
-    fn keep(&self, identity: Result<Identity>) -> Result<()> {
-        match identity {
-            Ok(identity) => *self.identity.lock() = identity,
-            Err(error) if error.kind() == ErrorKind::Unavailable => {
-                tracing::warn!(%error, "cannot read the id of the cluster; will try again");
-            }
-            Err(error) => return Err(error),
-        }
-        Ok(())
     }
 
     async fn exchange_with(&self, peer: &Member) {
@@ -281,7 +285,7 @@ impl Gossip {
     /// Tells the node at `address` what this one knows, and the other way round. Returns its name.
     async fn exchange(&self, address: &str) -> Result<Arc<str>> {
         let digest = self.members.read(|membership, _| membership.digest());
-        let Answer { from, reply } = self.call(address, Message::Digest(digest)).await?;
+        let Answer { from, reply, .. } = self.call(address, Message::Digest(digest)).await?;
         self.merge(reply.news);
         if !reply.wanted.is_empty() {
             let news = self.members.read(|membership, now_ns| membership.news_of(&reply.wanted, now_ns));
@@ -302,7 +306,11 @@ impl Gossip {
     }
 
     async fn call(&self, address: &str, message: Message) -> Result<Answer> {
-        let body = encode(&Call { from: self.speaker(), message })?;
+        self.send(address, &Call { from: self.speaker(), message }).await
+    }
+
+    async fn send(&self, address: &str, call: &Call) -> Result<Answer> {
+        let body = encode(call)?;
         let request = Request { operation: OPERATION, body, timeout: CALL_TIMEOUT };
         let answer: Answer = decode(&self.transport.send(address, request).await?)?;
         self.check(&answer.from)?;
@@ -318,7 +326,9 @@ impl Gossip {
         let Call { from, message } = decode(body)?;
         self.check(&from)?;
         let identity = self.identity();
-        identity.check_mark(&self.members.own().name, &from.cluster, &from.name, &self.bucket).await?;
+        let own = self.members.own();
+        let has_seen_mark = identity.check_mark(&own.name, &from.cluster, &from.name, &self.bucket).await?;
+        let notices = matches!(message, Message::Notices).then(|| self.own_notices());
         let reply = match message {
             Message::Digest(digest) => {
                 self.members.read(|membership, now_ns| membership.reply(&digest, now_ns))
@@ -327,8 +337,9 @@ impl Gossip {
                 self.merge(news);
                 Reply::default()
             }
+            Message::Notices => Reply::default(),
         };
-        encode(&Answer { from: self.speaker(), reply })
+        encode(&Answer { from: self.speaker(), reply, has_seen_mark, notices })
     }
 }
 

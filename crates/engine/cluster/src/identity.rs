@@ -4,15 +4,19 @@
 //! with each message. So two clusters stay apart when addresses are used again, and nodes with separate buckets, whose
 //! blocks would be missing in each other's answers, learn what is wrong.
 //!
-//! A copy of a bucket has the same id. So a starting node also leaves a mark there, which the others look for. The formats are
+//! A copy of a bucket has the same id. So a starting node also leaves a mark there, which the others look for. Each node also notes
+//! the id on its disk, so that it can join without the bucket, and put back an id that the bucket has lost. The formats are
 //! described in `docs/format/cluster.md`.
 
 mod home;
+mod place;
+pub mod presence;
 
 use base::{Error, ErrorKind, Result};
-use bucket::Bucket;
+use bucket::{Bucket, RepairKind};
 use home::Home;
 use model::BoxFuture;
+use place::Place;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::time::Duration;
@@ -25,9 +29,14 @@ const MARKS: &str = "cluster/marks";
 const SECOND_LOOK_AFTER: Duration = Duration::from_secs(1);
 /// Time that the bucket has for a mark. A node starts also while it does not answer.
 const MARK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time that the bucket has to show the mark of another node, which waits for the answer.
+const LOOK_TIMEOUT: Duration = Duration::from_secs(2);
 /// How a cluster moves, as a part of messages.
 const MOVE: &str =
     "to move to another place, stop all nodes, copy all objects, and start all nodes with the new place";
+/// How a cluster gets its id back, as a part of messages.
+const RESET: &str = "if the bucket is the same and has got a new id after it lost the old one, stop the nodes that have started since, \
+                     and delete their cluster.json and the object cluster/id";
 /// First field of the object.
 const FORMAT: &str = "trefoil cluster";
 
@@ -36,16 +45,25 @@ const FORMAT: &str = "trefoil cluster";
 pub struct Identity {
     /// `memberlist.cluster_label` of the node.
     label: String,
-    /// Id of the bucket; `None` until the bucket has answered.
+    /// Id of the cluster; `None` until the disk, the bucket or a member has told it.
     id: Option<String>,
-    /// Address of the bucket, for messages.
-    bucket: String,
+    #[serde(flatten)]
+    place: Place,
     /// Content of this node's mark in the bucket, while it looks for others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     mark: Option<String>,
     /// Whether this node has created the id.
     #[serde(skip)]
     is_new: bool,
+    /// Whether the bucket had the id when it was read last.
+    #[serde(skip)]
+    is_stored: bool,
+    /// Whether [`Identity::complete`] has succeeded.
+    #[serde(skip)]
+    is_complete: bool,
+    /// Names of the keys with which this node connects to others.
+    #[serde(skip)]
+    keys: Vec<String>,
     /// The cluster that the data directory of this node belongs to.
     #[serde(skip)]
     home: Option<Home>,
@@ -63,17 +81,27 @@ struct IdObject {
 impl Identity {
     /// The identity of a node whose bucket has not answered yet.
     pub fn new(bucket: &Bucket, label: &str) -> Self {
-        let bucket = bucket.address().to_owned();
-        Self { label: label.to_owned(), id: None, bucket, mark: None, is_new: false, home: None }
+        Self { label: label.to_owned(), place: Place::of(bucket), ..Self::default() }
     }
 
-    /// Refuses other buckets than the first one that was used with the data directory `directory`.
+    /// Takes the id that the data directory `directory` has noted for this bucket, and refuses buckets with another one.
     pub fn with_home(self, directory: &Path) -> Self {
-        Self { home: Some(Home::open(directory)), ..self }
+        let home = Home::open(directory);
+        Self { id: home.id_at(&self.place).map(str::to_owned), home: Some(home), ..self }
     }
 
-    /// Whether the bucket has answered.
+    /// Sets the names of the keys with which this node connects to others.
+    pub fn with_keys(self, keys: Vec<String>) -> Self {
+        Self { keys, ..self }
+    }
+
+    /// Whether the bucket has confirmed the id.
     pub fn is_complete(&self) -> bool {
+        self.is_complete
+    }
+
+    /// Whether the disk, the bucket or a member has told the id.
+    pub fn has_id(&self) -> bool {
         self.id.is_some()
     }
 
@@ -82,61 +110,118 @@ impl Identity {
         self.is_new
     }
 
-    /// Reads the id of the bucket. It stays unknown if there is none yet.
+    /// Whether the data directory has been part of a cluster.
+    pub fn was_member(&self) -> bool {
+        self.home.as_ref().is_some_and(Home::is_noted)
+    }
+
+    /// Addresses that other members had when this node last saw any.
+    pub fn last_addresses(&self) -> &[String] {
+        self.home.as_ref().map_or(&[], |home| home.addresses_at(&self.place))
+    }
+
+    /// Replaces [`Identity::last_addresses`], also on the disk.
+    pub fn note_addresses(&mut self, addresses: Vec<String>) {
+        if let Some(home) = &mut self.home {
+            home.note_addresses(addresses);
+        }
+    }
+
+    /// Reads the id in the bucket, if there is one.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] when the bucket belongs to another cluster; [`ErrorKind::Unavailable`] when it does not
     /// answer.
-    pub fn read(self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
+    pub fn read(mut self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
         Box::pin(async move {
-            match IdObject::read(bucket).await? {
-                Some(object) => self.with(object),
-                None => {
-                    self.home.iter().try_for_each(|home| home.check(None, &self.bucket))?;
-                    Ok(self)
-                }
+            let object = bucket.unless_away(Box::pin(IdObject::read(bucket))).await?;
+            self.is_stored = object.is_some();
+            if let Some(object) = object {
+                return self.with(object);
             }
+            // The same name may lead to a volume that is not mounted, and notes of earlier programs lack the prefix.
+            if let Some(home) = self.home.as_ref().filter(|home| home.id_at(&self.place).is_some())
+                && !self.is_complete
+                && (bucket.local_directory().is_some() || !home.knows_prefix())
+                && bucket.unless_away(bucket.folders()).await?.is_empty()
+            {
+                home.check(None, &self.place)?;
+            }
+            Ok(self)
         })
     }
 
-    /// Reads the id of the bucket. The first node of a cluster creates it.
+    /// Makes sure that the bucket has the id: puts back one that this node knows. The first node of a cluster creates it.
     ///
     /// # Errors
     /// Errors of [`Identity::read`].
     pub fn complete(self, bucket: &Bucket) -> BoxFuture<'_, Result<Self>> {
         Box::pin(async move {
             let mut identity = self.read(bucket).await?;
-            if identity.is_complete() {
-                return Ok(identity);
+            if !identity.is_stored {
+                identity = identity.store(bucket).await?;
             }
-            let object = IdObject {
-                format: FORMAT.to_owned(),
-                version: 1,
-                id: format!("{:032x}", rand::random::<u128>()),
-                label: identity.label.clone(),
-            };
-            identity.is_new = bucket.create(OBJECT, object.encode()?.into()).await?;
-            if identity.is_new { identity.with(object) } else { identity.read(bucket).await }
+            if let (Some(home), Some(id)) = (&mut identity.home, &identity.id) {
+                home.note(id, &identity.place);
+            }
+            identity.is_complete |= identity.is_stored;
+            Ok(identity)
         })
     }
 
+    async fn store(mut self, bucket: &Bucket) -> Result<Self> {
+        self.check_home(self.id.as_deref())?;
+        let id = self.id.clone().unwrap_or_else(|| format!("{:032x}", rand::random::<u128>()));
+        let object = IdObject { format: FORMAT.to_owned(), version: 1, id, label: self.label.clone() };
+        if !bucket.unless_away(bucket.create(OBJECT, object.encode()?.into())).await? {
+            return self.read(bucket).await;
+        }
+        match self.id {
+            Some(_) => bucket.note_repair(RepairKind::Cluster, OBJECT),
+            None => self.is_new = true,
+        }
+        Ok(Self { id: Some(object.id), is_stored: true, ..self })
+    }
+
     fn with(mut self, object: IdObject) -> Result<Self> {
+        let place = &self.place;
         if differ(&self.label, &object.label) {
             return Err(Error::new(
                 ErrorKind::Conflict,
                 format!(
-                    "{} belongs to the cluster {:?}, but memberlist.cluster_label is {:?}; give each cluster its own bucket or \
+                    "{place} belongs to the cluster {:?}, but memberlist.cluster_label is {:?}; give each cluster its own bucket or \
                      its own common.storage.object_store.storage_prefix",
-                    self.bucket, object.label, self.label
+                    object.label, self.label
                 ),
             ));
         }
-        if let Some(home) = &mut self.home {
-            home.check(Some(&object.id), &self.bucket)?;
-            home.note(&object.id, &self.bucket);
+        self.check_home(Some(&object.id))?;
+        if self.id.as_ref().is_some_and(|id| *id != object.id) {
+            let text = format!(
+                "{place} has the id of another cluster than the one that this node has joined; nodes of a cluster need the same \
+                 common.storage; {RESET}"
+            );
+            return Err(Error::new(ErrorKind::Conflict, text));
         }
         self.id = Some(object.id);
         Ok(self)
+    }
+
+    fn check_home(&self, id: Option<&str>) -> Result<()> {
+        self.home.iter().try_for_each(|home| home.check(id, &self.place))
+    }
+
+    /// Takes the id of the member `other` if this node has none, and both use the same bucket: `other` has seen this node's mark, or
+    /// names the same place. The id is checked when the bucket answers.
+    pub fn learn(&mut self, other: &Self, has_seen_mark: bool) {
+        if self.id.is_none() && (has_seen_mark || self.place.may_be(&other.place)) {
+            self.id.clone_from(&other.id);
+        }
+    }
+
+    /// Takes the id in a presence record of the bucket if this node has none.
+    pub fn learn_from_record(&mut self, record: &presence::Record) {
+        self.id = self.id.take().or_else(|| record.id.clone());
     }
 
     /// Writes a mark to the bucket, by which others see that the node `own_name` uses the same one. Without an answer of the bucket there
@@ -148,7 +233,9 @@ impl Identity {
                 bucket.delete(&name).await?;
                 bucket.create(&name, content.clone().into()).await
             };
-            if let Ok(Ok(true)) = tokio::time::timeout(MARK_TIMEOUT, writing).await {
+            if let Ok(Ok(true)) =
+                tokio::time::timeout(MARK_TIMEOUT, bucket.unless_away(Box::pin(writing))).await
+            {
                 self.mark = Some(content);
             }
             self
@@ -160,21 +247,25 @@ impl Identity {
         Box::pin(async move {
             if self.mark.take().is_some() {
                 // The next start replaces a mark that stays.
-                let _ = tokio::time::timeout(MARK_TIMEOUT, bucket.delete(&mark_name(own_name))).await;
+                let name = mark_name(own_name);
+                let _ = tokio::time::timeout(MARK_TIMEOUT, bucket.unless_away(bucket.delete(&name))).await;
             }
             self
         })
     }
 
-    /// Checks that this node's bucket has an id, because that of the node `other_name` has one.
+    /// Checks that this node knows an id if the node `other_name` does.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] with the way to correct it.
     pub fn check_existence(&self, own_name: &str, other: &Self, other_name: &str) -> Result<()> {
-        if self.is_complete() { Ok(()) } else { Err(self.different_places(own_name, other, other_name)) }
+        match (&self.id, &other.id) {
+            (None, Some(_)) => Err(self.different_places(own_name, other, other_name)),
+            _ => Ok(()),
+        }
     }
 
-    /// Checks that the mark of the node `other_name` is in this node's bucket.
+    /// Checks that the mark of the node `other_name` is in this node's bucket. Returns whether it was seen there.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] with the way to correct it.
@@ -184,14 +275,16 @@ impl Identity {
         other: &'a Self,
         other_name: &'a str,
         bucket: &'a Bucket,
-    ) -> BoxFuture<'a, Result<()>> {
+    ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let Some(mark) = &other.mark else { return Ok(()) };
+            let Some(mark) = &other.mark else { return Ok(false) };
+            let name = mark_name(other_name);
             for is_last in [false, true] {
-                match bucket.get(&mark_name(other_name)).await {
-                    Ok(found) if found == mark => return Ok(()),
+                match tokio::time::timeout(LOOK_TIMEOUT, bucket.get(&name)).await {
+                    Ok(Ok(found)) if found == mark => return Ok(true),
                     // Only an answer can show that the buckets differ.
-                    Err(error) if error.kind() != ErrorKind::Missing => return Ok(()),
+                    Ok(Err(error)) if error.kind() != ErrorKind::Missing => return Ok(false),
+                    Err(_) => return Ok(false),
                     _ if is_last => {}
                     _ => tokio::time::sleep(SECOND_LOOK_AFTER).await,
                 }
@@ -201,11 +294,17 @@ impl Identity {
     }
 
     fn different_places(&self, own_name: &str, other: &Self, other_name: &str) -> Error {
-        let text = format!(
-            "node {other_name:?} stores blocks in {} and node {own_name:?} in {}, which are different places; nodes of a cluster need \
-             the same common.storage; {MOVE}",
-            other.bucket, self.bucket
-        );
+        let (place, other_place) = (&self.place, &other.place);
+        let text = match place.may_be(other_place) {
+            true => format!(
+                "the nodes {other_name:?} and {own_name:?} both name {place}, but have not found the same objects there, as happens with \
+                 local directories of two hosts; nodes of a cluster need the same common.storage; {MOVE}; {RESET}"
+            ),
+            false => format!(
+                "node {other_name:?} stores blocks in {other_place} and node {own_name:?} in {place}, which are different places; nodes of \
+                 a cluster need the same common.storage; {MOVE}"
+            ),
+        };
         Error::new(ErrorKind::Conflict, text)
     }
 

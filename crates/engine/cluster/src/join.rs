@@ -11,12 +11,17 @@ use config::cluster::KvStoreConfig;
 use connect::dns::{self, Record, RecordKind};
 use key_value_list::KeyValueList;
 use model::BoxFuture;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Port of addresses without one.
 const DEFAULT_PORT: u16 = 7946;
+/// Time between two warnings about a list of members that cannot be read.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The entries of `memberlist.join_members`.
 pub struct JoinAddresses {
@@ -24,6 +29,12 @@ pub struct JoinAddresses {
     /// Whether an entry is a DNS name whose addresses change as nodes come and go.
     may_be_outdated: bool,
     lists: Vec<Box<dyn AddressList>>,
+    /// The entries as they were written, and the kind and prefix of a key-value store.
+    settings: Vec<String>,
+    /// Whether a key-value store is the only way to other nodes.
+    needs_store: bool,
+    /// Last error of a list, with the time of the last warning; `None` while all lists can be read.
+    failure: Mutex<Option<(String, Instant)>>,
 }
 
 /// A list in which each node has an entry.
@@ -50,6 +61,8 @@ pub struct JoinTargets {
     pub addresses: BTreeSet<String>,
     /// Entries that led to nothing, with the reason.
     pub errors: Vec<String>,
+    /// Those of the addresses that only this node's memory has, because a list cannot be read. Strangers may have them now.
+    pub remembered: BTreeSet<String>,
     /// Whether nodes may be running that the entries do not lead to yet.
     pub may_be_outdated: bool,
 }
@@ -60,13 +73,14 @@ impl JoinAddresses {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an entry that cannot be an address.
     pub fn new(entries: &[String], own_name: &Arc<str>, bucket: &Bucket) -> Result<Self> {
+        let settings = entries.to_vec();
         let (lists, entries): (Vec<&String>, Vec<&String>) =
             entries.iter().partition(|entry| *entry == "bucket");
         let may_be_outdated = entries.iter().any(|entry| entry.starts_with("dns"));
         let entries = entries.into_iter().map(|entry| Entry::parse(entry)).collect::<Result<_>>()?;
         let bucket_list = (!lists.is_empty()).then(|| BucketList::new(bucket.clone(), own_name.clone()));
         let lists = bucket_list.into_iter().map(|list| Box::new(list) as Box<dyn AddressList>).collect();
-        Ok(Self { entries, may_be_outdated, lists })
+        Ok(Self { entries, may_be_outdated, lists, settings, needs_store: false, failure: Mutex::default() })
     }
 
     /// Adds the list that `config` names, if it names any. The node called `own_name` has an entry there, too.
@@ -74,9 +88,27 @@ impl JoinAddresses {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for unusable settings.
     pub fn with_key_value_store(mut self, config: &KvStoreConfig, own_name: &Arc<str>) -> Result<Self> {
-        self.lists
-            .extend(KeyValueList::open(config, own_name)?.map(|list| Box::new(list) as Box<dyn AddressList>));
+        if let Some(list) = KeyValueList::open(config, own_name)? {
+            self.lists.push(Box::new(list));
+            self.needs_store = self.settings.is_empty();
+            self.settings.push(format!("{} {}", config.store, config.prefix));
+        }
         Ok(self)
+    }
+
+    /// The settings by which this node finds others. Nodes of a cluster usually have the same.
+    pub fn settings(&self) -> &[String] {
+        &self.settings
+    }
+
+    /// Whether a key-value store is the only way to other nodes.
+    pub fn needs_store(&self) -> bool {
+        self.needs_store
+    }
+
+    /// Cause for which a list of members could not be read the last time.
+    pub fn failure(&self) -> Option<String> {
+        self.failure.lock().as_ref().map(|(cause, _)| cause.clone())
     }
 
     /// Resolves the entries that are addresses or names.
@@ -91,19 +123,40 @@ impl JoinAddresses {
         resolved
     }
 
-    /// Resolves all entries. `own_address` is written to the lists.
-    pub async fn resolve(&self, own_address: &str) -> JoinTargets {
-        let mut resolved = self.resolve_names().await;
+    /// Resolves all entries. `own_address` is written to the lists. The `last_addresses` of members stand in for a list that cannot be
+    /// read.
+    pub async fn resolve(&self, own_address: &str, last_addresses: &[String]) -> JoinTargets {
+        let (mut resolved, mut failure) = (self.resolve_names().await, None);
         for list in &self.lists {
             match list.update(own_address).await {
                 Ok(addresses) => resolved.addresses.extend(addresses),
-                Err(error) => {
-                    resolved.errors.push(error.to_string());
-                    resolved.may_be_outdated = true;
-                }
+                Err(error) => failure = Some(error.to_string()),
             }
         }
+        if let Some(cause) = &failure {
+            resolved.errors.push(cause.clone());
+            resolved.may_be_outdated = true;
+            let unknown = last_addresses.iter().filter(|address| !resolved.addresses.contains(*address));
+            resolved.remembered = unknown.cloned().collect();
+            resolved.addresses.extend(resolved.remembered.clone());
+        }
+        self.note_failure(failure);
         resolved
+    }
+
+    fn note_failure(&self, cause: Option<String>) {
+        let mut failure = self.failure.lock();
+        match (cause, failure.take()) {
+            (Some(cause), Some((_, warned))) if warned.elapsed() < WARNING_INTERVAL => {
+                *failure = Some((cause, warned));
+            }
+            (Some(cause), _) => {
+                tracing::warn!(error = cause, "cannot read the list of members; will try again");
+                *failure = Some((cause, Instant::now()));
+            }
+            (None, Some(_)) => tracing::info!("the list of members can be read again"),
+            (None, None) => {}
+        }
     }
 }
 

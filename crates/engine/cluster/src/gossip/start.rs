@@ -3,7 +3,9 @@
 //! A node listens before it looks, and tells all others before it is ready. So of two nodes that start together at least one
 //! finds the other, and no ready node is unknown to another ready one.
 
-use super::{Answer, Gossip, Message, SenderInfo};
+use super::{Answer, Call, Gossip, Message, SenderInfo};
+use crate::identity::Identity;
+use crate::join::JoinTargets;
 use crate::member::Member;
 use crate::membership::Digest;
 use crate::rpc::{is_refused, is_rejected};
@@ -12,56 +14,135 @@ use futures_util::future::join_all;
 use model::BoxFuture;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Longest wait for other members when names may not lead to them yet: DNS answers are up to half a minute old.
 const OTHERS_WAIT: Duration = Duration::from_secs(10);
 /// Time between two searches during this wait.
 const SEARCH_PAUSE: Duration = Duration::from_millis(500);
+/// Longest wait for etcd or Consul where nothing else leads to other members, and the time between two attempts.
+const STORE_WAIT: Duration = Duration::from_secs(300);
+const STORE_PAUSE: Duration = Duration::from_secs(2);
 
 impl Gossip {
     /// Looks for other members and takes over what they know, without telling them of this node. Returns also when there are
     /// none yet.
     ///
     /// # Errors
-    /// [`ErrorKind::Conflict`] when this node must not start: its name is taken, or all nodes that were found belong to another
-    /// cluster or use another bucket.
+    /// [`ErrorKind::Conflict`] when this node must not start: its name is taken, all nodes that were found belong to another
+    /// cluster or use another bucket, or another cluster is running on its bucket. [`ErrorKind::Unavailable`] when etcd or Consul
+    /// does not tell for minutes whether there are other members.
     pub fn join(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let (own_name, bucket) = (self.members.own().name.clone(), &self.bucket);
-            // The first node creates the id. If there are others, and the bucket has none, it is not theirs.
-            let read = self.identity().read(bucket).await;
-            let has_bucket = read.is_ok();
-            self.keep(read)?;
-            if has_bucket {
-                self.keep(Ok(self.identity().with_mark(bucket, &own_name).await))?;
-            }
-            let looked = self.look_for_others().await;
-            self.keep(Ok(self.identity().without_mark(bucket, &own_name).await))?;
-            let looked = looked?;
-            if !has_bucket || self.identity().is_complete() {
+            let has_bucket = self.keep(self.identity().read(&self.bucket).await)?;
+            let resolved = self.wait_for_list().await?;
+            let others = self.look_for_others(&resolved, has_bucket).await?;
+            if !has_bucket {
                 return Ok(());
             }
-            if let Some(other) = looked {
-                // It may have been the first node a moment ago.
-                let read = self.identity().read(bucket).await;
-                read.iter()
-                    .try_for_each(|read| read.check_existence(&own_name, &other.cluster, &other.name))?;
-            }
-            self.complete_identity().await
+            self.refuse_second_cluster(&resolved).await?;
+            self.complete_identity(&others).await
         })
     }
 
-    /// Asks the nodes at all join addresses what they know. Returns one that knows the id of its bucket.
-    async fn look_for_others(&self) -> Result<Option<SenderInfo>> {
-        let resolved = self.resolve().await;
-        let looking = resolved.addresses.iter().map(|address| self.look(address));
+    /// Takes over a changed identity, and returns true. The previous one stays while the bucket does not answer.
+    pub(super) fn keep(&self, identity: Result<Identity>) -> Result<bool> {
+        match identity {
+            Ok(identity) => *self.identity.lock() = identity,
+            Err(error) if error.kind() == ErrorKind::Unavailable => {
+                // An outage is in the log already.
+                if self.bucket.outage().is_none() {
+                    tracing::warn!(%error, "cannot check the id of the cluster; will try again");
+                }
+                return Ok(false);
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(true)
+    }
+
+    /// Makes sure that the bucket has the id. Only a node that has found no `others` with an id creates one.
+    pub(super) async fn complete_identity(&self, others: &[SenderInfo]) -> Result<()> {
+        if !self.identity().has_id()
+            && let Ok(listing) = self.presence.read().await
+        {
+            // The join addresses may not lead to the members that know a lost id.
+            listing.records.iter().for_each(|record| self.identity.lock().learn_from_record(record));
+        }
+        let own = self.members.own();
+        let check =
+            |other: &SenderInfo| self.identity().check_existence(&own.name, &other.cluster, &other.name);
+        if others.iter().try_for_each(check).is_err() {
+            // One of them may have been the first node a moment ago.
+            if !self.keep(self.identity().read(&self.bucket).await)? {
+                return Ok(());
+            }
+            others.iter().try_for_each(check)?;
+        }
+        self.keep(self.identity().complete(&self.bucket).await).map(drop)
+    }
+
+    /// Resolves the join addresses. A node that cannot learn from etcd or Consul whether there are others must not serve as if it
+    /// were the first one, so it waits until the store or a member answers.
+    async fn wait_for_list(&self) -> Result<JoinTargets> {
+        let started = Instant::now();
+        loop {
+            let resolved = self.resolve().await;
+            let failure = self.join_addresses.failure().filter(|_| self.join_addresses.needs_store());
+            let Some(cause) = failure else { return Ok(resolved) };
+            if !self.look_for_others(&resolved, false).await?.is_empty() {
+                return Ok(resolved);
+            }
+            if started.elapsed() >= STORE_WAIT {
+                return Err(Error::unavailable(format!(
+                    "cannot find out whether there are other members: {cause}"
+                )));
+            }
+            if started.elapsed() < STORE_PAUSE {
+                tracing::warn!(timeout = ?STORE_WAIT, "this node does not start until it can read the list of members");
+            }
+            tokio::time::sleep(STORE_PAUSE).await;
+        }
+    }
+
+    /// Asks the nodes at `addresses` what they know, without telling of this one, and learns the id from them. With `has_bucket`
+    /// they look for a mark of this node in their bucket.
+    pub(super) async fn ask_all(
+        &self,
+        addresses: &BTreeSet<String>,
+        has_bucket: bool,
+    ) -> Vec<Result<Answer>> {
+        let mut from = self.speaker();
+        if has_bucket {
+            from.cluster = from.cluster.with_mark(&self.bucket, &from.name).await;
+        }
+        let call = Call { from, message: Message::Digest(Digest::default()) };
+        let answers = join_all(addresses.iter().map(|address| self.send(address, &call))).await;
+        call.from.cluster.without_mark(&self.bucket, &call.from.name).await;
+        for answer in answers.iter().flatten() {
+            self.identity.lock().learn(&answer.from.cluster, answer.has_seen_mark);
+        }
+        answers
+    }
+
+    /// Takes over what the nodes at the join addresses know. Returns the other nodes that have answered.
+    pub(super) async fn look_for_others(
+        &self,
+        resolved: &JoinTargets,
+        has_bucket: bool,
+    ) -> Result<Vec<SenderInfo>> {
         let own_name = self.members.own().name.clone();
         let (mut refusal, mut others) = (None, Vec::new());
-        for (address, answer) in resolved.addresses.iter().zip(join_all(looking).await) {
-            self.note(address, answer.as_ref().map(|speaker| &speaker.name));
+        for (address, answer) in
+            resolved.addresses.iter().zip(self.ask_all(&resolved.addresses, has_bucket).await)
+        {
+            self.note(address, answer.as_ref().map(|answer| &answer.from.name));
             match answer {
-                Ok(speaker) => others.extend(Some(speaker).filter(|speaker| speaker.name != own_name)),
+                Ok(answer) => {
+                    others.extend(Some(self.take(address, answer)).filter(|from| from.name != own_name))
+                }
+                Err(_) if resolved.remembered.contains(address) => {}
                 Err(error) => {
                     if !is_refused(&error) {
                         tracing::info!(address, %error, "a join address does not answer as a member");
@@ -77,7 +158,7 @@ impl Gossip {
             Some(refusal) => tracing::warn!(error = %refusal, "a join address leads to a node of others"),
             None => {}
         }
-        Ok(others.into_iter().find(|speaker| speaker.cluster.is_complete()))
+        Ok(others)
     }
 
     /// Tells all members of this node. Returns when they know it; or when there are no others, as far as can be found out.
@@ -116,9 +197,9 @@ impl Gossip {
         })
     }
 
-    /// Asks the node at `address` what it knows, without telling of this one. Returns who answered.
-    async fn look(&self, address: &str) -> Result<SenderInfo> {
-        let Answer { from, reply } = self.call(address, Message::Digest(Digest::default())).await?;
+    /// Takes over the `answer` of the node at `address` to this starting one. Returns its sender.
+    fn take(&self, address: &str, answer: Answer) -> SenderInfo {
+        let Answer { from, reply, .. } = answer;
         let own = self.members.own();
         if from.name == own.name && from.incarnation != own.incarnation {
             self.conflict.send_replace(Some(Arc::new(Member {
@@ -131,7 +212,7 @@ impl Gossip {
         }
         // Records about a process of the own name are checked afterwards.
         let _ = self.members.merge(reply.news);
-        Ok(from)
+        from
     }
 
     /// Refuses to start under a name that a living process has. Of two that start together, the later one is refused.

@@ -1,3 +1,5 @@
+mod lifecycle;
+
 use super::*;
 use crate::member::Role;
 use crate::rpc::{Client, Security, Server, Services};

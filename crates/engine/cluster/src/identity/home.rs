@@ -1,10 +1,12 @@
 //! The cluster that a data directory belongs to. Without this note, a node that is started with another bucket would answer as if there
 //! never had been any blocks.
 
-use super::MOVE;
+use super::place::Place;
+use super::{MOVE, RESET};
 use base::{Error, ErrorKind, Result};
 use serde::{Deserialize, Serialize};
-use std::io;
+use std::fs::File;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 /// Name of the file in the data directory.
@@ -23,8 +25,11 @@ struct Note {
     version: u32,
     /// Id of the cluster.
     id: String,
-    /// Address of its bucket, for messages.
-    bucket: String,
+    #[serde(flatten)]
+    place: Place,
+    /// Addresses of some other members, for a start at which the list of members cannot be read.
+    #[serde(default)]
+    members: Vec<String>,
 }
 
 impl Home {
@@ -35,24 +40,63 @@ impl Home {
         Self { path, note }
     }
 
-    /// Checks that the bucket at `address`, whose id is `id`, is that of the cluster.
+    /// Whether the directory belongs to a cluster.
+    pub fn is_noted(&self) -> bool {
+        self.note.is_some()
+    }
+
+    /// Whether the note has the prefix of the bucket.
+    pub fn knows_prefix(&self) -> bool {
+        self.note.as_ref().is_some_and(|note| note.place.prefix.is_some())
+    }
+
+    /// Id of the cluster, if its bucket was at `place`.
+    pub fn id_at(&self, place: &Place) -> Option<&str> {
+        self.note_at(place).map(|note| note.id.as_str())
+    }
+
+    /// Addresses of other members, if their bucket was at `place`.
+    pub fn addresses_at(&self, place: &Place) -> &[String] {
+        self.note_at(place).map_or(&[], |note| &note.members)
+    }
+
+    fn note_at(&self, place: &Place) -> Option<&Note> {
+        self.note.as_ref().filter(|note| note.place.may_be(place))
+    }
+
+    /// Checks that the bucket at `place`, whose id is `id`, is that of the cluster.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] with the way to go.
-    pub fn check(&self, id: Option<&str>, address: &str) -> Result<()> {
+    pub fn check(&self, id: Option<&str>, place: &Place) -> Result<()> {
         let Some(note) = self.note.as_ref().filter(|note| id != Some(&note.id)) else { return Ok(()) };
+        let cause = match (note.place.may_be(place), id) {
+            (true, Some(_)) => format!("{place}, which has the id of another cluster now; {RESET}"),
+            (true, None) => format!("{place}, which is empty now; check its volume and its prefix"),
+            (false, _) => format!("{}, but common.storage is {place}, which has not got them", note.place),
+        };
         let text = format!(
-            "this node belongs to a cluster with blocks in {}, but common.storage is {address}, which has not got them; {MOVE}; if they \
-             were restored there, or to begin without them, delete {}",
-            note.bucket,
+            "this node belongs to a cluster with blocks in {cause}; {MOVE}; if the blocks were restored there, or to begin without \
+             them, delete {}",
             self.path.display()
         );
         Err(Error::new(ErrorKind::Conflict, text))
     }
 
-    /// Notes the cluster with this `id`, whose bucket is at `address`.
-    pub fn note(&mut self, id: &str, address: &str) {
-        let note = Note { version: 1, id: id.to_owned(), bucket: address.to_owned() };
+    /// Notes the cluster with this `id`, whose bucket is at `place`.
+    pub fn note(&mut self, id: &str, place: &Place) {
+        let members = self.addresses_at(place).to_vec();
+        self.replace(Note { version: 1, id: id.to_owned(), place: place.clone(), members });
+    }
+
+    /// Notes the addresses of other `members` of the noted cluster.
+    pub fn note_addresses(&mut self, members: Vec<String>) {
+        if let Some(note) = self.note.clone() {
+            self.replace(Note { members, ..note });
+        }
+    }
+
+    fn replace(&mut self, note: Note) {
         if self.note.as_ref() == Some(&note) {
             return;
         }
@@ -68,7 +112,12 @@ impl Home {
 fn write(path: &Path, note: &Note) -> io::Result<()> {
     let draft = path.with_extension("draft");
     let bytes = serde_json::to_vec(note)?;
-    let written = std::fs::write(&draft, bytes).and_then(|()| std::fs::rename(&draft, path));
+    let written = File::create(&draft).and_then(|mut file| {
+        file.write_all(&bytes)?;
+        // Otherwise a power failure after a change of the members could leave an empty file, and the id would be gone.
+        file.sync_data()?;
+        std::fs::rename(&draft, path)
+    });
     if written.is_err() {
         let _ = std::fs::remove_file(&draft);
     }

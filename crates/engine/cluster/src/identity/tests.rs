@@ -57,7 +57,8 @@ async fn a_copy_of_the_bucket_is_told_from_the_bucket() {
 
 #[tokio::test]
 async fn a_data_directory_stays_with_its_bucket() {
-    let (directory, bucket, other) = (tempfile::tempdir().unwrap(), Bucket::memory(), Bucket::memory());
+    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let other = bucket.with_prefix("other").unwrap();
     let at_home = |bucket: &Bucket| Identity::new(bucket, "").with_home(directory.path());
     assert!(!at_home(&other).read(&other).await.unwrap().is_complete());
     let first = at_home(&bucket).complete(&bucket).await.unwrap();
@@ -69,6 +70,19 @@ async fn a_data_directory_stays_with_its_bucket() {
     for error in [empty, foreign] {
         assert!(error.contains("copy all objects") && error.contains("cluster.json"), "{error}");
     }
+}
+
+#[tokio::test]
+async fn a_note_of_an_earlier_program_puts_the_id_back_unless_the_bucket_is_empty() {
+    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    std::fs::write(directory.path().join("cluster.json"), r#"{"version":1,"id":"00ff","bucket":"memory"}"#)
+        .unwrap();
+    let start = || Identity::new(&bucket, "").with_home(directory.path()).complete(&bucket);
+    let error = start().await.unwrap_err().to_string();
+    assert!(error.contains("memory, which is empty now"), "{error}");
+    bucket.put("catalogue/1", "entry".into()).await.unwrap();
+    assert!(!start().await.unwrap().is_new());
+    assert_eq!(identity(&bucket, "").await.unwrap().id.as_deref(), Some("00ff"));
 }
 
 #[test]

@@ -102,7 +102,7 @@ impl BucketList {
 
 impl AddressList for BucketList {
     fn update<'a>(&'a self, own_address: &'a str) -> BoxFuture<'a, Result<Vec<String>>> {
-        Box::pin(self.renew_and_read(own_address))
+        Box::pin(self.bucket.unless_away(Box::pin(self.renew_and_read(own_address))))
     }
 }
 

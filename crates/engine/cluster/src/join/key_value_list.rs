@@ -27,6 +27,9 @@ const EXPIRY_NS: i64 = 5 * MINUTE_NS;
 const DELETION_NS: i64 = HOUR_NS;
 /// Time limit for a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Most characters of an error's answer that are quoted.
+const ANSWER_CHARS_MAX: usize = 300;
+const ADVICE: &str = "check the address and the credentials in common.ring.kvstore, which must allow to read and write below its prefix";
 
 /// A store of texts by key.
 trait KeyValueStore: Send + Sync {
@@ -96,7 +99,14 @@ impl KeyValueList {
         // Written before the others are read: of two nodes that start together, at least one finds the other.
         self.store.put(&own_key, own).await?;
         let mut addresses = Vec::new();
-        for (key, value) in self.store.list(&self.prefix).await? {
+        let listed = self.store.list(&self.prefix).await?;
+        // Consul leaves out keys that the token may not read, and any other server says 404 as Consul does for an empty list.
+        if !listed.iter().any(|(key, _)| *key == own_key) {
+            return Err(Error::unavailable(format!(
+                "the key-value store does not list the key {own_key} that this node has written; {ADVICE}"
+            )));
+        }
+        for (key, value) in listed {
             let Ok(member) = serde_json::from_str::<MemberValue>(&value) else { continue };
             let age_ns = now_ns.saturating_sub(member.written_ns);
             if age_ns > DELETION_NS {
@@ -128,7 +138,8 @@ async fn check(server: &str, response: reqwest::Response) -> Result<reqwest::Res
         return Ok(response);
     }
     let text = response.text().await.unwrap_or_default();
-    Err(Error::unavailable(format!("{server} answers {status}: {}", text.trim())))
+    let text: String = text.trim().chars().take(ANSWER_CHARS_MAX).collect();
+    Err(Error::unavailable(format!("{server} answers {status}: {text}; {ADVICE}")))
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ async fn names_are_resolved_to_addresses() {
     let bucket = Bucket::memory();
     let entries = ["127.0.0.1:7946", "dns+127.0.0.1:7946", "bucket"].map(str::to_owned);
     let join = JoinAddresses::new(&entries, &"a".into(), &bucket).unwrap();
-    let resolved = join.resolve("127.0.0.1:9095").await;
+    let resolved = join.resolve("127.0.0.1:9095", &["127.0.0.1:9096".to_owned()]).await;
     assert!(resolved.errors.is_empty(), "{resolved:?}");
     assert!(resolved.addresses.iter().eq(["127.0.0.1:7946"]), "{resolved:?}");
 }

@@ -143,6 +143,17 @@ impl Security {
         }
     }
 
+    /// Names of the keys that this node accepts. Nodes without a common name cannot connect. A name tells no more than a handshake.
+    pub fn key_names(&self) -> Vec<String> {
+        match &self.0 {
+            Protection::Plain => vec![NO_SECRET.to_owned()],
+            Protection::Secret(tls) => {
+                tls.key_names().chain(tls.admits_plain().then(|| NO_SECRET.to_owned())).collect()
+            }
+            Protection::Files(_) => vec!["certificates".to_owned()],
+        }
+    }
+
     /// Whether the node at `address` expects encrypted connections, for which this one has no keys. `first_byte` is the first one that
     /// arrived over a connection to it.
     pub fn is_missing_at<'a>(&'a self, address: &'a str, first_byte: Option<u8>) -> BoxFuture<'a, bool> {

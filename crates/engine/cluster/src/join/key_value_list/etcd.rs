@@ -58,14 +58,15 @@ impl Etcd {
     }
 
     async fn call(&self, method: &str, body: &Value) -> Result<Value> {
-        let mut failure = None;
+        let mut failures = Vec::new();
         for server in &self.servers {
             match self.call_server(server, method, body).await {
                 Ok(answer) => return Ok(answer),
-                Err(error) => failure = Some(error),
+                Err(error) => failures.push(error.to_string()),
             }
         }
-        Err(failure.unwrap_or_else(|| Error::bug("there is no server of etcd")))
+        // A server that is down must not hide the refusal of another one.
+        Err(Error::unavailable(failures.join("; ")))
     }
 
     async fn call_server(&self, server: &str, method: &str, body: &Value) -> Result<Value> {

@@ -92,6 +92,11 @@ impl SecretTls {
         self.admits_plain
     }
 
+    /// Names that stand for the keys.
+    pub fn key_names(&self) -> impl Iterator<Item = String> {
+        self.clients.iter().map(|client| client.name.to_str().into_owned())
+    }
+
     /// Opens a connection to the node at `address`.
     ///
     /// # Errors

@@ -1,0 +1,79 @@
+//! Refuses a node that would begin a second cluster on the bucket of a running one.
+//!
+//! Silence refuses nobody, because a partition and DNS that lags look the same. The other cluster must show through the bucket that it
+//! is alive, and there must be a reason for which the two will never meet.
+
+use super::{Gossip, Message};
+use crate::identity::presence::Record;
+use crate::join::JoinTargets;
+use crate::member::State;
+use crate::membership::Digest;
+use crate::rpc::is_rejected;
+use base::{ErrorKind, Result};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Time that a cluster has to find this node at its own join addresses, after it has renewed its record.
+const CALL_WAIT: Duration = Duration::from_secs(5);
+/// Time between two looks at the members during this wait.
+const CALL_PAUSE: Duration = Duration::from_millis(100);
+
+impl Gossip {
+    /// The presence record of this node.
+    pub(super) fn record(&self) -> Record {
+        let (own, view) = (self.members.own(), self.members.view());
+        Record::of_node(&own, &view, &self.identity(), self.join_addresses.settings())
+    }
+
+    /// Fails if a cluster that this node cannot join is running on the bucket. `resolved` are the join addresses.
+    pub(super) async fn refuse_second_cluster(&self, resolved: &JoinTargets) -> Result<()> {
+        // An active member has passed this check.
+        if self.others().iter().any(|other| other.is_healthy && other.member.state == State::Active) {
+            return Ok(());
+        }
+        match self.check_presence(resolved).await {
+            Err(error) if error.kind() != ErrorKind::Conflict => {
+                tracing::warn!(%error, "cannot check yet whether another cluster uses this bucket");
+                Ok(())
+            }
+            checked => checked,
+        }
+    }
+
+    async fn check_presence(&self, resolved: &JoinTargets) -> Result<()> {
+        let (own, listing) = (self.record(), self.presence.read().await?);
+        // Members may have join addresses of their own, and a name that cannot be resolved yet may lead to the cluster.
+        let must_share_address = !self.identity().was_member() && resolved.errors.is_empty();
+        let is_foreign =
+            |other: &Record| !own.shares_key(other) || must_share_address && !own.shares_join_address(other);
+        let Some(other) = self.presence.find_running(&listing, &is_foreign).await? else { return Ok(()) };
+        if !own.shares_key(&other) {
+            return Err(self
+                .presence
+                .refusal(&other, "it has another trefoil.cluster_secret than this node"));
+        }
+        let reason = match self.call(&other.address, Message::Digest(Digest::default())).await {
+            Err(error) if is_rejected(&error) => {
+                "it does not accept the certificate or the secret of this node"
+            }
+            Ok(answer) if answer.from.incarnation == other.incarnation && !self.meets(&other).await => {
+                "memberlist.join_members of this node does not lead to it"
+            }
+            _ => return Ok(()),
+        };
+        Err(self.presence.refusal(&other, reason))
+    }
+
+    /// Whether the cluster of `other` calls this node soon, or the join addresses lead to it by then.
+    async fn meets(&self, other: &Record) -> bool {
+        let started = Instant::now();
+        while !self.presence.is_member(other) {
+            if started.elapsed() >= CALL_WAIT {
+                return self.look_for_others(&self.resolve().await, true).await.is_ok()
+                    && self.presence.is_member(other);
+            }
+            tokio::time::sleep(CALL_PAUSE).await;
+        }
+        true
+    }
+}

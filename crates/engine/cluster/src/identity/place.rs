@@ -1,0 +1,36 @@
+//! The name of a bucket in the settings of a node. Two names may lead to one bucket, and one name to two.
+
+use bucket::Bucket;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// Address and prefix of a bucket.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Place {
+    bucket: String,
+    /// Earlier programs do not tell the prefix.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prefix: Option<String>,
+}
+
+impl Place {
+    /// The place of `bucket`.
+    pub fn of(bucket: &Bucket) -> Self {
+        Self { bucket: bucket.address().to_owned(), prefix: Some(bucket.prefix().to_owned()) }
+    }
+
+    /// Whether both are the same, as far as they are known.
+    pub fn may_be(&self, other: &Self) -> bool {
+        self.bucket == other.bucket
+            && self.prefix.as_ref().zip(other.prefix.as_ref()).is_none_or(|(a, b)| a == b)
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.prefix.as_deref() {
+            None | Some("") => f.write_str(&self.bucket),
+            Some(prefix) => write!(f, "{} with the prefix {prefix}", self.bucket),
+        }
+    }
+}

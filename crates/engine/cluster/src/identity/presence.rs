@@ -1,0 +1,321 @@
+//! Presence records, by which a second cluster on the same bucket is recognised.
+//!
+//! ```text
+//! one node of a running cluster: looks whether its record exists; if not, writes a new one and deletes all others
+//! a starting process:            renames the record of a cluster that is not its own, and waits for a new one
+//! ```
+//!
+//! Only a living process that uses this very bucket writes a new record. So the record of a dead cluster, or one in a copy of the
+//! bucket, refuses nobody, and no clocks are compared. Two running clusters keep deleting each other's records, and so both find out.
+
+mod record;
+
+pub use record::Record;
+
+use super::OBJECT;
+use super::place::Place;
+use crate::members::Members;
+use base::{Clock, Error, ErrorKind, Result};
+use bucket::{Bucket, Object};
+use model::BoxFuture;
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const PREFIX: &str = "cluster/presence";
+/// End of the name of a renamed record. The record stays so that other starting processes wait, too.
+const RENAMED: &str = ".asked";
+/// Most records that are read or deleted at a time.
+const RECORDS_MAX: usize = 8;
+/// Time between two looks of a cluster at its record: in an object store, and in a directory, where requests cost nothing.
+const INTERVAL: Duration = Duration::from_secs(10);
+const DIRECTORY_INTERVAL: Duration = Duration::from_secs(2);
+/// Time that a cluster has for a new record, in addition to the interval.
+const ANSWER_TIME: Duration = Duration::from_secs(4);
+/// Time between two listings while a starting process waits for a new record.
+const ANSWER_PAUSE: Duration = Duration::from_millis(500);
+/// Intervals without a new record after which another cluster counts as gone.
+const SILENT_INTERVALS: u32 = 4;
+/// Time until a single server first looks for a cluster again, and between its later looks.
+const SINGLE_FIRST_PAUSE: Duration = Duration::from_secs(30);
+const SINGLE_PAUSE: Duration = Duration::from_secs(300);
+/// How two installations are separated, as a part of messages.
+const SEPARATE: &str =
+    "give each cluster or server its own bucket or its own common.storage.object_store.storage_prefix";
+
+/// The presence records of a bucket, as one process uses them.
+pub struct Presence {
+    bucket: Bucket,
+    members: Members,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Name and content of the last record of this process.
+    own: Option<(String, Record)>,
+    /// Records at the last listing; `None` if this process has not been watching since.
+    listed: Option<BTreeSet<String>>,
+    stranger: Option<Sighting>,
+}
+
+/// A new record of a process that is no member.
+struct Sighting {
+    record: Record,
+    at: Instant,
+    /// The process has written two records. A single one may be from a member that has restarted since.
+    is_repeated: bool,
+}
+
+/// The records in the bucket at one moment.
+pub struct Listing {
+    objects: Vec<Object>,
+    /// The newest ones that could be read.
+    pub records: Vec<Record>,
+}
+
+impl Presence {
+    /// The records in `bucket`. Those of `members` are no strangers.
+    pub fn new(bucket: Bucket, members: Members) -> Self {
+        Self { bucket, members, state: Mutex::default() }
+    }
+
+    /// The bucket with the records.
+    pub fn bucket(&self) -> &Bucket {
+        &self.bucket
+    }
+
+    /// Longest time between two calls of [`Presence::renew`] by a running cluster.
+    pub fn interval(&self) -> Duration {
+        if self.bucket.local_directory().is_some() { DIRECTORY_INTERVAL } else { INTERVAL }
+    }
+
+    /// Whether the writer of `record` is a member of this process's cluster.
+    pub fn is_member(&self, record: &Record) -> bool {
+        let view = self.members.view();
+        view.member(&record.node).is_some_and(|status| status.member.incarnation == record.incarnation)
+    }
+
+    /// Lists the records, and reads those whose names are not `known`.
+    async fn list(&self, known: &BTreeSet<String>) -> Result<Listing> {
+        let bucket = &self.bucket;
+        let objects = bucket.unless_away(bucket.list(PREFIX)).await?;
+        let is_wanted =
+            |object: &&Object| object.bytes <= record::BYTES_MAX && !known.contains(original_name(object));
+        let mut records = Vec::new();
+        for object in objects.iter().rev().filter(is_wanted).take(RECORDS_MAX) {
+            let mut read = bucket.unless_away(bucket.get(&object.name)).await;
+            if is_missing(&read) {
+                read = bucket.unless_away(bucket.get(&format!("{}{RENAMED}", object.name))).await;
+            }
+            if !is_missing(&read) {
+                records.extend(Record::decode(&read?));
+            }
+        }
+        Ok(Listing { objects, records })
+    }
+
+    /// Reads the records.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn read(&self) -> BoxFuture<'_, Result<Listing>> {
+        Box::pin(async move { self.list(&BTreeSet::new()).await })
+    }
+
+    /// Returns a new record of a running cluster that `is_foreign`. Waits only if `listing` has such a record.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn find_running<'a>(
+        &'a self,
+        listing: &'a Listing,
+        is_foreign: &'a (dyn Fn(&Record) -> bool + Sync),
+    ) -> BoxFuture<'a, Result<Option<Record>>> {
+        Box::pin(async move {
+            let is_wanted =
+                |record: &Record| record.id.is_some() && !self.is_member(record) && is_foreign(record);
+            let Some(record) = listing.records.iter().find(|record| is_wanted(record)) else {
+                return Ok(None);
+            };
+            let (bucket, timeout) = (&self.bucket, self.interval() + ANSWER_TIME);
+            tracing::info!(?timeout, "checking whether {} still uses this bucket", record.owner());
+            let mut renamed = Vec::new();
+            for object in listing.objects.iter().rev().take(RECORDS_MAX) {
+                let name = format!("{}{RENAMED}", original_name(object));
+                if name != object.name {
+                    bucket.unless_away(bucket.create(&name, record.encode()?)).await?;
+                    bucket.unless_away(bucket.delete(&object.name)).await?;
+                }
+                renamed.push(name);
+            }
+            let (known, started) = (listing.names(), Instant::now());
+            while started.elapsed() < timeout {
+                sleep(ANSWER_PAUSE).await;
+                if let Some(running) = self.list(&known).await?.records.into_iter().find(is_wanted) {
+                    return Ok(Some(running));
+                }
+            }
+            for name in renamed {
+                bucket.unless_away(bucket.delete(&name)).await?;
+            }
+            Ok(None)
+        })
+    }
+
+    /// The error for a process that must not start beside the cluster of `record`, for this `reason`.
+    pub fn refusal(&self, record: &Record, reason: &str) -> Error {
+        let text = format!(
+            "{} is running on {}, and {reason}; {SEPARATE}, or stop that cluster first; to join it, use its \
+             memberlist.join_members and trefoil.cluster_secret",
+            record.owner(),
+            Place::of(&self.bucket)
+        );
+        Error::new(ErrorKind::Conflict, text)
+    }
+
+    /// Makes sure that the bucket has `record` and no other one. Returns whether somebody had removed the last one.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn renew(&self, record: Record) -> BoxFuture<'_, Result<bool>> {
+        Box::pin(async move {
+            let bucket = &self.bucket;
+            let (own, listed) = {
+                let state = self.state.lock();
+                (state.own.clone(), state.listed.clone())
+            };
+            let mut was_removed = false;
+            if let Some((name, written)) = own.filter(|_| listed.is_some()) {
+                match bucket.unless_away(bucket.size(&name)).await {
+                    Ok(_) if written == record => return Ok(false),
+                    Err(error) if error.kind() != ErrorKind::Missing => return Err(error),
+                    found => was_removed = found.is_err(),
+                }
+            }
+            let name = format!("{PREFIX}/{:020}-{:016x}", Clock::System.now_ns(), rand::random::<u64>());
+            bucket.unless_away(bucket.put(&name, record.encode()?)).await?;
+            let mut known = listed.clone().unwrap_or_default();
+            known.insert(name.clone());
+            let listing = self.list(&known).await?;
+            if listed.is_some()
+                && let Some(stranger) = listing.records.iter().find(|record| !self.is_member(record))
+            {
+                self.note_stranger(stranger.clone());
+            }
+            {
+                let mut state = self.state.lock();
+                (state.own, state.listed) = (Some((name.clone(), record)), Some(listing.names()));
+            }
+            for object in listing.objects.iter().rev().filter(|object| object.name != name).take(RECORDS_MAX)
+            {
+                bucket.unless_away(bucket.delete(&object.name)).await?;
+            }
+            Ok(was_removed)
+        })
+    }
+
+    /// Notes that this process does not call [`Presence::renew`] for now.
+    pub fn pause(&self) {
+        self.state.lock().listed = None;
+    }
+
+    /// Deletes the record of this process, so that the next one need not wait for an answer.
+    pub fn withdraw(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some((name, _)) = self.state.lock().own.take() else { return };
+            // A record that stays only costs that wait.
+            let _ = self.bucket.unless_away(self.bucket.delete(&name)).await;
+        })
+    }
+
+    fn note_stranger(&self, record: Record) {
+        let was_known = self.conflict().is_some();
+        {
+            let stranger = &mut self.state.lock().stranger;
+            let is_repeated = was_known
+                || stranger.as_ref().is_some_and(|last| last.record.incarnation == record.incarnation);
+            *stranger = Some(Sighting { record, at: Instant::now(), is_repeated });
+        }
+        if let Some(conflict) = self.conflict().filter(|_| !was_known) {
+            tracing::error!("{conflict}");
+        }
+    }
+
+    /// A sentence about another cluster or server that is running on the bucket.
+    pub fn conflict(&self) -> Option<String> {
+        let state = self.state.lock();
+        let Sighting { record, at, is_repeated } = state.stranger.as_ref()?;
+        let is_running = *is_repeated && at.elapsed() < SILENT_INTERVALS * self.interval();
+        (is_running && !self.is_member(record)).then(|| {
+            format!(
+                "{} is also running on {}, but is not connected to this node, so answers lack its recent data and alerts are sent \
+                 twice; {SEPARATE}; if the nodes belong together, check their network, memberlist.join_members and \
+                 trefoil.cluster_secret",
+                record.owner(),
+                Place::of(&self.bucket)
+            )
+        })
+    }
+
+    /// Checks that a server without a cluster may start. It starts also when the bucket does not answer.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Conflict`] when a cluster is running on the bucket.
+    pub fn admit_single_server(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            match async { self.find_running(&self.read().await?, &|_| true).await }.await {
+                Ok(Some(record)) => return Err(self.refusal(&record, "this server is not part of it")),
+                Ok(None) => {}
+                Err(error) => tracing::warn!(%error, "cannot check yet whether a cluster uses this bucket"),
+            }
+            Ok(())
+        })
+    }
+
+    /// Looks now and then whether a cluster has begun to use the bucket of a single server. The server has a record only while
+    /// it finds another one, so that a quiet server makes few requests. Never returns.
+    pub fn watch_as_single_server(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            sleep(SINGLE_FIRST_PAUSE).await;
+            loop {
+                // A listing costs more than ten of the first request.
+                if self.bucket.size(OBJECT).await.is_ok()
+                    && self.read().await.is_ok_and(|listing| !listing.records.is_empty())
+                {
+                    for round in 0.. {
+                        if round >= SILENT_INTERVALS && self.conflict().is_none() {
+                            break;
+                        }
+                        if let Err(error) = self.renew(Record::of_single_server(&self.members.own())).await {
+                            tracing::debug!(%error, "cannot renew the presence record");
+                        }
+                        sleep(self.interval()).await;
+                    }
+                    self.withdraw().await;
+                    self.pause();
+                }
+                sleep(SINGLE_PAUSE).await;
+            }
+        })
+    }
+}
+
+impl Listing {
+    fn names(&self) -> BTreeSet<String> {
+        self.objects.iter().map(|object| original_name(object).to_owned()).collect()
+    }
+}
+
+fn original_name(object: &Object) -> &str {
+    object.name.trim_end_matches(RENAMED)
+}
+
+fn is_missing<T>(result: &Result<T>) -> bool {
+    result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Missing)
+}
+
+#[cfg(test)]
+mod tests;

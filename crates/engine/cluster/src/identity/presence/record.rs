@@ -1,0 +1,92 @@
+//! Content of a presence record. The format is described in `docs/format/cluster.md`.
+
+use crate::identity::Identity;
+use crate::member::Member;
+use crate::view::View;
+use base::{Error, Result};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Beginning of a record, with its version. The checksum of the JSON behind the line follows.
+const MAGIC: &str = "trefoil presence 1";
+/// Size from which an object is not read.
+pub const BYTES_MAX: u64 = 256 << 10;
+/// Most members that a record names.
+const NAMES_MAX: usize = 10;
+
+/// A running cluster or single server, as one of its processes describes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Record {
+    /// Name of the writer.
+    pub node: Arc<str>,
+    /// Incarnation of the writer.
+    pub incarnation: u64,
+    /// Address of the writer.
+    pub address: String,
+    /// Id of the cluster; `None` for a single server.
+    pub id: Option<String>,
+    /// Names of the first members, for messages.
+    members: Vec<Arc<str>>,
+    /// Names of the keys that the writer accepts.
+    keys: Vec<String>,
+    /// Settings by which the writer finds other nodes.
+    join: Vec<String>,
+}
+
+impl Record {
+    /// The record of the server `own`, which has no cluster.
+    pub fn of_single_server(own: &Member) -> Self {
+        Self { node: own.name.clone(), incarnation: own.incarnation, ..Self::default() }
+    }
+
+    /// The record of the node `own`, which finds others by the settings `join`.
+    pub fn of_node(own: &Member, view: &View, identity: &Identity, join: &[String]) -> Self {
+        let healthy = view.members().iter().filter(|status| status.is_healthy);
+        Self {
+            address: own.address.clone(),
+            id: identity.id.clone(),
+            members: healthy.map(|status| status.member.name.clone()).take(NAMES_MAX).collect(),
+            keys: identity.keys.clone(),
+            join: join.to_vec(),
+            ..Self::of_single_server(own)
+        }
+    }
+
+    /// Whether the writers of both records have a key in common.
+    pub fn shares_key(&self, other: &Self) -> bool {
+        self.keys.iter().any(|key| other.keys.contains(key))
+    }
+
+    /// Whether the writers of both records look for other nodes at a common place.
+    pub fn shares_join_address(&self, other: &Self) -> bool {
+        self.join.iter().any(|entry| other.join.contains(entry))
+    }
+
+    /// The cluster or server, as the subject of a sentence.
+    pub fn owner(&self) -> String {
+        let Self { node, address, members, .. } = self;
+        match self.id {
+            Some(_) => format!("another cluster (nodes {}; {node} is at {address})", members.join(", ")),
+            None => format!("the single server {node}"),
+        }
+    }
+
+    pub(super) fn encode(&self) -> Result<Bytes> {
+        let json = serde_json::to_string(self);
+        let json = json.map_err(|e| Error::bug("cannot write a presence record").with_source(e))?;
+        Ok(format!("{}\n{json}", first_line(&json)).into())
+    }
+
+    /// Returns `None` for a damaged record or a newer version. Those refuse nobody, and are deleted like any other.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (line, json) = str::from_utf8(bytes).ok()?.split_once('\n')?;
+        (line == first_line(json)).then(|| serde_json::from_str(json).ok())?
+    }
+}
+
+fn first_line(json: &str) -> String {
+    format!("{MAGIC} {:016x}", xxh3_64(json.as_bytes()))
+}
