@@ -80,7 +80,8 @@ pub async fn start(
     if let Some(older) = OlderBlocks::find(&config.block_directory(), bucket, node).await? {
         missing.set_own(Ranges::everything());
         // Services read rules and dashboards when they start.
-        match tokio::time::timeout(START_TIMEOUT, older.copy_documents()).await {
+        let timeout = if bucket.outage().is_some() { Duration::ZERO } else { START_TIMEOUT };
+        match tokio::time::timeout(timeout, older.copy_documents()).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
                 tracing::warn!(%error, "cannot copy rules and other documents yet; will try again")
@@ -91,7 +92,7 @@ pub async fn start(
         }
         task::spawn("older_blocks", older.copy(missing.clone()));
     }
-    match tokio::time::timeout(START_TIMEOUT, missing.refresh()).await {
+    match tokio::time::timeout(START_TIMEOUT, bucket.unless_away(Box::pin(missing.refresh()))).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => {
             tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks")

@@ -22,6 +22,8 @@ const BUSY_INTERVAL: Duration = Duration::from_secs(10);
 const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 /// Time after the start in which other nodes may begin a copy, because all have got the new configuration.
 const START_PERIOD: Duration = Duration::from_secs(300);
+/// Stands for the version of the document that this node writes.
+const OWN_VERSION: u64 = u64::MAX;
 
 /// Times of the missing rows of each signal: first and last nanosecond, by the name of the signal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +105,7 @@ impl MissingRows {
 
     /// Sets the rows that this node has not copied yet, without telling the others.
     pub fn set_own(&self, ranges: Ranges) {
-        self.nodes.write().insert(self.own_name.clone(), (u64::MAX, ranges));
+        self.nodes.write().insert(self.own_name.clone(), (OWN_VERSION, ranges));
     }
 
     /// Sets the rows that this node has not copied yet, and tells the others.
@@ -124,14 +126,21 @@ impl MissingRows {
     pub async fn refresh(&self) -> Result<()> {
         let mut changed = Vec::new();
         for (name, version) in self.documents.watched_versions("").await? {
-            if self.nodes.read().get(&name).is_some_and(|(known, _)| *known >= version) {
+            // Versions begin again at 1 when the bucket has lost a document, so they do not tell that a copy is still going on.
+            let is_settled = |(known, ranges): &(u64, Ranges)| {
+                *known == OWN_VERSION || *known == version && *ranges == Ranges::default()
+            };
+            if self.nodes.read().get(&name).is_some_and(is_settled) {
                 continue;
             }
             let Some(document) = self.documents.read(&name).await? else { continue };
             let ranges = serde_json::from_slice(&document.content).map_err(|error| {
                 Error::corrupt(format!("the document {FOLDER}/{name} is damaged")).with_source(error)
             })?;
-            changed.push((name, (document.version, ranges)));
+            let entry = (document.version, ranges);
+            if self.nodes.read().get(&name) != Some(&entry) {
+                changed.push((name, entry));
+            }
         }
         if !changed.is_empty() {
             self.read_blocks().await?;

@@ -89,6 +89,22 @@ async fn other_nodes_warn_about_the_times_of_missing_blocks() {
 }
 
 #[tokio::test]
+async fn a_copy_ends_for_other_nodes_after_the_bucket_has_lost_its_document() {
+    let bucket = Bucket::memory();
+    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
+    other.refresh().await.unwrap();
+    for object in bucket.list("").await.unwrap() {
+        bucket.delete(&object.name).await.unwrap();
+    }
+    other.refresh().await.unwrap();
+    assert_eq!(warnings(&other, Signal::Line, 0..9), 1);
+    publish(&bucket, "a", &Ranges::default()).await.unwrap();
+    other.refresh().await.unwrap();
+    assert_eq!(warnings(&other, Signal::Line, 0..9), 0);
+}
+
+#[tokio::test]
 async fn an_interrupted_copy_can_be_finished_by_hand() {
     let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
     let local = store::folder_bucket(folder.path()).unwrap();
