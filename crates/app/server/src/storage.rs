@@ -4,8 +4,12 @@ use crate::older_blocks;
 use anyhow::{Context as _, Result};
 use base::metrics::Registry;
 use bucket::Bucket;
+use cluster::Members;
+use cluster::identity::presence::Presence;
 use config::Config;
+use model::BoxFuture;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Time that the bucket may take for the check at startup.
@@ -23,15 +27,24 @@ pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
 pub async fn open_bucket(config: &Config, registry: &Registry) -> Result<Bucket> {
     let bucket = Bucket::open(config, registry)?;
     bucket.open_local_copy(config)?;
-    check_bucket(bucket.check_create_only()).await?;
+    check_bucket(&bucket, bucket.check_create_only()).await?;
     older_blocks::refuse_moved(&bucket).await?;
     Ok(bucket)
 }
 
+/// Refuses the bucket of a running cluster for a server without one, and goes on looking for such a cluster.
+pub async fn claim_for_single_server(bucket: &Bucket, members: &Members) -> Result<Arc<Presence>> {
+    let presence = Arc::new(Presence::new(bucket.clone(), members.clone()));
+    presence.admit_single_server().await?;
+    let watched = presence.clone();
+    task::spawn_restarting("presence", move || watched.clone().watch_as_single_server());
+    Ok(presence)
+}
+
 /// Refuses a bucket on which blocks could be lost, as `check` finds out. A bucket that does not answer is no reason not to start: rows
 /// stay in the write-ahead log until it does.
-pub async fn check_bucket(check: impl Future<Output = base::Result<()>>) -> Result<()> {
-    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, check).await {
+pub async fn check_bucket(bucket: &Bucket, check: BoxFuture<'_, base::Result<()>>) -> Result<()> {
+    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, bucket.unless_away(check)).await {
         Ok(Err(error)) if error.kind() == base::ErrorKind::Invalid => Err(error.into()),
         Ok(Ok(())) => Ok(()),
         Ok(Err(error)) => {

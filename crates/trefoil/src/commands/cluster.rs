@@ -54,6 +54,8 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
             Ok(status) => {
                 if shown != status.problems {
                     status.problems.iter().for_each(|problem| eprintln!("waiting: {problem}"));
+                    // An outage of the bucket is a note, and may be the cause of the wait.
+                    status.notes.iter().for_each(|note| eprintln!("note: {note}"));
                     shown = status.problems;
                 }
             }

@@ -243,6 +243,20 @@ async fn nodes_that_do_not_belong_together_refuse_to_start() {
     assert!(log.contains("common.replication_factor is 0"), "{log}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_bucket_of_a_running_cluster_refuses_another_cluster_and_a_single_server() {
+    let bucket = tempfile::tempdir().unwrap();
+    let [port] = free_ports();
+    let first = Node::start("a", "all", bucket.path()).await;
+    let second = Node::new("a", "all", bucket.path(), port, &[format!("127.0.0.1:{port}")]);
+    configure(&second, |config| config["trefoil"]["cluster_secret"] = json!("the secret of the second"));
+    for node in [second, Node::new("single", "all", bucket.path(), 0, &[])] {
+        let log = node.refusal();
+        assert!(log.contains("another cluster (nodes a;") && log.contains("storage_prefix"), "{log}");
+    }
+    assert_eq!(first.get("a", "/cluster/status").await.unwrap()["problems"], json!([]));
+}
+
 /// Gives `node`, which must have ended, other settings.
 fn configure(node: &Node, change: impl FnOnce(&mut Value)) {
     let mut config = serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();

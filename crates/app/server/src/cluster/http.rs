@@ -4,8 +4,9 @@ use super::Network;
 use crate::older_blocks::MissingRows;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
 use cluster::Members;
-use cluster::gossip::Gossip;
+use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
+use cluster::identity::presence::Presence;
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
 use cluster::membership::MemberStatus;
@@ -23,21 +24,31 @@ pub struct HttpCluster {
     handoff: Option<Arc<Handoff>>,
     older_blocks: Option<Arc<MissingRows>>,
     network: Option<(Forwarder, Arc<Gossip>)>,
+    presence: Option<Arc<Presence>>,
 }
 
 impl HttpCluster {
-    /// `network` is `None` for a process without a cluster.
+    /// `network` is `None` for a process without a cluster, which has a `presence` instead.
     pub(super) fn new(
         members: Members,
         readiness: watch::Receiver<Option<&'static str>>,
         handoff: Option<Arc<Handoff>>,
         older_blocks: Option<Arc<MissingRows>>,
         network: Option<&Network>,
+        presence: Option<Arc<Presence>>,
     ) -> Self {
         let own_roles = members.own().roles.clone();
         let network =
             network.map(|network| (Forwarder::new(network.security.clone()), network.gossip.clone()));
-        Self { members, own_roles, readiness, handoff, older_blocks, network }
+        Self { members, own_roles, readiness, handoff, older_blocks, network, presence }
+    }
+
+    async fn notices(&self) -> Notices {
+        match (&self.network, &self.presence) {
+            (Some((_, gossip)), _) => gossip.notices().await,
+            (None, Some(presence)) => Notices::of(&self.members.own().name, presence),
+            (None, None) => Notices::default(),
+        }
     }
 
     /// Lets the first of `members` answer that is reached.
@@ -132,9 +143,12 @@ impl Cluster for HttpCluster {
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
         Box::pin(async move {
             let Some(handoff) = &self.handoff else { return ClusterHealth::default() };
-            let problems = handoff.health().await.problems.iter().map(ToString::to_string).collect();
+            let (health, notices) = tokio::join!(handoff.health(), self.notices());
+            // A second cluster comes first, because it causes other problems whose advice does not help.
+            let mut problems = notices.problems();
+            problems.extend(health.problems.iter().map(ToString::to_string));
             let view = self.members.view();
-            let mut notes = Vec::new();
+            let mut notes = notices.notes();
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
                 notes.push("rows that are in no block yet are on the disk of a single ingester".to_owned());
             }
