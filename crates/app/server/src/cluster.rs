@@ -24,6 +24,7 @@ use cluster::disk_list::DiskList;
 use cluster::gossip::{self, Gossip, MemberMetrics};
 use cluster::handoff::Handoff;
 use cluster::identity::Identity;
+use cluster::identity::presence::Presence;
 use cluster::join::{JoinAddresses, local_address};
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
@@ -70,6 +71,8 @@ pub struct ClusterNode {
     readiness: Readiness,
     /// `None` for a process without a cluster.
     network: Option<Network>,
+    /// Tells a process without a cluster of clusters on its bucket.
+    presence: Option<Arc<Presence>>,
     /// Disks that may have rows in no block.
     disks: Arc<DiskList>,
     /// Folder of the write-ahead logs.
@@ -109,6 +112,7 @@ impl ClusterNode {
         if config.memberlist.join_members.is_empty() && !kvstore.is_used() && roles == Role::ALL {
             let address = format!("127.0.0.1:{}", config.server.http_listen_port);
             let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
+            let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
             find_missing(&disks, &members).await;
             if let Err(error) = disks.forget_oldest(&members).await {
                 tracing::warn!(%error, "cannot shorten the list of lost disks");
@@ -124,6 +128,7 @@ impl ClusterNode {
                 copies: 1,
                 readiness: Readiness::default(),
                 network: None,
+                presence,
                 disks,
                 wal_directory: config.wal_directory(),
                 stores: OnceLock::new(),
@@ -135,7 +140,7 @@ impl ClusterNode {
             bail!("common.replication_factor is 0, so no ingester would keep a row; set it to 1, 2, 3 or 5");
         }
         // The nodes write to the same catalogues.
-        crate::storage::check_bucket(bucket.check_concurrent_creates()).await?;
+        crate::storage::check_bucket(bucket, bucket.check_concurrent_creates()).await?;
         let security = Security::open(config)?;
         let join = JoinAddresses::new(&config.memberlist.join_members, &name, bucket)?;
         let join = join.with_key_value_store(kvstore, &name)?;
@@ -145,6 +150,7 @@ impl ClusterNode {
         let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
         let client = Arc::new(Client::new(security.clone()));
         let identity = Identity::new(bucket, &config.memberlist.cluster_label)
+            .with_keys(security.key_names())
             .with_home(Path::new(&config.common.path_prefix));
         let gossip = Gossip::new(members.clone(), client.clone(), bucket.clone(), identity, join, registry);
         let services = Services::default();
@@ -163,6 +169,7 @@ impl ClusterNode {
             copies,
             readiness,
             network: Some(network),
+            presence: None,
             disks,
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
@@ -294,7 +301,14 @@ impl ClusterNode {
     pub fn http_cluster(&self, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
         let handoff = self.handoff.get().cloned();
         let readiness = self.readiness.subscribe();
-        HttpCluster::new(self.members.clone(), readiness, handoff, older_blocks, self.network.as_ref())
+        HttpCluster::new(
+            self.members.clone(),
+            readiness,
+            handoff,
+            older_blocks,
+            self.network.as_ref(),
+            self.presence.clone(),
+        )
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,
