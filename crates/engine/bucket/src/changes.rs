@@ -1,26 +1,31 @@
 //! The change mark: one request tells whether another process has changed a document, instead of a listing for each kind.
 //!
 //! ```text
-//! writer: changes a document, then deletes the mark
+//! writer: changes a document, then deletes the mark; if the bucket refuses that, it overwrites the mark
 //! reader: reads the mark, or creates it with new random digits; then lists. The listing holds while the mark is the same.
 //! ```
 //!
 //! Older programs and a writer that dies between its two steps leave the mark alone. So a listing also expires.
 
+use crate::metrics::Operation;
+use crate::request::Request;
 use crate::{Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, select_ok};
+use object_store::ObjectStoreExt as _;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::OnceLock;
 use std::time::Duration;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// Name of the mark in the root of the bucket.
 const NAME: &str = "change-mark";
 /// Time that the bucket has for a request about the mark.
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// Time after which a mark that is not deleted yet is overwritten.
+const OVERWRITE_DELAY: Duration = Duration::from_millis(500);
 /// Time without the mark after it could not be read or created, as with credentials that only read.
 const PAUSE: Duration = Duration::from_secs(600);
 /// Time for which the only server of a bucket relies on a mark that it has read, and on a listing.
@@ -68,6 +73,8 @@ struct MarkState {
     made: u64,
     announced: u64,
     failed_at: Option<Instant>,
+    /// Whether the failure of an announcement was logged.
+    has_warned: bool,
 }
 
 impl Changes {
@@ -94,6 +101,11 @@ impl Bucket {
         others.map_or(OtherServers::Unknown, |others| others())
     }
 
+    /// Whether no other server uses this bucket.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.inner.changes.others.get().is_some_and(|others| others() == OtherServers::None)
+    }
+
     /// Says how to find out whether all servers of this bucket read the journals of a [`crate::Collection`]. Without that, none is
     /// written. Only the first call counts.
     pub fn set_all_read_journals(&self, all_read: impl Fn() -> bool + Send + Sync + 'static) {
@@ -116,10 +128,31 @@ impl Bucket {
         })
     }
 
-    async fn announce_owed(&self) {
-        if !matches!(timeout(TIMEOUT, self.finish_announcements()).await, Ok(Ok(()))) {
-            self.forget_listings();
+    /// Leaves the announcement of a change to the next look. It concerns only the local copies of other servers.
+    pub(crate) fn announce_later(&self) {
+        if self.local_directory().is_none() && self.local_copy().is_some() && !self.is_alone() {
+            self.inner.changes.known.lock().made += 1;
         }
+    }
+
+    pub(crate) async fn announce_owed(&self) {
+        let is_announced = matches!(timeout(TIMEOUT, self.finish_announcements()).await, Ok(Ok(())));
+        let has_warned = std::mem::replace(&mut self.inner.changes.known.lock().has_warned, !is_announced);
+        if !is_announced {
+            self.forget_listings();
+            if !has_warned {
+                tracing::warn!(
+                    "cannot delete or overwrite {NAME} in {}, so other servers may see changes up to five minutes late; \
+                     if this lasts, check the permissions of the bucket",
+                    self.address()
+                );
+            }
+        }
+    }
+
+    /// Ends the pause after a failure to read the mark, because an outage explains that failure.
+    pub(crate) fn retry_change_mark(&self) {
+        self.inner.changes.known.lock().failed_at = None;
     }
 
     /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
@@ -135,12 +168,22 @@ impl Bucket {
             else {
                 return Ok(());
             };
-            self.root().delete(NAME).await?;
+            let root = self.root();
+            select_ok([root.delete(NAME), Box::pin(root.overwrite_mark())]).await?;
             self.forget_listings();
             let mut known = known.lock();
             known.announced = known.announced.max(made);
             Ok(())
         })
+    }
+
+    /// Changes the mark in a bucket that refuses deletions.
+    async fn overwrite_mark(&self) -> Result<()> {
+        sleep(OVERWRITE_DELAY).await;
+        let path = self.path(NAME)?;
+        // Each attempt has new digits: an earlier one may have arrived, and been replaced by another writer.
+        let put = || async { self.inner.backend.store.put(&path, new_mark().into()).await.map(drop) };
+        self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), 0), put).await
     }
 
     /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.
@@ -223,16 +266,20 @@ impl Bucket {
             Err(error) if error.kind() == ErrorKind::Missing => {}
             content => return content.map(|content| Some(ChangeMark(content))),
         }
-        let content = Bytes::from(format!("{:032x}", rand::random::<u128>()));
+        let content = new_mark();
         match self.put_new(NAME, content.clone()).await {
             Err(error) if error.kind() == ErrorKind::Conflict => Ok(None),
             created => created.map(|()| Some(ChangeMark(content))),
         }
     }
 
-    fn root(&self) -> Self {
+    pub(crate) fn root(&self) -> Self {
         Self { inner: self.inner.clone(), prefix: self.inner.changes.root.as_str().into() }
     }
+}
+
+fn new_mark() -> Bytes {
+    format!("{:032x}", rand::random::<u128>()).into()
 }
 
 #[cfg(test)]

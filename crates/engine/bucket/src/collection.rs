@@ -20,7 +20,7 @@ mod records;
 pub use journal::JournalEntry;
 pub use records::{Frame, Record};
 
-use crate::documents::{self, Document, Documents, Format, REQUESTS_AT_ONCE};
+use crate::documents::{self, Document, Documents, Format, Places, REQUESTS_AT_ONCE, Sources};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -91,6 +91,15 @@ impl Documents {
             })
         })
     }
+
+    /// Makes the document `name` equal in the bucket and in the local copy.
+    pub(crate) fn synchronize<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let collection = Collection::new(self.clone(), name, Frame::JSON_LIST);
+            let (update, mut sources) = self.bucket().unless_away(Box::pin(collection.read_both())).await?;
+            collection.exchange(&update, &mut sources).await
+        })
+    }
 }
 
 impl Collection {
@@ -105,37 +114,110 @@ impl Collection {
     }
 
     /// Reads what others have written. It counts as known only after [`Collection::advance`], so that an owner who cannot parse it
-    /// does not overwrite it.
+    /// does not overwrite it. During an outage of the bucket, the local copy answers.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`], [`ErrorKind::Corrupt`].
     pub fn read(&self) -> BoxFuture<'_, Result<Update>> {
         Box::pin(async move {
-            let mut failed_version = None;
-            for _ in 0..READ_ATTEMPTS {
-                let newest = self.documents.stored_versions(&self.name).await?.last().copied().unwrap_or(0);
-                match self.read_up_to(newest).await {
-                    // Without a newer version, nobody has had a reason to delete it.
-                    Err(error) if error.kind() == ErrorKind::Missing && failed_version == Some(newest) => {
-                        return Err(self
-                            .documents
-                            .corrupt(&self.name, &format!("a version is missing: {error}")));
+            let Some(copy) = self.documents.copy() else {
+                return Ok(self.read_from(Places::Bucket).await?.0);
+            };
+            match self.documents.bucket().unless_away(Box::pin(self.read_both())).await {
+                Ok((update, mut sources)) => {
+                    // The background task tries again, and reports the cause.
+                    let _ = self.exchange(&update, &mut sources).await;
+                    if self.version == 0 {
+                        self.documents.check_readable(&self.name, &sources.stored)?;
                     }
-                    Err(error) if error.kind() == ErrorKind::Missing => failed_version = Some(newest),
-                    result => return result,
+                    Ok(if update.version > self.version { update } else { self.no_update() })
                 }
+                Err(error) if self.documents.is_outage(&error) => match self
+                    .read_from(Places::LocalCopy)
+                    .await
+                {
+                    Ok((update, sources)) if sources.newest() > 0 || copy.is_complete().await => Ok(update),
+                    _ => Err(documents::not_copied(&error)),
+                },
+                Err(error) => Err(error),
             }
-            let address = self.documents.bucket().address();
-            Err(Error::unavailable(format!("{address}: document {} changes all the time", self.name)))
         })
     }
 
-    async fn read_up_to(&self, version: u64) -> Result<Update> {
-        if version <= self.version {
-            let content = UpdateContent::Changes(Vec::new());
-            return Ok(Update { content, version: self.version, records: None, journal: self.journal });
+    /// Reads from the bucket and the local copy. A copy that is damaged, or does not fit the objects in the bucket, is discarded.
+    async fn read_both(&self) -> Result<(Update, Sources<'_>)> {
+        match self.read_from(Places::Both).await {
+            Err(error) if error.kind() == ErrorKind::Corrupt => {
+                let read = self.read_from(Places::Bucket).await?;
+                if let Some(copy) = self.documents.copy() {
+                    tracing::warn!(%error, "the local copy of a document is unusable, and is discarded");
+                    copy.discard(&self.name).await;
+                }
+                Ok(read)
+            }
+            read => read,
         }
-        let newest = match self.documents.get(&self.name, version).await? {
+    }
+
+    /// Gives the objects of `update` to the local copy and to the bucket, where they lack them.
+    async fn exchange(&self, update: &Update, sources: &mut Sources<'_>) -> Result<()> {
+        let Some(copy) = self.documents.copy() else { return Ok(()) };
+        let first = update.journal.map_or(update.version, |journal| journal.snapshot_version);
+        let objects = sources.objects.lock().clone();
+        let mut put_back = Ok(());
+        if objects.keys().any(|version| !sources.stored.sizes.contains_key(version)) {
+            let repair = self.documents.put_back(&self.name, sources);
+            put_back = self.documents.while_writable(&self.name, Box::pin(repair)).await;
+        }
+        if let Err(error) = &put_back {
+            tracing::warn!(%error, document = self.name, "the bucket has lost a document, and it cannot be put back yet");
+        }
+        copy.keep(&self.name, first, &objects).await.and(put_back)
+    }
+
+    /// With [`Places::Both`], the update may begin before the known version.
+    async fn read_from(&self, places: Places) -> Result<(Update, Sources<'_>)> {
+        let mut failed_version = None;
+        for _ in 0..READ_ATTEMPTS {
+            let sources = Sources::list(&self.documents, &self.name, places).await?;
+            // If either place may lack an object that this collection has read before, all objects are read again.
+            let is_intact = sources.kept.newest() >= self.version && sources.stored.includes(&sources.kept);
+            let read = match places == Places::Both && !is_intact {
+                true => {
+                    Self::new(self.documents.clone(), &self.name, Frame::JSON_LIST)
+                        .read_newest(&sources)
+                        .await
+                }
+                false => self.read_newest(&sources).await,
+            };
+            match read {
+                // Without a newer version, nobody has had a reason to delete it.
+                Err(error)
+                    if error.kind() == ErrorKind::Missing && failed_version == Some(sources.newest()) =>
+                {
+                    return Err(self
+                        .documents
+                        .corrupt(&self.name, &format!("a version is missing: {error}")));
+                }
+                Err(error) if error.kind() == ErrorKind::Missing => failed_version = Some(sources.newest()),
+                result => return Ok((result?, sources)),
+            }
+        }
+        let address = self.documents.bucket().address();
+        Err(Error::unavailable(format!("{address}: document {} changes all the time", self.name)))
+    }
+
+    fn no_update(&self) -> Update {
+        let content = UpdateContent::Changes(Vec::new());
+        Update { content, version: self.version, records: None, journal: self.journal }
+    }
+
+    async fn read_newest(&self, sources: &Sources<'_>) -> Result<Update> {
+        let version = sources.newest();
+        if version <= self.version {
+            return Ok(self.no_update());
+        }
+        let newest = match sources.get(version).await? {
             (Format::Whole, content) => {
                 return Ok(Update {
                     content: UpdateContent::Whole(content),
@@ -152,7 +234,7 @@ impl Collection {
         }
         let known = self.journal.filter(|known| known.snapshot_version == snapshot_version);
         let first = if known.is_some() { self.version + 1 } else { snapshot_version };
-        let entries = stream::iter(first..version).map(|version| self.entry(version));
+        let entries = stream::iter(first..version).map(|version| self.entry(sources, version));
         let mut entries: Vec<JournalEntry> = entries.buffered(REQUESTS_AT_ONCE).try_collect().await?;
         entries.push(newest);
         let snapshot = known.is_none().then(|| entries.remove(0));
@@ -178,8 +260,8 @@ impl Collection {
         })
     }
 
-    async fn entry(&self, version: u64) -> Result<JournalEntry> {
-        match self.documents.get(&self.name, version).await? {
+    async fn entry(&self, sources: &Sources<'_>, version: u64) -> Result<JournalEntry> {
+        match sources.get(version).await? {
             (Format::Journal, entry) => self.decode(entry),
             (Format::Whole, _) => {
                 Err(self.documents.corrupt(&self.name, "a journal has a whole version in it"))
@@ -229,12 +311,23 @@ impl Collection {
             if bytes > bytes_before {
                 documents::check_size(&self.name, bytes)?;
             }
+            let stored = self.documents.prepare_write(&self.name).await?;
+            if stored.as_ref().is_some_and(|stored| self.documents.is_replaced(stored, self.version)) {
+                return Ok(false);
+            }
             let is_journal = bytes >= JOURNAL_BYTES_MIN && self.documents.bucket().all_read_journals();
             let changes_max = (records.count() as u64 / 8).clamp(CHANGES_MIN, CHANGES_MAX);
             let has_room = |journal: &JournalPosition| {
                 self.version - journal.snapshot_version < changes_max && journal.changed_bytes < bytes
             };
-            match self.journal.filter(|journal| is_journal && has_room(journal)) {
+            // A new snapshot also replaces objects that neither the bucket nor the local copy has.
+            let is_intact = |journal: &JournalPosition| {
+                let mut versions = journal.snapshot_version..=self.version;
+                stored
+                    .as_ref()
+                    .is_none_or(|stored| versions.all(|version| stored.sizes.contains_key(&version)))
+            };
+            match self.journal.filter(|journal| is_journal && has_room(journal) && is_intact(journal)) {
                 Some(journal) => self.append(journal, changes).await,
                 None => self.replace(is_journal, changes).await,
             }
@@ -245,11 +338,12 @@ impl Collection {
         let entry =
             documents::encode(Format::Journal, &journal::encode_change(journal.snapshot_version, changes));
         // A writer that is far behind can create a version again that was deleted. The snapshot is deleted first, so it tells.
-        if !self.documents.create(&self.name, self.version + 1, entry).await?
+        if !self.documents.create(&self.name, self.version + 1, entry.clone()).await?
             || !self.documents.has_version(&self.name, journal.snapshot_version).await?
         {
             return Ok(false);
         }
+        self.documents.keep_written(&self.name, journal.snapshot_version, self.version + 1, entry).await;
         self.records.get_or_insert_default().apply(changes);
         self.version += 1;
         self.journal =

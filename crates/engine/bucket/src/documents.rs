@@ -2,13 +2,32 @@
 //!
 //! Objects of a bucket never change, so each change creates an object with the next version number. Of two writers that
 //! replace the same version exactly one succeeds.
+//!
+//! A server with a local copy of the bucket keeps every document there. Reads and listings answer from the copy during an outage,
+//! and put back what the bucket has lost. Writes always need the bucket.
+
+mod background;
+mod copy;
+mod freshness;
+mod listing;
+mod repair;
+mod sources;
+
+pub(crate) use background::Parts;
+pub use freshness::Freshness;
+pub(crate) use sources::{Places, Sources};
 
 use crate::{Bucket, Object};
+use background::Part;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
+use copy::DocumentCopy;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use listing::{Listing, by_document, object_name};
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Form of the object of a version.
@@ -40,8 +59,16 @@ pub(crate) const REQUESTS_AT_ONCE: usize = 16;
 #[derive(Clone, Debug)]
 pub struct Documents {
     bucket: Bucket,
-    /// Whether changes are announced, for [`Documents::watched_versions`].
-    is_watched: bool,
+    announcement: Announcement,
+    part: Arc<Part>,
+}
+
+/// Time at which the change mark tells of a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Announcement {
+    AtOnce,
+    Later,
+    Never,
 }
 
 /// Version of a document.
@@ -53,14 +80,25 @@ pub struct Document {
 }
 
 impl Documents {
-    /// Documents whose objects are in `bucket`.
+    /// Documents whose objects are in `bucket`. [`Bucket::keep_documents`] copies all of them from now on.
     pub fn new(bucket: Bucket) -> Self {
-        Self { bucket, is_watched: true }
+        Self::open(bucket, Announcement::AtOnce)
     }
 
     /// Documents that nobody reads by [`Documents::watched_versions`]. Their changes are not announced.
     pub fn unwatched(bucket: Bucket) -> Self {
-        Self { bucket, is_watched: false }
+        Self::open(bucket, Announcement::Never)
+    }
+
+    /// Unwatched documents that can be many and large. Their changes are announced together within seconds, for the local copies of
+    /// other nodes, and they are not copied to a disk that is nearly full.
+    pub fn bulky(bucket: Bucket) -> Self {
+        Self::open(bucket, Announcement::Later)
+    }
+
+    fn open(bucket: Bucket, announcement: Announcement) -> Self {
+        let part = bucket.inner.document_parts.register(&bucket.prefix, announcement);
+        Self { bucket, announcement, part }
     }
 
     /// Newest version of each document whose name begins with `prefix` and a `/`.
@@ -68,7 +106,7 @@ impl Documents {
     /// # Errors
     /// [`ErrorKind::Unavailable`].
     pub fn versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
-        Box::pin(async move { Ok(newest_versions(self.bucket.list(prefix).await?)) })
+        Box::pin(async move { Ok(newest_versions(self.list(prefix, self.bucket.list(prefix)).await?)) })
     }
 
     /// The same for those who look for changes again and again, at the cost of [`Bucket::list_watched`].
@@ -76,7 +114,63 @@ impl Documents {
     /// # Errors
     /// [`ErrorKind::Unavailable`].
     pub fn watched_versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
-        Box::pin(async move { Ok(newest_versions(self.bucket.list_watched(prefix).await?)) })
+        Box::pin(
+            async move { Ok(newest_versions(self.list(prefix, self.bucket.list_watched(prefix)).await?)) },
+        )
+    }
+
+    /// The object of the newest version of the document `prefix`, and of each document below it.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub fn newest_objects<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>>> {
+        Box::pin(async move {
+            let newest = |(name, mut listing): (String, Listing)| {
+                listing
+                    .sizes
+                    .pop_last()
+                    .map(|(version, bytes)| Object { name: object_name(&name, version), bytes })
+            };
+            Ok(self.list(prefix, self.bucket.list(prefix)).await?.into_iter().filter_map(newest).collect())
+        })
+    }
+
+    /// The documents below `prefix`: those in `listing`, and those that only the local copy has.
+    async fn list(
+        &self,
+        prefix: &str,
+        listing: BoxFuture<'_, Result<Vec<Object>>>,
+    ) -> Result<BTreeMap<String, Listing>> {
+        let Some(copy) = self.copy() else { return Ok(by_document(&listing.await?)) };
+        let kept = copy.list(prefix).await;
+        let mut stored = match self.bucket.unless_away(listing).await {
+            Ok(objects) => by_document(&objects),
+            Err(error) if self.is_outage(&error) => {
+                return match kept {
+                    Ok(kept) if kept.contains_key(prefix) || copy.is_complete().await => Ok(kept),
+                    _ => Err(not_copied(&error)),
+                };
+            }
+            Err(error) => return Err(error),
+        };
+        for (name, kept) in kept.unwrap_or_default() {
+            let stored = stored.entry(name).or_default();
+            if stored.lacks(&kept) {
+                self.part.has_losses.store(true, Ordering::Relaxed);
+                // The listing may also be an earlier one that was repeated.
+                self.bucket.forget_listings();
+                *stored = kept;
+            }
+        }
+        Ok(stored)
+    }
+
+    /// Checks that reads come from the bucket. Use it before acting on something that the local copy may not know.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] during an outage.
+    pub fn check_current(&self) -> Result<()> {
+        self.copy().and(self.bucket.outage()).map_or(Ok(()), |cause| Err(Error::unavailable(cause)))
     }
 
     /// Writes the version after `version`, which is 0 for a new document. Returns `false` if another writer has replaced
@@ -92,24 +186,37 @@ impl Documents {
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
             check_size(name, content.len())?;
+            if self.prepare_write(name).await?.is_some_and(|stored| self.is_replaced(&stored, version)) {
+                return Ok(false);
+            }
             self.replace_with(name, version, encode(Format::Whole, content)).await
         })
     }
 
+    /// Whether the bucket has a version after `version`. The listings of this process may be outdated then.
+    pub(crate) fn is_replaced(&self, stored: &Listing, version: u64) -> bool {
+        let is_replaced = stored.newest() > version;
+        if is_replaced {
+            self.bucket.forget_listings();
+        }
+        is_replaced
+    }
+
     /// Writes a version that needs no earlier one, and deletes those.
     pub(crate) async fn replace_with(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
-        if !self.create(name, version + 1, object).await? {
+        if !self.create(name, version + 1, object.clone()).await? {
             return Ok(false);
         }
         // A writer that is far behind can create a version again that was deleted. Nobody would ever read it. A version is deleted
         // only when the second one after it exists, so without that one the write counts.
-        let stored = self.stored_versions(name).await?;
+        let stored = self.while_writable(name, Box::pin(self.stored_versions(name))).await?;
         if stored.last().is_some_and(|newest| *newest > version + 2) {
             return Ok(false);
         }
+        self.keep_written(name, version + 1, version + 1, object).await;
         // The version before stays for readers that have just listed it.
         let old: Vec<u64> = stored.into_iter().filter(|old| *old < version).collect();
-        if let Err(error) = self.delete_versions(name, &old).await {
+        if let Err(error) = self.while_writable(name, Box::pin(self.delete_versions(name, &old))).await {
             tracing::warn!(%error, "an old version of a document stays in the bucket");
         }
         Ok(true)
@@ -117,13 +224,51 @@ impl Documents {
 
     /// Creates the object of `version`, unless it exists.
     pub(crate) async fn create(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
-        let created = self.bucket.try_create(&object_name(name, version), object).await;
+        let key = object_name(name, version);
+        let created = self.while_writable(name, self.bucket.try_create(&key, object)).await;
         // After an error it may exist, and after a lost race this process has an outdated listing.
-        if self.is_watched {
-            self.bucket.announce_change().await;
+        match self.announcement {
+            Announcement::AtOnce => self.bucket.announce_change().await,
+            Announcement::Later => self.bucket.announce_later(),
+            Announcement::Never => {}
         }
         // A version that is deleted again has been replaced, so the caller must read in any case.
         Ok(created?.unwrap_or(false))
+    }
+
+    /// Adds a version that this process has written to the local copy. It needs the versions from `first` on.
+    pub(crate) async fn keep_written(&self, name: &str, first: u64, version: u64, object: Bytes) {
+        if let Some(copy) = self.copy() {
+            // The background task finds the copy incomplete, and reports the cause.
+            let _ = copy.keep(name, first, &[(version, object)].into()).await;
+        }
+    }
+
+    /// Waits for a step of a write, but with a local copy only as long as the bucket answers.
+    pub(crate) async fn while_writable<T>(&self, name: &str, step: BoxFuture<'_, Result<T>>) -> Result<T> {
+        if self.copy().is_none() {
+            return step.await;
+        }
+        self.bucket.unless_away(step).await.map_err(|error| match self.is_outage(&error) {
+            true => Error::unavailable(format!(
+                "{}{name} cannot be changed while the bucket is unavailable; try again when it is back: {error}",
+                self.bucket.prefix
+            )),
+            false => error,
+        })
+    }
+
+    /// Whether `error` of [`Bucket::unless_away`] concerns the whole bucket.
+    pub(crate) fn is_outage(&self, error: &Error) -> bool {
+        error.kind() == ErrorKind::Unavailable && self.bucket.outage().is_some()
+    }
+
+    pub(crate) fn copy(&self) -> Option<DocumentCopy<'_>> {
+        Some(DocumentCopy { documents: self, bucket: self.bucket.local_copy()? })
+    }
+
+    fn now_ns(&self) -> i64 {
+        self.bucket.inner.document_parts.clock.lock().now_ns()
     }
 
     /// Deletes ascending `versions`. The writers of a journal rely on its snapshot going before its changes. The snapshot is the
@@ -139,12 +284,11 @@ impl Documents {
 
     /// Versions of a document that have an object, ascending.
     pub(crate) async fn stored_versions(&self, name: &str) -> Result<Vec<u64>> {
-        let objects = self.bucket.list(name).await?;
-        let version = |object: &Object| object.name.strip_prefix(name)?.strip_prefix('/')?.parse().ok();
-        Ok(objects.iter().filter_map(version).collect())
+        Ok(Listing::of(&self.bucket, name).await?.sizes.into_keys().collect())
     }
 
     /// Reads the object of `version`.
+    #[cfg(test)]
     pub(crate) async fn get(&self, name: &str, version: u64) -> Result<(Format, Bytes)> {
         decode(self.bucket.get(&object_name(name, version)).await?)
             .map_err(|problem| self.corrupt(name, problem))
@@ -152,7 +296,7 @@ impl Documents {
 
     /// Whether `version` has an object.
     pub(crate) async fn has_version(&self, name: &str, version: u64) -> Result<bool> {
-        match self.bucket.size(&object_name(name, version)).await {
+        match self.while_writable(name, self.bucket.size(&object_name(name, version))).await {
             Err(error) if error.kind() == ErrorKind::Missing => Ok(false),
             found => found.map(|_| true),
         }
@@ -177,21 +321,16 @@ pub(crate) fn check_size(name: &str, bytes: usize) -> Result<()> {
     Ok(())
 }
 
-fn newest_versions(objects: Vec<Object>) -> BTreeMap<String, u64> {
-    let mut versions = BTreeMap::new();
-    for object in objects {
-        if let Some((name, version)) = object.name.rsplit_once('/')
-            && let Ok(version) = version.parse::<u64>()
-        {
-            let newest = versions.entry(name.to_owned()).or_insert(version);
-            *newest = version.max(*newest);
-        }
-    }
-    versions
+/// Error of a read during the outage with `cause`, for which the local copy has no answer.
+pub(crate) fn not_copied(cause: &Error) -> Error {
+    Error::unavailable(format!(
+        "the bucket is unavailable, and this server's local copy is incomplete: {cause}"
+    ))
 }
 
-fn object_name(name: &str, version: u64) -> String {
-    format!("{name}/{version:020}")
+fn newest_versions(documents: BTreeMap<String, Listing>) -> BTreeMap<String, u64> {
+    let versions = documents.into_iter().map(|(name, listing)| (name, listing.newest()));
+    versions.filter(|(_, version)| *version > 0).collect()
 }
 
 /// Encodes content as it is stored.
@@ -219,5 +358,7 @@ pub fn decode(bytes: Bytes) -> Result<(Format, Bytes), &'static str> {
     Ok((format, content))
 }
 
+#[cfg(test)]
+mod outage_tests;
 #[cfg(test)]
 mod tests;

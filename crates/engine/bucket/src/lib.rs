@@ -79,12 +79,13 @@ struct Inner {
     changes: Changes,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
+    document_parts: documents::Parts,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs) = Default::default();
-        Self { backend, requests, cache, changes, local_copy, repairs }
+        let (cache, changes, local_copy, repairs, document_parts) = Default::default();
+        Self { backend, requests, cache, changes, local_copy, repairs, document_parts }
     }
 }
 

@@ -10,6 +10,8 @@ use base::Result;
 use base::metrics::Registry;
 use config::Config;
 use config::storage::FaultInjectionConfig;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -28,6 +30,10 @@ impl Bucket {
         }
         let place = xxh3_64(format!("{} {}", self.address(), self.prefix).as_bytes());
         let backend = backend::open_directory(&data.join(FOLDER).join(format!("{place:016x}")))?;
+        // Documents have the secrets of receivers. Some volumes have no permissions, which is no reason not to start.
+        if let Err(error) = std::fs::set_permissions(data.join(FOLDER), Permissions::from_mode(0o700)) {
+            tracing::warn!(%error, "cannot make {FOLDER} in the data directory private; other users may read secrets there");
+        }
         let metrics = BucketMetrics::new(&Registry::default());
         let requests = RequestExecutor::new(&backend, 0, &FaultInjectionConfig::default(), metrics);
         self.set_local_copy(Self::new(Inner::new(backend, requests)));

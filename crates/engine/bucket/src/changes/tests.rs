@@ -4,6 +4,8 @@ use base::metrics::Registry;
 use base::unit::{Period, SECOND_NS};
 use config::Config;
 use config::storage::FaultInjectionConfig;
+use object_store::throttle::{ThrottleConfig, ThrottledStore};
+use std::sync::Arc;
 
 /// A process over a bucket that others have, too.
 struct Process {
@@ -119,4 +121,19 @@ async fn a_command_learns_that_its_change_is_not_announced() {
     command.bucket.finish_announcements().await.expect("nothing has changed");
     command.bucket.announce_change().await;
     assert_eq!(command.bucket.finish_announcements().await.unwrap_err().kind(), ErrorKind::Unavailable);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_mark_that_cannot_be_deleted_is_overwritten() {
+    let backend = backend::memory();
+    let never =
+        ThrottleConfig { wait_delete_per_call: Duration::from_secs(3600), ..ThrottleConfig::default() };
+    let store = Arc::new(ThrottledStore::new(backend.store.clone(), never));
+    let writer = process(&backend::Backend { store, ..backend.clone() }, OtherServers::Announcing);
+    let reader = process(&backend, OtherServers::Announcing);
+    for version in 0..2 {
+        assert_eq!(reader.version().await, version);
+        assert!(writer.rules.replace("a", version, b"").await.unwrap());
+    }
+    assert_eq!(reader.version().await, 2);
 }

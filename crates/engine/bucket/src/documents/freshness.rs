@@ -1,0 +1,50 @@
+//! Age of what a process knows about documents that a background task reads again and again.
+//!
+//! The task falls behind while the process is paused or starved, and a request may run before it afterwards. That request would show a
+//! row that was deleted, or accept a token that was revoked.
+
+use base::unit::SECOND_NS;
+use base::{Clock, Result};
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Age from which on knowledge is refreshed before its use. Background tasks look at least every 15 seconds by default.
+const AGE_NS_MAX: i64 = 20 * SECOND_NS;
+
+/// Longest wait for a refresh. An outage of the bucket is recognized sooner.
+const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Time of the last look at some documents. It is that of the wall clock, which also runs while a virtual machine is suspended.
+#[derive(Debug, Default)]
+pub struct Freshness {
+    looked_ns: Mutex<Option<i64>>,
+    /// Held during a refresh, so that callers at the same time share it.
+    turn: tokio::sync::Mutex<()>,
+}
+
+impl Freshness {
+    /// Notes a successful look that began at `began_ns`.
+    pub fn note(&self, began_ns: i64) {
+        *self.looked_ns.lock() = Some(began_ns);
+    }
+
+    /// Whether the last look is too long ago, or there was none.
+    pub fn is_old(&self, clock: &Clock) -> bool {
+        self.looked_ns.lock().is_none_or(|at_ns| clock.now_ns().abs_diff(at_ns) > AGE_NS_MAX.unsigned_abs())
+    }
+
+    /// Runs `refresh` if the last look is too long ago. After a failure the caller goes on with what is known, and so do the next
+    /// callers; the background task reports the cause.
+    pub fn ensure<'a>(&'a self, clock: &'a Clock, refresh: BoxFuture<'a, Result<()>>) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let _turn = self.turn.lock().await;
+            if self.is_old(clock) {
+                let began_ns = clock.now_ns();
+                let _ = timeout(TIMEOUT, refresh).await;
+                self.note(began_ns);
+            }
+        })
+    }
+}
