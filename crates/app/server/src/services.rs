@@ -129,7 +129,16 @@ pub async fn start(
     let cluster = Arc::new(node.http_cluster(older_blocks));
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores)?;
+    keep_documents(bucket);
     Ok((context, RunningServices { rules, span_metrics, metric_metadata, reloaded, consumers }, handoff))
+}
+
+/// Keeps the documents of all services in the local copy, if there is one.
+fn keep_documents(bucket: &Bucket) {
+    if bucket.local_copy().is_some() {
+        let bucket = bucket.clone();
+        task::spawn_restarting("document_copy", move || bucket.keep_documents());
+    }
 }
 
 /// The documents below `folder` of the bucket.

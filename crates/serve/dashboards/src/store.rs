@@ -15,7 +15,7 @@ use crate::entry::{Entry, name_of};
 use crate::provisioned::{ProvidedDashboards, ProvisionedDashboards};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Error, ErrorKind, Result};
-use bucket::{Bucket, Document};
+use bucket::{Bucket, Document, Documents};
 use bytes::Bytes;
 use files::Files;
 use index::Index;
@@ -110,6 +110,7 @@ impl From<Error> for WriteError {
 #[derive(Clone)]
 pub struct DashboardStore {
     bucket: Bucket,
+    documents: Documents,
     files: Arc<Files>,
     provisioned: ProvisionedDashboards,
     quotas: Quotas,
@@ -139,7 +140,8 @@ impl DashboardStore {
     /// A store in `bucket`. Every tenant also sees the dashboards in `directory`, unless that is empty.
     pub fn new(bucket: Bucket, directory: &str, quotas: Quotas) -> Self {
         let (provisioned, tenants) = Default::default();
-        Self { bucket, files: Arc::new(Files::new(directory)), provisioned, quotas, tenants }
+        let documents = Documents::bulky(bucket.clone());
+        Self { bucket, documents, files: Arc::new(Files::new(directory)), provisioned, quotas, tenants }
     }
 
     /// Takes dashboards that another part of the process provides.
@@ -164,7 +166,12 @@ impl DashboardStore {
         });
         TenantDashboards {
             store: self.clone(),
-            objects: Objects { bucket: self.bucket.clone(), tenant: tenant.clone(), memory },
+            objects: Objects {
+                bucket: self.bucket.clone(),
+                documents: self.documents.clone(),
+                tenant: tenant.clone(),
+                memory,
+            },
             shared: shared.clone(),
             provided: self.provisioned.of(tenant.as_str()),
             now_ns,

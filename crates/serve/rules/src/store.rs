@@ -64,6 +64,7 @@ impl RuleStore {
     /// Errors of the bucket. Damaged documents are logged, and the others are read.
     pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
+            let mut unavailable = Ok(());
             for (name, version) in self.documents.watched_versions("").await? {
                 let Some((tenant, origin)) = document_key(&name) else { continue };
                 let rules = self.open(&tenant, origin);
@@ -72,12 +73,14 @@ impl RuleStore {
                 }
                 match self.read(&rules, &mut *rules.collection.lock().await).await {
                     Ok(()) => {}
-                    Err(error) if error.kind() == ErrorKind::Unavailable => return Err(error),
+                    // The local copy may have the rules of the other tenants.
+                    Err(error) if error.kind() == ErrorKind::Unavailable => unavailable = Err(error),
                     Err(error) => {
                         tracing::error!(%error, document = name, "cannot read the rules of a tenant")
                     }
                 }
             }
+            unavailable?;
             self.is_read.store(true, Ordering::Release);
             Ok(())
         })

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Reads a store and leaves out rows that are to be deleted.
+#[derive(Clone)]
 pub struct VisibleRows {
     store: Arc<dyn Select>,
     requests: Arc<DeleteRequests>,
@@ -24,7 +25,8 @@ impl VisibleRows {
     }
 
     /// Deletions of whole streams for the streams of `query`.
-    fn hidden_streams(&self, query: &StreamQuery) -> Result<Deletions> {
+    async fn hidden_streams(&self, query: &StreamQuery) -> Result<Deletions> {
+        self.requests.refresh_if_old().await;
         let mut deletions = self.requests.hidden(query.signal, &query.tenant, query.range)?;
         deletions.retain(|deletion| deletion.removes_streams());
         Ok(deletions.into())
@@ -36,17 +38,15 @@ impl VisibleRows {
         query: &StreamQuery,
         texts: impl Fn(&StreamStats) -> Vec<String>,
     ) -> Result<Option<Vec<String>>> {
-        if self.hidden_streams(query)?.is_empty() {
+        if self.hidden_streams(query).await?.is_empty() {
             return Ok(None);
         }
         let streams = self.streams(query.clone()).await?;
         let texts: BTreeSet<String> = streams.iter().flat_map(texts).collect();
         Ok(Some(texts.into_iter().collect()))
     }
-}
 
-impl Select for VisibleRows {
-    fn select(&self, selection: Selection) -> RunStream {
+    fn select_visible(&self, selection: Selection) -> RunStream {
         let deletions = match self.requests.hidden(selection.signal, &selection.tenant, selection.range) {
             Ok(deletions) if deletions.is_empty() => return self.store.select(selection),
             Ok(deletions) => deletions.into(),
@@ -66,10 +66,24 @@ impl Select for VisibleRows {
         });
         projected.boxed()
     }
+}
+
+impl Select for VisibleRows {
+    fn select(&self, selection: Selection) -> RunStream {
+        if !self.requests.are_old() {
+            return self.select_visible(selection);
+        }
+        let rows = self.clone();
+        let runs = async move {
+            rows.requests.refresh_if_old().await;
+            rows.select_visible(selection)
+        };
+        futures_util::stream::once(runs).flatten().boxed()
+    }
 
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
         Box::pin(async move {
-            let deletions = self.hidden_streams(&query)?;
+            let deletions = self.hidden_streams(&query).await?;
             match deletions.is_empty() {
                 true => self.store.streams(query).await,
                 false => self.store.remaining_streams(query, deletions).await,

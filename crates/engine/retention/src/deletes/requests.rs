@@ -4,6 +4,7 @@ use crate::deletes::condition::RowDeletion;
 use crate::deletes::memory::{self, compile_in_turn, query_memory_bytes};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
+use bucket::documents::Freshness;
 use bucket::{Bucket, Document, Documents};
 use model::{BoxFuture, Deletion, Matcher, Operate, PerSignal, Signal, Tenant, TimeRange};
 use parking_lot::{Mutex, RwLock};
@@ -130,6 +131,7 @@ pub struct DeleteRequests {
     quotas: Quotas,
     /// `None` until they were read.
     loaded: RwLock<Option<BTreeMap<Tenant, TenantRequests>>>,
+    freshness: Freshness,
     /// Stores with the rows. `None` if only the requests are read or changed.
     stores: Option<PerSignal<Arc<dyn Operate>>>,
     /// Times until which rows are not stored apart from later ones yet. They are not kept over a restart: the rows that the store
@@ -154,6 +156,7 @@ impl DeleteRequests {
             clock,
             quotas,
             loaded: RwLock::new(None),
+            freshness: Freshness::default(),
             stores: None,
             waiting,
             ended,
@@ -229,6 +232,7 @@ impl DeleteRequests {
     /// Errors of the bucket, and [`ErrorKind::Corrupt`]: rows that should be hidden would become visible otherwise.
     pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
+            let began_ns = self.clock.now_ns();
             let versions = self.documents.watched_versions("").await?;
             let mut changed = Vec::new();
             for (name, version) in versions {
@@ -243,8 +247,26 @@ impl DeleteRequests {
             for (tenant, requests) in changed {
                 apply(loaded, tenant, requests);
             }
+            self.freshness.note(began_ns);
             Ok(())
         })
+    }
+
+    /// Whether the requests were read too long ago for a query, as after a pause of the process.
+    pub(crate) fn are_old(&self) -> bool {
+        self.freshness.is_old(&self.clock)
+    }
+
+    /// Reads the requests if they are old. Those that are known stay in force if that fails.
+    pub(crate) async fn refresh_if_old(&self) {
+        if self.are_old() {
+            self.freshness.ensure(&self.clock, self.refresh()).await;
+        }
+    }
+
+    /// Whether a refresh reads the bucket, and not the local copy.
+    pub(crate) fn are_current(&self) -> bool {
+        self.documents.check_current().is_ok()
     }
 
     /// Tenants with requests that were read.

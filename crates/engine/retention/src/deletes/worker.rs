@@ -27,9 +27,11 @@ pub fn run(
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         loop {
+            let were_current = requests.are_current();
             if let Err(error) = requests.refresh().await {
                 tracing::warn!(%error, "cannot read the requests to delete rows; will try again");
-            } else {
+            } else if were_current && requests.are_current() {
+                // The local copy may have a request that was cancelled since, so it only hides rows.
                 if let Err(error) = requests.separate().await {
                     tracing::debug!(%error, "rows to delete are not stored apart from later ones yet");
                 }

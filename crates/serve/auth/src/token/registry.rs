@@ -132,6 +132,9 @@ impl TokenRegistry {
         headers: &'a HeaderMap,
     ) -> BoxFuture<'a, Result<Arc<Token>, Rejection>> {
         Box::pin(async move {
+            if let Some(shared) = self.shared.as_ref().filter(|shared| shared.freshness.is_old(&self.clock)) {
+                shared.freshness.ensure(&self.clock, Box::pin(self.look())).await;
+            }
             let refused = match self.token(headers) {
                 Err(error) if error.status() == StatusCode::UNAUTHORIZED => error,
                 result => return result,
@@ -146,7 +149,7 @@ impl TokenRegistry {
                 return Err(refused);
             }
             // It may have been created a moment ago, also at another node.
-            self.look_again().await.map_err(|error| {
+            self.look_again().await.and_then(|()| self.check_current()).map_err(|error| {
                 let text = format!("the token is not known yet, and the bucket does not answer: {error}");
                 Rejection::Unavailable(text)
             })?;
@@ -247,10 +250,12 @@ impl TokenRegistry {
     async fn look(&self) -> Result<()> {
         let Some(shared) = &self.shared else { return Ok(()) };
         let look = async {
+            let began_ns = self.clock.now_ns();
             self.read_shared(&mut *shared.collection.lock().await).await?;
+            shared.freshness.note(began_ns);
             let Some(disk) = shared.disk() else { return Ok(()) };
             let share = |known: &KnownTokens| Ok(known.shared().share_file(known.file(), disk));
-            if !share(&self.known.read())?.is_empty() {
+            if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
                 self.change(&share).await?;
             }
             Ok(())
@@ -296,11 +301,16 @@ impl TokenRegistry {
                 }
                 // Only a write shows by itself that the known tokens are outdated.
                 _ if attempt == 0 => {}
-                other => return other.map(|_| false),
+                other => return self.check_current().and(other).map(|_| false),
             }
             self.read_shared(&mut collection).await?;
         }
         Err(Error::unavailable("others change the tokens all the time; try again"))
+    }
+
+    /// Fails while the local copy answers instead of the bucket: it may lack a token that another node has created.
+    fn check_current(&self) -> Result<()> {
+        self.shared.as_ref().map_or(Ok(()), |shared| shared.documents.check_current())
     }
 
     fn charge_shared(&self) {

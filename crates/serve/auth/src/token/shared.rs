@@ -6,6 +6,7 @@
 use super::{Token, hash};
 use base::{Error, Result};
 use bucket::collection::{Frame, Record};
+use bucket::documents::Freshness;
 use bucket::{Collection, Documents};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,6 +45,8 @@ struct Content {
 pub struct SharedTokens {
     /// Held during a whole read or change.
     pub(super) collection: tokio::sync::Mutex<Collection>,
+    pub(super) documents: Documents,
+    pub(super) freshness: Freshness,
     /// Id of this node's disk, if its file is shared.
     disk: Option<Arc<str>>,
 }
@@ -51,7 +54,8 @@ pub struct SharedTokens {
 impl SharedTokens {
     /// The document in `documents`. With `disk`, the id of this node's disk, the file in its data directory is shared as well.
     pub fn new(documents: Documents, disk: Option<Arc<str>>) -> Self {
-        Self { collection: Collection::new(documents, NAME, FRAME).into(), disk }
+        let collection = Collection::new(documents.clone(), NAME, FRAME).into();
+        Self { collection, documents, freshness: Freshness::default(), disk }
     }
 
     /// Id of this node's disk, if its file is shared.

@@ -2,7 +2,7 @@ use super::*;
 use base::Clock;
 use base::unit::SECOND_NS;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use bucket::{Bucket, Documents, OtherServers};
+use bucket::{Bucket, Connection, Documents, OtherServers};
 use config::Config;
 use http::{HeaderMap, header};
 use std::sync::Arc;
@@ -215,6 +215,34 @@ async fn a_revocation_counts_within_seconds_without_an_announcement() {
         assert!(silent.revoke("agents").await.unwrap());
         tokio::time::sleep(Duration::from_secs(10)).await;
         assert_eq!(status_at(&server, &secret).await, 401, "{others:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage() {
+    let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
+    let (copy, clock) = (Bucket::memory(), Clock::manual(0));
+    let start = async |connection| {
+        let bucket = bucket.reconnect();
+        bucket.set_local_copy(copy.clone());
+        bucket.set_connection(connection);
+        let shared = SharedTokens::new(Documents::unwatched(bucket), None);
+        let registry = TokenRegistry::open(&config(dirs[0].path()), Some(shared), clock.clone()).unwrap();
+        registry.start().await;
+        registry
+    };
+    let other = node(dirs[1].path(), &bucket, "b").await;
+    let (kept, _) = other.create(request("kept", &["shop"], &[Permission::Push])).await.unwrap();
+    let (revoked, _) = other.create(request("revoked", &["shop"], &[Permission::Push])).await.unwrap();
+    let paused = start(Connection::Works).await;
+    assert_eq!(status_at(&paused, &revoked).await, 200);
+    assert!(other.revoke("revoked").await.unwrap());
+    clock.advance(120 * SECOND_NS);
+    assert_eq!(status_at(&paused, &revoked).await, 401);
+    let restarted = start(Connection::Hangs).await;
+    assert_eq!((status_at(&restarted, &kept).await, status_at(&restarted, &revoked).await), (200, 503));
+    for name in ["kept", "unknown"] {
+        assert_eq!(restarted.revoke(name).await.unwrap_err().kind(), base::ErrorKind::Unavailable);
     }
 }
 

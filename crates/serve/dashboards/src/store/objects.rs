@@ -21,6 +21,7 @@ pub struct ListedVersion {
 #[derive(Clone)]
 pub struct Objects {
     pub bucket: Bucket,
+    pub documents: Documents,
     pub tenant: Tenant,
     pub memory: ByteBudget,
 }
@@ -30,19 +31,14 @@ impl Objects {
         format!("{}/{path}", self.tenant)
     }
 
-    fn documents(&self) -> Documents {
-        Documents::unwatched(self.bucket.clone())
-    }
-
     /// The documents in `folder` by name.
     pub async fn list(&self, folder: &str) -> Result<BTreeMap<String, ListedVersion>> {
         let folder = self.full(folder);
-        let objects = self.bucket.list(&folder).await?;
+        let objects = self.documents.newest_objects(&folder).await?;
         let listed = move |object: Object| {
             let (name, _) = object.name.strip_prefix(&folder)?.strip_prefix('/')?.rsplit_once('/')?;
             Some((name.to_owned(), ListedVersion { version: version_of(&object)?, object }))
         };
-        // Objects are sorted, so the newest version comes last.
         Ok(task::run_blocking(move || objects.into_iter().filter_map(listed).collect()).await)
     }
 
@@ -51,11 +47,11 @@ impl Objects {
         let path = self.full(path);
         let bytes = match expected_bytes {
             Some(bytes) => Some(bytes),
-            None => self.bucket.list(&path).await?.last().map(|object| object.bytes),
+            None => self.documents.newest_objects(&path).await?.last().map(|object| object.bytes),
         };
         let Some(bytes) = bytes else { return Ok(None) };
         let mut lease = self.memory.lease(bytes)?;
-        let Some(Document { version, content }) = self.documents().read(&path).await? else {
+        let Some(Document { version, content }) = self.documents.read(&path).await? else {
             return Ok(None);
         };
         lease.resize(content.len() as u64)?;
@@ -64,22 +60,21 @@ impl Objects {
 
     /// See [`Documents::replace`].
     pub async fn replace(&self, path: &str, version: u64, content: &[u8]) -> Result<bool> {
-        self.documents().replace(&self.full(path), version, content).await
+        self.documents.replace(&self.full(path), version, content).await
     }
 
-    /// Removes the versions of a document up to `last`, the oldest first, so that no earlier content ever is the newest.
+    /// See [`Documents::remove`].
     pub async fn remove(&self, path: &str, last: u64) -> Result<()> {
-        for object in self.bucket.list(&self.full(path)).await? {
-            if version_of(&object).is_some_and(|version| version <= last) {
-                self.bucket.delete(&object.name).await?;
-            }
-        }
-        Ok(())
+        self.documents.remove(&self.full(path), last).await
     }
 
-    /// The present marks. They differ from all earlier ones after [`Objects::replace_marks`].
+    /// The present marks. They differ from all earlier ones after [`Objects::replace_marks`]. The local copy, which answers during an
+    /// outage, has none.
     pub async fn marks(&self) -> Result<Vec<String>> {
-        Ok(self.bucket.list(&self.full(MARKS_FOLDER)).await?.into_iter().map(|mark| mark.name).collect())
+        match self.bucket.unless_away(self.bucket.list(&self.full(MARKS_FOLDER))).await {
+            Err(_) if self.documents.check_current().is_err() => Ok(Vec::new()),
+            marks => Ok(marks?.into_iter().map(|mark| mark.name).collect()),
+        }
     }
 
     /// Adds a mark, and then deletes those that were there before. Returns these and the new one.

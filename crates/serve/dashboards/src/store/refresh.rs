@@ -115,7 +115,9 @@ impl TenantDashboards {
         let state = match self.objects.read(&kind.path(&name), Some(object.bytes)).await {
             Ok(None) => None,
             Ok(Some(document)) if document.content.is_empty() => {
-                let since_ns = self.objects.bucket.modified_ns(&object.name).await.unwrap_or(self.now_ns);
+                let bucket = &self.objects.bucket;
+                let since_ns =
+                    bucket.unless_away(bucket.modified_ns(&object.name)).await.unwrap_or(self.now_ns);
                 Some(State::Deleted { version: document.version, since_ns })
             }
             Ok(Some(document)) => {

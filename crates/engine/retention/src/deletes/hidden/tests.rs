@@ -1,6 +1,6 @@
 use super::*;
 use base::{ByteBudget, Clock};
-use bucket::Bucket;
+use bucket::{Bucket, Connection};
 use model::memory_store::MemoryStore;
 use model::{
     Append as _, BatchBuilder, Completeness, Direction, Labels, LabelsRef, RowRef, ScanStats, Signal, Tenant,
@@ -57,9 +57,12 @@ async fn requests_hide_their_lines_at_once() {
     let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
     push(&store, 0, "a", &["one", "two"]).await;
     push(&store, 0, "b", &["one", "three"]).await;
-    let requests = Arc::new(DeleteRequests::new(&Bucket::memory(), Clock::manual(1_000_000)).unwrap());
+    let bucket = Bucket::memory();
+    bucket.set_connection(Connection::Refuses);
+    let requests = Arc::new(DeleteRequests::new(&bucket, Clock::manual(1_000_000)).unwrap());
     let visible = VisibleRows::new(store, requests.clone(), Pool::new(1).unwrap());
     assert!(visible.select(selection()).next().await.unwrap().is_err(), "the requests are not read yet");
+    bucket.set_connection(Connection::Works);
     requests.refresh().await.unwrap();
     assert_eq!(visible.label_values(streams(), "app").await.unwrap(), ["a", "b"]);
 
@@ -74,4 +77,34 @@ async fn requests_hide_their_lines_at_once() {
     assert_eq!(lines(&visible).await, ["two"]);
     assert_eq!(visible.label_values(streams(), "app").await.unwrap(), ["a"]);
     assert_eq!(visible.label_names(streams()).await.unwrap(), ["app"]);
+}
+
+#[tokio::test]
+async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_requests() {
+    let (store, bucket, copy) = (Arc::new(MemoryStore::new()), Bucket::memory(), Bucket::memory());
+    push(&store, 0, "a", &["one", "two"]).await;
+    let clock = Clock::manual(1_000_000);
+    let start = |connection| {
+        let bucket = bucket.reconnect();
+        bucket.set_local_copy(copy.clone());
+        bucket.set_connection(connection);
+        let requests = Arc::new(DeleteRequests::new(&bucket, clock.clone()).unwrap());
+        (
+            VisibleRows::new(store.clone(), requests, Pool::new(1).unwrap()),
+            tokio::spawn(bucket.keep_documents()),
+        )
+    };
+    let (paused, background) = start(Connection::Works);
+    assert_eq!(lines(&paused).await[0], "one");
+    while copy.size("deletes-received/@complete").await.and(copy.size("deletes/@complete").await).is_err() {
+        tokio::task::yield_now().await;
+    }
+    background.abort();
+    let other = DeleteRequests::new(&bucket, clock.clone()).unwrap();
+    other.refresh().await.unwrap();
+    let query = [(Signal::Line, r#"{app="a"} |= "one""#)];
+    other.add(&Tenant::single(), &query, TimeRange::new(0, 10)).await.unwrap();
+    clock.advance(2 * base::unit::MINUTE_NS);
+    assert_eq!(lines(&paused).await, ["two"]);
+    assert_eq!(lines(&start(Connection::Refuses).0).await, ["two"]);
 }
