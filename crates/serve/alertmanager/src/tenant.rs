@@ -34,6 +34,7 @@ use crate::silence::Silences;
 use base::metrics::Registry;
 use base::{Clock, ErrorKind, Result};
 use bucket::Documents;
+use bucket::documents::Freshness;
 use documents::DocumentState;
 use model::{Append, Labels, Select, Tenant};
 use parking_lot::Mutex;
@@ -103,6 +104,7 @@ struct AlertmanagerState {
     state: Mutex<State>,
     /// The documents of the lists in `state`.
     stored: lists::StoredLists,
+    freshness: Freshness,
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
@@ -175,6 +177,7 @@ impl Alertmanager {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
             stored: lists::StoredLists::new(&tenant, &environment),
+            freshness: Freshness::default(),
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             has_changed: Notify::new(),
@@ -182,6 +185,7 @@ impl Alertmanager {
             tenant,
             environment,
         });
+        shared.freshness.note(shared.environment.clock.now_ns());
         let state = shared.clone();
         Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
     }
@@ -205,6 +209,7 @@ impl Alertmanager {
     pub async fn ready(&self) {
         let mut is_ready = self.shared.is_ready.subscribe();
         let _ = tokio::time::timeout(READY_TIMEOUT, is_ready.wait_for(|is_ready| *is_ready)).await;
+        self.shared.refresh_if_old().await;
     }
 
     /// Whether there are no alerts, so that nothing is lost if it is stopped and started again.
@@ -256,6 +261,7 @@ impl AlertmanagerState {
         }
         loop {
             while self.is_owner() {
+                self.refresh_if_old().await;
                 let wait = self.notify_due().await;
                 tokio::select! {
                     () = tokio::time::sleep(wait) => {}

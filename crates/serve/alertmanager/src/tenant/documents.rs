@@ -3,7 +3,7 @@
 use super::acknowledgements::ACKNOWLEDGEMENTS;
 use super::on_call::OVERRIDES;
 use super::silences::SILENCES;
-use super::{Alertmanager, AlertmanagerState};
+use super::{Alertmanager, AlertmanagerState, Environment};
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
 use std::collections::BTreeMap;
@@ -26,18 +26,7 @@ impl Alertmanager {
     /// # Errors
     /// Errors of the bucket, and damaged documents.
     pub fn refresh<'a>(&'a self, versions: &'a BTreeMap<String, u64>) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            self.shared.refresh_list(&OVERRIDES, versions).await?;
-            self.shared.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
-            let known = self.shared.state.lock().own.version;
-            if versions.get(&self.shared.config_name()).is_some_and(|version| *version > known) {
-                self.shared.read_config().await?;
-            }
-            for list in &SILENCES {
-                self.shared.refresh_list(list, versions).await?;
-            }
-            Ok(())
-        })
+        Box::pin(self.shared.refresh(versions))
     }
 }
 
@@ -53,6 +42,30 @@ pub fn new_id() -> String {
 }
 
 impl AlertmanagerState {
+    async fn refresh(&self, versions: &BTreeMap<String, u64>) -> Result<()> {
+        let began_ns = self.environment.clock.now_ns();
+        self.refresh_list(&OVERRIDES, versions).await?;
+        self.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
+        let known = self.state.lock().own.version;
+        if versions.get(&self.config_name()).is_some_and(|version| *version > known) {
+            self.read_config().await?;
+        }
+        for list in &SILENCES {
+            self.refresh_list(list, versions).await?;
+        }
+        self.freshness.note(began_ns);
+        Ok(())
+    }
+
+    /// Reads the changes of other servers if the last look is long ago, as after a pause of the process.
+    pub(super) async fn refresh_if_old(&self) {
+        let Environment { clock, documents, .. } = &*self.environment;
+        if self.check_ready().is_ok() && self.freshness.is_old(clock) {
+            let refresh = async { self.refresh(&documents.watched_versions("").await?).await };
+            self.freshness.ensure(clock, Box::pin(refresh)).await;
+        }
+    }
+
     pub(super) fn check_ready(&self) -> Result<()> {
         match *self.is_ready.borrow() {
             true => Ok(()),

@@ -445,3 +445,15 @@ async fn a_calendar_replaces_the_earlier_one_and_leaves_other_overrides() {
     import("anna@example.org").await.unwrap();
     assert_eq!(people(), ["carla", "anna", "anna"]);
 }
+
+#[tokio::test]
+async fn the_first_request_after_a_pause_knows_the_silences_of_other_servers() {
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let [paused, other] = [(); 2].map(|()| start(&environment, &config("http://127.0.0.1:9")));
+    paused.ready().await;
+    other.ready().await;
+    let id = other.set_silence(silence("A")).await.unwrap();
+    environment.clock.advance(120 * S);
+    paused.ready().await;
+    assert_eq!(paused.silence(&id).unwrap().id, id);
+}
