@@ -26,8 +26,10 @@ const NAME: &str = "change-mark";
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time after which a mark that is not deleted yet is overwritten.
 const OVERWRITE_DELAY: Duration = Duration::from_millis(500);
-/// Time without the mark after it could not be read or created, as with credentials that only read.
-const PAUSE: Duration = Duration::from_secs(600);
+/// Time without the mark after it could not be read or created, as with credentials that only read. It doubles with each failure,
+/// so that a short outage does not hide the announcement of a repair for minutes.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Time for which the only server of a bucket relies on a mark that it has read, and on a listing.
 const ALONE_MARK_AGE: Duration = Duration::from_secs(65);
 const ALONE_LISTING_AGE: Duration = Duration::from_secs(3600);
@@ -72,7 +74,8 @@ struct MarkState {
     /// Changes of this process, and how many of them are announced.
     made: u64,
     announced: u64,
-    failed_at: Option<Instant>,
+    /// The last failure to read the mark, with the pause after it.
+    failure: Option<(Instant, Duration)>,
     /// Whether the failure of an announcement was logged.
     has_warned: bool,
 }
@@ -152,7 +155,7 @@ impl Bucket {
 
     /// Ends the pause after a failure to read the mark, because an outage explains that failure.
     pub(crate) fn retry_change_mark(&self) {
-        self.inner.changes.known.lock().failed_at = None;
+        self.inner.changes.known.lock().failure = None;
     }
 
     /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
@@ -236,7 +239,7 @@ impl Bucket {
             let _turn = changes.reading.lock().await;
             let (generation, began) = {
                 let known = changes.known.lock();
-                if known.failed_at.is_some_and(|at| at.elapsed() < PAUSE) {
+                if known.failure.is_some_and(|(at, pause)| at.elapsed() < pause) {
                     return None;
                 }
                 if let Some((mark, _)) = known.mark.as_ref().filter(|(_, read_at)| *read_at + age > called) {
@@ -248,12 +251,14 @@ impl Bucket {
             let mut known = changes.known.lock();
             match read.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
                 Ok(mark) => {
+                    known.failure = None;
                     known.mark = mark.filter(|_| known.generation == generation).map(|mark| (mark, began));
                     known.mark.as_ref().map(|(mark, _)| mark.clone())
                 }
                 Err(error) => {
                     tracing::debug!(%error, "cannot read the change mark; listing the bucket instead");
-                    known.failed_at = Some(began);
+                    let pause = known.failure.map_or(PAUSE_MIN, |(_, pause)| (pause * 2).min(PAUSE_MAX));
+                    known.failure = Some((Instant::now(), pause));
                     None
                 }
             }
