@@ -83,12 +83,13 @@ struct Inner {
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,
+    document_parts: documents::Parts,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs, peer_caches) = Default::default();
-        Self { backend, requests, cache, changes, local_copy, repairs, peer_caches }
+        let (cache, changes, local_copy, repairs, peer_caches, document_parts) = Default::default();
+        Self { backend, requests, cache, changes, local_copy, repairs, peer_caches, document_parts }
     }
 }
 
