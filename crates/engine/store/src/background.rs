@@ -84,8 +84,11 @@ fn spawn_loop(
     });
 }
 
-/// Returns when the catalogue has all blocks.
+/// Returns when the catalogue has all blocks, and the bucket has confirmed them.
 async fn read_older_blocks(engine: &Engine) {
+    while !engine.catalogue.is_read() {
+        tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+    }
     while !engine.catalogue.state().is_complete() {
         tokio::time::sleep(OLDER_BLOCKS_PAUSE.duration()).await;
         if let Err(error) = engine.catalogue.complete_state().await {
@@ -147,6 +150,7 @@ async fn run_copies_loop(engine: &Engine) {
     let mut cleaning = Schedule::new(COPIES_INTERVAL, engine.clock.now_ns());
     loop {
         if cleaning.is_due(engine.clock.now_ns())
+            && engine.catalogue.is_read()
             && let Some(copies) = engine.copies.get()
             && let Err(error) = copies.clean(&engine.catalogue.state()).await
         {

@@ -8,8 +8,9 @@
 //! ```
 //!
 //! Creating the next entry is the commit. If several writers try the same number, one succeeds; the others
-//! read its entry and try the next number. The catalogue repeats what the blocks say about themselves, so
-//! [`Catalogue::rebuild`] can restore it from a listing. Opening does so when the catalogue is damaged.
+//! read its entry and try the next number. A number may also be free because the bucket has lost objects, so a commit counts only
+//! if the object before it, its anchor, is still there afterwards. Otherwise the writer repairs the log from its own state and
+//! from the blocks, which describe themselves.
 //!
 //! Old entries are deleted an hour after a snapshot has replaced them. A writer with outdated state could
 //! then create a number again that others have already passed. So a writer only creates an entry if it has
@@ -17,35 +18,41 @@
 
 mod blocks;
 mod entry;
+mod follow;
 mod group;
+mod listing;
 mod load;
+mod local;
 mod outline;
-mod rebuild;
+mod repair;
 mod state;
+mod union;
 
 pub(crate) use blocks::{Day, ListedBlock, TenantBlocks};
 pub use entry::{Change, Checkpoint, Header, ObjectKind, TakenRecords, Tombstone, decode, encode};
 use group::FlushGroup;
+use listing::ObjectId;
+pub(crate) use load::unless_missing;
+use load::{Anchor, LogObject};
+use local::LocalStatus;
 pub use outline::OUTLINE_ENTRIES;
 pub use state::State;
 
 use arc_swap::ArcSwap;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::{Bucket, ChangeMark, OtherServers};
+use bucket::{Bucket, ChangeMark};
 use model::{BoxFuture, Signal};
 use parking_lot::RwLock;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::sync::atomic::AtomicBool;
 use tokio::sync::Mutex;
 
 /// After this time the state must be read again before an entry is created.
 const STALE_NS: i64 = 10 * MINUTE_NS;
-/// Time after which the only server of a bucket looks for entries that nobody has announced. It keeps the state from becoming stale.
-const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
-/// Time for which the catalogues of all signals share one reading of the change mark.
-const MARK_AGE: Duration = Duration::from_secs(5);
+/// Number of deleted blocks whose names are remembered.
+const DELETED_MAX: usize = 1024;
 /// Time for which entries are kept after a snapshot has replaced them.
 const KEEP_NS: i64 = HOUR_NS;
 /// Minimum number of entries for a snapshot. Fewer entries are read faster than a snapshot is written.
@@ -67,14 +74,37 @@ pub struct Catalogue {
     writer: RwLock<Arc<str>>,
     clock: Clock,
     state: ArcSwap<State>,
-    /// Held while the log is read or written.
+    /// Held while `state` is replaced.
+    tip: parking_lot::Mutex<Tip>,
+    /// Held while a query reads entries that another node has named.
+    following: Mutex<()>,
+    /// Held while the log is written, or read to its end.
     log: Mutex<LogStatus>,
     /// Held while the blocks are read that an outline lacks.
     completing: Mutex<()>,
     /// Flushes that wait for their commit.
     flushes: FlushGroup,
-    /// See [`Catalogue::is_confirmed`].
-    is_confirmed: AtomicBool,
+    /// See [`Catalogue::is_read`].
+    is_unread: AtomicBool,
+    local: LocalStatus,
+}
+
+/// Facts about the last objects that the state was made of.
+#[derive(Debug, Default)]
+struct Tip {
+    anchor: Option<Anchor>,
+    /// Number of entries behind the newest snapshot, and of the lines in them.
+    entries: usize,
+    lines: usize,
+    /// Blocks whose objects were deleted last. A repair by a process that lags behind would take them for lost ones.
+    deleted: VecDeque<String>,
+}
+
+impl Tip {
+    fn note_deleted(&mut self, names: &[String]) {
+        self.deleted.extend(names.iter().skip(names.len().saturating_sub(DELETED_MAX)).cloned());
+        self.deleted.drain(..self.deleted.len().saturating_sub(DELETED_MAX));
+    }
 }
 
 /// Status of the log, in addition to the state it describes.
@@ -84,13 +114,18 @@ struct LogStatus {
     read_ns: Option<i64>,
     /// Numbers of the snapshots and the times at which they were first seen, oldest first.
     snapshots: Vec<(u64, i64)>,
-    /// Number of entries behind the newest snapshot, and of the lines in them.
-    entries: usize,
-    lines: usize,
+    /// Time of the last listing of the log.
+    listed_ns: Option<i64>,
+    /// Oldest object that a new process needs; `None` for the first entry.
+    base: Option<ObjectId>,
     /// Change mark of the bucket before the last reading of [`Catalogue::refresh_if_changed`].
     mark: Option<ChangeMark>,
-    /// Whether a part of the log cannot be read.
-    is_damaged: bool,
+    /// Highest number that another node has named, and that could not be reached entry by entry.
+    told: u64,
+    /// Objects before a gap whose content the log has, and that the bucket has refused to delete.
+    undeletable: BTreeSet<ObjectId>,
+    /// Whether blocks beside an empty log mean that it was lost. Later they may be those of the first flush.
+    is_opening: bool,
 }
 
 impl Catalogue {
@@ -107,7 +142,10 @@ impl Catalogue {
             log,
             completing: Mutex::default(),
             flushes: FlushGroup::default(),
-            is_confirmed: AtomicBool::new(true),
+            tip: parking_lot::Mutex::default(),
+            following: Mutex::default(),
+            is_unread: AtomicBool::new(false),
+            local: LocalStatus::default(),
         }
     }
 
@@ -116,10 +154,8 @@ impl Catalogue {
         self.state.load_full()
     }
 
-    /// False from an opening without the bucket until its log was read, unless the local state is known to be the newest. Blocks
-    /// may be missing in the state meanwhile.
-    pub fn is_confirmed(&self) -> bool {
-        self.is_confirmed.load(Ordering::Acquire)
+    fn anchor(&self) -> Option<Anchor> {
+        self.tip.lock().anchor
     }
 
     /// Name of the write-ahead log of this process.
@@ -130,46 +166,6 @@ impl Catalogue {
     /// Notes that the write-ahead log has a new name.
     pub fn set_writer(&self, writer: String) {
         *self.writer.write() = writer.into();
-    }
-
-    /// Reads new entries of other writers, or the whole log the first time. Rebuilds a damaged catalogue from
-    /// the blocks.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Unavailable`]; [`base::ErrorKind::Invalid`] when a newer program wrote it.
-    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            let mut log = self.log.lock().await;
-            self.catch_up(&mut log).await?;
-            self.rebuild_if_damaged(&mut log).await
-        })
-    }
-
-    /// Like [`Catalogue::refresh`], but the only server of a bucket does so only after a command has announced a change, and now
-    /// and then.
-    ///
-    /// # Errors
-    /// Errors of [`Catalogue::refresh`].
-    pub fn refresh_if_changed(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            if self.bucket.other_servers() != OtherServers::None {
-                return self.refresh().await;
-            }
-            let mark = self.bucket.change_mark(MARK_AGE).await;
-            let mut log = self.log.lock().await;
-            let is_recent = |read_ns: i64| (0..UNANNOUNCED_NS).contains(&(self.clock.now_ns() - read_ns));
-            if mark.is_some() && mark == log.mark && log.read_ns.is_some_and(is_recent) {
-                return Ok(());
-            }
-            let known = self.state().sequence;
-            self.catch_up(&mut log).await?;
-            log.mark = mark;
-            if self.state().sequence != known {
-                // An older program that has restored blocks may have restored requests to delete their rows, too.
-                self.bucket.forget_listings();
-            }
-            self.rebuild_if_damaged(&mut log).await
-        })
     }
 
     /// Commits `change`. Repeating a commit is harmless.
@@ -201,16 +197,7 @@ impl Catalogue {
         let done =
             self.commit_with_lock(&mut log, change, |state| is_free(state) && condition(state)).await?;
         self.maintain_log(&mut log).await;
-        self.rebuild_if_damaged(&mut log).await?;
         Ok(done)
-    }
-
-    async fn rebuild_if_damaged(&self, log: &mut LogStatus) -> Result<()> {
-        if log.is_damaged {
-            tracing::error!("the catalogue is damaged; rebuilding it from the blocks");
-            self.rebuild_with_lock(log).await?;
-        }
-        Ok(())
     }
 
     /// Returns false if `condition` does not hold.
@@ -222,64 +209,65 @@ impl Catalogue {
     ) -> Result<bool> {
         let nonce = rand::random();
         for race in 0..RACES_MAX {
-            if race > 0 || self.is_stale(log) {
-                self.catch_up(log).await?;
-            }
-            let state = self.state();
+            let state = self.state_for_commit(log, race > 0).await?;
             if state.is_committed(change) {
                 return Ok(true);
             }
             if !condition(&state) {
                 return Ok(false);
             }
-            if self.create_entry(log, change, nonce).await? {
+            if self.create_entry(log, state.sequence + 1, change, nonce).await? {
                 return Ok(true);
             }
         }
         Err(too_many_races())
     }
 
-    /// Creates the next entry. Returns false if another writer has created one with its number.
+    /// The state that the next entry follows. The number behind a lost anchor may have been used already.
+    async fn state_for_commit(&self, log: &mut LogStatus, is_behind: bool) -> Result<Arc<State>> {
+        if is_behind || self.is_stale(log) || !self.is_anchored(self.anchor()).await? {
+            self.catch_up(log).await?;
+        }
+        Ok(self.state())
+    }
+
+    /// Creates the entry `sequence`. Returns false if another writer has created it, or if it does not continue the log.
     fn create_entry<'a>(
         &'a self,
         log: &'a mut LogStatus,
+        sequence: u64,
         change: &'a Change,
         nonce: u64,
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let (began_ns, sequence) = (self.clock.now_ns(), self.state().sequence + 1);
+            let (began_ns, anchor) = (self.clock.now_ns(), self.anchor());
             let header = Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), nonce);
-            let name = object_name(self.signal, sequence, ObjectKind::Entry);
-            if !self.bucket.create(&name, encode(&header, change)?).await? {
+            let (name, bytes) =
+                (object_name(self.signal, sequence, ObjectKind::Entry), encode(&header, change)?);
+            if self.state().sequence >= sequence || !self.bucket.create(&name, bytes.clone()).await? {
                 return Ok(false);
             }
             if self.clock.now_ns() - began_ns > STALE_NS {
                 log.read_ns = None;
                 return Err(Error::unavailable(format!("writing catalogue entry {sequence} took too long")));
             }
-            self.apply_entry(log, sequence, change);
+            if !self.is_anchored(anchor).await? {
+                return Ok(false);
+            }
+            self.accept(&LogObject { id: (sequence, ObjectKind::Entry), bytes, change: change.clone() })
+                .await;
+            log.read_ns = Some(self.clock.now_ns());
             Ok(true)
         })
     }
 
     fn is_stale(&self, log: &LogStatus) -> bool {
-        // A time in the future was noted before the clock was set back.
-        log.read_ns.is_none_or(|read_ns| !(0..=STALE_NS).contains(&(self.clock.now_ns() - read_ns)))
+        !self.is_recent(log.read_ns, STALE_NS + 1)
     }
 
-    /// Applies entry `sequence` to the state.
-    fn apply_entry(&self, log: &mut LogStatus, sequence: u64, change: &Change) {
-        let mut state = (*self.state()).clone();
-        state.apply(sequence, change);
-        self.state.store(Arc::new(state));
-        log.read_ns = Some(self.clock.now_ns());
-        log.is_damaged &= !change.reset;
-        log.entries += 1;
-        log.lines += change.added.len()
-            + change.removed.len()
-            + change.deleted.len()
-            + change.checkpoints.len()
-            + change.taken.len();
+    /// Whether `time_ns` is less than `age_ns` ago. A time in the future was noted before the clock was set back.
+    fn is_recent(&self, time_ns: Option<i64>, age_ns: i64) -> bool {
+        time_ns.is_some_and(|time_ns| (0..age_ns).contains(&(self.clock.now_ns() - time_ns)))
     }
 
     /// Writes an outline and a snapshot if they are due, and deletes replaced objects. Errors are only logged, because a later commit
@@ -290,12 +278,13 @@ impl Catalogue {
             if !state.is_complete() {
                 return;
             }
-            if !log.is_damaged
-                && let Err(error) = self.write_outline(&state).await
-            {
+            if let Err(error) = self.write_outline(&state).await {
                 tracing::warn!(%error, "cannot write an outline of the catalogue; will try again");
             }
-            if log.entries < SNAPSHOT_ENTRIES_MIN || log.lines * SNAPSHOT_RATIO < state.line_count() {
+            let is_due = |tip: &Tip| {
+                tip.entries >= SNAPSHOT_ENTRIES_MIN && tip.lines * SNAPSHOT_RATIO >= state.line_count()
+            };
+            if !is_due(&self.tip.lock()) {
                 return;
             }
             if let Err(error) = self.write_snapshot(log, &state).await {
@@ -306,18 +295,19 @@ impl Catalogue {
         })
     }
 
-    async fn write_snapshot(&self, log: &mut LogStatus, state: &Arc<State>) -> Result<()> {
+    /// Returns false if another writer has created this snapshot, which has the same content.
+    async fn write_snapshot(&self, log: &mut LogStatus, state: &Arc<State>) -> Result<bool> {
         let header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
         let name = object_name(self.signal, state.sequence, ObjectKind::Snapshot);
         let (shared, now_ns) = (state.clone(), self.clock.now_ns());
         let bytes =
             run_snapshot_job(state.line_count(), move || encode(&header, &shared.as_change(now_ns))).await?;
-        // Fails if another writer has created this snapshot, which has the same content.
-        self.bucket.create(&name, bytes).await?;
+        let is_new = self.bucket.create(&name, bytes).await?;
         log.snapshots.push((state.sequence, self.clock.now_ns()));
-        (log.entries, log.lines) = (0, 0);
-        Ok(())
+        let mut tip = self.tip.lock();
+        (tip.entries, tip.lines) = (0, 0);
+        Ok(is_new)
     }
 
     /// Deletes the objects before the newest snapshot that is old enough, oldest first.
@@ -327,15 +317,14 @@ impl Catalogue {
             return Ok(());
         };
         let (keep, _) = log.snapshots[at];
-        for object in self.bucket.list(&key_prefix(self.signal)).await? {
-            match parse_name(self.signal, &object.name) {
-                Some((sequence, kind))
-                    if sequence < keep || sequence == keep && kind == ObjectKind::Entry =>
-                {
-                    self.bucket.delete(&object.name).await?;
-                }
-                _ => {}
-            }
+        let listing = self.list_log().await?;
+        // The objects before a gap may be a fork. They wait for the next audit.
+        if log.has_new_strays(&listing) {
+            log.listed_ns = None;
+            return Ok(());
+        }
+        for (sequence, kind) in listing.run.into_iter().take_while(|id| *id <= (keep, ObjectKind::Entry)) {
+            self.bucket.delete(&object_name(self.signal, sequence, kind)).await?;
         }
         log.snapshots.drain(..at);
         Ok(())

@@ -10,11 +10,13 @@ use base::{Error, Result};
 use bytes::Bytes;
 use model::{Batch, BoxFuture};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use wal::{Position, Record, Replay};
 
 /// Bytes of the log between two updates of the progress.
 const PROGRESS_STEP_BYTES: u64 = 16 << 20;
+/// Pause between attempts to read the catalogue after a start without the bucket.
+const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
 
 /// Result of a replay.
 #[derive(Default)]
@@ -166,23 +168,28 @@ impl Engine {
     }
 
     /// Commits the checkpoints of the log under its new name. Without them the next start replays rows that are in blocks.
-    async fn repeat_checkpoints(&self, old_name: &str) {
+    async fn repeat_checkpoints(&self, old_name: &str) -> Result<()> {
         let (state, new_name) = (self.catalogue.state(), self.catalogue.writer());
         let old = state.checkpoints_of(old_name).into_iter().flatten();
         let checkpoints: Vec<_> =
             old.map(|(tenant, position)| Checkpoint::new(&new_name, tenant, *position)).collect();
-        if !checkpoints.is_empty()
-            && let Err(error) = self.catalogue.commit(&Change { checkpoints, ..Change::default() }).await
-        {
-            tracing::warn!(%error, "cannot repeat the checkpoints of a damaged write-ahead log");
+        match checkpoints.is_empty() {
+            true => Ok(()),
+            false => self.catalogue.commit(&Change { checkpoints, ..Change::default() }).await,
         }
     }
 
     async fn try_start(self: &Arc<Self>, replay: Replay) -> Result<()> {
+        let has_local_copy = self.catalogue.open_local().await;
         let refreshed = || async {
-            match self.catalogue.open_recent().await {
+            let opening = self.catalogue.open_recent();
+            match if has_local_copy { self.bucket.unless_away(opening).await } else { opening.await } {
                 // A catalogue of a newer program stays unreadable, so retrying would not help.
                 Err(e) if e.kind() == base::ErrorKind::Invalid => Ok(Err(e)),
+                Err(error) if has_local_copy && self.bucket.outage().is_some() => {
+                    tracing::warn!(signal = self.signal.name(), %error, "starting from the local copy of the catalogue");
+                    Ok(Ok(()))
+                }
                 done => done.map(Ok),
             }
         };
@@ -195,14 +202,20 @@ impl Engine {
             self.rename_log(&name);
             *self.replayed.lock() = has_records.then(|| ReplayedLog { name: name.clone(), records });
         }
-        if self.catalogue.writer() != name && has_records {
-            self.repeat_checkpoints(&name).await;
+        let mut lacks_checkpoints = self.catalogue.writer() != name && has_records;
+        if lacks_checkpoints && self.catalogue.is_read() {
+            lacks_checkpoints =
+                self.bucket.unless_away(Box::pin(self.repeat_checkpoints(&name))).await.is_err();
         }
         if !self.is_copied {
             self.retry_until_done("write the rows of other nodes to blocks", || self.take_over_all()).await?;
         }
         self.enter_phase(Phase::Ready);
         self.wake.notify_one();
+        self.read_catalogue().await?;
+        if lacks_checkpoints && let Err(error) = self.repeat_checkpoints(&name).await {
+            tracing::warn!(%error, "cannot repeat the checkpoints of a write-ahead log under its new name");
+        }
         if self.is_copied {
             if has_records {
                 self.write_replayed().await;
@@ -210,6 +223,33 @@ impl Engine {
             self.retire_name(&name).await;
         }
         Ok(())
+    }
+
+    /// Returns when the catalogue in the bucket is read, after a start without it.
+    async fn read_catalogue(&self) -> Result<()> {
+        let mut phase = self.phase();
+        let reading = async {
+            while !self.catalogue.is_read() {
+                // The probes of `unless_away` end the outage. A request that hangs in it would delay the next attempt.
+                match self.bucket.unless_away(self.catalogue.open_recent()).await {
+                    Err(error) if error.kind() == base::ErrorKind::Invalid => return Err(error),
+                    Err(error) if self.bucket.outage().is_none() => {
+                        tracing::warn!(%error, "cannot read the catalogue; will try again");
+                    }
+                    Err(_) => {}
+                    Ok(()) => break,
+                }
+                tokio::time::sleep(OUTAGE_PAUSE).await;
+            }
+            Ok(())
+        };
+        tokio::select! {
+            biased;
+            read = reading => read,
+            _ = phase.wait_for(|phase| *phase == Phase::Closed) => {
+                Err(Error::new(base::ErrorKind::Cancelled, "the store was closed before it could read the catalogue"))
+            }
+        }
     }
 
     /// Notes that the log has another name than `old_name`, so that the catalogue can forget the checkpoints under the old one.

@@ -75,7 +75,7 @@ impl PartialEq for TenantBlocks {
 
 impl Eq for TenantBlocks {}
 
-fn folder_of(name: &str) -> &str {
+pub(super) fn folder_of(name: &str) -> &str {
     name.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 

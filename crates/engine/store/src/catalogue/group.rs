@@ -86,7 +86,6 @@ impl Catalogue {
                 let waiting = std::mem::take(&mut *self.flushes.waiting.lock());
                 self.commit_waiting(&mut log, waiting).await;
                 self.maintain_log(&mut log).await;
-                self.rebuild_if_damaged(&mut log).await?;
                 if let Ok(outcome) = outcome.try_recv() {
                     return outcome;
                 }
@@ -117,10 +116,7 @@ impl Catalogue {
     async fn commit_together(&self, log: &mut LogStatus, changes: &[Arc<Change>]) -> Result<Vec<bool>> {
         let nonce = rand::random();
         for race in 0..RACES_MAX {
-            if race > 0 || self.is_stale(log) {
-                self.catch_up(log).await?;
-            }
-            let state = self.state();
+            let state = self.state_for_commit(log, race > 0).await?;
             let mut entry = Change::default();
             let mut committed = Vec::with_capacity(changes.len());
             for change in changes {
@@ -132,7 +128,8 @@ impl Catalogue {
                 }
                 committed.push(is_done || is_free);
             }
-            if entry == Change::default() || self.create_entry(log, &entry, nonce).await? {
+            if entry == Change::default() || self.create_entry(log, state.sequence + 1, &entry, nonce).await?
+            {
                 return Ok(committed);
             }
         }

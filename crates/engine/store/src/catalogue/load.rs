@@ -1,177 +1,153 @@
-//! Reading of the catalogue log.
+//! Reading of single objects of the catalogue, and of the whole log.
 
 use super::entry::{Change, ObjectKind, decode};
-use super::{Catalogue, LogStatus, State, key_prefix, object_name, parse_name, run_snapshot_job};
+use super::listing::{Listing, ObjectId, READS_MAX, changes_too_fast};
+use super::{Catalogue, State, object_name, run_snapshot_job};
 use base::{Error, ErrorKind, Result};
-use futures_util::{StreamExt as _, TryStreamExt as _};
+use bucket::Bucket;
+use bytes::Bytes;
+use futures_util::StreamExt as _;
 use model::BoxFuture;
-use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Number of entries that are fetched in parallel.
 pub(super) const FETCHES_IN_FLIGHT: usize = 16;
 /// Usual size of a line in a snapshot.
 const LINE_BYTES: usize = 300;
-/// Number of attempts if objects are deleted while the log is read.
-const READS_MAX: usize = 5;
+/// Largest object that is read again to recognise it. A larger one is recognised by its size.
+const COMPARED_BYTES_MAX: usize = 64 << 10;
+
+/// Identity of the last object that a state was made of. The log continues that state only while the bucket has this object.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Anchor {
+    id: ObjectId,
+    bytes: usize,
+    /// Only of a small object.
+    hash: Option<u64>,
+}
+
+/// Entry or snapshot with its bytes.
+pub(super) struct LogObject {
+    pub id: ObjectId,
+    pub bytes: Bytes,
+    pub change: Change,
+}
+
+impl LogObject {
+    pub fn anchor(&self) -> Anchor {
+        let hash = (self.bytes.len() <= COMPARED_BYTES_MAX).then(|| xxh3_64(&self.bytes));
+        Anchor { id: self.id, bytes: self.bytes.len(), hash }
+    }
+}
 
 /// Result of reading the whole log.
+#[derive(Default)]
 pub(super) struct LoadedLog {
-    /// Has the number of the last entry, even if that cannot be read.
+    /// Has the number of the last object, even if that cannot be read.
     pub state: State,
-    snapshots: Vec<u64>,
-    entries: usize,
+    pub anchor: Option<Anchor>,
+    /// Snapshot or entry with `reset` at which the state begins; `None` for the first entry.
+    pub base: Option<ObjectId>,
+    pub listing: Listing,
+    /// Number of entries behind the newest snapshot.
+    pub entries: usize,
+    /// Blocks whose objects were deleted according to these entries, oldest first.
+    pub deleted: Vec<String>,
     /// Whether an entry, or the snapshot before the first entry, cannot be read.
     pub is_damaged: bool,
 }
 
-impl Catalogue {
-    /// Reads new entries one by one, or the whole log if the state is outdated.
-    pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            if self.is_stale(log) {
-                return self.reload(log).await;
-            }
-            loop {
-                let now_ns = self.clock.now_ns();
-                let sequence = self.state().sequence + 1;
-                match self.read_entry(sequence).await {
-                    Ok(change) => self.apply_entry(log, sequence, &change),
-                    Err(e) if e.kind() == ErrorKind::Missing => {
-                        log.read_ns = Some(now_ns);
-                        return Ok(());
-                    }
-                    Err(e) if e.kind() == ErrorKind::Corrupt => {
-                        tracing::error!(sequence, error = %e, "an entry of the catalogue is damaged; reading the whole log");
-                        return self.reload(log).await;
-                    }
-                    Err(e) => return Err(e),
-                }
-            }
-        })
-    }
-
-    /// Reads entries of other writers up to `sequence`, which exists, or up to the newest for `u64::MAX`.
+impl LoadedLog {
+    /// Applies the result of reading the entry `sequence`.
     ///
     /// # Errors
-    /// Errors of [`Catalogue::refresh`].
-    pub fn read_up_to(&self, sequence: u64) -> BoxFuture<'_, Result<()>> {
+    /// That of `read`, unless the entry is damaged.
+    pub fn apply(&mut self, sequence: u64, read: Result<LogObject>) -> Result<()> {
+        match read {
+            Ok(entry) => {
+                let follows = sequence == self.state.sequence + 1;
+                self.is_damaged = !entry.change.reset && (self.is_damaged || !follows);
+                self.base = entry.change.reset.then_some(entry.id).or(self.base);
+                self.anchor = Some(entry.anchor());
+                self.state.apply(sequence, &entry.change);
+                self.deleted.extend(entry.change.deleted);
+            }
+            Err(e) if e.kind() == ErrorKind::Corrupt => {
+                tracing::error!(sequence, error = %e, "an entry of the catalogue is damaged");
+                (self.is_damaged, self.state.sequence) = (true, sequence);
+            }
+            Err(e) => return Err(e),
+        }
+        self.entries += 1;
+        Ok(())
+    }
+}
+
+impl Catalogue {
+    pub(super) fn read_entry(&self, sequence: u64) -> BoxFuture<'_, Result<LogObject>> {
+        self.read_object(&self.bucket, (sequence, ObjectKind::Entry))
+    }
+
+    pub(super) fn read_object<'a>(
+        &'a self,
+        bucket: &'a Bucket,
+        id: ObjectId,
+    ) -> BoxFuture<'a, Result<LogObject>> {
         Box::pin(async move {
-            if sequence == u64::MAX {
-                return self.refresh().await;
-            }
-            if self.state().sequence >= sequence {
-                return Ok(());
-            }
-            let mut log = self.log.lock().await;
-            while self.state().sequence < sequence {
-                let (next, read_ns) = (self.state().sequence + 1, log.read_ns);
-                match self.read_entry(next).await {
-                    Ok(change) if !self.is_stale(&log) => {
-                        self.apply_entry(&mut log, next, &change);
-                        // There may be newer entries, so the state is not known to be the newest.
-                        log.read_ns = read_ns;
-                    }
-                    Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => return Err(e),
-                    // A snapshot has replaced the entry, or it is damaged.
-                    _ => {
-                        self.reload(&mut log).await?;
-                        self.rebuild_if_damaged(&mut log).await?;
-                        break;
-                    }
+            let name = object_name(self.signal, id.0, id.1);
+            let bytes = bucket.get(&name).await?;
+            run_snapshot_job(bytes.len() / LINE_BYTES, move || {
+                let (header, change) = decode(&bytes)?;
+                match (header.sequence, header.kind) == id {
+                    true => Ok(LogObject { id, bytes, change }),
+                    false => Err(Error::corrupt(format!("{name} contains object {}", header.sequence))),
                 }
-            }
-            match self.state().sequence >= sequence {
-                true => Ok(()),
-                false => Err(Error::unavailable(format!(
-                    "catalogue entry {sequence} of another node cannot be read yet"
-                ))),
-            }
+            })
+            .await
         })
     }
 
-    pub(super) async fn read_entry(&self, sequence: u64) -> Result<Change> {
-        let bytes = self.bucket.get(&object_name(self.signal, sequence, ObjectKind::Entry)).await?;
-        let (header, change) = decode(&bytes)?;
-        if header.sequence != sequence || header.kind != ObjectKind::Entry {
-            return Err(Error::corrupt(format!(
-                "the object of catalogue entry {sequence} contains entry {}",
-                header.sequence
-            )));
-        }
-        Ok(change)
-    }
-
-    async fn read_snapshot(&self, sequence: u64) -> Result<State> {
-        let bytes = self.bucket.get(&object_name(self.signal, sequence, ObjectKind::Snapshot)).await?;
-        run_snapshot_job(bytes.len() / LINE_BYTES, move || {
-            let (header, change) = decode(&bytes)?;
-            if header.sequence != sequence || header.kind != ObjectKind::Snapshot {
-                return Err(Error::corrupt(format!(
-                    "the object of catalogue snapshot {sequence} contains snapshot {}",
-                    header.sequence
-                )));
-            }
-            let mut state = State::default();
-            state.apply(sequence, &change);
-            Ok(state)
-        })
-        .await
-    }
-
-    fn reload<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
+    /// Whether the bucket still has the object `anchor`. Without one, whether the log begins with the first entry, if it has any.
+    pub(super) fn is_anchored(&self, anchor: Option<Anchor>) -> BoxFuture<'_, Result<bool>> {
         Box::pin(async move {
-            let now_ns = self.clock.now_ns();
-            let loaded = self.load_log().await?;
-            log.read_ns = Some(now_ns);
-            self.use_loaded(log, loaded);
-            Ok(())
+            let Some(Anchor { id, bytes, hash }) = anchor else {
+                let Listing { strays, run } = self.list_log().await?;
+                let is_new = strays.is_empty() && run.first().is_none_or(|id| *id == (1, ObjectKind::Entry));
+                return Ok(is_new);
+            };
+            let name = object_name(self.signal, id.0, id.1);
+            let is_same = match hash {
+                Some(hash) => self.bucket.get(&name).await.map(|found| xxh3_64(&found) == hash),
+                None => self.bucket.size(&name).await.map(|size| size == bytes as u64),
+            };
+            Ok(unless_missing(is_same)? == Some(true))
         })
-    }
-
-    /// Makes `loaded` the current state.
-    pub(super) fn use_loaded(&self, log: &mut LogStatus, loaded: LoadedLog) {
-        log.entries = loaded.entries;
-        log.lines = loaded.entries;
-        for sequence in loaded.snapshots {
-            if !log.snapshots.iter().any(|(other, _)| *other == sequence) {
-                log.snapshots.push((sequence, self.clock.now_ns()));
-            }
-        }
-        log.snapshots.sort_unstable();
-        log.is_damaged = loaded.is_damaged;
-        self.state.store(Arc::new(loaded.state));
     }
 
     /// Reads the newest snapshot and the entries behind it.
     pub(super) fn load_log(&self) -> BoxFuture<'_, Result<LoadedLog>> {
         Box::pin(async move {
             for _ in 0..READS_MAX {
-                match self.load_listed().await {
-                    // A listed object was deleted because a newer snapshot has replaced it.
-                    Err(e) if e.kind() == ErrorKind::Missing => {}
-                    loaded => return loaded,
+                // A listed object is missing if a newer snapshot has replaced it.
+                if let Some(loaded) = unless_missing(self.load_listed().await)? {
+                    return Ok(loaded);
                 }
             }
-            Err(Error::unavailable("the catalogue changes faster than it can be read"))
+            Err(changes_too_fast())
         })
     }
 
     async fn load_listed(&self) -> Result<LoadedLog> {
-        let listed = self.bucket.list(&key_prefix(self.signal)).await?;
-        let named = listed.iter().filter_map(|object| parse_name(self.signal, &object.name));
-        let (mut entries, mut snapshots) = (Vec::new(), Vec::new());
-        for (sequence, kind) in named {
-            match kind {
-                ObjectKind::Entry => entries.push(sequence),
-                ObjectKind::Snapshot => snapshots.push(sequence),
-            }
-        }
-        snapshots.sort_unstable();
-        let (mut state, mut is_damaged) = (State::default(), false);
-        for sequence in snapshots.iter().rev() {
-            match self.read_snapshot(*sequence).await {
-                Ok(read) => {
-                    state = read;
+        let (listing, mut loaded) = (self.list_log().await?, LoadedLog::default());
+        let snapshots: Vec<u64> = listing.numbers(ObjectKind::Snapshot).rev().collect();
+        for sequence in snapshots {
+            match self.read_object(&self.bucket, (sequence, ObjectKind::Snapshot)).await {
+                Ok(snapshot) => {
+                    (loaded.anchor, loaded.base) = (Some(snapshot.anchor()), Some(snapshot.id));
+                    let change = snapshot.change;
+                    loaded.state =
+                        run_snapshot_job(change.added.len(), move || Ok(State::new(sequence, &change)))
+                            .await?;
                     break;
                 }
                 // An older snapshot and the entries behind it give the same state, if they still exist.
@@ -181,36 +157,24 @@ impl Catalogue {
                 Err(e) => return Err(e),
             }
         }
-        entries.retain(|sequence| *sequence > state.sequence);
-        entries.sort_unstable();
-        let newest_snapshot = snapshots.last().copied().unwrap_or(0);
-        let last = entries.last().copied().unwrap_or(0).max(newest_snapshot).max(state.sequence);
-        let count = entries.len();
-        let fetched = futures_util::stream::iter(entries).map(|sequence| async move {
-            match self.read_entry(sequence).await {
-                Err(e) if e.kind() == ErrorKind::Corrupt => {
-                    tracing::error!(sequence, error = %e, "an entry of the catalogue is damaged");
-                    Ok((sequence, None))
-                }
-                read => read.map(|change| (sequence, Some(change))),
-            }
-        });
+        let entries: Vec<u64> =
+            listing.numbers(ObjectKind::Entry).filter(|sequence| *sequence > loaded.state.sequence).collect();
+        let fetched = futures_util::stream::iter(entries)
+            .map(|sequence| async move { (sequence, self.read_entry(sequence).await) });
         let mut fetched = fetched.buffered(FETCHES_IN_FLIGHT);
-        while let Some((sequence, change)) = fetched.try_next().await? {
-            let follows = sequence == state.sequence + 1;
-            match change {
-                Some(change) => {
-                    is_damaged = !change.reset && (is_damaged || !follows);
-                    state.apply(sequence, &change);
-                }
-                None => {
-                    is_damaged = true;
-                    state.sequence = sequence;
-                }
-            }
+        while let Some((sequence, read)) = fetched.next().await {
+            loaded.apply(sequence, read)?;
         }
-        is_damaged |= state.sequence < last;
-        state.sequence = last;
-        Ok(LoadedLog { state, snapshots, entries: count, is_damaged })
+        loaded.is_damaged |= loaded.state.sequence < listing.last();
+        loaded.state.sequence = listing.last();
+        Ok(LoadedLog { listing, ..loaded })
+    }
+}
+
+/// Turns the error of a missing object into `None`.
+pub(crate) fn unless_missing<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::Missing => Ok(None),
+        result => result.map(Some),
     }
 }

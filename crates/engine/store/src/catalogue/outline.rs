@@ -8,11 +8,15 @@
 //! An outline repeats what the log says. Whatever is wrong with it, the whole log is read instead.
 
 use super::entry::{Header, ObjectKind, decode, encode};
-use super::{Catalogue, State, key_prefix, object_name, parse_name};
+use super::load::{LoadedLog, unless_missing};
+use super::{Catalogue, State, key_prefix, object_name, parse_name, run_snapshot_job};
 use base::{Error, Result};
+use bucket::Bucket;
+use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{BoxFuture, TimeRange};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// An outline follows each entry whose number is a multiple of this.
 pub const OUTLINE_ENTRIES: u64 = 64;
@@ -22,11 +26,11 @@ pub(super) const OUTLINE_BLOCKS: usize = 2048;
 const ENTRIES_MAX: usize = 1024;
 
 impl Catalogue {
-    fn outline_prefix(&self) -> String {
+    pub(super) fn outline_prefix(&self) -> String {
         format!("{}/outlines", key_prefix(self.signal))
     }
 
-    fn outline_name(&self, sequence: u64) -> String {
+    pub(super) fn outline_name(&self, sequence: u64) -> String {
         format!("{}/{sequence:020}", self.outline_prefix())
     }
 
@@ -40,12 +44,15 @@ impl Catalogue {
             let mut log = self.log.lock().await;
             let now_ns = self.clock.now_ns();
             match self.read_outline().await {
-                Ok(Some(state)) => {
-                    log.read_ns = Some(now_ns);
-                    self.state.store(Arc::new(state));
-                    return Ok(());
+                Ok(Some(loaded)) if self.is_continued_by(&loaded.state) => {
+                    if self.publish(&mut log, loaded) {
+                        (log.read_ns, log.is_opening) = (Some(now_ns), false);
+                        self.is_unread.store(false, Ordering::Release);
+                        self.keep_state().await;
+                        return Ok(());
+                    }
                 }
-                Ok(None) => {}
+                Ok(_) => {}
                 Err(error) => tracing::debug!(%error, "cannot start from an outline of the catalogue"),
             }
             drop(log);
@@ -53,15 +60,31 @@ impl Catalogue {
         })
     }
 
-    /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
-    async fn read_outline(&self) -> Result<Option<State>> {
-        let Some(newest) = self.bucket.list(&self.outline_prefix()).await?.pop() else { return Ok(None) };
-        let (header, change) = decode(&self.bucket.get(&newest.name).await?)?;
+    /// Whether `state` has all checkpoints of the current state, which is that of the local copy.
+    fn is_continued_by(&self, state: &State) -> bool {
+        let known = self.state().without_blocks(self.clock.now_ns());
+        known.checkpoints.iter().all(|checkpoint| state.has_reached(checkpoint))
+    }
+
+    /// The state of the newest outline in `bucket`.
+    pub(super) async fn newest_outline(&self, bucket: &Bucket) -> Result<Option<State>> {
+        let Some(newest) = bucket.list(&self.outline_prefix()).await?.pop() else { return Ok(None) };
+        let (header, change) = decode(&bucket.get(&newest.name).await?)?;
         let Header { kind, signal, sequence, since_ns, .. } = header;
         if kind != ObjectKind::Snapshot || signal != self.signal || newest.name != self.outline_name(sequence)
         {
             return Err(Error::corrupt(format!("{} contains another object", newest.name)));
         }
+        let since_ns = since_ns.ok_or_else(|| Error::corrupt("an outline lacks its time"))?;
+        let mut state = State::new(sequence, &change);
+        state.since_ns = (since_ns > i64::MIN).then_some(since_ns);
+        Ok(Some(state))
+    }
+
+    /// The state after the newest outline and all entries behind it; `None` if there is no outline, or the log has left it behind.
+    async fn read_outline(&self) -> Result<Option<LoadedLog>> {
+        let Some(state) = self.newest_outline(&self.bucket).await? else { return Ok(None) };
+        let sequence = state.sequence;
         let before = object_name(self.signal, sequence.saturating_sub(1), ObjectKind::Entry);
         let listed = self.bucket.list_after(&key_prefix(self.signal), &before).await?;
         let mut numbers: Vec<u64> =
@@ -70,27 +93,39 @@ impl Catalogue {
         numbers.dedup();
         let last = numbers.last().copied().filter(|_| numbers.first() == Some(&sequence));
         let Some(last) = last.filter(|last| last - sequence <= ENTRIES_MAX as u64) else { return Ok(None) };
-        let mut state = State::default();
-        state.apply(sequence, &change);
-        state.since_ns = Some(since_ns.ok_or_else(|| Error::corrupt("an outline lacks its time"))?);
+        let mut loaded = LoadedLog { state, ..LoadedLog::default() };
+        if last == sequence {
+            loaded.anchor = Some(self.read_entry(last).await?.anchor());
+        }
         let entries = futures_util::stream::iter(sequence + 1..=last).map(|next| self.read_entry(next));
         let mut entries = entries.buffered(super::load::FETCHES_IN_FLIGHT);
-        while let Some(change) = entries.try_next().await? {
-            state.apply(state.sequence + 1, &change);
+        while let Some(entry) = entries.try_next().await? {
+            loaded.apply(entry.id.0, Ok(entry))?;
         }
-        Ok(Some(state))
+        // The writer of an entry with `reset` may have known less than the local copy.
+        Ok(loaded.base.is_none().then_some(loaded))
+    }
+
+    /// Encodes an outline of `state` with at most `blocks`.
+    pub(super) async fn encode_outline(&self, state: &Arc<State>, blocks: usize) -> Result<Bytes> {
+        let mut header =
+            Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
+        let (shared, now_ns) = (state.clone(), self.clock.now_ns());
+        let job = move || {
+            let (since_ns, change) = shared.outline(blocks, now_ns);
+            header.since_ns = Some(since_ns);
+            encode(&header, &change)
+        };
+        run_snapshot_job(state.line_count(), job).await
     }
 
     /// Writes an outline of `state` if one is due, and deletes all but the one before it.
-    pub(super) async fn write_outline(&self, state: &State) -> Result<()> {
+    pub(super) async fn write_outline(&self, state: &Arc<State>) -> Result<()> {
         if !state.sequence.is_multiple_of(OUTLINE_ENTRIES) || state.block_count() < 2 * OUTLINE_BLOCKS {
             return Ok(());
         }
-        let (since_ns, change) = state.outline(OUTLINE_BLOCKS, self.clock.now_ns());
-        let mut header =
-            Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
-        header.since_ns = Some(since_ns);
-        self.bucket.create(&self.outline_name(state.sequence), encode(&header, &change)?).await?;
+        let bytes = self.encode_outline(state, OUTLINE_BLOCKS).await?;
+        self.bucket.create(&self.outline_name(state.sequence), bytes).await?;
         for object in self.bucket.list(&self.outline_prefix()).await?.iter().rev().skip(2) {
             self.bucket.delete(&object.name).await?;
         }
@@ -104,34 +139,30 @@ impl Catalogue {
     pub async fn state_of(&self, range: TimeRange) -> Result<Arc<State>> {
         match self.state() {
             state if state.covers(range) => Ok(state),
-            _ => self.complete_state().await,
+            _ => self.bucket.unless_away(self.complete_state()).await,
         }
     }
 
-    /// The state with all blocks. After this has succeeded, each later state has them. Commits go on while they are read.
+    /// The state with all blocks, as the bucket has confirmed it. After this has succeeded, each later state has them. Commits go on while they are read.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
     pub fn complete_state(&self) -> BoxFuture<'_, Result<Arc<State>>> {
         Box::pin(async move {
             let _turn = self.completing.lock().await;
-            if self.state().is_complete() {
+            if self.is_read() && self.state().is_complete() {
                 return Ok(self.state());
             }
             let mut loaded = self.load_log().await?;
             let mut log = self.log.lock().await;
-            if loaded.is_damaged && !self.state().is_complete() {
-                // The checkpoints of the current state are right.
-                log.is_damaged = true;
-                self.rebuild_if_damaged(&mut log).await?;
+            let now_ns = self.clock.now_ns();
+            // Rows have left the heads for blocks of the entries that were committed meanwhile.
+            loop {
+                let next = loaded.state.sequence + 1;
+                let Some(read) = unless_missing(self.read_entry(next).await).transpose() else { break };
+                loaded.apply(next, read)?;
             }
-            if !self.state().is_complete() {
-                // Rows have left the heads for blocks of these entries.
-                for sequence in loaded.state.sequence + 1..=self.state().sequence {
-                    loaded.state.apply(sequence, &self.read_entry(sequence).await?);
-                }
-                self.use_loaded(&mut log, loaded);
-            }
+            self.use_loaded(&mut log, loaded, now_ns).await?;
             Ok(self.state())
         })
     }

@@ -34,6 +34,13 @@ pub struct State {
 }
 
 impl State {
+    /// The state of the snapshot `sequence`.
+    pub(super) fn new(sequence: u64, snapshot: &Change) -> Self {
+        let mut state = Self::default();
+        state.apply(sequence, snapshot);
+        state
+    }
+
     /// Applies entry `sequence`.
     pub fn apply(&mut self, sequence: u64, change: &Change) {
         if change.reset {
@@ -90,6 +97,7 @@ impl State {
             true => ends_ns.select_nth_unstable(count).1.0.saturating_add(1),
             false => i64::MIN,
         };
+        let since_ns = since_ns.max(self.since_ns.unwrap_or(i64::MIN));
         let newest =
             self.tenants().flat_map(|tenant| self.blocks(tenant, TimeRange::new(since_ns, i64::MAX)));
         (
@@ -108,7 +116,7 @@ impl State {
         self.since_ns.is_none_or(|since_ns| since_ns <= range.start_ns)
     }
 
-    fn without_blocks(&self, now_ns: i64) -> Change {
+    pub(super) fn without_blocks(&self, now_ns: i64) -> Change {
         let is_recent = |taken: &&TakenRecords| now_ns.saturating_sub(taken.at_ns) < TAKEN_KEPT_NS;
         let is_gone = |taken: &TakenRecords| taken.is_retirement() && !is_recent(&taken);
         let is_needed = |checkpoint: &Checkpoint| {
@@ -156,19 +164,22 @@ impl State {
     /// Whether `change` was already committed. This is the case if its checkpoints are reached, if its new
     /// blocks have replaced its removed ones, or if its records are taken.
     pub fn is_committed(&self, change: &Change) -> bool {
-        let is_reached = |checkpoint: &Checkpoint| {
-            self.checkpoint(&checkpoint.writer, &checkpoint.tenant)
-                .is_some_and(|position| position >= checkpoint.position())
-        };
-        let is_flushed = !change.checkpoints.is_empty() && change.checkpoints.iter().all(is_reached);
+        let is_flushed =
+            !change.checkpoints.is_empty() && change.checkpoints.iter().all(|one| self.has_reached(one));
         let is_replaced = !change.added.is_empty()
             && !change.removed.is_empty()
             && change.added.iter().all(|meta| self.has(&meta.tenant, &meta.name))
             && !change.removed.iter().any(|tombstone| self.has(&tombstone.tenant, &tombstone.name));
-        let is_known =
-            |taken: &TakenRecords| self.taken.get(&taken.writer).is_some_and(|log| log.contains(taken));
-        let is_taken = !change.taken.is_empty() && change.taken.iter().all(is_known);
+        let is_taken = !change.taken.is_empty() && change.taken.iter().all(|one| self.has_taken(one));
         !change.reset && (is_flushed || is_replaced || is_taken)
+    }
+
+    pub(super) fn has_reached(&self, checkpoint: &Checkpoint) -> bool {
+        self.checkpoint(&checkpoint.writer, &checkpoint.tenant) >= Some(checkpoint.position())
+    }
+
+    pub(super) fn has_taken(&self, taken: &TakenRecords) -> bool {
+        self.taken.get(&taken.writer).is_some_and(|log| log.contains(taken))
     }
 
     /// Whether `tenant` has the block `name`.
@@ -218,6 +229,11 @@ impl State {
     /// Unless the state [`State::is_complete`]: the caller would take the missing blocks for orphans.
     pub fn all_blocks(&self) -> impl Iterator<Item = &Arc<BlockMeta>> {
         assert!(self.is_complete(), "older blocks are not read yet");
+        self.known_blocks()
+    }
+
+    /// Blocks of all tenants, as far as the state has them.
+    pub(super) fn known_blocks(&self) -> impl Iterator<Item = &Arc<BlockMeta>> {
         self.blocks.values().flat_map(|blocks| blocks.all())
     }
 

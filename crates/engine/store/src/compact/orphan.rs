@@ -25,7 +25,8 @@ impl Engine {
     pub fn mark_orphans(&self, now_ns: i64) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
             self.bucket.remove_temporary_files(Duration::from_nanos(ORPHAN_AGE_NS as u64)).await?;
-            self.catalogue.refresh().await?;
+            // A fork of the catalogue may list blocks that this state lacks.
+            self.catalogue.verify().await?;
             let state = self.catalogue.state();
             let listed: HashSet<&str> = state.all_blocks().map(|meta| meta.name.as_str()).collect();
             let mut removed = Vec::new();

@@ -1,0 +1,199 @@
+//! Following the log: reads the entries of other writers, and notices when the bucket has lost objects of the log.
+
+use super::listing::Listing;
+use super::load::{LogObject, unless_missing};
+use super::{Catalogue, LogStatus, ObjectKind, object_name};
+use base::unit::{HOUR_NS, MINUTE_NS};
+use base::{Error, ErrorKind, Result};
+use bucket::OtherServers;
+use model::BoxFuture;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time after which the only server of a bucket looks for entries that nobody has announced. It keeps the state from becoming stale.
+const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
+/// Time for which the catalogues of all signals share one reading of the change mark.
+const MARK_AGE: Duration = Duration::from_secs(5);
+/// Time between two listings of the log, unless there is a reason for one.
+const AUDIT_NS: i64 = HOUR_NS;
+/// Most entries that a query reads one by one. For more, the whole log is read.
+const FOLLOWED_MAX: u64 = 128;
+
+impl Catalogue {
+    /// Reads new entries of other writers, or the whole log the first time. Repairs a log that is damaged or gone.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`]; [`ErrorKind::Invalid`] when a newer program wrote it.
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { self.catch_up(&mut *self.log.lock().await).await })
+    }
+
+    /// Like [`Catalogue::refresh`], and makes sure that the bucket has the whole log and no fork of it.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub fn verify(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut log = self.log.lock().await;
+            self.catch_up(&mut log).await?;
+            self.audit(&mut log).await
+        })
+    }
+
+    /// Like [`Catalogue::verify`] with fewer requests, for periodic calls. The only server of a bucket looks only after a command has
+    /// announced a change, and now and then.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub fn refresh_if_changed(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let others = self.bucket.other_servers();
+            let is_alone = others == OtherServers::None;
+            let mark = if is_alone { self.bucket.change_mark(MARK_AGE).await } else { None };
+            let mut log = self.log.lock().await;
+            if mark.is_some() && mark == log.mark && self.is_recent(log.read_ns, UNANNOUNCED_NS) {
+                return Ok(());
+            }
+            let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+            let (sequence, kind) = log.base.unwrap_or((1, ObjectKind::Entry));
+            let has_base =
+                unless_missing(self.bucket.size(&object_name(self.signal, sequence, kind)).await)?.is_some();
+            let needs_audit = others == OtherServers::Unknown
+                || !self.is_recent(log.listed_ns, AUDIT_NS)
+                || known > 0 && !has_base;
+            if known == 0 && !has_base && mark == log.mark && !self.is_stale(&log) {
+                // The catalogue of an unused signal costs a single request.
+                log.read_ns = Some(now_ns);
+            } else {
+                self.catch_up(&mut log).await?;
+            }
+            if needs_audit {
+                self.audit(&mut log).await?;
+            }
+            log.mark = mark;
+            if is_alone && self.state().sequence != known {
+                // An older program that has restored blocks may have restored requests to delete their rows, too.
+                self.bucket.forget_listings();
+            }
+            Ok(())
+        })
+    }
+
+    /// Lists the log, and repairs it unless a new process could read all of it.
+    async fn audit(&self, log: &mut LogStatus) -> Result<()> {
+        let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+        let listing = self.list_log().await?;
+        let snapshot = listing.numbers(ObjectKind::Snapshot).next_back().map(|at| (at, ObjectKind::Snapshot));
+        let base = log.base.max(snapshot);
+        let has_base = listing.last() == 0 || listing.run.contains(&base.unwrap_or((1, ObjectKind::Entry)));
+        if !has_base || log.has_new_strays(&listing) || listing.last() < known {
+            return self.reload(log).await;
+        }
+        (log.base, log.listed_ns) = (base, Some(now_ns));
+        Ok(())
+    }
+
+    /// Reads new entries one by one, or the whole log if they may not continue the state.
+    pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let now_ns = self.clock.now_ns();
+            if self.is_stale(log) || !self.is_anchored(self.anchor()).await? || !self.follow(u64::MAX).await?
+            {
+                return self.reload(log).await;
+            }
+            log.read_ns = Some(now_ns);
+            Ok(())
+        })
+    }
+
+    /// Applies entries up to `last`, or until there is none. Returns false at one that is damaged or has `reset`: its writer may
+    /// have known less than this process.
+    pub(super) fn follow(&self, last: u64) -> BoxFuture<'_, Result<bool>> {
+        Box::pin(async move {
+            while self.state().sequence < last {
+                match self.read_entry(self.state().sequence + 1).await {
+                    Ok(entry) if !entry.change.reset => self.accept(&entry).await,
+                    Err(e) if e.kind() == ErrorKind::Missing => break,
+                    Err(e) if e.kind() != ErrorKind::Corrupt => return Err(e),
+                    _ => return Ok(false),
+                }
+            }
+            Ok(true)
+        })
+    }
+
+    /// Reads entries of other writers up to `sequence`, which another node has applied, or up to the newest for `u64::MAX`. Waits
+    /// only as long as the bucket shows that it works.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub fn read_up_to(&self, sequence: u64) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if sequence == u64::MAX {
+                return self.bucket.unless_away(self.refresh()).await;
+            }
+            if self.state().sequence >= sequence {
+                return Ok(());
+            }
+            self.bucket.unless_away(Box::pin(self.read_told(sequence))).await
+        })
+    }
+
+    async fn read_told(&self, sequence: u64) -> Result<()> {
+        // The usual case does without the lock of the log, which a commit holds until its requests time out.
+        let _turn = self.following.lock().await;
+        let behind = sequence.saturating_sub(self.state().sequence);
+        if (1..=FOLLOWED_MAX).contains(&behind) && self.is_anchored(self.anchor()).await? {
+            self.follow(sequence).await?;
+        }
+        if self.state().sequence >= sequence {
+            return Ok(());
+        }
+        if sequence > i64::MAX.unsigned_abs() {
+            return Err(Error::invalid(format!(
+                "another node names the impossible catalogue entry {sequence}"
+            )));
+        }
+        let mut log = self.log.lock().await;
+        log.told = log.told.max(sequence);
+        self.reload(&mut log).await
+    }
+
+    /// Applies `entry`, unless another task has done so. The local copy gets it first, so that no log is truncated on the strength
+    /// of an entry that the copy lacks.
+    pub(super) fn accept<'a>(&'a self, entry: &'a LogObject) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            self.keep_entry(entry).await;
+            if self.apply_entry(entry) {
+                self.keep_state_if_due().await;
+            }
+        })
+    }
+
+    /// Applies `entry` to the state. Returns false if it is not the next one.
+    pub(super) fn apply_entry(&self, entry: &LogObject) -> bool {
+        let (mut tip, change) = (self.tip.lock(), &entry.change);
+        let mut state = (*self.state()).clone();
+        if state.sequence + 1 != entry.id.0 {
+            return false;
+        }
+        state.apply(entry.id.0, change);
+        self.state.store(Arc::new(state));
+        tip.anchor = Some(entry.anchor());
+        tip.note_deleted(&change.deleted);
+        tip.entries += 1;
+        tip.lines += change.added.len()
+            + change.removed.len()
+            + change.deleted.len()
+            + change.checkpoints.len()
+            + change.taken.len();
+        true
+    }
+}
+
+impl LogStatus {
+    /// Whether `listing` has objects before a gap that this process has not united with the log.
+    pub(super) fn has_new_strays(&self, listing: &Listing) -> bool {
+        listing.strays.iter().any(|id| !self.undeletable.contains(id))
+    }
+}

@@ -1,0 +1,243 @@
+//! Union of the log with all else that is known: the state of this process, stray objects of the log, and the blocks in the bucket.
+//!
+//! A block belongs to the union unless any side has a tombstone for it. Checkpoints and taken records are facts on whichever side
+//! they are.
+
+use super::blocks::folder_of;
+use super::entry::{Change, Tombstone};
+use super::load::{LoadedLog, unless_missing};
+use super::{Catalogue, DELETED_MAX, State};
+use crate::block::{self, BlockMeta, FOOTER_BYTES};
+use base::unit::MINUTE_NS;
+use base::{Error, ErrorKind, Result};
+use bucket::Object;
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use hashbrown::{HashMap, HashSet};
+use model::{BoxFuture, Tenant};
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+/// Number of parallel requests about blocks.
+const FETCHES_IN_FLIGHT: usize = 32;
+/// Most folders of the bucket that get a listing of their own.
+const LISTED_FOLDERS_MAX: usize = 32;
+/// An object that is newer than its tombstone by more than this was deleted and put again. The margin is for the clock of the bucket.
+const PUT_AGAIN_NS: i64 = MINUTE_NS;
+
+/// Knowledge of a process beside the log that it has loaded.
+pub(super) struct Knowledge {
+    pub own: Arc<State>,
+    /// Blocks whose objects were deleted lately, oldest first.
+    pub deleted: Vec<String>,
+    /// Whether a block of `own` without an object is lost, and stays listed so that queries tell. Otherwise it may have been merged
+    /// and deleted meanwhile.
+    pub vouches_for_blocks: bool,
+    /// Whether entries are lost, so that a block that no side lists may be a committed one.
+    pub lacks_entries: bool,
+}
+
+/// Sides of a union.
+struct Sides<'a> {
+    /// State of the log; empty if that is damaged.
+    log: &'a State,
+    own: &'a State,
+    /// Combined effect of the objects that are no part of an intact log.
+    remains: &'a State,
+    /// Blocks that any side has deleted.
+    deleted: HashSet<&'a str>,
+}
+
+impl Sides<'_> {
+    fn has_tombstone(&self, name: &str) -> bool {
+        [self.log, self.own, self.remains].iter().any(|state| state.has_tombstone(name))
+    }
+
+    /// Blocks that the log neither lists nor has removed.
+    fn unlisted(&self) -> Vec<&Arc<BlockMeta>> {
+        let others = self.remains.known_blocks().filter(|meta| !self.own.has(&meta.tenant, &meta.name));
+        let is_unlisted = |meta: &&Arc<BlockMeta>| {
+            !self.log.has(&meta.tenant, &meta.name) && !self.log.has_tombstone(&meta.name)
+        };
+        self.own.known_blocks().chain(others).filter(is_unlisted).collect()
+    }
+
+    /// Tombstones that the log lacks. A block that was deleted long ago has one of the time 0.
+    fn unknown_tombstones(&self) -> Vec<Tombstone> {
+        let deleted = self.deleted.iter().filter_map(|name| {
+            let tenant = Tenant::new(name.split('/').next()?).ok()?;
+            self.log.has(&tenant, name).then(|| Tombstone { tenant, name: (*name).to_owned(), at_ns: 0 })
+        });
+        let all = self.own.tombstones().chain(self.remains.tombstones()).cloned().chain(deleted);
+        all.filter(|tombstone| !self.log.has_tombstone(&tombstone.name)).collect()
+    }
+}
+
+impl Catalogue {
+    /// The union, with the blocks that were deleted last. `None` if it equals the state of an intact log.
+    pub(super) fn unite<'a>(
+        &'a self,
+        loaded: &'a LoadedLog,
+        knowledge: Knowledge,
+    ) -> BoxFuture<'a, Result<Option<(State, Vec<String>)>>> {
+        Box::pin(async move {
+            let mut deleted = [knowledge.deleted.as_slice(), &loaded.deleted].concat();
+            let remains = self.read_remains(loaded, &mut deleted).await?;
+            let mut log = if loaded.is_damaged { State::default() } else { loaded.state.clone() };
+            let names = deleted.iter().map(String::as_str).collect();
+            let sides = Sides { log: &log, own: &knowledge.own, remains: &remains, deleted: names };
+            let mut change = self.missing_blocks(&sides, &knowledge).await?;
+            for side in [sides.own, sides.remains] {
+                let Change { checkpoints, taken, .. } = side.without_blocks(self.clock.now_ns());
+                change.checkpoints.extend(checkpoints.into_iter().filter(|one| !log.has_reached(one)));
+                change.taken.extend(taken.into_iter().filter(|one| !log.has_taken(one)));
+            }
+            drop(sides);
+            if change == Change::default() && !loaded.is_damaged {
+                return Ok(None);
+            }
+            // One change would put all new blocks in the place of a removed one.
+            let removed = std::mem::take(&mut change.removed);
+            log.apply(0, &change);
+            log.apply(0, &Change { removed, ..Change::default() });
+            Ok(Some((log, deleted.split_off(deleted.len().saturating_sub(DELETED_MAX)))))
+        })
+    }
+
+    /// Applies the objects that are no part of an intact log to one state, and adds the blocks that they delete to `deleted`.
+    async fn read_remains(&self, loaded: &LoadedLog, deleted: &mut Vec<String>) -> Result<State> {
+        let mut ids = loaded.listing.strays.clone();
+        if loaded.is_damaged {
+            ids.extend(&loaded.listing.run);
+        }
+        let mut remains = State::default();
+        for id in ids {
+            match self.read_object(&self.bucket, id).await {
+                Ok(object) => {
+                    let change = Change { reset: false, ..object.change };
+                    remains.apply(id.0, &change);
+                    deleted.extend(change.deleted);
+                }
+                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(remains)
+    }
+
+    /// The blocks and tombstones that the log lacks.
+    async fn missing_blocks(&self, sides: &Sides<'_>, knowledge: &Knowledge) -> Result<Change> {
+        // The blocks are listed after the entries are read, so no checkpoint covers a block that the listing has missed.
+        let objects = if knowledge.lacks_entries { self.listed_blocks().await? } else { Vec::new() };
+        let (mut added, mut removed) = (sides.unlisted(), sides.unknown_tombstones());
+        let listed: HashSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
+        let unsure = added.iter().map(|meta| &meta.name).filter(|name| !listed.contains(name.as_str()));
+        let unsure = unsure.filter(|_| !knowledge.lacks_entries).chain(removed.iter().map(|one| &one.name));
+        let times_ns = self.object_times(unsure.cloned().collect()).await?;
+        let exists = |name: &str| listed.contains(name) || times_ns.contains_key(name);
+        let is_lost =
+            |name: &str| !exists(name) && !sides.has_tombstone(name) && !sides.deleted.contains(name);
+        let lost: Vec<&str> =
+            added.iter().map(|meta| meta.name.as_str()).filter(|name| is_lost(name)).collect();
+        if let (Some(block), true, false) =
+            (lost.first(), knowledge.lacks_entries, knowledge.vouches_for_blocks)
+        {
+            tracing::warn!(
+                block,
+                blocks = lost.len(),
+                "the catalogue leaves out blocks that were merged or are lost"
+            );
+        }
+        // The inputs of a merge stay if its output may be lost.
+        let days_with_losses: HashSet<&str> = lost.into_iter().map(folder_of).collect();
+        removed.retain(|Tombstone { tenant, name, at_ns }| match times_ns.get(name) {
+            None => sides.log.has(tenant, name),
+            Some(written_ns) => {
+                written_ns.saturating_sub(*at_ns) <= PUT_AGAIN_NS
+                    && !days_with_losses.contains(folder_of(name))
+            }
+        });
+        let is_own = |meta: &BlockMeta| sides.own.is_complete() && sides.own.has(&meta.tenant, &meta.name);
+        added.retain(|meta| {
+            exists(&meta.name) || knowledge.vouches_for_blocks && is_own(meta) && is_lost(&meta.name)
+        });
+        let mut known: HashSet<&str> = removed.iter().map(|tombstone| tombstone.name.as_str()).collect();
+        added.retain(|meta| known.insert(&meta.name));
+        if !objects.is_empty() {
+            known.extend(sides.log.known_blocks().map(|meta| meta.name.as_str()));
+        }
+        let is_unknown = |object: &&Object| {
+            !known.contains(object.name.as_str()) && !sides.log.has_tombstone(&object.name)
+        };
+        let unknown: Vec<Object> = objects.iter().filter(is_unknown).cloned().collect();
+        drop(known);
+        let (mut added, mut others): (Vec<_>, Vec<_>) =
+            added.into_iter().map(|meta| (**meta).clone()).partition(is_own);
+        let found = futures_util::stream::iter(unknown).map(|object| self.read_meta(object));
+        let found: Vec<Option<BlockMeta>> = found.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
+        others.extend(found.into_iter().flatten());
+        // If blocks have the same start, the largest comes first. A merged block has the rows of its inputs
+        // in their right order.
+        let order = |meta: &BlockMeta| (meta.received_min_ns, Reverse(meta.rows));
+        others.sort_unstable_by(|a, b| (order(a), &a.name).cmp(&(order(b), &b.name)));
+        added.append(&mut others);
+        Ok(Change { added, removed, ..Change::default() })
+    }
+
+    /// Times at which the objects `names` were written, as far as they exist.
+    async fn object_times(&self, names: Vec<String>) -> Result<HashMap<String, i64>> {
+        let times = futures_util::stream::iter(names).map(|name| async move {
+            let written_ns = unless_missing(self.bucket.modified_ns(&name).await)?;
+            Ok::<_, Error>(written_ns.map(|written_ns| (name, written_ns)))
+        });
+        let times: Vec<_> = times.buffer_unordered(FETCHES_IN_FLIGHT).try_collect().await?;
+        Ok(times.into_iter().flatten().collect())
+    }
+
+    /// Objects of all blocks of this signal. The folders of few tenants are listed one by one, so that the blocks of other signals
+    /// cost nothing.
+    pub(crate) async fn listed_blocks(&self) -> Result<Vec<Object>> {
+        let word = self.signal.name();
+        let mut prefixes: Vec<_> =
+            self.bucket.folders().await?.iter().map(|name| format!("{name}/{word}")).collect();
+        if prefixes.len() > LISTED_FOLDERS_MAX {
+            prefixes = vec![String::new()];
+        }
+        let list = |prefix: String| async move { self.bucket.list(&prefix).await };
+        let listed = futures_util::stream::iter(prefixes).map(list).buffered(FETCHES_IN_FLIGHT);
+        let mut objects: Vec<Object> = listed.try_concat().await?;
+        objects
+            .retain(|object| object.name.split('/').nth(1) == Some(word) && object.name.ends_with(".block"));
+        Ok(objects)
+    }
+
+    /// Catalogue data of a block, or `None` if it is damaged.
+    async fn read_meta(&self, object: Object) -> Result<Option<BlockMeta>> {
+        let (name, size) = (object.name.as_str(), object.bytes);
+        let tail = |bytes: u64| async move {
+            let start =
+                size.checked_sub(bytes).ok_or_else(|| Error::corrupt(format!("{name} is truncated")))?;
+            let mut fetched =
+                self.bucket.get_ranges(name, size, std::slice::from_ref(&(start..size))).await?;
+            fetched.pop().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))
+        };
+        let described = async {
+            let footer = tail(FOOTER_BYTES as u64).await?;
+            let tail = tail(block::tail_len(&footer)?).await?;
+            let meta = block::read_meta(name, size, &tail)?;
+            match meta.signal == self.signal {
+                true => Ok(meta),
+                false => Err(Error::corrupt(format!("{name} belongs to another signal"))),
+            }
+        };
+        match described.await {
+            Ok(meta) => Ok(Some(meta)),
+            Err(error) if error.kind() == ErrorKind::Corrupt => {
+                tracing::error!(%error, "a damaged block is left out of the rebuilt catalogue");
+                Ok(None)
+            }
+            // The object was deleted after it was listed.
+            Err(error) if error.kind() == ErrorKind::Missing => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+}

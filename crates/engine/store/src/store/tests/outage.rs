@@ -1,0 +1,35 @@
+//! A store starts and takes rows while its bucket is away.
+
+use super::*;
+use bucket::Connection;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_store_opens_without_its_bucket_and_catches_up() {
+    for (connection, has_state) in
+        [(Connection::Refuses, true), (Connection::Hangs, true), (Connection::Refuses, false)]
+    {
+        let mut setup = TestSetup::new();
+        setup.bucket.set_local_copy(Bucket::memory());
+        let store = setup.open().await;
+        push(&store, "a", &[(1, "in a block")]).await;
+        store.flush(None).await.unwrap();
+        push(&store, "a", &[(2, "in the log")]).await;
+        kill(store).await;
+        if !has_state {
+            setup.bucket = setup.bucket.reconnect();
+            setup.bucket.set_local_copy(Bucket::memory());
+        }
+        setup.bucket.set_connection(connection);
+        let store = tokio::time::timeout(Duration::from_secs(9), setup.open()).await.unwrap();
+        push(&store, "a", &[(3, "in the outage")]).await;
+        assert_eq!((blocks(&store), memory_rows(&store)), (usize::from(has_state), 2));
+        assert!(!store.engine.catalogue.is_confirmed());
+        setup.bucket.set_connection(Connection::Works);
+        while !store.engine.catalogue.is_confirmed() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        store.flush(None).await.unwrap();
+        assert_eq!(texts(&store).await, ["in a block", "in the log", "in the outage"]);
+        assert_eq!(setup.bucket.repairs(), []);
+    }
+}
