@@ -4,7 +4,7 @@
 //! copy goes on where it ended, and a repeated one copies what is new.
 
 use crate::block::BlockMeta;
-use crate::catalogue::{Catalogue, Change};
+use crate::catalogue::{Catalogue, Change, unless_missing};
 use base::metrics::Registry;
 use base::unit::DAY_NS;
 use base::{Clock, Error, ErrorKind, Result};
@@ -13,7 +13,7 @@ use config::Config;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{BoxFuture, Signal, Tenant, TimeRange};
 use std::cmp::Reverse;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -22,6 +22,8 @@ const PARALLEL_BLOCKS: usize = 4;
 /// Number of blocks that are committed together, and their size. An interrupted copy repeats as much.
 const COMMIT_BLOCKS: usize = 64;
 const COMMIT_BYTES: u64 = 256 << 20;
+/// Most names of lost blocks in an error.
+const NAMES_MAX: usize = 20;
 
 /// Result of a copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -40,7 +42,8 @@ pub struct CopyStats {
 /// Rows that are not in blocks yet are not copied.
 ///
 /// # Errors
-/// [`ErrorKind::Unavailable`]. What was committed until then stays.
+/// [`ErrorKind::Unavailable`]. What was committed until then stays. [`ErrorKind::Corrupt`] with the names of blocks that the source
+/// has lost, after all others are copied.
 pub async fn copy_blocks(
     from: &Bucket,
     to: &Bucket,
@@ -52,7 +55,7 @@ pub async fn copy_blocks(
     while copy.missing_range().is_some() {
         copy.copy_next(&mut on_progress).await?;
     }
-    Ok(copy.stats)
+    copy.check_complete().map(|()| copy.stats)
 }
 
 /// A copy that advances step by step. Rows of the newest day come first, because most queries ask for them.
@@ -64,7 +67,9 @@ pub struct BlockCopy {
     target: Catalogue,
     /// Blocks that are not committed to the target yet, in the order in which they are copied.
     missing: VecDeque<Arc<BlockMeta>>,
-    /// Names of blocks whose objects were gone when it was their turn.
+    /// Names of blocks that the target lists, but whose objects it has lost.
+    lost_in_target: HashSet<String>,
+    /// Names of blocks whose objects were gone or truncated when it was their turn.
     gone: HashSet<String>,
     /// Whether some of them are gone since the source was listed.
     is_outdated: bool,
@@ -91,7 +96,13 @@ impl BlockCopy {
             let (source, target) = (catalogue(from), catalogue(to));
             source.open().await?;
             target.open().await?;
+            let listed = target.state();
+            let objects = target.listed_blocks().await?;
+            let sizes: HashMap<&str, u64> =
+                objects.iter().map(|object| (&*object.name, object.bytes)).collect();
+            let lost = listed.all_blocks().filter(|meta| sizes.get(&*meta.name) != Some(&meta.size_bytes));
             let mut copy = Self {
+                lost_in_target: lost.map(|meta| meta.name.clone()).collect(),
                 from: from.clone(),
                 to: to.clone(),
                 tenant: tenant.cloned(),
@@ -118,7 +129,8 @@ impl BlockCopy {
         };
         for meta in source.all_blocks().filter(is_wanted) {
             // A tombstone means that the target has removed the block on purpose.
-            if target.has(&meta.tenant, &meta.name) || target.has_tombstone(&meta.name) {
+            let is_intact = target.has(&meta.tenant, &meta.name) && !self.lost_in_target.contains(&meta.name);
+            if is_intact || target.has_tombstone(&meta.name) {
                 present += 1;
             } else {
                 missing.push(meta.clone());
@@ -136,6 +148,54 @@ impl BlockCopy {
         let start_ns = self.missing.iter().map(|meta| meta.min_ns).min()?;
         let last_ns = self.missing.iter().map(|meta| meta.max_ns).max()?;
         Some(TimeRange::new(start_ns, last_ns.saturating_add(1)))
+    }
+
+    /// Blocks that were gone although the source still lists them, so they were neither merged nor deleted.
+    fn lost(&self) -> Vec<BlockMeta> {
+        let source = self.source.state();
+        source
+            .all_blocks()
+            .filter(|meta| self.gone.contains(&meta.name))
+            .map(|meta| (**meta).clone())
+            .collect()
+    }
+
+    /// Blocks that were copied or present so far.
+    pub fn stats(&self) -> CopyStats {
+        self.stats
+    }
+
+    /// Checks after the last step that the source has lost no block.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Corrupt`] with the names.
+    pub fn check_complete(&self) -> Result<()> {
+        let lost = self.lost();
+        let names: Vec<&str> = lost.iter().take(NAMES_MAX).map(|meta| meta.name.as_str()).collect();
+        let others = match lost.len() - names.len() {
+            0 if lost.is_empty() => return Ok(()),
+            0 => String::new(),
+            others => format!(" and {others} others"),
+        };
+        Err(Error::corrupt(format!(
+            "{} lists blocks whose objects are missing or truncated, so the copy lacks them: {}{others}",
+            self.from.address(),
+            names.join(", ")
+        )))
+    }
+
+    /// Lists the blocks that the source has lost in the target, too, so that queries go on to warn of them. For the end of a move.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub fn hand_over_losses(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Err(error) = self.check_complete() else { return Ok(()) };
+            tracing::error!(%error, "rows are missing");
+            self.target.commit(&Change { added: self.lost(), ..Change::default() }).await?;
+            self.to.announce_change().await;
+            Ok(())
+        })
     }
 
     /// Copies the next blocks and commits them. `on_progress` receives the copied and the total bytes.
@@ -174,7 +234,11 @@ impl BlockCopy {
                 added.push((*meta).clone());
             }
             drop(copies);
-            self.target.commit(&Change { added, ..Change::default() }).await?;
+            let change = Change { added, ..Change::default() };
+            self.target.commit(&change).await?;
+            for meta in &change.added {
+                self.lost_in_target.remove(&meta.name);
+            }
             self.to.announce_change().await;
             self.missing.drain(..group.len());
             self.stats = stats;
@@ -207,11 +271,18 @@ pub fn folder_bucket(folder: &Path) -> Result<Bucket> {
 /// Copies one block. Returns also whether it is there: the source may have deleted it meanwhile, because it was merged into another one or
 /// too old.
 async fn copy_block(from: &Bucket, to: &Bucket, meta: Arc<BlockMeta>) -> Result<(Arc<BlockMeta>, bool)> {
-    let bytes = match from.get(&meta.name).await {
-        Err(error) if error.kind() == ErrorKind::Missing => return Ok((meta, false)),
-        bytes => bytes?,
+    let bytes = unless_missing(from.get(&meta.name).await)?;
+    let Some(bytes) = bytes.filter(|bytes| bytes.len() as u64 == meta.size_bytes) else {
+        return Ok((meta, false));
     };
-    to.put(&meta.name, bytes).await?;
+    match to.put(&meta.name, bytes.clone()).await {
+        // The target has a truncated object.
+        Err(error) if error.kind() == ErrorKind::Corrupt => {
+            to.delete(&meta.name).await?;
+            to.put(&meta.name, bytes).await?;
+        }
+        put => put?,
+    }
     Ok((meta, true))
 }
 

@@ -10,13 +10,13 @@ use cluster::disk_list::DiskList;
 use model::{Signal, Tenant};
 use server::document_copies::{self as documents, DocumentStats};
 use server::older_blocks;
-use store::CopyStats;
+use store::{BlockCopy, CopyStats};
 
 /// Copies blocks and documents from the configured storage to a folder.
 pub async fn backup(options: BackupOptions) -> Result<()> {
     let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
-    let blocks = copy(&storage, &folder, tenant.as_ref()).await?;
+    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref()).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
     println!("{} to {}", summary(blocks, &documents), options.folder.display());
     let mut nodes: Vec<_> =
@@ -27,6 +27,13 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
         eprintln!(
             "The newest rows of {} are in the backup only if `POST /flush` was answered without an error before.",
             nodes.join(", ")
+        );
+    }
+    if !losses.is_empty() {
+        bail!(
+            "the backup is incomplete: {}. Keep older backups, and bring the blocks back with `trefoil restore`, or give them up with \
+             `trefoil cluster confirm-loss --all`",
+            losses.join("; ")
         );
     }
     Ok(())
@@ -42,10 +49,11 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    let blocks = copy(&folder, &storage, tenant.as_ref()).await?;
+    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref()).await?;
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
+    // Rules come last, and rulers read the catalogues before they start new ones. So no rule misses rows of the backup.
     let documents = documents::restore(&folder, &storage, tenant.as_ref()).await?;
-    if tenant.is_none() {
+    if tenant.is_none() && losses.is_empty() {
         older_blocks::finish_copy(&folder, &storage).await?;
     }
     println!("{} to {}", summary(blocks, &documents), storage.address());
@@ -58,6 +66,12 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
         );
         eprintln!("{}", Colors::stderr().warning(&text));
     }
+    if !losses.is_empty() {
+        bail!(
+            "not everything is restored: {}. Restore another backup, too, if there is one",
+            losses.join("; ")
+        );
+    }
     Ok(())
 }
 
@@ -65,26 +79,34 @@ fn tenant(options: &BackupOptions) -> Result<Option<Tenant>> {
     Ok(options.tenant.as_deref().map(Tenant::new).transpose()?)
 }
 
-async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> Result<CopyStats> {
-    let mut sum = CopyStats::default();
+/// Copies the blocks of all signals. Returns also the messages about blocks that the source has lost.
+async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> Result<(CopyStats, Vec<String>)> {
+    let (mut sum, mut losses) = (CopyStats::default(), Vec::new());
     for signal in Signal::ALL {
         let mut bar = None;
-        let on_progress = |done: u64, total: u64| {
+        let mut on_progress = |done: u64, total: u64| {
             bar.get_or_insert_with(|| ProgressBar::new(signal.name(), total, false))
                 .set(done, &format!("of {}", bytes_text(total)));
         };
-        let stats = store::copy_blocks(from, to, signal, tenant, on_progress).await?;
+        let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
+        while copy.missing_range().is_some() {
+            copy.copy_next(&mut on_progress).await?;
+        }
+        losses.extend(copy.check_complete().err().map(|error| error.to_string()));
+        let stats = copy.stats();
         sum.blocks += stats.blocks;
         sum.bytes += stats.bytes;
         sum.present += stats.present;
     }
-    if let (Some(tenant), 0) = (tenant, sum.blocks + sum.present) {
+    if let (Some(tenant), 0) = (tenant, sum.blocks + sum.present)
+        && losses.is_empty()
+    {
         bail!(
             "{} has no blocks of the tenant {tenant}; rows that are only in memory are written to blocks by POST /flush",
             from.address()
         );
     }
-    Ok(sum)
+    Ok((sum, losses))
 }
 
 fn summary(stats: CopyStats, documents: &DocumentStats) -> String {

@@ -57,11 +57,32 @@ async fn blocks_that_are_merged_during_the_copy_are_not_missing() {
     while copy.missing_range().is_some() {
         copy.copy_next(|done, total| assert!(done <= total)).await.unwrap();
     }
-    assert_eq!(names(&to, &tenant).await, BTreeSet::from([kept, into.clone()]));
+    assert_eq!(names(&to, &tenant).await, BTreeSet::from([kept, into]));
+    copy.check_complete().unwrap();
+}
 
-    // A block whose object was lost does not hold the copy up.
-    from.delete(&into).await.unwrap();
-    assert_eq!(self::copy(&from, &Bucket::memory(), None).await.blocks, 1);
+#[tokio::test]
+async fn lost_blocks_fail_a_copy_after_the_others_and_return_from_a_backup() {
+    let (from, backup, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
+    let (gone, cut, kept) =
+        (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await, add(&from, &tenant, 3).await);
+    copy(&from, &backup, None).await;
+    from.delete(&gone).await.unwrap();
+    from.delete(&cut).await.unwrap();
+    from.put(&cut, "short".into()).await.unwrap();
+    let to = Bucket::memory();
+    let error = copy_blocks(&from, &to, Signal::Line, None, |_, _| {}).await.unwrap_err();
+    assert!(error.to_string().ends_with(&format!("{gone}, {cut}")), "{error}");
+    assert_eq!(names(&to, &tenant).await, BTreeSet::from([kept]));
+
+    let mut moving = BlockCopy::new(&from, &to, Signal::Line, None).await.unwrap();
+    moving.copy_next(|_, _| {}).await.unwrap();
+    moving.hand_over_losses().await.unwrap();
+    assert_eq!(names(&to, &tenant).await.len(), 3);
+
+    let stats = copy(&backup, &from, None).await;
+    assert_eq!((stats.blocks, stats.present), (2, 1));
+    assert_eq!(copy(&from, &to, None).await.blocks, 2);
 }
 
 #[tokio::test]
