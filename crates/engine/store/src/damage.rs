@@ -5,6 +5,10 @@ use base::metrics::Counter;
 use base::{Error, ErrorKind, Result};
 use model::Completeness;
 
+/// Ways to end the warnings about a block.
+pub const ADVICE: &str = "delete what is left of its object, then run `trefoil restore` with a backup, or give its rows up with \
+                          `trefoil cluster confirm-loss --all`";
+
 /// Part of a block that a query cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DamagedPart {
@@ -33,7 +37,9 @@ pub fn skip_damaged(
     tracing::error!(block = name, ?part, %error, "a query leaves out rows that cannot be read");
     skipped.inc();
     completeness.report_missing(match part {
-        DamagedPart::Block => format!("rows are missing: block {name} is damaged or was deleted"),
-        DamagedPart::Page(page) => format!("rows are missing: page {page} of block {name} is damaged"),
+        DamagedPart::Block => format!("rows are missing: block {name} is damaged or was deleted; {ADVICE}"),
+        DamagedPart::Page(page) => {
+            format!("rows are missing: page {page} of block {name} is damaged; {ADVICE}")
+        }
     })
 }

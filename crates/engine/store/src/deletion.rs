@@ -150,6 +150,11 @@ impl Engine {
                 }
                 for meta in &blocks {
                     let result = self.delete_from_block(meta, deletion, mode, &mut clean).await;
+                    // A lost block has no rows to delete. `restore` applies the request again to blocks that it brings back.
+                    if result.is_err() && self.is_lost(meta).await? {
+                        clean.insert(meta.name.clone());
+                        continue;
+                    }
                     deleted += result.map_err(|error| match error {
                         MergeError::Input(_, error) | MergeError::Other(error) => {
                             let text = format!("cannot delete rows from the block {}", meta.name);

@@ -63,6 +63,7 @@ mod label_set;
 mod labels;
 mod loaded_indexes;
 mod log_copies;
+mod lost_blocks;
 mod metrics;
 mod on_drop;
 mod recent;

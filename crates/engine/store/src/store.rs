@@ -193,12 +193,29 @@ impl Store {
         })
     }
 
+    /// Reads the newest entries of the catalogue, as long as the bucket shows that it works.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub fn read_new_blocks(&self) -> BoxFuture<'_, Result<()>> {
+        self.engine.catalogue.read_up_to(u64::MAX)
+    }
+
     /// Rebuilds the catalogue from the blocks in the bucket.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
     pub fn rebuild_catalogue(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move { self.engine.catalogue.rebuild().await })
+    }
+
+    /// Removes the blocks whose objects the bucket has lost from the catalogue, so that reads are complete without them. Returns
+    /// their number.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub fn give_up_lost_blocks(&self) -> BoxFuture<'_, Result<usize>> {
+        Box::pin(self.engine.give_up_lost_blocks())
     }
 
     /// Stops the store: refuses new requests, flushes all rows if the settings ask for it, and closes the

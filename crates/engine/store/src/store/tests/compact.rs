@@ -255,7 +255,9 @@ async fn unreadable_blocks_are_left_out_of_merges() {
         store.engine.catalogue.state().all_blocks().map(|meta| meta.name.clone()).collect();
     assert_eq!(left.len(), 2, "{left:?}");
     assert!(left.contains(&names[2]));
-    assert_eq!(texts(&store).await.len(), 5);
+    let partial = model::PartialResponse::default();
+    let query = Selection { completeness: partial.completeness(), ..selection(Direction::Forward) };
+    assert_eq!((rows_of(&runs(&store, query).await).len(), partial.reasons().len()), (5, 1));
 }
 
 /// The memory of a merge depends on the number of pages that are read at once, not on the number of rows.

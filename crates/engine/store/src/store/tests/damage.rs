@@ -1,6 +1,7 @@
 //! Damage in a block costs only the rows that it hit.
 
 use super::*;
+use crate::damage::ADVICE;
 use bytes::Bytes;
 
 /// Number of rows in the second block, enough for several pages.
@@ -57,7 +58,7 @@ async fn a_damaged_page_costs_its_own_rows_alone() {
     kill(store).await;
     damage(&setup, &meta.name, (body.start + body.end) / 2).await;
     let store = setup.open().await;
-    let warning = format!("rows are missing: page 1 of block {} is damaged", meta.name);
+    let warning = format!("rows are missing: page 1 of block {} is damaged; {ADVICE}", meta.name);
     assert_eq!(query(&store).await, (all - lost, vec![warning]));
 }
 
@@ -69,7 +70,7 @@ async fn a_damaged_or_missing_block_costs_its_own_rows_alone() {
     let meta = state.all_blocks().nth(1).unwrap();
     kill(store).await;
     damage(&setup, &meta.name, meta.size_bytes - 9).await;
-    let warning = format!("rows are missing: block {} is damaged or was deleted", meta.name);
+    let warning = format!("rows are missing: block {} is damaged or was deleted; {ADVICE}", meta.name);
     let store = setup.open().await;
     assert_eq!(query(&store).await, (2, vec![warning.clone()]));
     setup.bucket.delete(&meta.name).await.unwrap();
@@ -110,4 +111,24 @@ async fn damaged_filters_cost_no_rows() {
     let skipped = stats.pages_skipped.load(std::sync::atomic::Ordering::Relaxed);
     // All pages but the damaged one, with one in each of the two other blocks.
     assert_eq!(skipped as usize, block.page_count() + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_block_holds_up_no_merge_and_can_be_given_up() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    for row in 1..=5 {
+        push(&store, "a", &[(row, "row")]).await;
+        store.flush(None).await.unwrap();
+    }
+    let lost = store.engine.catalogue.state().all_blocks().next().unwrap().name.clone();
+    kill(store).await;
+    setup.bucket.delete(&lost).await.unwrap();
+    let store = setup.open().await;
+    store.compact_now().await.unwrap();
+    assert_eq!((blocks(&store), query(&store).await.1.len()), (2, 1));
+    assert_eq!(store.give_up_lost_blocks().await.unwrap(), 1);
+    assert_eq!(query(&store).await, (4, vec![]));
+    assert!(!store.engine.catalogue.state().has_tombstone(&lost));
+    assert_eq!(store.give_up_lost_blocks().await.unwrap(), 0);
 }

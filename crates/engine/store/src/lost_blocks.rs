@@ -1,0 +1,57 @@
+//! Lost blocks: the catalogue lists them, but the bucket has no object. Reads of their time range are incomplete until an operator
+//! restores them or gives them up.
+
+use crate::block::BlockMeta;
+use crate::catalogue::{Change, State, Tombstone, unless_missing};
+use crate::engine::Engine;
+use base::{Error, Result};
+use hashbrown::HashSet;
+use model::time::rfc3339;
+
+/// Attempts if blocks are merged and deleted during the listing.
+const ATTEMPTS: usize = 3;
+
+impl Engine {
+    /// Whether the bucket has no object of the block.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub async fn is_lost(&self, meta: &BlockMeta) -> Result<bool> {
+        Ok(unless_missing(self.bucket.size(&meta.name).await)?.is_none())
+    }
+
+    /// Removes the lost blocks from the catalogue, and returns their number.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub async fn give_up_lost_blocks(&self) -> Result<usize> {
+        for _ in 0..ATTEMPTS {
+            self.catalogue.refresh().await?;
+            // The state comes first: each of its blocks was put before the listing begins.
+            let state = self.catalogue.complete_state().await?;
+            let objects = self.catalogue.listed_blocks().await?;
+            let present: HashSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
+            let lost: Vec<_> =
+                state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).collect();
+            let at_ns = self.clock.now_ns();
+            let removed = lost.iter().map(|meta| Tombstone {
+                tenant: meta.tenant.clone(),
+                name: meta.name.clone(),
+                at_ns,
+            });
+            // No tombstone stays, because it would keep `restore` from bringing the block back.
+            let deleted = lost.iter().map(|meta| meta.name.clone()).collect();
+            let change = Change { removed: removed.collect(), deleted, ..Change::default() };
+            let are_listed = |state: &State| lost.iter().all(|meta| state.has(&meta.tenant, &meta.name));
+            if lost.is_empty() || self.catalogue.commit_when(&change, are_listed).await? {
+                for meta in &lost {
+                    let (from, to) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
+                    tracing::warn!(block = meta.name, rows = meta.rows, from, to, "gave up a lost block");
+                    self.block_cache.remove(&meta.name);
+                }
+                return Ok(lost.len());
+            }
+        }
+        Err(Error::unavailable("blocks were merged during the search for lost ones; try again"))
+    }
+}
