@@ -178,6 +178,9 @@ impl OlderBlocks {
                 published = Instant::now();
             }
         }
+        for (_, copy) in &copies {
+            copy.hand_over_losses().await?;
+        }
         // A server may have finished requests to delete rows before their blocks arrived.
         documents::restore_deletes(&self.local, &self.bucket, None).await?;
         missing.publish_own(Ranges::default()).await?;
