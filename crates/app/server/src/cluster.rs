@@ -291,10 +291,17 @@ impl ClusterNode {
     }
 
     /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
-    pub fn http_cluster(&self, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
+    pub fn http_cluster(&self, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
         let handoff = self.handoff.get().cloned();
         let readiness = self.readiness.subscribe();
-        HttpCluster::new(self.members.clone(), readiness, handoff, older_blocks, self.network.as_ref())
+        HttpCluster::new(
+            stores,
+            self.members.clone(),
+            readiness,
+            handoff,
+            older_blocks,
+            self.network.as_ref(),
+        )
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,

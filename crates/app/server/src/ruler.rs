@@ -103,7 +103,9 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         }
         if let Some(store) = store {
             let interval = config.ruler.poll_interval.duration();
-            task::spawn_restarting("rule_store", move || watch_store(store.clone(), interval));
+            task::spawn_restarting("rule_store", move || {
+                watch_store(store.clone(), stores.clone(), interval)
+            });
         }
         let mut is_first = true;
         task::spawn_restarting("rule_files", move || {
@@ -159,9 +161,10 @@ async fn wait_until_ready(stores: &Stores) {
 }
 
 /// Reads the rules in the bucket now and then, for changes by other servers.
-async fn watch_store(store: Arc<rules::store::RuleStore>, interval: Duration) {
+async fn watch_store(store: Arc<rules::store::RuleStore>, stores: Stores, interval: Duration) {
     loop {
-        let pause = match store.refresh().await {
+        // `trefoil restore` writes rules after their rows, which must be visible before the first evaluation.
+        let pause = match store.refresh_after(Box::pin(stores.read_new_blocks())).await {
             Ok(()) => interval.max(Duration::from_secs(1)),
             Err(error) => {
                 tracing::warn!(%error, "cannot read the rules in the bucket");

@@ -126,7 +126,7 @@ pub async fn start(
         lifecycle: Some(Reloader::start(source, config, reloaded.clone(), registry, access.audit.clone())),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
-    let cluster = Arc::new(node.http_cluster(older_blocks));
+    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores)?;
     Ok((context, RunningServices { rules, span_metrics, metric_metadata, reloaded, consumers }, handoff))

@@ -61,6 +61,27 @@ impl Stores {
         Signal::ALL.iter().map(|signal| signal.name()).zip(phases).collect()
     }
 
+    /// Makes the blocks visible that other processes have written until now. A failure is only logged.
+    pub async fn read_new_blocks(&self) {
+        for store in self.0.values() {
+            if let Err(error) = store.read_new_blocks().await {
+                tracing::warn!(%error, "cannot read new catalogue entries; will try again");
+            }
+        }
+    }
+
+    /// Gives up the blocks that the bucket has lost, and returns their number.
+    ///
+    /// # Errors
+    /// Errors of [`Store::give_up_lost_blocks`].
+    pub async fn give_up_lost_blocks(&self) -> base::Result<usize> {
+        let mut count = 0;
+        for store in self.0.values() {
+            count += store.give_up_lost_blocks().await?;
+        }
+        Ok(count)
+    }
+
     /// Keeps no blocks in caches that were deleted from the bucket, and looks for them every `interval`. Never returns.
     pub async fn clean_caches(self, interval: Duration) {
         let interval = interval.clamp(CACHE_INTERVAL_MIN, CACHE_INTERVAL_MAX);

@@ -63,12 +63,24 @@ impl RuleStore {
     /// # Errors
     /// Errors of the bucket. Damaged documents are logged, and the others are read.
     pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        self.refresh_after(Box::pin(async {}))
+    }
+
+    /// Like [`RuleStore::refresh`]. If groups have changed, `prepare` runs before the ruler gets them.
+    ///
+    /// # Errors
+    /// Errors of [`RuleStore::refresh`].
+    pub fn refresh_after<'a>(&'a self, prepare: BoxFuture<'a, ()>) -> BoxFuture<'a, Result<()>> {
+        let mut prepare = Some(prepare);
         Box::pin(async move {
             for (name, version) in self.documents.watched_versions("").await? {
                 let Some((tenant, origin)) = document_key(&name) else { continue };
                 let rules = self.open(&tenant, origin);
                 if rules.version.load(Ordering::Relaxed) >= version {
                     continue;
+                }
+                if let Some(prepare) = prepare.take() {
+                    prepare.await;
                 }
                 match self.read(&rules, &mut *rules.collection.lock().await).await {
                     Ok(()) => {}

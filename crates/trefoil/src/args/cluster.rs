@@ -33,7 +33,7 @@ pub struct ConfirmLossOptions {
     /// Name of the ingester
     #[arg(required_unless_present = "all")]
     pub node: Option<String>,
-    /// Give up the lost rows of all ingesters
+    /// Give up the lost rows of all ingesters, and the blocks that the bucket has lost
     #[arg(long, conflicts_with = "node")]
     pub all: bool,
     #[command(flatten)]

@@ -2,6 +2,7 @@
 
 use super::Network;
 use crate::older_blocks::MissingRows;
+use crate::stores::Stores;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
 use cluster::Members;
 use cluster::gossip::Gossip;
@@ -17,6 +18,7 @@ use tokio::sync::watch;
 
 /// Members, and connections for the requests of clients.
 pub struct HttpCluster {
+    stores: Stores,
     members: Members,
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
@@ -28,6 +30,7 @@ pub struct HttpCluster {
 impl HttpCluster {
     /// `network` is `None` for a process without a cluster.
     pub(super) fn new(
+        stores: Stores,
         members: Members,
         readiness: watch::Receiver<Option<&'static str>>,
         handoff: Option<Arc<Handoff>>,
@@ -37,7 +40,7 @@ impl HttpCluster {
         let own_roles = members.own().roles.clone();
         let network =
             network.map(|network| (Forwarder::new(network.security.clone()), network.gossip.clone()));
-        Self { members, own_roles, readiness, handoff, older_blocks, network }
+        Self { stores, members, own_roles, readiness, handoff, older_blocks, network }
     }
 
     /// Lets the first of `members` answer that is reached.
@@ -148,10 +151,12 @@ impl Cluster for HttpCluster {
 
     fn confirm_loss(&self, name: Option<String>) -> BoxFuture<'_, base::Result<bool>> {
         Box::pin(async move {
-            match &self.handoff {
-                Some(handoff) => handoff.confirm_loss(name.as_deref()).await,
-                None => Ok(false),
-            }
+            let had_lost_rows = match &self.handoff {
+                Some(handoff) => handoff.confirm_loss(name.as_deref()).await?,
+                None => false,
+            };
+            let had_lost_blocks = name.is_none() && self.stores.give_up_lost_blocks().await? > 0;
+            Ok(had_lost_rows || had_lost_blocks)
         })
     }
 }
