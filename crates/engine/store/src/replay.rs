@@ -230,8 +230,8 @@ impl Engine {
         let mut phase = self.phase();
         let reading = async {
             while !self.catalogue.is_read() {
-                // The probes of `unless_away` end the outage. A request that hangs in it would delay the next attempt.
-                match self.bucket.unless_away(self.catalogue.open_recent()).await {
+                // An outline will not do here, because running queries rely on a state that has all blocks to keep them.
+                match self.bucket.unless_away(self.catalogue.open()).await {
                     Err(error) if error.kind() == base::ErrorKind::Invalid => return Err(error),
                     Err(error) if self.bucket.outage().is_none() => {
                         tracing::warn!(%error, "cannot read the catalogue; will try again");

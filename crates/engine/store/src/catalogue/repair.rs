@@ -153,8 +153,7 @@ impl Catalogue {
             };
             let united = self.unite(loaded, knowledge).await?;
             let mut obsolete = loaded.listing.strays.clone();
-            let must_write = is_broken || united.is_some();
-            if must_write {
+            if is_broken || united.is_some() {
                 let anchor = self.anchor();
                 let may_lack_end = last == known || loaded.is_damaged && known > 0;
                 let jumps =

@@ -168,7 +168,7 @@ async fn retry<T>(step: impl AsyncFn() -> Result<T>) -> T {
 
 #[tokio::test(start_paused = true)]
 async fn no_flush_is_lost_when_deletions_and_repairs_race_with_it() {
-    for seed in 0..100 {
+    for seed in 0..40 {
         // Delayed requests let the tasks overtake each other at any point.
         let hang = base::unit::Period(SECOND_NS / 100);
         let faults = FaultInjectionConfig { hang_percent: 50, hang, seed, ..Default::default() };

@@ -193,3 +193,18 @@ async fn deleted_streams_leave_room_for_others_at_once() {
         assert_eq!(tenant.admission.remove_idle(i64::MAX), 2);
     }
 }
+
+#[tokio::test]
+async fn a_lost_block_holds_up_no_deletion() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    for text in ["secret 1", "secret 2"] {
+        push(&store, "a", &[(NOW_NS, text)]).await;
+        store.flush(None).await.unwrap();
+    }
+    let lost = store.engine.catalogue.state().all_blocks().next().unwrap().name.clone();
+    setup.bucket.delete(&lost).await.unwrap();
+    store.engine.block_cache.remove(&lost);
+    assert_eq!(store.delete(deletion("secret")).await.unwrap(), 1);
+    assert_eq!(blocks(&store), 1);
+}
