@@ -302,10 +302,11 @@ impl ClusterNode {
     }
 
     /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
-    pub fn http_cluster(&self, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
+    pub fn http_cluster(&self, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
         let handoff = self.handoff.get().cloned();
         let readiness = self.readiness.subscribe();
         HttpCluster::new(
+            stores,
             self.members.clone(),
             readiness,
             handoff,
