@@ -65,7 +65,7 @@ pub struct Alert {
     pub resolved_ns: Option<i64>,
     /// First evaluation in which the expression did not hold, while `keep_firing_for` keeps the alert firing.
     pub keep_firing_since_ns: Option<i64>,
-    /// The alert is from before the start, and the expression has not held since. Until this time it goes on firing, because
+    /// The alert is from before an outage, and the expression has not held since. Until this time it goes on firing, because
     /// data may still be missing.
     #[serde(default)]
     pub unconfirmed_until_ns: Option<i64>,
@@ -117,7 +117,24 @@ pub struct AlertTiming {
     pub keep_firing_ns: i64,
 }
 
-/// Alert that was pending before the process started.
+/// Times for the repetition of alerts.
+#[derive(Clone, Copy, Debug)]
+pub struct Resending {
+    /// Time after which an alert is sent again.
+    pub delay_ns: i64,
+    /// Time after which a firing alert that is sent now counts as resolved if no other message comes.
+    pub valid_until_ns: i64,
+}
+
+impl Resending {
+    /// The times at `now_ns` for a group that is evaluated every `interval_ns`.
+    pub fn new(delay_ns: i64, interval_ns: i64, now_ns: i64) -> Self {
+        // Two evaluations or deliveries may fail before receivers take the alert for resolved.
+        Self { delay_ns, valid_until_ns: now_ns.saturating_add(delay_ns.max(interval_ns).saturating_mul(4)) }
+    }
+}
+
+/// Alert that was pending before the process started, or before its rule was frozen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PendingBefore {
     /// Time at which the expression began to hold.
@@ -154,7 +171,7 @@ pub struct AlertTracker {
     alerts: BTreeMap<Labels, Alert>,
     /// Alerts that were pending before the start and have not been seen since.
     pending_before: BTreeMap<Labels, PendingBefore>,
-    /// Alerts that are pending again, as they were before the start.
+    /// Alerts that are pending again, as they were before the start or the freeze.
     resumed: BTreeMap<Labels, PendingBefore>,
 }
 
@@ -172,6 +189,53 @@ impl AlertTracker {
             (alert.texts.labels.clone(), alert)
         });
         *self = Self { alerts: firing.collect(), pending_before: pending, resumed: BTreeMap::new() };
+    }
+
+    /// Lets an alert go on as it was `before` the start, if it has been pending since the first evaluation here, at `first_ns`.
+    /// `fired_ns` is set if it was firing then.
+    pub(crate) fn restore_late(
+        &mut self,
+        labels: &Labels,
+        before: PendingBefore,
+        fired_ns: Option<i64>,
+        first_ns: i64,
+    ) {
+        let is_unbroken =
+            |alert: &&mut Alert| alert.state == AlertState::Pending && alert.active_ns <= first_ns;
+        let Some(alert) = self.alerts.get_mut(labels).filter(is_unbroken) else { return };
+        if fired_ns.is_some() {
+            (alert.state, alert.logged) = (AlertState::Firing, AlertState::Firing);
+            (alert.active_ns, alert.fired_ns) = (before.active_ns, fired_ns);
+        } else {
+            alert.active_ns = alert.active_ns.min(before.resumed_ns(first_ns));
+        }
+    }
+
+    /// Takes the time from `since_ns` to `ts_ns`, in which the rule was frozen, out of `for` and `keep_firing_for`. Alerts that wait
+    /// for a confirmation do so until `confirm_until_ns`.
+    pub(crate) fn skip(&mut self, since_ns: i64, ts_ns: i64, confirm_until_ns: i64) {
+        for (labels, alert) in &mut self.alerts {
+            if alert.state == AlertState::Pending {
+                let before = PendingBefore { active_ns: alert.active_ns, missed_ns: since_ns };
+                alert.active_ns = before.resumed_ns(ts_ns);
+                self.resumed.insert(labels.clone(), before);
+            }
+            let skipped = |kept_ns: i64| kept_ns.saturating_add((ts_ns - since_ns).max(0)).min(ts_ns);
+            alert.keep_firing_since_ns = alert.keep_firing_since_ns.map(skipped);
+            alert.unconfirmed_until_ns = alert.unconfirmed_until_ns.map(|_| confirm_until_ns);
+        }
+    }
+
+    /// Lets firing alerts go on without their expression until `until_ns`, or until it has held again.
+    pub(crate) fn await_confirmation(&mut self, until_ns: i64) {
+        for alert in self.alerts.values_mut().filter(|alert| alert.state == AlertState::Firing) {
+            alert.unconfirmed_until_ns.get_or_insert(until_ns);
+        }
+    }
+
+    /// Number of pending and firing alerts, with those from before the start.
+    pub(crate) fn known_count(&self) -> usize {
+        self.active().count() + self.pending_before.len()
     }
 
     /// Forgets the pending alerts from before the start.
@@ -295,38 +359,35 @@ impl AlertTracker {
     }
 
     /// Returns the firing and resolved alerts that receivers must be told of after the evaluation at `ts_ns`, and marks
-    /// them as sent. An alert goes on being sent every `resend_ns`. `interval_ns` is the time between evaluations.
-    pub fn due_messages(
-        &mut self,
-        ts_ns: i64,
-        resend_ns: i64,
-        interval_ns: i64,
-        generator_url: &str,
-    ) -> Vec<AlertMessage> {
-        let mut messages = Vec::new();
-        for alert in self.alerts.values_mut().filter(|alert| alert.is_due(ts_ns, resend_ns)) {
+    /// them as sent.
+    pub fn take_due(&mut self, ts_ns: i64, resending: Resending, generator_url: &str) -> Vec<AlertMessage> {
+        let due = self.alerts.values_mut().filter(|alert| alert.is_due(ts_ns, resending.delay_ns));
+        let messages = due.map(|alert| {
             alert.last_sent_ns = Some(ts_ns);
-            // Two evaluations or deliveries may fail before receivers take the alert for resolved.
-            let valid_until_ns = ts_ns.saturating_add(resend_ns.max(interval_ns).saturating_mul(4));
-            messages.push(AlertMessage {
-                texts: AlertTexts {
-                    labels: alert.texts.labels.clone(),
-                    annotations: match alert.evidence.is_empty() {
-                        true => alert.texts.annotations.clone(),
-                        false => alert.annotations().cloned().collect(),
-                    },
-                },
-                starts_ns: alert.fired_ns.unwrap_or(alert.active_ns),
-                ends_ns: alert.resolved_ns.unwrap_or(valid_until_ns),
-                generator_url: generator_url.to_owned(),
-                failure: alert.failure.clone(),
-            });
-        }
-        messages
+            alert.message(resending.valid_until_ns, generator_url)
+        });
+        messages.collect()
     }
 }
 
 impl Alert {
+    /// Message about the alert. If the alert fires, the message holds until `valid_until_ns`.
+    pub(crate) fn message(&self, valid_until_ns: i64, generator_url: &str) -> AlertMessage {
+        AlertMessage {
+            texts: AlertTexts {
+                labels: self.texts.labels.clone(),
+                annotations: match self.evidence.is_empty() {
+                    true => self.texts.annotations.clone(),
+                    false => self.annotations().cloned().collect(),
+                },
+            },
+            starts_ns: self.fired_ns.unwrap_or(self.active_ns),
+            ends_ns: self.resolved_ns.unwrap_or(valid_until_ns),
+            generator_url: generator_url.to_owned(),
+            failure: self.failure.clone(),
+        }
+    }
+
     /// Annotations of the rule, and those about the rows behind the alert.
     pub fn annotations(&self) -> impl Iterator<Item = &(String, String)> {
         self.texts.annotations.iter().chain(&self.evidence)

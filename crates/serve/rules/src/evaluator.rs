@@ -3,27 +3,37 @@
 
 mod evidence;
 mod expansion;
+mod freeze;
 mod history;
+mod inputs;
 mod missed;
 mod restore;
+mod sending;
 
+pub use freeze::GROUP_FROZEN;
 pub use history::ALERT_HISTORY;
+pub use sending::{AlertSink, AlertSource};
 
-use crate::alert::{AlertMessage, AlertTracker};
+use crate::alert::AlertTracker;
 use crate::engines::{Engines, Scope};
-use crate::expand::{External, METRIC_NAME, ResultSample, result_url};
+use crate::expand::{External, METRIC_NAME, ResultSample};
 use crate::group::{Group, GroupStatus, ParsedRule, RuleStatus};
 use crate::metrics::GroupMetrics;
 use crate::recorder::Recorder;
+use crate::records::GroupRecords;
+use crate::schedule::Schedule;
 use crate::shares::{CountPart, Shares, TenantShare};
 use base::metrics::Registry;
 use base::unit::Period;
 use base::{Clock, Error, ErrorKind, Pool, Result};
 use expansion::Reservation;
-use missed::MissedSteps;
-use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits, Tenant};
+use freeze::{Freeze, WriteOutage};
+use inputs::FrozenRule;
+use missed::{Gap, MissedSteps};
+use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use query::promql::run::sample::Value;
 use quota::{Charge, Limit, ObjectKind, Quotas, limit};
+use restore::Arrival;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
@@ -37,17 +47,17 @@ pub const ALERTS_FOR_STATE: &str = "ALERTS_FOR_STATE";
 /// Metric with the time of the newest evaluation of each group, in Unix seconds. It tells after a restart what was missed.
 pub const GROUP_EVALUATION: &str = "trefoil_rule_group_last_evaluation_timestamp_seconds";
 
+/// Metric with a series for each frozen rule whose results are missing. Its value is the time until which it holds, in Unix seconds.
+pub const RULE_FROZEN: &str = "trefoil_rule_frozen_until_timestamp_seconds";
+
+/// Label with the namespace and the name of a group.
+const RULE_GROUP: &str = "rule_group";
+
 /// Label of [`ALERTS`] with the state.
 const ALERT_STATE: &str = "alertstate";
 
 /// Memory of a series that a recording rule writes, besides its labels.
 const SERIES_BYTES: usize = 100;
-
-/// Receiver of alerts.
-pub trait AlertSink: Send + Sync {
-    /// Takes messages about alerts of `tenant`. Does not wait for their delivery.
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>);
-}
 
 /// Settings and services that all groups share.
 pub struct Environment {
@@ -93,6 +103,16 @@ pub struct GroupEvaluator {
     missed: Vec<MissedSteps>,
     /// Whether the alerts from before the start are still to be restored.
     pub needs_restoration: bool,
+    /// `None` while another process has the group.
+    arrival: Option<Arrival>,
+    records: GroupRecords,
+    write_outage: Option<WriteOutage>,
+    /// Series of [`RULE_FROZEN`] that the newest evaluation wrote.
+    announced: BTreeSet<Labels>,
+    /// The alert [`GROUP_FROZEN`].
+    frozen_alert: AlertTracker,
+    /// [`AlertSink::destination`] after the newest evaluation.
+    destination: Option<u64>,
 }
 
 /// State of a rule between evaluations.
@@ -105,6 +125,14 @@ struct RuleState {
     charge: Charge,
     /// The rule's part of the tenant's alerts.
     count: CountPart,
+    freeze: Option<Freeze>,
+    gap: Option<Gap>,
+    /// Time of the first evaluation that succeeded in this process.
+    first_ns: Option<i64>,
+    /// Number of results of the newest one.
+    result_count: Option<usize>,
+    /// Time until which receivers may know firing alerts of the rule that this process does not.
+    unsure_until_ns: i64,
 }
 
 impl RuleState {
@@ -132,11 +160,17 @@ impl GroupEvaluator {
             recorder: Recorder::new(environment.append.clone(), tenant).with_charge(charge),
             rules: Vec::new(),
             interval_ns: group.interval_ns,
+            records: share.records.add(&group),
             environment,
             group,
             share,
             missed: Vec::new(),
             needs_restoration: true,
+            arrival: None,
+            write_outage: None,
+            announced: BTreeSet::new(),
+            frozen_alert: AlertTracker::default(),
+            destination: None,
         };
         evaluator.rules = evaluator.new_states();
         if let Some(previous) = previous {
@@ -151,6 +185,11 @@ impl GroupEvaluator {
             series: BTreeSet::new(),
             charge: self.new_charge(),
             count: CountPart::new(&self.share.alerts),
+            freeze: None,
+            gap: None,
+            first_ns: None,
+            result_count: None,
+            unsure_until_ns: i64::MAX,
         };
         self.group.rules.iter().map(new).collect()
     }
@@ -183,6 +222,7 @@ impl GroupEvaluator {
                 tracing::warn!(tenant = %self.group.key.tenant, group = %self.group.key, "{warning}");
             }
         }
+        self.recorder.set_interval(interval_ns);
         interval_ns
     }
 
@@ -206,7 +246,10 @@ impl GroupEvaluator {
                 *state = old;
             }
         }
-        self.needs_restoration = previous.needs_restoration;
+        (self.needs_restoration, self.arrival) = (previous.needs_restoration, previous.arrival);
+        (self.write_outage, self.announced) = (previous.write_outage, previous.announced);
+        (self.frozen_alert, self.destination) = (previous.frozen_alert, previous.destination);
+        self.list_alerts();
         // It may have samples that the store has not accepted yet.
         self.recorder = previous.recorder;
         if self.interval_ns == previous.interval_ns {
@@ -215,6 +258,20 @@ impl GroupEvaluator {
         let now_ns = self.environment.clock.now_ns();
         for labels in states.into_values().flatten().flat_map(|state| state.series) {
             self.recorder.end_series(labels, now_ns);
+        }
+    }
+
+    /// Puts the alerts into the status of the group before its first evaluation, so that they are repeated if that takes long.
+    fn list_alerts(&self) {
+        let status = |state: &RuleState| RuleStatus {
+            alerts: state.alerts.active().cloned().collect(),
+            ..RuleStatus::default()
+        };
+        if self.group.shared_status().evaluated_ns.is_none() {
+            self.group.set_status(GroupStatus {
+                rules: self.rules.iter().map(status).collect(),
+                ..GroupStatus::default()
+            });
         }
     }
 
@@ -229,51 +286,44 @@ impl GroupEvaluator {
         }
     }
 
+    /// Does all that is due at `due_ns`. The evaluations from `expected_ns` until then were missed.
+    pub(crate) async fn run_turn(&mut self, schedule: Schedule, expected_ns: i64, due_ns: i64) {
+        let repeater = self.repeater(due_ns);
+        let turn = async {
+            if self.arrival.is_some() {
+                self.add_missed(expected_ns, due_ns - schedule.interval_ns(), 0);
+            }
+            if self.needs_restoration {
+                self.try_restore(schedule, due_ns).await;
+            }
+            self.evaluate(due_ns).await;
+            let now_ns = self.environment.clock.now_ns();
+            self.end_restoration(now_ns);
+            self.make_up_missed(now_ns).await;
+        };
+        tokio::select! {
+            () = turn => {}
+            never = repeater.run() => match never {},
+        }
+    }
+
     /// Evaluates all rules for the time `ts_ns`.
     pub fn evaluate(&mut self, ts_ns: i64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let started = Instant::now();
-            let (group, environment, share) =
-                (self.group.clone(), self.environment.clone(), self.share.clone());
-            let mut statuses = Vec::with_capacity(group.rules.len());
-            let (mut is_postponed, mut stored) = (false, Ok(()));
+            let group = self.group.clone();
+            let (mut statuses, mut stored) = (Vec::with_capacity(group.rules.len()), Ok(()));
+            let frozen_elsewhere = self.frozen_elsewhere(ts_ns).await;
             for (at, rule) in group.rules.iter().enumerate() {
-                if self.recorder.is_full() {
-                    stored = stored.and(self.recorder.flush(environment.clock.now_ns()).await);
-                }
-                let written = self.write_inputs_of(rule).await;
-                let _permit = environment.shares.evaluation(&share).await;
-                let rule_started = Instant::now();
-                let result = match written {
-                    Ok(()) => self.evaluate_rule(at, rule, ts_ns).await,
-                    Err(error) => Err(error),
-                };
-                let seconds = rule_started.elapsed().as_secs_f64();
-                self.metrics.count_evaluation(result.is_ok());
-                if let Err(error) = &result {
-                    tracing::warn!(
-                        tenant = %group.key.tenant, group = %group.key, rule = rule.definition.name(), %error,
-                        "the evaluation of a rule failed"
-                    );
-                    is_postponed |= error.kind() == ErrorKind::Unavailable;
-                }
-                let alerts = self.rules.get(at).map(|state| state.alerts.active().cloned().collect());
-                statuses.push(RuleStatus {
-                    evaluated_ns: Some(ts_ns),
-                    seconds,
-                    error: result.as_ref().err().map(|error| error.to_string()),
-                    warning: result.ok().flatten().or_else(|| self.interval_warning()),
-                    alerts: alerts.unwrap_or_default(),
-                });
+                let written = self.write_inputs_of(rule, &mut stored).await;
+                statuses.push(self.run_rule(at, rule, written, &frozen_elsewhere, ts_ns).await);
             }
-            if is_postponed {
-                self.postpone(ts_ns);
-            }
-            let group_label = group.key.to_string();
-            let labels =
-                Labels::from_pairs([(METRIC_NAME, GROUP_EVALUATION), ("rule_group", group_label.as_str())]);
-            self.recorder.add(labels, ts_ns, &Value::Float(ts_ns as f64 / 1e9));
-            if let Err(error) = stored.and(self.recorder.flush(environment.clock.now_ns()).await) {
+            let frozen =
+                group.rules.iter().zip(&statuses).find(|(_, status)| status.frozen_since_ns.is_some());
+            let cause =
+                frozen.and_then(|(rule, status)| Some((rule.definition.name(), status.error.as_deref()?)));
+            self.update_frozen_alert(cause, ts_ns);
+            if let Err(error) = stored.and(self.write_results(ts_ns).await) {
                 tracing::warn!(%error, group = %group.key, "the results of rules were not stored");
                 for status in statuses.iter_mut().filter(|status| status.error.is_none()) {
                     status.error = Some(error.to_string());
@@ -286,17 +336,59 @@ impl GroupEvaluator {
                 self.rules.iter_mut().zip(&group.rules).for_each(|(state, rule)| state.settle(rule));
                 group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));
             }
-            self.log_changes(ts_ns).await;
             self.send_alerts(ts_ns);
+            self.log_changes(ts_ns).await;
         })
     }
 
-    /// Writes the results of earlier rules if `rule` may read them.
-    async fn write_inputs_of(&mut self, rule: &ParsedRule) -> Result<()> {
-        if self.recorder.metric_names().any(|name| rule.expression.may_read(name)) {
-            self.recorder.flush(self.environment.clock.now_ns()).await?;
+    /// Evaluates the rule at the position `at`, unless the results of others that it reads are not `written` or are frozen.
+    async fn run_rule(
+        &mut self,
+        at: usize,
+        rule: &ParsedRule,
+        written: Result<()>,
+        frozen_elsewhere: &Result<Vec<FrozenRule>>,
+        ts_ns: i64,
+    ) -> RuleStatus {
+        let (environment, share) = (self.environment.clone(), self.share.clone());
+        let _permit = environment.shares.evaluation(&share).await;
+        let started = Instant::now();
+        let reads = !rule.is_paused && self.is_enabled(rule);
+        let (result, depth) = match (self.frozen_input(at, frozen_elsewhere, ts_ns), written) {
+            (Some((error, depth)), _) if reads => (Err(error), depth),
+            (None, Err(error)) if reads => (Err(error), 0),
+            _ => (self.evaluate_rule(at, rule, ts_ns).await, 0),
+        };
+        self.metrics.count_evaluation(result.is_ok());
+        let error = self.note_outcome(at, result.as_ref().err(), depth, ts_ns);
+        if let Some(error) = &error {
+            tracing::warn!(
+                tenant = %self.group.key.tenant, group = %self.group.key, rule = rule.definition.name(), %error,
+                "the evaluation of a rule failed"
+            );
         }
-        Ok(())
+        let state = self.rules.get(at);
+        RuleStatus {
+            evaluated_ns: Some(ts_ns),
+            seconds: started.elapsed().as_secs_f64(),
+            error,
+            warning: result.ok().flatten().or_else(|| self.interval_warning()),
+            frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
+            alerts: state.iter().flat_map(|state| state.alerts.active()).cloned().collect(),
+        }
+    }
+
+    /// Writes what is left of the evaluation for `ts_ns`, with its time.
+    async fn write_results(&mut self, ts_ns: i64) -> Result<()> {
+        self.announce_frozen(ts_ns);
+        let group = self.group.key.to_string();
+        let labels = Labels::from_pairs([(METRIC_NAME, GROUP_EVALUATION), (RULE_GROUP, group.as_str())]);
+        self.recorder.add(labels, ts_ns, &Value::Float(ts_ns as f64 / 1e9));
+        let stored = self.recorder.flush(self.environment.clock.now_ns()).await;
+        if self.recorder.is_failing() {
+            self.note_write_failure(ts_ns);
+        }
+        stored
     }
 
     /// Time of the data that an evaluation for `ts_ns` reads and writes.
@@ -312,8 +404,13 @@ impl GroupEvaluator {
         let samples = match rule.is_paused || !self.is_enabled(rule) {
             // So its series end, and its alerts are resolved.
             true => Vec::new(),
-            false => engines.instant(&self.scope, &rule.expression, data_ns).await?,
+            false => {
+                let samples = engines.instant(&self.scope, &rule.expression, data_ns).await?;
+                self.check_arrival(at, rule, samples.len(), ts_ns).await?;
+                samples
+            }
         };
+        let result_count = samples.len();
         let limits = self.limits();
         let limit = limit!(limits.ruler_max_rule_evaluation_results);
         self.check(limit, samples.len(), "the number of alerts or series of the rule")?;
@@ -340,7 +437,14 @@ impl GroupEvaluator {
         for ended in state.series.difference(&series) {
             self.recorder.end_series(ended.clone(), data_ns);
         }
-        state.series = series;
+        (state.series, state.result_count) = (series, Some(result_count));
+        if state.first_ns.is_none() {
+            // An alert that was not restored has to be pending once more.
+            let is_unsure = self.needs_restoration || state.freeze.is_some();
+            state.unsure_until_ns =
+                if is_unsure { ts_ns.saturating_add(rule.timing.hold_ns) } else { i64::MIN };
+            state.first_ns = Some(ts_ns);
+        }
         state.settle(rule);
         Ok(warning)
     }
@@ -411,7 +515,11 @@ impl GroupEvaluator {
             self.metrics.count_truncated(count);
             format!("the annotations of {count} alerts are truncated: {reason}")
         });
+        let confirm_until_ns = self.confirmation_end_ns(ts_ns);
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+        if let Some(freeze) = state.freeze {
+            state.alerts.skip(freeze.since_ns, ts_ns, confirm_until_ns);
+        }
         let found = expanded.texts.into_iter().zip(values).collect();
         let count = state.alerts.update(ts_ns, rule.timing, found)?;
         let limit = self.group.definition.limit;
@@ -430,19 +538,6 @@ impl GroupEvaluator {
         }
         Ok((samples, warning))
     }
-
-    fn send_alerts(&mut self, ts_ns: i64) {
-        let environment = &self.environment;
-        let mut messages = Vec::new();
-        for (rule, state) in self.group.rules.iter().zip(&mut self.rules) {
-            let url = result_url(&environment.external.url, &rule.definition.expr);
-            let interval_ns = self.interval_ns;
-            messages.extend(state.alerts.due_messages(ts_ns, environment.resend_ns, interval_ns, &url));
-        }
-        if !messages.is_empty() {
-            environment.sink.send(&self.group.key.tenant, messages);
-        }
-    }
 }
 
 fn series_bytes(labels: &Labels) -> usize {
@@ -454,6 +549,8 @@ fn alert_labels(series: &Labels) -> Labels {
     LabelsBuilder::from(series.as_ref()).remove(METRIC_NAME).remove(ALERT_STATE).build()
 }
 
+#[cfg(test)]
+mod freeze_tests;
 #[cfg(test)]
 mod limit_tests;
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Expressions of rules. A group may mix LogQL, PromQL and TraceQL metrics; the language follows from the text.
 
 use base::{Error, Result};
+use model::Matcher;
 use query::join::Language;
 use query::logql::parse::ast::Expr as LogExpr;
 use query::promql::parse::ast::{Expr as PromExpr, METRIC_NAME, Selector, ValueType};
@@ -89,6 +90,24 @@ impl Expression {
             of_name.any(|matcher| !matcher.matches(name))
         };
         !all_selectors(expr, &mut excludes)
+    }
+
+    /// Whether a selector asks for the metric `name` by its name, and for series with `label` among them.
+    pub(crate) fn names_metric(&self, name: &str, label: Option<(&str, &str)>) -> bool {
+        let allows = |matcher: &Matcher| match label {
+            Some((label, value)) if matcher.name == label => matcher.matches(value),
+            _ => matcher.name != METRIC_NAME || matcher.matches(name),
+        };
+        self.any_named_selector(&mut |_, matchers| matchers.iter().all(allows))
+    }
+
+    /// Whether `condition` holds for a selector with a matcher of the metric's name. It gets that matcher, and all of the selector.
+    pub(crate) fn any_named_selector(&self, condition: &mut dyn FnMut(&Matcher, &[Matcher]) -> bool) -> bool {
+        let Syntax::PromQl(expr) = &self.syntax else { return false };
+        !all_selectors(expr, &mut |selector: &Selector| {
+            let name = selector.matchers.iter().find(|matcher| matcher.name == METRIC_NAME);
+            !name.is_some_and(|name| condition(name, &selector.matchers))
+        })
     }
 }
 

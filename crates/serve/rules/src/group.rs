@@ -138,6 +138,9 @@ pub struct RuleStatus {
     /// A difference from the rule as it is written, although the evaluation succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// First evaluation since which the rule is frozen, because data that it reads may be missing. `error` has the reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub frozen_since_ns: Option<i64>,
     /// Pending and firing alerts.
     pub alerts: Vec<Alert>,
 }

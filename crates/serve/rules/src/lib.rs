@@ -19,6 +19,7 @@ pub mod noise;
 pub mod notifier;
 pub mod operator;
 mod recorder;
+mod records;
 mod regex_size;
 mod replay;
 pub mod ruler;

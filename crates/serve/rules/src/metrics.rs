@@ -57,9 +57,14 @@ static LAST_DURATION: Metric = Metric::gauge(
     "Duration of the newest evaluation.",
     &["user", "rule_group"],
 );
+static FROZEN: Metric = Metric::gauge(
+    "trefoil_rule_group_frozen_rules",
+    "Rules in the group that change no alert and record nothing, because data that they read may be missing.",
+    &["user", "rule_group"],
+);
 
 /// All metrics with the label `rule_group`.
-static OF_GROUP: [&Metric; 9] = [
+static OF_GROUP: [&Metric; 10] = [
     &EVALUATIONS,
     &LOKI_EVALUATIONS,
     &FAILURES,
@@ -69,6 +74,7 @@ static OF_GROUP: [&Metric; 9] = [
     &RULES,
     &LAST_EVALUATION,
     &LAST_DURATION,
+    &FROZEN,
 ];
 
 pub struct GroupMetrics {
@@ -77,6 +83,7 @@ pub struct GroupMetrics {
     missed: Counter,
     last_evaluation: Gauge,
     last_duration: Gauge,
+    frozen: Gauge,
     truncated: Counter,
     registry: Registry,
     share: Arc<TenantShare>,
@@ -104,6 +111,7 @@ impl GroupMetrics {
             missed: counter(&MISSED, &LOKI_MISSED),
             last_evaluation: registry.gauge(&LAST_EVALUATION, &labels),
             last_duration: registry.gauge(&LAST_DURATION, &labels),
+            frozen: registry.gauge(&FROZEN, &labels),
             truncated: registry.counter(&TRUNCATED, &[key.tenant.as_str()]),
             registry: registry.clone(),
             share: share.clone(),
@@ -123,6 +131,11 @@ impl GroupMetrics {
     /// Counts alerts whose annotations were truncated.
     pub fn count_truncated(&self, alerts: usize) {
         self.truncated.add(alerts as f64);
+    }
+
+    /// Sets the number of frozen rules.
+    pub fn set_frozen(&self, rules: usize) {
+        self.frozen.set(rules as f64);
     }
 
     /// Counts missed evaluations of the group.

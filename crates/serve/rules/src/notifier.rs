@@ -112,14 +112,11 @@ impl Notifier {
             .flat_map(|group| group.targets.lock().keys().map(|url| url.public_text()).collect::<Vec<_>>());
         urls.collect::<BTreeSet<_>>().into_iter().collect()
     }
-}
 
-impl AlertSink for Notifier {
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        let messages: Vec<_> =
-            messages.into_iter().filter_map(|message| self.labels.apply(message)).collect();
+    /// Sends `messages` to which [`AlertLabels`] were applied already.
+    pub fn send_labelled(&self, tenant: &Tenant, messages: &[AlertMessage]) {
         for group in &self.groups {
-            for message in &messages {
+            for message in messages {
                 let labels = Relabeling::apply_all(&group.relabelings, &message.texts.labels);
                 let Some(labels) = labels else { continue };
                 let mut message = message.clone();
@@ -128,6 +125,14 @@ impl AlertSink for Notifier {
                 group.targets.lock().values().for_each(|target| target.send(alert.clone()));
             }
         }
+    }
+}
+
+impl AlertSink for Notifier {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+        let messages: Vec<_> =
+            messages.into_iter().filter_map(|message| self.labels.apply(message)).collect();
+        self.send_labelled(tenant, &messages);
     }
 }
 

@@ -8,6 +8,9 @@ use query::promql::run::sample::Value;
 use quota::Charge;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout_at};
 
 /// Samples that wait for the store at most. More are dropped.
 const WAITING_SAMPLES_MAX: usize = 1_000_000;
@@ -19,33 +22,80 @@ const FULL_BYTES: usize = 8 << 20;
 const SERIES_BYTES: usize = 200;
 const SAMPLE_BYTES: usize = 48;
 
+/// Bounds of the time for which an evaluation waits for a write. The write goes on after it.
+const PATIENCE_MIN: Duration = Duration::from_secs(2);
+const PATIENCE_MAX: Duration = Duration::from_secs(5);
+
+/// The same time after a failure, so that a store that is down does not slow down each evaluation.
+const RETRY_PATIENCE: Duration = Duration::from_millis(100);
+
 /// Collects samples of one tenant and writes them together: each write waits for the disk.
 pub struct Recorder {
     append: Arc<dyn Append>,
     tenant: Tenant,
-    /// Time and encoded value of new samples by series.
-    samples: BTreeMap<Labels, Vec<(i64, Vec<u8>)>>,
-    sample_count: usize,
-    /// Memory of `samples`.
-    bytes: usize,
+    waiting: Samples,
+    write: Option<Write>,
+    patience: Duration,
+    is_failing: bool,
     /// Charged for the samples that wait after a failed write.
     charge: Option<Charge>,
-    /// Names of the metrics in `samples`.
+}
+
+#[derive(Default)]
+struct Samples {
+    /// Time and encoded value by series.
+    by_series: BTreeMap<Labels, Vec<(i64, Vec<u8>)>>,
+    count: usize,
+    /// Memory of `by_series`.
+    bytes: usize,
     metric_names: BTreeSet<String>,
+}
+
+/// Write under way.
+struct Write {
+    samples: Samples,
+    job: JoinHandle<Result<Option<Error>>>,
+    deadline: Instant,
+}
+
+impl Samples {
+    fn add(&mut self, labels: Labels, new: impl IntoIterator<Item = (i64, Vec<u8>)>) {
+        if let Some(name) = labels.get(METRIC_NAME)
+            && !self.metric_names.contains(name)
+        {
+            self.metric_names.insert(name.to_owned());
+        }
+        let series_bytes = SERIES_BYTES + labels.bytes().len();
+        let samples = self.by_series.entry(labels).or_default();
+        for (ts_ns, body) in new {
+            self.bytes += SAMPLE_BYTES + body.len() + if samples.is_empty() { series_bytes } else { 0 };
+            samples.push((ts_ns, body));
+            self.count += 1;
+        }
+    }
 }
 
 impl Recorder {
     /// Creates a recorder for the metrics of `tenant`.
     pub fn new(append: Arc<dyn Append>, tenant: Tenant) -> Self {
-        Self {
-            append,
-            tenant,
-            samples: BTreeMap::new(),
-            sample_count: 0,
-            bytes: 0,
-            charge: None,
-            metric_names: BTreeSet::new(),
-        }
+        let waiting = Samples::default();
+        Self { append, tenant, waiting, write: None, patience: PATIENCE_MAX, is_failing: false, charge: None }
+    }
+
+    /// Makes writes wait for about half of `interval_ns` at most.
+    pub fn set_interval(&mut self, interval_ns: i64) {
+        self.patience =
+            Duration::from_nanos(interval_ns.unsigned_abs() / 2).clamp(PATIENCE_MIN, PATIENCE_MAX);
+    }
+
+    /// Time for which the next write is waited for.
+    pub fn patience(&self) -> Duration {
+        if self.is_failing() { RETRY_PATIENCE } else { self.patience }
+    }
+
+    /// Whether the store has not accepted the newest write, or not in time.
+    pub fn is_failing(&self) -> bool {
+        self.is_failing
     }
 
     /// Keeps samples that the store does not accept only while `charge` has room for them.
@@ -56,7 +106,7 @@ impl Recorder {
 
     /// Whether so many samples have come since the last attempt to write that the next one should follow now.
     pub fn is_full(&self) -> bool {
-        self.bytes as u64 >= self.charge.as_ref().map_or(0, Charge::bytes) + FULL_BYTES as u64
+        self.waiting.bytes as u64 >= self.charge.as_ref().map_or(0, Charge::bytes) + FULL_BYTES as u64
     }
 
     /// Adds a sample.
@@ -77,37 +127,67 @@ impl Recorder {
     }
 
     fn add_body(&mut self, labels: Labels, ts_ns: i64, body: Vec<u8>) {
-        if self.sample_count == WAITING_SAMPLES_MAX {
-            tracing::error!(tenant = %self.tenant, samples = self.sample_count, "dropped samples of rules: the store does not accept them");
-            self.clear();
+        if self.waiting.count >= WAITING_SAMPLES_MAX {
+            tracing::error!(tenant = %self.tenant, samples = self.waiting.count, "dropped samples of rules: the store does not accept them");
+            self.waiting = Samples::default();
         }
-        if let Some(name) = labels.get(METRIC_NAME)
-            && !self.metric_names.contains(name)
-        {
-            self.metric_names.insert(name.to_owned());
-        }
-        let series_bytes = SERIES_BYTES + labels.bytes().len();
-        let samples = self.samples.entry(labels).or_default();
-        self.bytes += SAMPLE_BYTES + body.len() + if samples.is_empty() { series_bytes } else { 0 };
-        samples.push((ts_ns, body));
-        self.sample_count += 1;
+        self.waiting.add(labels, [(ts_ns, body)]);
+    }
+
+    fn unwritten(&self) -> impl Iterator<Item = &Samples> {
+        self.write.iter().map(|write| &write.samples).chain([&self.waiting])
     }
 
     /// Names of the metrics with samples that are not written yet.
     pub fn metric_names(&self) -> impl Iterator<Item = &str> {
-        self.metric_names.iter().map(String::as_str)
+        self.unwritten().flat_map(|samples| &samples.metric_names).map(String::as_str)
     }
 
-    /// Writes the collected samples. They are stored when this returns.
+    /// Writes the collected samples. They are stored when this succeeds.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Limit`] if series were rejected; errors of the store, after which the samples are kept if there is memory for them.
+    /// [`base::ErrorKind::Limit`] if series were rejected; errors of the store, and [`base::ErrorKind::Unavailable`] if it takes too
+    /// long. After these the samples are kept if there is memory for them.
     pub async fn flush(&mut self, now_ns: i64) -> Result<()> {
-        if self.samples.is_empty() {
-            return Ok(());
+        let mut outcome = Ok(());
+        let mut is_late = self.write.is_some();
+        while let Some(mut write) = self.write.take().or_else(|| self.begin_write(now_ns)) {
+            let is_earlier = std::mem::take(&mut is_late);
+            let Ok(joined) = timeout_at(write.deadline, &mut write.job).await else {
+                self.write = Some(write);
+                return Err(
+                    self.fail(Error::unavailable("the store takes too long to accept the results of rules"))
+                );
+            };
+            match joined
+                .unwrap_or_else(|_| Err(Error::bug("the write of the results of rules has ended early")))
+            {
+                Ok(rejection) => {
+                    self.is_failing = false;
+                    outcome = outcome.and(rejection.map_or(Ok(()), Err));
+                }
+                Err(error) => {
+                    for (labels, newer) in std::mem::replace(&mut self.waiting, write.samples).by_series {
+                        self.waiting.add(labels, newer);
+                    }
+                    // The failure of a write from an earlier evaluation says nothing about the present.
+                    if !is_earlier {
+                        return Err(self.fail(error));
+                    }
+                }
+            }
         }
+        self.keep_or_drop();
+        outcome
+    }
+
+    fn begin_write(&mut self, now_ns: i64) -> Option<Write> {
+        if self.waiting.count == 0 {
+            return None;
+        }
+        let samples = std::mem::take(&mut self.waiting);
         let mut batch = BatchBuilder::new(self.tenant.clone(), Signal::Sample, now_ns);
-        for (labels, samples) in &self.samples {
+        for (labels, samples) in &samples.by_series {
             let rows = samples.iter().map(|(ts_ns, body)| RowRef {
                 ts_ns: *ts_ns,
                 body,
@@ -115,27 +195,27 @@ impl Recorder {
             });
             batch.add_rows(labels.as_ref(), rows);
         }
-        let batch = batch.build();
-        let ack = self.append.append(batch.clone()).await.inspect_err(|_| self.keep_or_drop())?;
-        self.clear();
-        let Some(why) = ack.series_text(&batch) else { return Ok(()) };
-        Err(Error::limit(format!("{} new series of the rules were rejected: {why}", ack.rejected.len())))
+        let (batch, append) = (batch.build(), self.append.clone());
+        let job = task::spawn_job("rule_results", async move {
+            let ack = append.append(batch.clone()).await?;
+            let rejected =
+                |why| format!("{} new series of the rules were rejected: {why}", ack.rejected.len());
+            Ok(ack.series_text(&batch).map(rejected).map(Error::limit))
+        });
+        Some(Write { samples, job, deadline: Instant::now() + self.patience() })
+    }
+
+    fn fail(&mut self, error: Error) -> Error {
+        self.is_failing = true;
+        self.keep_or_drop();
+        error
     }
 
     fn keep_or_drop(&mut self) {
-        if let Some(Err(error)) = self.charge.as_mut().map(|charge| charge.resize(self.bytes as u64)) {
-            tracing::error!(tenant = %self.tenant, samples = self.sample_count, %error, "dropped samples of rules: the store does not accept them");
-            self.clear();
+        let bytes = self.unwritten().map(|samples| samples.bytes as u64).sum();
+        if let Some(Err(error)) = self.charge.as_mut().map(|charge| charge.resize(bytes)) {
+            tracing::error!(tenant = %self.tenant, samples = self.waiting.count, %error, "dropped samples of rules: the store does not accept them");
+            self.waiting = Samples::default();
         }
-    }
-
-    fn clear(&mut self) {
-        self.bytes = 0;
-        if let Some(charge) = &mut self.charge {
-            charge.set(0);
-        }
-        self.samples.clear();
-        self.metric_names.clear();
-        self.sample_count = 0;
     }
 }

@@ -5,8 +5,7 @@ use crate::evaluator::{Environment, GroupEvaluator};
 use crate::file::{GroupSize, RuleGroup};
 use crate::group::{Group, GroupDefaults, GroupKey, GroupStatus, Origin};
 use crate::schedule::Schedule;
-use base::unit::MINUTE_NS;
-use base::{ErrorKind, Lease, Pool, Result};
+use base::{Lease, Pool, Result};
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use quota::ObjectKind;
@@ -15,12 +14,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-
-/// Time after the start, or after the group came to this process, in which senders deliver what they kept during an outage.
-const CATCH_UP_NS: i64 = 2 * MINUTE_NS;
-
-/// Time after the same moment in which an alert takes over its state from before.
-const RESTORATION_NS: i64 = 10 * MINUTE_NS;
 
 /// Whether this process evaluates a group. In a cluster, one ruler should.
 pub type Ownership = Arc<dyn Fn(&GroupKey) -> bool + Send + Sync>;
@@ -78,7 +71,7 @@ impl Ruler {
     /// The group `definition` as this ruler would evaluate it.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] for an invalid expression or template.
+    /// [`base::ErrorKind::Invalid`] for an invalid expression or template.
     pub fn parse(&self, key: GroupKey, definition: RuleGroup) -> Result<Group> {
         Group::new(key, definition, self.defaults)
     }
@@ -217,8 +210,7 @@ async fn run(
     };
     let mut evaluator = GroupEvaluator::new(environment, group.clone(), previous);
     let mut schedule = Schedule::new(&group, evaluator.update_interval());
-    let mut started_ns = clock.now_ns();
-    let mut next_ns = schedule.next_after(started_ns);
+    let mut next_ns = schedule.next_after(clock.now_ns());
     loop {
         // Not longer than an interval, in case that the clock is set back.
         let wait_ns = (next_ns - clock.now_ns()).clamp(0, schedule.interval_ns());
@@ -239,36 +231,11 @@ async fn run(
         };
         if !is_owned(&group.key) {
             // The owner writes the states of alerts to metrics. They are read when the group comes to this process.
-            (evaluator.needs_restoration, started_ns) = (true, now_ns);
+            evaluator.release();
             next_ns = due_ns + schedule.interval_ns();
             continue;
         }
-        if evaluator.needs_restoration {
-            match evaluator.restore(due_ns).await {
-                Ok(Some(evaluated_ns)) => {
-                    let first_ns = schedule.next_after(evaluated_ns);
-                    evaluator.add_missed(first_ns, due_ns - schedule.interval_ns(), started_ns + CATCH_UP_NS);
-                }
-                Ok(None) => {}
-                Err(error) if error.kind() == ErrorKind::Unavailable => {
-                    tracing::debug!(%error, group = %group.key, "the evaluation of rules waits for the store");
-                    next_ns = due_ns + schedule.interval_ns();
-                    continue;
-                }
-                Err(error) => {
-                    tracing::warn!(%error, group = %group.key, "cannot restore the state of a rule group");
-                }
-            }
-            evaluator.needs_restoration = false;
-        } else {
-            evaluator.add_missed(next_ns, due_ns - schedule.interval_ns(), 0);
-        }
-        evaluator.evaluate(due_ns).await;
-        let now_ns = clock.now_ns();
-        if now_ns - started_ns > RESTORATION_NS {
-            evaluator.end_restoration();
-        }
-        evaluator.make_up_missed(now_ns).await;
+        evaluator.run_turn(schedule, next_ns, due_ns).await;
         next_ns = due_ns + schedule.interval_ns();
     }
 }

@@ -1,6 +1,7 @@
 //! The permits that the tenants of a ruler share, and the part that each of them may take.
 
 use crate::file::GroupDraft;
+use crate::records::Records;
 use base::Result;
 use model::Tenant;
 use parking_lot::Mutex;
@@ -35,6 +36,8 @@ pub(crate) struct TenantShare {
     pub alerts: Arc<AtomicUsize>,
     /// Number of evaluators that write the metrics of a group, by its label. A changed group has two for a moment.
     pub metric_groups: Mutex<HashMap<String, usize>>,
+    /// Metrics that its rules record.
+    pub records: Records,
 }
 
 impl Shares {
@@ -60,6 +63,7 @@ impl Shares {
             templates: Semaphore::new(1),
             alerts: Arc::default(),
             metric_groups: Mutex::default(),
+            records: Records::default(),
         };
         tenants.entry(tenant.clone()).or_insert_with(|| Arc::new(new())).clone()
     }

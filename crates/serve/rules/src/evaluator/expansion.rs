@@ -5,6 +5,7 @@
 //! charged, queries are evaluated and other tenants get the pool.
 
 use super::GroupEvaluator;
+use super::freeze::freezes;
 use crate::alert::{ANNOTATION_COPIES, alert_bytes};
 use crate::expand::{
     AlertTemplates, AlertTexts, Annotations, Expander, QueryResults, ResultSample, annotation_bytes,
@@ -259,7 +260,7 @@ impl Expansion<'_> {
             (self.queries, self.spent) = (queries, self.spent + spent);
             let missing = self.queries.take_missing();
             for text in missing.into_iter().filter(|_| !is_last) {
-                self.add_query(text).await;
+                self.add_query(text).await?;
             }
             let (output, bytes) = output?;
             if !output.is_empty() {
@@ -268,15 +269,19 @@ impl Expansion<'_> {
         }
     }
 
-    /// Evaluates a query of a template. Without memory for its result, that is an error in the text of the template.
-    async fn add_query(&mut self, text: String) {
+    /// Evaluates a query of a template. Without memory for its result, that is an error in the text of the template. Missing
+    /// data freezes the rule instead: the text of an error in a label would end the alert and begin another one.
+    async fn add_query(&mut self, text: String) -> Result<()> {
         if self.query_charge.grow((QUERY_BYTES + 2 * text.len()) as u64).is_err() {
-            return;
+            return Ok(());
         }
-        let result = self.evaluator.query(text.clone(), self.ts_ns).await.and_then(|samples| {
-            self.query_charge.grow(query_result_bytes(&samples) as u64).map(|()| samples)
-        });
+        let result = match self.evaluator.query(text.clone(), self.ts_ns).await {
+            Ok(samples) => self.query_charge.grow(query_result_bytes(&samples) as u64).map(|()| samples),
+            Err(error) if freezes(&error) => return Err(error),
+            Err(error) => Err(error),
+        };
         self.queries.insert(text, result);
+        Ok(())
     }
 }
 

@@ -3,9 +3,12 @@
 use super::GroupEvaluator;
 use crate::alert::{Alert, AlertState};
 use base::unit::SECOND_NS;
+use base::{Error, Result};
 use model::time::rfc3339;
-use model::{BatchBuilder, Labels, LabelsRef, RowRef, Signal};
+use model::{Append, BatchBuilder, Labels, LabelsRef, RowRef, Signal, Tenant};
 use serde_json::json;
+use std::time::Duration;
+use tokio::time::timeout;
 
 /// Labels of the stream with the history.
 pub const ALERT_HISTORY: [(&str, &str); 2] = [("job", "trefoil/alerts"), ("service_name", "trefoil")];
@@ -13,29 +16,43 @@ pub const ALERT_HISTORY: [(&str, &str); 2] = [("job", "trefoil/alerts"), ("servi
 /// Size of the lines after which a batch is written.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
+/// Time after which a write is given up. The evaluation waits only for its beginning.
+const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
+
 impl GroupEvaluator {
     /// Writes the changes of the evaluation at `ts_ns` to the tenant's logs.
     pub(super) async fn log_changes(&mut self, ts_ns: i64) {
         let changes: Vec<Alert> =
             self.rules.iter_mut().flat_map(|state| state.alerts.take_changes()).collect();
         let Some(logs) = self.environment.logs.clone().filter(|_| !changes.is_empty()) else { return };
-        let mut lines = changes.iter().map(line).peekable();
-        while lines.peek().is_some() {
-            let (mut texts, mut bytes) = (Vec::new(), 0);
-            while let Some(text) = lines.next_if(|_| bytes < BATCH_BYTES_MAX) {
-                bytes += text.len();
-                texts.push(text);
+        let (key, now_ns) = (self.group.key.clone(), self.environment.clock.now_ns());
+        let job = task::spawn_job("alert_history", async move {
+            let written = timeout(WRITE_TIME_MAX, write(&*logs, &key.tenant, &changes, ts_ns, now_ns)).await;
+            if let Err(error) =
+                written.unwrap_or_else(|_| Err(Error::unavailable("the store does not answer")))
+            {
+                tracing::warn!(%error, group = %key, "cannot write the history of alerts");
             }
-            let tenant = self.group.key.tenant.clone();
-            let mut batch = BatchBuilder::new(tenant, Signal::Line, self.environment.clock.now_ns());
-            let rows =
-                texts.iter().map(|text| RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
-            batch.add_rows(Labels::from_pairs(ALERT_HISTORY).as_ref(), rows);
-            if let Err(error) = logs.append(batch.build()).await {
-                return tracing::warn!(%error, group = %self.group.key, "cannot write the history of alerts");
-            }
-        }
+        });
+        let _ = timeout(self.recorder.patience(), job).await;
     }
+}
+
+async fn write(logs: &dyn Append, tenant: &Tenant, changes: &[Alert], ts_ns: i64, now_ns: i64) -> Result<()> {
+    let mut lines = changes.iter().map(line).peekable();
+    while lines.peek().is_some() {
+        let (mut texts, mut bytes) = (Vec::new(), 0);
+        while let Some(text) = lines.next_if(|_| bytes < BATCH_BYTES_MAX) {
+            bytes += text.len();
+            texts.push(text);
+        }
+        let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, now_ns);
+        let rows =
+            texts.iter().map(|text| RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
+        batch.add_rows(Labels::from_pairs(ALERT_HISTORY).as_ref(), rows);
+        logs.append(batch.build()).await?;
+    }
+    Ok(())
 }
 
 fn line(alert: &Alert) -> String {

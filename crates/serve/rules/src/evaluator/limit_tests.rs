@@ -2,8 +2,10 @@
 
 use super::tests::{Fixture, evaluate};
 use super::*;
+use crate::alert::AlertMessage;
 use crate::expand::TRUNCATED;
 use base::unit::ByteSize;
+use model::Tenant;
 
 /// An alert for each host that is down, with a summary and a list of all of them.
 const LISTS_ALL: &str = r#"{name: g, rules: [{alert: Down, expr: up == 0, annotations: {

@@ -1,5 +1,6 @@
-//! Makes up for missed evaluations: after a restart, or when an evaluation took longer than the interval.
+//! Makes up for missed evaluations: after a restart or a freeze, or when an evaluation took longer than the interval.
 
+use super::freeze::Freeze;
 use super::{GroupEvaluator, series_bytes};
 use crate::expand::ResultSample;
 use crate::group::ParsedRule;
@@ -7,6 +8,7 @@ use base::{ErrorKind, Result};
 use model::TimeRange;
 use query::promql::run::MetricSeries;
 use query::shared::eval::window::Steps;
+use std::ops::Range;
 
 /// Most evaluations that are made up for at once.
 const STEPS_MAX: i64 = 10_000;
@@ -20,6 +22,14 @@ pub(super) struct MissedSteps {
     steps: Steps,
     /// Time from which the data is expected to be complete.
     not_before_ns: i64,
+}
+
+/// Freeze of one rule that is over, and whose evaluations are still to be made up for.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Gap {
+    pub freeze: Freeze,
+    /// First evaluation after it.
+    pub thawed_ns: i64,
 }
 
 impl GroupEvaluator {
@@ -42,31 +52,49 @@ impl GroupEvaluator {
         }
     }
 
-    /// Remembers that rules could not be evaluated for `ts_ns` because the store or the memory for queries was not available.
-    /// They are evaluated for that time after the next evaluation.
-    pub(super) fn postpone(&mut self, ts_ns: i64) {
+    /// Remembers that the `freeze` of the rule at the position `at` has ended with the evaluation for `thawed_ns`.
+    pub(super) fn add_gap(&mut self, at: usize, freeze: Freeze, thawed_ns: i64) {
+        let Some(state) = self.rules.get_mut(at) else { return };
+        let since_ns = state.gap.map_or(freeze.since_ns, |earlier| earlier.freeze.since_ns);
+        state.gap = Some(Gap { freeze: Freeze { since_ns, ..freeze }, thawed_ns });
+    }
+
+    /// Evaluates rules for the times at which they were frozen, as far as the data can be read now.
+    async fn fill_gaps(&mut self) {
         let step_ns = self.interval_ns;
-        let is_full = self.missed.len() == RANGES_MAX;
-        match self.missed.last_mut() {
-            Some(last) if last.steps.end_ns + step_ns == ts_ns => {
-                last.steps.end_ns = ts_ns;
-                last.steps.start_ns = last.steps.start_ns.max(ts_ns - STEPS_MAX.saturating_mul(step_ns));
+        let count_max = (self.environment.outage_tolerance_ns / step_ns).clamp(1, STEPS_MAX);
+        for at in 0..self.rules.len() {
+            let thawed = self.rules.get(at).filter(|state| state.freeze.is_none());
+            let Some(Gap { freeze, thawed_ns }) = thawed.and_then(|state| state.gap) else { continue };
+            if self.recorder.is_failing() {
+                return;
             }
-            _ if is_full => {}
-            _ => self.missed.push(MissedSteps {
-                steps: Steps { start_ns: ts_ns, end_ns: ts_ns, step_ns },
-                not_before_ns: ts_ns + step_ns,
-            }),
+            let count = ((thawed_ns - freeze.since_ns) / step_ns).clamp(1, count_max);
+            let steps = Steps { start_ns: thawed_ns - count * step_ns, end_ns: thawed_ns - step_ns, step_ns };
+            if let Err(error) = self.evaluate_range(at..at + 1, steps).await {
+                tracing::warn!(%error, group = %self.group.key, "cannot make up for the evaluations of a frozen rule");
+                if error.kind() == ErrorKind::Unavailable {
+                    continue;
+                }
+            }
+            if let Some(state) = self.rules.get_mut(at) {
+                state.gap = None;
+            }
         }
     }
 
     /// Makes up for missed evaluations whose data is complete at `now_ns`.
     pub async fn make_up_missed(&mut self, now_ns: i64) {
+        self.fill_gaps().await;
+        // Readers of a frozen rule would record what they make of its absence.
+        if self.frozen_count() > 0 {
+            return;
+        }
         let is_due = |missed: &MissedSteps| missed.not_before_ns <= now_ns;
         let due: Vec<_> = self.missed.iter().copied().filter(is_due).collect();
         self.missed.retain(|missed| !is_due(missed));
         for missed in due {
-            let result = self.evaluate_range(missed.steps).await;
+            let result = self.evaluate_range(0..self.rules.len(), missed.steps).await;
             let Err(error) = result else { continue };
             tracing::warn!(%error, group = %self.group.key, "cannot make up for missed evaluations of rules");
             if error.kind() == ErrorKind::Unavailable && self.missed.len() < RANGES_MAX {
@@ -76,17 +104,21 @@ impl GroupEvaluator {
         }
     }
 
-    async fn evaluate_range(&mut self, steps: Steps) -> Result<()> {
+    async fn evaluate_range(&mut self, rules: Range<usize>, steps: Steps) -> Result<()> {
         let (group, environment, share) = (self.group.clone(), self.environment.clone(), self.share.clone());
         let offset_ns = steps.start_ns - self.data_ns(steps.start_ns);
         let data_steps =
             Steps { start_ns: steps.start_ns - offset_ns, end_ns: steps.end_ns - offset_ns, ..steps };
-        for (at, rule) in group.rules.iter().enumerate() {
+        for (at, rule) in group.rules.iter().enumerate().take(rules.end).skip(rules.start) {
             let is_alert = rule.definition.is_alert();
-            if !self.is_enabled(rule) || (is_alert && !self.can_extend_alerts(rule, data_steps).await?) {
+            if rule.is_paused
+                || !self.is_enabled(rule)
+                || (is_alert && !self.can_extend_alerts(rule, data_steps).await?)
+            {
                 continue;
             }
-            self.write_inputs_of(rule).await?;
+            let mut stored = Ok(());
+            self.write_inputs_of(rule, &mut stored).await.and(stored)?;
             let _permit = environment.shares.evaluation(&share).await;
             let series = environment.engines.range(&self.scope, &rule.expression, data_steps).await?;
             if is_alert {

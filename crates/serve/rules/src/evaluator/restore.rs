@@ -1,25 +1,28 @@
 //! Restores the state of a group after a restart, from the metrics that earlier evaluations wrote.
 
+use super::freeze::{CATCH_UP_NS, WriteOutage, freezes};
 use super::{
-    ALERT_STATE, ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, GroupEvaluator, Reservation, alert_labels,
+    ALERT_STATE, ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, GroupEvaluator, RULE_GROUP, Reservation,
+    alert_labels,
 };
-use crate::alert::{AlertState, FiringBefore, PendingBefore};
+use crate::alert::{AlertState, AlertTracker, FiringBefore, PendingBefore};
 use crate::engines::Scope;
 use crate::expand::{ALERT_NAME, AlertTexts, METRIC_NAME, ResultSample};
 use crate::expression::{Ambiguous, Expression};
-use crate::group::ParsedRule;
+use crate::group::{GroupStatus, ParsedRule};
+use crate::schedule::Schedule;
+use base::Result;
 use base::unit::{MINUTE_NS, MS_NS};
-use base::{ErrorKind, Result};
 use model::Labels;
 use model::labels::GoQuoted;
 use query::shared::eval::window::Steps;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Evaluations for which an alert from before the start goes on firing although its expression does not hold.
-const CONFIRMATION_EVALUATIONS: i64 = 4;
+/// Time that is read if the whole tolerated outage cannot be. Its samples are mostly in memory, so they need no bucket.
+const RECENT_NS: i64 = 5 * MINUTE_NS;
 
-/// Longest time for it: then senders have delivered what they kept.
-const CONFIRMATION_NS_MAX: i64 = 2 * MINUTE_NS;
+/// Time after the arrival of a group in which a pending alert takes over its state from before.
+const RESTORATION_NS: i64 = 10 * MINUTE_NS;
 
 /// Most earlier evaluations that are repeated to find out since when `keep_firing_for` keeps an alert firing.
 const REPEATED_EVALUATIONS_MAX: i64 = 1000;
@@ -33,6 +36,14 @@ struct RecordedAlert {
     series: Vec<Labels>,
 }
 
+impl RecordedAlert {
+    /// Time at which the alert began to fire, or a little before.
+    fn fired_ns(&self, rule: &ParsedRule, outage: Outage) -> i64 {
+        // `for` may have been shorter then.
+        self.active_ns.saturating_add(rule.timing.hold_ns).min(outage.evaluated_ns)
+    }
+}
+
 /// Times of a restart.
 #[derive(Clone, Copy)]
 struct Outage {
@@ -44,27 +55,91 @@ struct Outage {
     now_ns: i64,
 }
 
+/// Arrival of a group in this process: at the start, or from another node.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Arrival {
+    /// First evaluation here.
+    first_ns: i64,
+    /// Whether the states of the last minutes are restored, although older ones could not be read.
+    has_recent: bool,
+    /// Whether the time of the last evaluation before it is known.
+    is_dated: bool,
+}
+
 impl GroupEvaluator {
-    /// Restores the states of alerts, and returns the time of the newest evaluation if it lies within the tolerated outage.
-    ///
-    /// # Errors
-    /// Errors of the query engine.
-    pub async fn restore(&mut self, now_ns: i64) -> Result<Option<i64>> {
+    /// Restores what can be read before the evaluation for `now_ns`. The rules are evaluated in any case, because an alert that
+    /// begins now must not wait for the past. The rest is tried again before each evaluation.
+    pub(super) async fn try_restore(&mut self, schedule: Schedule, now_ns: i64) {
+        let is_first = self.arrival.is_none();
+        let mut arrival =
+            *self.arrival.get_or_insert(Arrival { first_ns: now_ns, has_recent: false, is_dated: false });
+        // Later attempts must not take the samples of this process for those from before.
+        let until_ns = if is_first { now_ns } else { arrival.first_ns - MS_NS };
+        let tolerance_ns = self.environment.outage_tolerance_ns;
+        let mut restored = self.restore_from(until_ns, tolerance_ns, now_ns).await;
+        let is_wanted = now_ns - arrival.first_ns < tolerance_ns || self.frozen_count() > 0;
+        self.needs_restoration = is_wanted && restored.as_ref().is_err_and(freezes);
+        if let Err(error) = &restored
+            && (is_first || !self.needs_restoration)
+        {
+            let will_retry = self.needs_restoration;
+            tracing::warn!(%error, group = %self.group.key, will_retry, "cannot restore the state of a rule group");
+        }
+        if self.needs_restoration && !arrival.has_recent {
+            restored = self.restore_from(until_ns, RECENT_NS.min(tolerance_ns), now_ns).await;
+            arrival.has_recent = restored.is_ok();
+        }
+        if let Ok(Some(evaluated_ns)) = restored
+            && !std::mem::replace(&mut arrival.is_dated, true)
+        {
+            let (first_ns, last_ns) =
+                (schedule.next_after(evaluated_ns), arrival.first_ns - self.interval_ns);
+            self.add_missed(first_ns, last_ns, last_ns + CATCH_UP_NS);
+            // The whole server may have been down.
+            if last_ns > first_ns {
+                self.write_outage.get_or_insert(WriteOutage { first_ns, last_ns });
+            }
+        }
+        self.arrival = Some(arrival);
+    }
+
+    /// Forgets all states, because another process has the group. They would be outdated when the group comes back.
+    pub(crate) fn release(&mut self) {
+        if self.arrival.take().is_some() {
+            (self.rules, self.frozen_alert) = (self.new_states(), AlertTracker::default());
+            (self.needs_restoration, self.write_outage) = (true, None);
+            self.announced.clear();
+            self.metrics.set_frozen(0);
+            self.group.set_status(GroupStatus::default());
+        }
+    }
+
+    /// Restores the states of alerts at `now_ns` from the `lookback_ns` before `until_ns`, and returns the time of the newest
+    /// evaluation in there.
+    pub(super) async fn restore_from(
+        &mut self,
+        until_ns: i64,
+        lookback_ns: i64,
+        now_ns: i64,
+    ) -> Result<Option<i64>> {
         let (environment, share) = (self.environment.clone(), self.share.clone());
         let _permit = environment.shares.evaluation(&share).await;
         let group = GoQuoted(&self.group.key.to_string()).to_string();
-        let newest = self.newest(&format!("{GROUP_EVALUATION}{{rule_group={group}}}"), now_ns).await?;
+        let selector = format!("{GROUP_EVALUATION}{{{RULE_GROUP}={group}}}");
+        let newest = self.newest(&selector, until_ns, lookback_ns).await?;
         let Some(evaluated_s) = newest.first().and_then(|sample| sample.value.float()) else {
             return Ok(None);
         };
         // Evaluations are at whole milliseconds, of which the number has lost a part.
         let evaluated_ns = (evaluated_s * 1e3).round() as i64 * MS_NS;
         let missed_ns = evaluated_ns.saturating_add(self.interval_ns);
-        self.restore_alerts(Outage { evaluated_ns, missed_ns, now_ns }).await?;
+        let until_ns = if until_ns < now_ns { self.data_ns(until_ns) } else { until_ns };
+        self.restore_alerts(Outage { evaluated_ns, missed_ns, now_ns }, until_ns, lookback_ns).await?;
+        self.list_alerts();
         Ok(Some(evaluated_ns))
     }
 
-    async fn restore_alerts(&mut self, outage: Outage) -> Result<()> {
+    async fn restore_alerts(&mut self, outage: Outage, until_ns: i64, lookback_ns: i64) -> Result<()> {
         let group = self.group.clone();
         let alerts = group.rules.iter().filter(|rule| rule.definition.is_alert());
         let names: BTreeSet<String> = alerts.map(|rule| escaped(&rule.definition.alert)).collect();
@@ -73,30 +148,35 @@ impl GroupEvaluator {
         }
         let names = GoQuoted(&Vec::from_iter(names).join("|")).to_string();
         let selector = format!("{{__name__=~\"{ALERTS}|{ALERTS_FOR_STATE}\",alertname=~{names}}}");
-        let recorded = recorded_alerts(&self.newest(&selector, outage.now_ns).await?);
-        let mut states = self.new_states();
-        for ((at, rule), state) in group.rules.iter().enumerate().zip(&mut states) {
+        let recorded = recorded_alerts(&self.newest(&selector, until_ns, lookback_ns).await?);
+        let confirm_until_ns = self.confirmation_end_ns(outage.now_ns);
+        let before =
+            |alert: &RecordedAlert| PendingBefore { active_ns: alert.active_ns, missed_ns: outage.missed_ns };
+        for (at, rule) in group.rules.iter().enumerate() {
             let own = recorded.iter().filter(|(labels, _)| may_belong(labels, rule));
-            let (firing, pending): (BTreeMap<_, _>, BTreeMap<_, _>) =
-                own.clone().partition(|(_, alert)| alert.is_firing);
             let only_rule = |labels: &Labels| {
                 !group.rules.iter().enumerate().any(|(other, rule)| other != at && may_belong(labels, rule))
             };
-            let firing = self.firing_before(rule, &firing, only_rule, outage).await?;
-            let pending = pending.into_iter().map(|(labels, alert)| {
-                let before = PendingBefore { active_ns: alert.active_ns, missed_ns: outage.missed_ns };
-                (labels.clone(), before)
-            });
-            let confirmation_ns =
-                self.interval_ns.saturating_mul(CONFIRMATION_EVALUATIONS).min(CONFIRMATION_NS_MAX);
-            let confirm_until_ns = outage.now_ns.saturating_add(confirmation_ns);
-            state.alerts.restore(pending.collect(), firing, confirm_until_ns);
+            let first_ns = self.rules.get(at).and_then(|state| state.first_ns);
+            let firing = own.clone().filter(|(_, alert)| alert.is_firing && first_ns.is_none()).collect();
+            let firing = self.firing_before(rule, &firing, only_rule, outage).await;
+            let Some(state) = self.rules.get_mut(at) else { continue };
+            if let Some(first_ns) = first_ns {
+                // The rule has newer knowledge. Alerts that have ended meanwhile must not come back.
+                for (labels, alert) in own.clone() {
+                    let fired_ns = alert.is_firing.then(|| alert.fired_ns(rule, outage));
+                    state.alerts.restore_late(labels, before(alert), fired_ns, first_ns);
+                }
+            } else {
+                let pending = own.clone().filter(|(_, alert)| !alert.is_firing);
+                let pending = pending.map(|(labels, alert)| (labels.clone(), before(alert)));
+                state.alerts.restore(pending.collect(), firing, confirm_until_ns);
+            }
             // They end when the next evaluation does not write them.
             let series = own.filter(|(labels, _)| only_rule(labels)).flat_map(|(_, alert)| &alert.series);
-            state.series = series.cloned().collect();
+            state.series.extend(series.cloned());
             state.settle(rule);
         }
-        self.rules = states;
         Ok(())
     }
 
@@ -108,23 +188,17 @@ impl GroupEvaluator {
         recorded: &BTreeMap<&Labels, &RecordedAlert>,
         only_rule: impl Fn(&Labels) -> bool,
         outage: Outage,
-    ) -> Result<Vec<FiringBefore>> {
+    ) -> Vec<FiringBefore> {
         if recorded.is_empty() {
-            return Ok(Vec::new());
+            return Vec::new();
         }
-        let mut held = match self.last_held(rule, outage.evaluated_ns).await {
-            Ok(held) => held,
-            Err(error) if error.kind() == ErrorKind::Unavailable => return Err(error),
-            Err(error) => {
-                tracing::debug!(%error, rule = rule.definition.alert, "no texts of alerts from before the start");
-                BTreeMap::new()
-            }
-        };
+        let mut held = self.last_held(rule, outage.evaluated_ns).await.unwrap_or_else(|error| {
+            tracing::debug!(%error, rule = rule.definition.alert, "no texts of alerts from before the start");
+            BTreeMap::new()
+        });
         let away_ns = outage.now_ns.saturating_sub(outage.missed_ns).max(0);
         let restored = recorded.iter().filter_map(|(labels, alert)| {
-            let active_ns = alert.active_ns;
-            // `for` may have been shorter then.
-            let fired_ns = active_ns.saturating_add(rule.timing.hold_ns).min(outage.evaluated_ns);
+            let (active_ns, fired_ns) = (alert.active_ns, alert.fired_ns(rule, outage));
             let Some((held_ns, texts, value)) = held.remove(*labels) else {
                 let texts = AlertTexts { labels: (*labels).clone(), annotations: [].into() };
                 let (value, keep_firing_since_ns) = (0.0, None);
@@ -135,7 +209,7 @@ impl GroupEvaluator {
             let keep_firing_since_ns = (held_ns < outage.evaluated_ns).then_some(ended_ns);
             Some(FiringBefore { texts, value, active_ns, fired_ns, keep_firing_since_ns })
         });
-        Ok(restored.collect())
+        restored.collect()
     }
 
     /// Alerts of `rule` by their labels, each with the newest evaluation up to `evaluated_ns` in which the expression held, and its
@@ -168,17 +242,19 @@ impl GroupEvaluator {
         Ok(held)
     }
 
-    /// Forgets states from before the start that no evaluation has confirmed.
-    pub fn end_restoration(&mut self) {
-        self.rules.iter_mut().for_each(|state| state.alerts.end_restoration());
+    /// Forgets states from before the start or a freeze that no evaluation has confirmed until `now_ns`.
+    pub(super) fn end_restoration(&mut self, now_ns: i64) {
+        if self.arrival.is_some_and(|arrival| now_ns - arrival.first_ns > RESTORATION_NS) {
+            let settled = self.rules.iter_mut().filter(|state| state.freeze.is_none() && state.gap.is_none());
+            settled.for_each(|state| state.alerts.end_restoration());
+        }
     }
 
-    /// Newest samples of the group's tenant, up to the tolerated outage ago.
-    async fn newest(&self, selector: &str, now_ns: i64) -> Result<Vec<ResultSample>> {
+    /// Newest samples of the group's tenant in the `lookback_ns` before `until_ns`.
+    async fn newest(&self, selector: &str, until_ns: i64, lookback_ns: i64) -> Result<Vec<ResultSample>> {
         let scope = Scope { tenants: vec![self.group.key.tenant.clone()], ..self.scope.clone() };
-        let tolerance_ns = self.environment.outage_tolerance_ns;
         let selector = Expression::parse(selector, Ambiguous::PromQl)?;
-        self.environment.engines.newest(&scope, &selector, now_ns, tolerance_ns).await
+        self.environment.engines.newest(&scope, &selector, until_ns, lookback_ns).await
     }
 }
 

@@ -1,4 +1,5 @@
 use super::*;
+use crate::alert::AlertMessage;
 use crate::expression::{Ambiguous, Expression};
 use crate::file::parse_group;
 use crate::group::{GroupDefaults, GroupKey, Origin};
@@ -6,12 +7,12 @@ use base::ByteBudget;
 use base::budget::Refusal;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use model::memory_store::MemoryStore;
-use model::{BatchBuilder, Limits, PerSignal, RowRef, Select, Signal, TenantLimits};
+use model::{BatchBuilder, Limits, PerSignal, RowRef, Select, Signal, Tenant, TenantLimits};
 use parking_lot::Mutex;
 
-const S: i64 = 1_000_000_000;
+pub(super) const S: i64 = 1_000_000_000;
 /// Begin of all tests, Unix seconds.
-const START: i64 = 1_700_000_000;
+pub(super) const START: i64 = 1_700_000_000;
 
 #[derive(Default)]
 pub(super) struct Inbox(pub Mutex<Vec<AlertMessage>>);
@@ -23,13 +24,13 @@ impl AlertSink for Inbox {
 }
 
 pub(super) struct Fixture {
-    store: MemoryStore,
+    pub store: MemoryStore,
     pub inbox: Arc<Inbox>,
     pub environment: Arc<Environment>,
 }
 
 impl Fixture {
-    fn new() -> Self {
+    pub fn new() -> Self {
         Self::over(MemoryStore::new())
     }
 
@@ -95,7 +96,7 @@ impl Fixture {
     }
 
     /// Result of a PromQL query, as text.
-    async fn query(&self, query: &str, second: i64) -> String {
+    pub async fn query(&self, query: &str, second: i64) -> String {
         let scope = Scope { tenants: vec![Tenant::single()], window_ns: S };
         let expression = Expression::parse(query, Ambiguous::LogQl).unwrap();
         let samples =
@@ -103,6 +104,12 @@ impl Fixture {
         let texts =
             samples.iter().map(|sample| format!("{} {}", sample.labels, sample.value.float().unwrap()));
         texts.collect::<Vec<_>>().join("\n")
+    }
+}
+
+impl GroupEvaluator {
+    async fn restore(&mut self, now_ns: i64) -> Result<Option<i64>> {
+        self.restore_from(now_ns, HOUR_NS, now_ns).await
     }
 }
 

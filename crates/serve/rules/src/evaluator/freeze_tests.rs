@@ -1,0 +1,321 @@
+//! Rules while data cannot be read or written.
+
+use super::tests::{Fixture, S, START};
+use super::*;
+use crate::alert::AlertMessage;
+use crate::file::parse_group;
+use crate::group::{GroupDefaults, GroupKey, Origin};
+use model::{Ack, Batch, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats, Tenant};
+use parking_lot::Mutex;
+use std::time::Duration;
+
+/// The store and the receiver of one node, with the faults that a test sets.
+struct Node {
+    fixture: Fixture,
+    faults: Mutex<Faults>,
+    /// Name, status and second of each message.
+    messages: Mutex<Vec<(String, &'static str, i64)>>,
+    prolonged: Mutex<Vec<String>>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Faults {
+    /// Reads of this metric may lack data; `*` stands for all reads.
+    missing: &'static str,
+    /// Reads of more than half an hour may lack data.
+    lacks_old: bool,
+    reads_hang: bool,
+    writes_fail: bool,
+    writes_hang: bool,
+    destination: u64,
+}
+
+impl Select for Node {
+    fn select(&self, selection: Selection) -> RunStream {
+        let faults = *self.faults.lock();
+        let is_missing = faults.missing == "*"
+            || selection.matchers.iter().any(|matcher| matcher.value == faults.missing)
+            || (faults.lacks_old && selection.range.length_ns() > 1800 * S);
+        if faults.reads_hang {
+            return Box::pin(futures_util::stream::pending());
+        }
+        if is_missing && let Err(error) = selection.completeness.report_missing("node-1 is down".to_owned()) {
+            return Box::pin(futures_util::stream::iter([Err(error)]));
+        }
+        self.fixture.store.select(selection)
+    }
+
+    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        self.fixture.store.streams(query)
+    }
+}
+
+impl Append for Node {
+    fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
+        match *self.faults.lock() {
+            Faults { writes_hang: true, .. } => Box::pin(std::future::pending()),
+            Faults { writes_fail: true, .. } => Box::pin(std::future::ready(Err(Error::unavailable("full")))),
+            _ => self.fixture.store.append(batch),
+        }
+    }
+}
+
+impl AlertSink for Node {
+    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>) {
+        let now_ns = self.clock().now_ns();
+        self.messages.lock().extend(messages.iter().map(|message| {
+            let name = message.texts.labels.get("alertname").unwrap().to_owned();
+            (name, if message.ends_ns > now_ns { "firing" } else { "resolved" }, now_ns / S - START)
+        }));
+    }
+
+    fn prolong(&self, _: &Tenant, rules: Vec<AlertSource>) {
+        self.prolonged.lock().extend(rules.into_iter().map(|rule| rule.name));
+    }
+
+    fn destination(&self, _: &Tenant) -> u64 {
+        self.faults.lock().destination
+    }
+}
+
+impl Node {
+    fn new() -> (Arc<Self>, Arc<Environment>) {
+        let (faults, messages, prolonged) = Default::default();
+        let node = Arc::new(Self { fixture: Fixture::new(), faults, messages, prolonged });
+        let base = Arc::into_inner(Fixture::new().environment).unwrap();
+        let (stores, clock) = (PerSignal::new(|_| -> Arc<dyn Select> { node.clone() }), node.clock().clone());
+        // Paused time passes while the pool works.
+        let limits = Limits { query_timeout: Period(0), ..Limits::default() };
+        let engines = Engines::new(stores, limits.fixed(), base.pool.clone(), clock.clone());
+        let (append, sink) = (node.clone(), node.clone());
+        let environment =
+            Environment { engines, append, logs: Some(node.clone()), sink, clock, evidence: 0, ..base };
+        (node, Arc::new(environment))
+    }
+
+    fn clock(&self) -> &Clock {
+        &self.fixture.environment.clock
+    }
+
+    fn set(&self, faults: Faults) {
+        *self.faults.lock() = faults;
+    }
+
+    /// Gives each of `evaluators` its turn every 15 seconds from `first` to `last`. `up` is pushed before each.
+    async fn run(&self, evaluators: &mut [&mut GroupEvaluator], first: i64, last: i64, up: Option<f64>) {
+        for second in (first..=last).step_by(15) {
+            let ts_ns = (START + second) * S;
+            self.clock().advance(ts_ns - self.clock().now_ns());
+            if let Some(value) = up {
+                self.fixture.push("a", second, value).await;
+            }
+            for evaluator in &mut *evaluators {
+                evaluator.run_turn(Schedule::new(&evaluator.group, 15 * S), ts_ns, ts_ns).await;
+            }
+        }
+    }
+
+    /// The messages that tell something new, after a check that no firing alert has expired between two of them.
+    fn changes(&self) -> Vec<String> {
+        let (mut newest, mut changes) = (BTreeMap::new(), Vec::new());
+        for (name, status, second) in self.messages.lock().iter() {
+            let before = newest.insert(name, (*status, *second));
+            assert!(
+                before.is_none_or(|(status, sent)| status != "firing" || second - sent < 240),
+                "{name} expired"
+            );
+            if before.map(|(status, _)| status) != Some(status) {
+                changes.push(format!("{second} {name} {status}"));
+            }
+        }
+        changes
+    }
+}
+
+fn evaluator(environment: &Arc<Environment>, name: &str, rules: &str) -> GroupEvaluator {
+    let key = GroupKey {
+        tenant: Tenant::single(),
+        origin: Origin::File,
+        namespace: "ns".into(),
+        name: name.into(),
+    };
+    let definition = parse_group(&format!("{{name: {name}, rules: [{rules}]}}")).unwrap();
+    let group = Group::new(key, definition, GroupDefaults::every(15 * S)).unwrap();
+    let mut evaluator = GroupEvaluator::new(environment.clone(), Arc::new(group), None);
+    evaluator.update_interval();
+    evaluator
+}
+
+fn missing(metric: &'static str) -> Faults {
+    Faults { missing: metric, ..Faults::default() }
+}
+
+#[tokio::test]
+async fn a_long_freeze_changes_no_alert_and_is_an_alert_itself() {
+    let (node, environment) = Node::new();
+    let rules = "{alert: Down, expr: up == 0}, {alert: Absent, expr: absent(up)}, {record: r, expr: up + 1},
+        {alert: Logs, expr: 'absent_over_time({app=\"a\"}[1m])', for: 1h}, {alert: Spans, expr: '{} | rate() > 0'}";
+    let group = &mut evaluator(&environment, "g", rules);
+    node.run(&mut [group], 0, 15, Some(0.0)).await;
+    node.set(missing("*"));
+    node.run(&mut [group], 30, 900, Some(0.0)).await;
+    for status in group.group.status().rules {
+        assert_eq!((status.health(), status.frozen_since_ns), ("err", Some((START + 30) * S)));
+        assert!(
+            status
+                .error
+                .unwrap()
+                .contains("node-1 is down; the rule has been frozen since 2023-11-14T22:13:50Z")
+        );
+    }
+    assert!(environment.registry.render().contains("frozen_rules{user=\"fake\",rule_group=\"ns;g\"} 5"));
+    let count = async || node.fixture.query("count_over_time(r[1h])", 915).await;
+    assert!(count().await.ends_with(" 2") && node.fixture.query("r", 60).await.ends_with(" 1"));
+    node.set(Faults::default());
+    node.run(&mut [group], 915, 915, Some(0.0)).await;
+    assert_eq!(
+        node.changes(),
+        ["0 Down firing", "330 RuleGroupFrozen firing", "915 RuleGroupFrozen resolved"]
+    );
+    assert!(count().await.ends_with(" 62"), "the evaluations are made up for");
+}
+
+#[tokio::test]
+async fn a_freeze_counts_for_no_alert_unless_its_data_show_that_the_expression_held() {
+    for (value, fired) in [(0.0, 165), (1.0, 180)] {
+        let (node, environment) = Node::new();
+        let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0, for: 1m}");
+        node.run(&mut [group], 0, 15, Some(0.0)).await;
+        node.set(missing("up"));
+        node.run(&mut [group], 30, 135, Some(value)).await;
+        node.set(Faults::default());
+        node.run(&mut [group], 150, 240, Some(0.0)).await;
+        assert_eq!(node.changes(), [format!("{fired} Down firing")]);
+    }
+}
+
+#[tokio::test]
+async fn a_freeze_stops_keep_firing_for_and_covers_queries_of_templates() {
+    let (node, environment) = Node::new();
+    let rules = r#"{alert: Kept, expr: up == 0, keep_firing_for: 1m},
+        {alert: Named, expr: '1', labels: {teams: '{{ query "teams" | len }}'}}"#;
+    let group = &mut evaluator(&environment, "g", rules);
+    node.run(&mut [group], 0, 0, Some(0.0)).await;
+    node.run(&mut [group], 15, 15, Some(1.0)).await;
+    node.set(missing("*"));
+    node.run(&mut [group], 30, 135, Some(1.0)).await;
+    node.set(Faults::default());
+    node.run(&mut [group], 150, 240, Some(1.0)).await;
+    assert_eq!(node.changes(), ["0 Kept firing", "0 Named firing", "195 Kept resolved"]);
+}
+
+#[tokio::test]
+async fn readers_of_a_frozen_rule_see_no_absence() {
+    let (node, environment) = Node::new();
+    let readers = "{alert: Absent, expr: absent(r)}, {alert: Few, expr: 'count_over_time(r[1m]) < 3'},
+        {alert: Calm, expr: 'absent(ALERTS{alertname=\"Down\"})'}, {alert: Many, expr: count(ALERTS) > 9},
+        {alert: More, expr: count(ALERTS) > 99}";
+    let writers = "{record: r, expr: up}, {alert: Down, expr: up == 0}";
+    let first = &mut evaluator(&environment, "first", writers);
+    node.run(&mut [first], 0, 45, Some(0.0)).await;
+    let own = &mut evaluator(
+        &environment,
+        "own",
+        &format!("{{record: s, expr: up}}, {}", readers.replace("(r", "(s")),
+    );
+    node.run(&mut [first, own], 60, 120, Some(0.0)).await;
+    let other =
+        &mut evaluator(&environment, "other", &format!("{readers}, {{alert: Free, expr: absent(x)}}"));
+    node.messages.lock().clear();
+    node.set(missing("up"));
+    node.run(&mut [other, first, own], 135, 480, Some(0.0)).await;
+    let health =
+        |group: &GroupEvaluator| Vec::from_iter(group.group.status().rules.iter().map(RuleStatus::health));
+    assert_eq!(health(other), ["err", "err", "err", "err", "err", "ok"]);
+    node.set(Faults::default());
+    node.run(&mut [other, first, own], 495, 615, Some(0.0)).await;
+    let firing =
+        node.changes().into_iter().filter(|text| text.ends_with("firing") && !text.contains(GROUP_FROZEN));
+    assert_eq!(Vec::from_iter(firing), ["135 Free firing", "150 Down firing"]);
+    assert!([health(own), health(other)].concat().iter().all(|health| *health == "ok"));
+}
+
+#[tokio::test]
+async fn rules_wait_for_senders_after_pushes_could_not_be_stored() {
+    for (up, changes) in [(Some(0.0), &[][..]), (None, &["315 Absent firing", "375 Down resolved"])] {
+        let (node, environment) = Node::new();
+        let rules = "{alert: Down, expr: 'max_over_time(up[40s]) == 0'}, {alert: Absent, expr: 'absent_over_time(up[40s])'}";
+        let group = &mut evaluator(&environment, "g", rules);
+        node.run(&mut [group], 0, 15, Some(0.0)).await;
+        node.set(Faults { writes_fail: true, ..Faults::default() });
+        node.run(&mut [group], 30, 165, None).await;
+        node.set(Faults::default());
+        node.run(&mut [group], 180, 210, None).await;
+        node.run(&mut [group], 225, 420, up).await;
+        assert_eq!(node.changes()[1..], *changes);
+    }
+}
+
+#[tokio::test]
+async fn writes_that_fail_or_hang_hold_up_no_alert() {
+    for faults in
+        [Faults { writes_fail: true, ..Faults::default() }, Faults { writes_hang: true, ..Faults::default() }]
+    {
+        let (node, environment) = Node::new();
+        let rules =
+            "{record: r, expr: up}, {alert: Absent, expr: absent(r)}, {alert: Down, expr: up == 0, for: 30s}";
+        let group = &mut evaluator(&environment, "g", rules);
+        group.recorder.set_interval(0);
+        node.set(faults);
+        let started = Instant::now();
+        node.run(&mut [group], 0, 0, Some(1.0)).await;
+        node.run(&mut [group], 15, 150, Some(0.0)).await;
+        assert_eq!(node.changes(), ["45 Down firing"]);
+        assert!(started.elapsed() < Duration::from_secs(15), "only the first write is waited for");
+    }
+}
+
+#[tokio::test]
+async fn alerts_are_repeated_while_an_evaluation_hangs_and_for_a_new_alertmanager() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0}");
+    node.run(&mut [group], 0, 15, Some(0.0)).await;
+    node.set(Faults { destination: 1, ..Faults::default() });
+    node.run(&mut [group], 30, 45, Some(0.0)).await;
+    assert_eq!(Vec::from_iter(node.messages.lock().drain(..).map(|(.., second)| second)), [0, 30]);
+    node.set(Faults { reads_hang: true, ..Faults::default() });
+    tokio::time::pause();
+    tokio::time::timeout(Duration::from_secs(330), node.run(&mut [group], 60, 60, None)).await.unwrap_err();
+    assert_eq!(node.messages.lock().len(), 5);
+}
+
+#[tokio::test]
+async fn a_group_that_moves_during_an_outage_neither_resolves_nor_delays_alerts() {
+    let rules = "{alert: Down, expr: up == 0, for: 1m}, {alert: New, expr: vector(time()) > 1700000100}";
+    // Nothing can be read; only recent samples can; only the states cannot.
+    let states = "ALERTS|ALERTS_FOR_STATE";
+    for faults in [missing("*"), Faults { lacks_old: true, ..Faults::default() }, missing(states)] {
+        let (node, environment) = Node::new();
+        node.run(&mut [&mut evaluator(&environment, "g", rules)], 0, 75, Some(0.0)).await;
+        node.set(faults);
+        let group = &mut evaluator(&environment, "g", rules);
+        node.run(&mut [group], 90, 120, Some(0.0)).await;
+        assert_eq!(
+            group.group.status().rules[0].alerts.first().map(|alert| alert.state.name()) == Some("firing"),
+            faults.lacks_old
+        );
+        assert!(node.prolonged.lock().contains(&"Down".to_owned()));
+        node.set(Faults::default());
+        node.run(&mut [group], 135, 135, Some(0.0)).await;
+        let alert = group.group.status().rules[0].alerts[0].clone();
+        assert_eq!(
+            (alert.state.name(), alert.active_ns, group.needs_restoration),
+            ("firing", START * S, false)
+        );
+        node.run(&mut [group], 150, 210, Some(0.0)).await;
+        node.prolonged.lock().clear();
+        node.run(&mut [group], 225, 225, Some(1.0)).await;
+        assert_eq!(node.changes(), ["60 Down firing", "105 New firing", "225 Down resolved"]);
+        assert_eq!(*node.prolonged.lock(), [""; 0]);
+    }
+}

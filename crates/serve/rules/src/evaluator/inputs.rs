@@ -1,0 +1,171 @@
+//! Rules that read the results of other rules. The series of a frozen rule only seem to be absent, so its readers freeze, too.
+//!
+//! Another node may evaluate the reader. So a group announces its frozen rules in the metric [`RULE_FROZEN`].
+
+use super::freeze::freezes;
+use super::{ALERTS, ALERTS_FOR_STATE, GroupEvaluator, RULE_FROZEN, RULE_GROUP};
+use crate::expand::{ALERT_NAME, METRIC_NAME, ResultSample};
+use crate::expression::{Ambiguous, Expression};
+use crate::group::ParsedRule;
+use base::unit::{MINUTE_NS, SECOND_NS};
+use base::{Error, ErrorKind, Result};
+use model::Labels;
+use query::promql::query::LOOKBACK_NS;
+use std::collections::BTreeSet;
+
+/// Labels of [`RULE_FROZEN`]: the metric of a recording rule, and [`super::freeze::Freeze::depth`].
+const RECORD: &str = "record";
+const DEPTH: &str = "depth";
+
+/// Longest chain of rules along which a freeze spreads. Without an end, rules that read each other would never thaw.
+const DEPTH_MAX: u32 = 5;
+
+/// Time for which an announcement holds beyond two intervals, so that it outlasts the move of its group to another node.
+const ANNOUNCEMENT_GRACE_NS: i64 = 30 * SECOND_NS;
+
+/// Frozen rule whose results others must not read.
+#[derive(Clone, Debug)]
+pub(super) struct FrozenRule {
+    name: String,
+    is_alert: bool,
+    depth: u32,
+}
+
+impl FrozenRule {
+    fn is_read_by(&self, expression: &Expression) -> bool {
+        match self.is_alert {
+            true => reads_alerts(expression, Some(&self.name)),
+            false => expression.names_metric(&self.name, None),
+        }
+    }
+
+    fn from_sample(sample: &ResultSample) -> Option<Self> {
+        let alert = sample.labels.get(ALERT_NAME);
+        let name = alert.or_else(|| sample.labels.get(RECORD))?.to_owned();
+        Some(Self { name, is_alert: alert.is_some(), depth: sample.labels.get(DEPTH)?.parse().ok()? })
+    }
+
+    fn labels(&self, group: &str) -> Labels {
+        let (kind, depth) = (if self.is_alert { ALERT_NAME } else { RECORD }, self.depth.to_string());
+        Labels::from_pairs([
+            (METRIC_NAME, RULE_FROZEN),
+            (RULE_GROUP, group),
+            (kind, &self.name),
+            (DEPTH, &depth),
+        ])
+    }
+}
+
+fn reads_alerts(expression: &Expression, name: Option<&str>) -> bool {
+    let label = name.map(|name| (ALERT_NAME, name));
+    [ALERTS, ALERTS_FOR_STATE].iter().any(|metric| expression.names_metric(metric, label))
+}
+
+impl GroupEvaluator {
+    /// The rule at the position `at`, if its results lack something at `ts_ns`.
+    fn frozen_rule(&self, at: usize, ts_ns: i64) -> Option<FrozenRule> {
+        let (definition, state) = (&self.group.rules.get(at)?.definition, self.rules.get(at)?);
+        let is_alert = definition.is_alert();
+        let depth = match (state.freeze, state.gap) {
+            (Some(_), _) if is_alert && state.alerts.known_count() == 0 && !self.needs_restoration => {
+                return None;
+            }
+            (Some(freeze), _) => freeze.depth,
+            // The samples for the time of the freeze are written after this evaluation.
+            (None, Some(gap)) if !is_alert && gap.thawed_ns == ts_ns => gap.freeze.depth,
+            (None, _) => return None,
+        };
+        (depth < DEPTH_MAX).then(|| FrozenRule { name: definition.name().to_owned(), is_alert, depth })
+    }
+
+    /// Writes which rules of the group are frozen at `ts_ns`.
+    pub(super) fn announce_frozen(&mut self, ts_ns: i64) {
+        let group = self.group.key.to_string();
+        let frozen = (0..self.rules.len()).filter_map(|at| self.frozen_rule(at, ts_ns));
+        let announced: BTreeSet<Labels> = frozen.map(|rule| rule.labels(&group)).collect();
+        let valid_ns = self.interval_ns.saturating_mul(2).saturating_add(ANNOUNCEMENT_GRACE_NS);
+        for labels in &announced {
+            self.recorder.add(labels.clone(), ts_ns, &(ts_ns.saturating_add(valid_ns) as f64 / 1e9).into());
+        }
+        for ended in self.announced.difference(&announced) {
+            self.recorder.end_series(ended.clone(), ts_ns);
+        }
+        self.announced = announced;
+    }
+
+    /// Whether `rule` reads results of another group.
+    fn reads_other_groups(&self, rule: &ParsedRule) -> bool {
+        let is_recorded = |tenant| {
+            let share = self.environment.shares.of(tenant);
+            share.records.is_read_by(&rule.expression, &self.records)
+        };
+        reads_alerts(&rule.expression, None) || self.scope.tenants.iter().any(is_recorded)
+    }
+
+    /// Frozen rules of other groups at `ts_ns`. They are only looked for if a rule of this group may be affected.
+    pub(super) async fn frozen_elsewhere(&self, ts_ns: i64) -> Result<Vec<FrozenRule>> {
+        if !self.group.rules.iter().any(|rule| self.reads_other_groups(rule)) {
+            return Ok(Vec::new());
+        }
+        let (engines, selector) =
+            (&self.environment.engines, Expression::parse(RULE_FROZEN, Ambiguous::PromQl)?);
+        let _permit = self.environment.shares.evaluation(&self.share).await;
+        let mut samples = engines.newest(&self.scope, &selector, ts_ns, LOOKBACK_NS).await;
+        if samples.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable) {
+            // The last minute may need no bucket.
+            samples = engines.newest(&self.scope, &selector, ts_ns, MINUTE_NS).await;
+        }
+        let group = self.group.key.to_string();
+        let holds = |sample: &&ResultSample| {
+            sample.labels.get(RULE_GROUP) != Some(&group)
+                && sample.value.float().is_some_and(|until_s| until_s * 1e9 > ts_ns as f64)
+        };
+        Ok(samples?.iter().filter(holds).filter_map(FrozenRule::from_sample).collect())
+    }
+
+    /// Reason why the rule at the position `at` must not read the results of others, with the depth of its freeze.
+    pub(super) fn frozen_input(
+        &self,
+        at: usize,
+        elsewhere: &Result<Vec<FrozenRule>>,
+        ts_ns: i64,
+    ) -> Option<(Error, u32)> {
+        let rule = self.group.rules.get(at)?;
+        let elsewhere = match elsewhere {
+            Ok(frozen) => frozen.as_slice(),
+            Err(error) if freezes(error) && self.reads_other_groups(rule) => {
+                return Some((Error::unavailable(error.to_string()), 0));
+            }
+            Err(_) => &[],
+        };
+        let own =
+            (0..self.rules.len()).filter(|other| *other != at).filter_map(|at| self.frozen_rule(at, ts_ns));
+        let inputs = own.chain(elsewhere.iter().cloned()).filter(|input| input.is_read_by(&rule.expression));
+        let FrozenRule { name, depth, .. } = inputs.min_by_key(|input| input.depth)?;
+        let error = Error::unavailable(format!("the expression reads the results of the frozen rule {name}"));
+        Some((error, depth.saturating_add(1)))
+    }
+
+    /// Writes the results of earlier rules if `rule` may read them, or if they are many. `stored` keeps a failure for the rest of the
+    /// evaluation, in which a store that is down is left alone.
+    pub(super) async fn write_inputs_of(&mut self, rule: &ParsedRule, stored: &mut Result<()>) -> Result<()> {
+        let is_down = stored.is_err() && self.recorder.is_failing();
+        let is_read = self.recorder.metric_names().any(|name| rule.expression.may_read(name));
+        if !is_down
+            && (is_read || self.recorder.is_full())
+            && let Err(error) = self.recorder.flush(self.environment.clock.now_ns()).await
+        {
+            if is_read && !self.recorder.is_failing() {
+                return Err(error);
+            }
+            *stored = Err(error);
+        }
+        let Err(error) = stored else { return Ok(()) };
+        match self.recorder.metric_names().find(|name| rule.expression.names_metric(name, None)) {
+            Some(name) => {
+                Err(Error::unavailable(format!("the newest samples of {name} are not stored: {error}")))
+            }
+            None => Ok(()),
+        }
+    }
+}
