@@ -9,16 +9,17 @@ use crate::alert::{Alert, ServiceFailure};
 use crate::dispatch::GroupId;
 use crate::memory::Memory;
 use base::unit::DAY_NS;
-use base::{ByteBudget, Result};
+use base::{ByteBudget, Error, Result};
 use futures_util::StreamExt as _;
 use model::{
-    Append, BatchBuilder, Direction, Labels, LabelsRef, MatchOp, Matcher, Projection, RowRef, Run, Select,
-    Selection, Signal, Tenant, TimeRange,
+    Batch, BatchBuilder, Direction, Labels, LabelsRef, MatchOp, Matcher, PartialResponse, Projection, RowRef,
+    Run, Select, Selection, Signal, Tenant, TimeRange,
 };
 use quota::Charge;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// Label that tells the streams of the log apart, and its values: for notifications that were sent, for those that failed, and for
 /// alerts that were held back.
@@ -32,6 +33,9 @@ pub const HELD: &str = "held";
 
 /// Memory for reading the log.
 const READ_BYTES_MAX: u64 = 256 << 20;
+
+/// Time without a further part after which the reading of the log fails. A store gives up on a bucket or a node earlier.
+const READ_SILENCE_MAX: Duration = Duration::from_secs(6);
 
 /// Size of the lines that are parsed at a time.
 const PARSE_BYTES: usize = 1 << 20;
@@ -223,41 +227,41 @@ fn stream(notification: &Notification) -> Labels {
     Labels::from_pairs([(STREAM_LABEL, name), ("service_name", "trefoil")])
 }
 
-/// Writes a notification to the logs of `tenant`.
-///
-/// # Errors
-/// Errors of the store.
-pub async fn write(
-    append: &dyn Append,
-    tenant: &Tenant,
-    sent_ns: i64,
-    notification: &Notification,
-) -> Result<()> {
+/// The line for a notification in the logs of `tenant`, with its size in bytes.
+pub fn batch(tenant: &Tenant, sent_ns: i64, notification: &Notification) -> (Batch, usize) {
     let text = serde_json::to_string(notification).unwrap_or_default();
     let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, sent_ns);
     let row = RowRef { ts_ns: sent_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
     batch.add_rows(stream(notification).as_ref(), [row]);
-    append.append(batch.build()).await.map(drop)
+    (batch.build(), text.len())
 }
 
-/// Reads the notifications of `tenant` up to `now_ns`, as far as `charge` can grow.
+/// Reads the notifications of `tenant` up to `now_ns`, as far as `charge` can grow. Also returns the reasons why some may be missing.
 ///
 /// # Errors
-/// Errors of the store.
+/// Errors of the store, and [`base::ErrorKind::Unavailable`] if it falls silent.
 pub async fn read(
     select: &dyn Select,
     tenant: &Tenant,
     now_ns: i64,
     charge: Charge,
-) -> Result<NotificationLog> {
+) -> Result<(NotificationLog, Vec<String>)> {
     let range = TimeRange::new(now_ns - RETENTION_NS, now_ns.saturating_add(1));
-    let is_sent = Matcher::new(STREAM_LABEL, MatchOp::Equal, SENT_STREAM)?;
-    let mut runs = select.select(selection(tenant, range, is_sent, Direction::Forward));
+    let (is_sent, partial) =
+        (Matcher::new(STREAM_LABEL, MatchOp::Equal, SENT_STREAM)?, PartialResponse::default());
+    let selection = selection(tenant, range, is_sent, Direction::Forward);
+    let mut runs = select.select(Selection { completeness: partial.completeness(), ..selection });
     let mut log = NotificationLog::new(charge);
-    while let Some(run) = runs.next().await {
+    let silent =
+        |_| Error::unavailable(format!("the store of logs does not answer within {READ_SILENCE_MAX:?}"));
+    while let Some(run) = tokio::time::timeout(READ_SILENCE_MAX, runs.next()).await.map_err(silent)? {
         parse(&run?, &mut |sent_ns, notification| log.restore(sent_ns, notification)).await;
     }
-    Ok(log)
+    let reasons = partial.reasons();
+    if !reasons.is_empty() {
+        log.doubt_all();
+    }
+    Ok((log, reasons))
 }
 
 /// Reads the newest notifications of `tenant` in `range`, also those that were not sent, and returns at most `limit` of the

@@ -4,11 +4,15 @@ use crate::tenant::{Alertmanager, Environment, PostedAlert, Setup};
 use base::Result;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Alertmanagers from which on those without alerts are stopped at once, and not only by the next refresh.
 const TENANTS_BEFORE_SWEEP: usize = 256;
+
+/// Tenants that wait at most for their Alertmanager to read its state once more, and those that one refresh starts.
+const UNREAD_MAX: usize = 16_384;
+const RESUMED_MAX: usize = 64;
 
 /// Alertmanagers of all tenants. Each starts when it is first used, and stops when it has no alerts and is not used.
 pub struct AlertmanagerService {
@@ -23,6 +27,8 @@ struct State {
     tenants: BTreeMap<Tenant, Running>,
     /// Number of tenants at which the next sweep happens.
     sweep_at: usize,
+    /// Tenants whose Alertmanager was stopped before it had read its log. Their receivers may wait for the end of alerts.
+    unread: BTreeSet<Tenant>,
 }
 
 struct Running {
@@ -39,10 +45,17 @@ impl Running {
 
 impl State {
     /// Stops the Alertmanagers without alerts if there are many, so that requests under ever new tenant names leave nothing behind.
-    /// That includes those that still read their state, as all do while the bucket is down.
+    /// One that still reads its state may find alerts there, so it only gives up its memory until a later refresh.
     fn sweep(&mut self) {
         if self.tenants.len() >= self.sweep_at {
-            self.tenants.retain(|_, running| running.is_in_use() || !running.alertmanager.is_empty());
+            self.tenants.retain(|tenant, running| {
+                let is_idle = running.alertmanager.is_idle();
+                let is_kept = running.is_in_use() || !running.alertmanager.is_empty();
+                if !is_kept && !is_idle && self.unread.len() < UNREAD_MAX {
+                    self.unread.insert(tenant.clone());
+                }
+                is_kept
+            });
             self.sweep_at = TENANTS_BEFORE_SWEEP.max(2 * self.tenants.len());
         }
     }
@@ -51,8 +64,8 @@ impl State {
 impl AlertmanagerService {
     /// Creates the service. Tenants without a configuration of their own use `fallback`.
     pub fn new(environment: Environment, fallback: Setup) -> Self {
-        let state =
-            State { fallback: Arc::new(fallback), tenants: BTreeMap::new(), sweep_at: TENANTS_BEFORE_SWEEP };
+        let (tenants, unread) = (BTreeMap::new(), BTreeSet::new());
+        let state = State { fallback: Arc::new(fallback), tenants, sweep_at: TENANTS_BEFORE_SWEEP, unread };
         let started_ns = environment.clock.now_ns();
         Self { started_ns, environment: Arc::new(environment), state: Mutex::new(state) }
     }
@@ -65,6 +78,7 @@ impl AlertmanagerService {
             return running.alertmanager.clone();
         }
         state.sweep();
+        state.unread.remove(tenant);
         let alertmanager =
             Alertmanager::start(tenant.clone(), self.environment.clone(), state.fallback.clone());
         let alertmanager = Arc::new(alertmanager);
@@ -95,6 +109,15 @@ impl AlertmanagerService {
         }
     }
 
+    /// Starts some of the Alertmanagers that a sweep has interrupted, as far as that causes no further sweep.
+    fn resume_unread(&self) {
+        let mut state = self.state.lock();
+        let room = state.sweep_at.saturating_sub(state.tenants.len()).min(RESUMED_MAX);
+        let resumed: Vec<_> = std::iter::from_fn(|| state.unread.pop_first()).take(room).collect();
+        drop(state);
+        resumed.iter().for_each(|tenant| drop(self.for_tenant(tenant)));
+    }
+
     /// Reads configurations and silences that other servers have changed, and stops Alertmanagers without alerts.
     ///
     /// # Errors
@@ -110,6 +133,7 @@ impl AlertmanagerService {
                 });
                 state.tenants.values().map(|running| running.alertmanager.clone()).collect()
             };
+            self.resume_unread();
             if tenants.is_empty() {
                 return Ok(());
             }

@@ -17,6 +17,7 @@ mod replay;
 mod setup;
 mod silences;
 mod snapshot;
+mod startup;
 
 pub use crate::receiver::{Attachment, Letter};
 pub use acknowledgements::Acknowledgement;
@@ -29,29 +30,27 @@ pub use snapshot::{AlertFilter, AlertList, AlertStatus, GroupList, GroupStatus};
 
 use crate::alert::{Alert, AlertStore, ServiceFailure};
 use crate::dispatch::Dispatcher;
-use crate::notification_log::{self, NotificationLog};
+use crate::notification_log::NotificationLog;
 use crate::silence::Silences;
+use base::Clock;
 use base::metrics::Registry;
-use base::{Clock, ErrorKind, Result};
 use bucket::Documents;
 use documents::DocumentState;
 use model::{Append, Labels, Select, Tenant};
 use parking_lot::Mutex;
 use quota::{ObjectKind, Quotas};
 use serde::{Deserialize, Serialize};
+use startup::Readiness;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
 
 /// Time that requests wait for the state.
 const READY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Pause after a failed attempt to read the state.
-const RETRY_PAUSE: Duration = Duration::from_secs(2);
-
-/// The same for a state that is damaged or invalid.
-const INVALID_PAUSE: Duration = Duration::from_secs(60);
+/// Size of the entries of a tenant's log that wait for a store that is down.
+const UNLOGGED_KIB_MAX: usize = 2048;
 
 /// Services that the Alertmanagers of all tenants share.
 pub struct Environment {
@@ -108,8 +107,10 @@ struct AlertmanagerState {
     delivery: delivery::DeliveryState,
     /// Wakes the task that notifies groups.
     has_changed: Notify,
-    /// Whether configuration, silences and log were read. Nobody is notified before.
-    is_ready: watch::Sender<bool>,
+    /// Whether configuration and silences were read. Nobody is notified before.
+    readiness: watch::Sender<Readiness>,
+    /// Room for the entries of the log that wait for the store, in KiB.
+    unlogged: Arc<Semaphore>,
 }
 
 struct State {
@@ -126,6 +127,8 @@ struct State {
     dispatcher: Dispatcher,
     inhibitors: inhibition::Inhibitors,
     log: NotificationLog,
+    /// Whether `log` has all that was sent before this process got the tenant.
+    has_whole_log: bool,
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
@@ -146,6 +149,7 @@ impl State {
             dispatcher: Dispatcher::new(quotas, tenant),
             inhibitors: inhibition::Inhibitors::new(charge()),
             log: NotificationLog::new(charge()),
+            has_whole_log: false,
             regrouping: None,
             refusals: admission::Refusals::default(),
             tenant: tenant.clone(),
@@ -178,7 +182,8 @@ impl Alertmanager {
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             has_changed: Notify::new(),
-            is_ready: watch::Sender::new(false),
+            readiness: watch::Sender::new(Readiness::Reading),
+            unlogged: Arc::new(Semaphore::new(UNLOGGED_KIB_MAX)),
             tenant,
             environment,
         });
@@ -201,15 +206,16 @@ impl Alertmanager {
         self.shared.state.lock().setup().clone()
     }
 
-    /// Waits until configuration and silences were read, but not for ever: the functions that need them return errors then.
+    /// Waits until configuration and silences were read, or an attempt has failed: the functions that need them return errors then.
     pub async fn ready(&self) {
-        let mut is_ready = self.shared.is_ready.subscribe();
-        let _ = tokio::time::timeout(READY_TIMEOUT, is_ready.wait_for(|is_ready| *is_ready)).await;
+        let mut readiness = self.shared.readiness.subscribe();
+        let _ =
+            tokio::time::timeout(READY_TIMEOUT, readiness.wait_for(|now| *now != Readiness::Reading)).await;
     }
 
     /// Whether there are no alerts, so that nothing is lost if it is stopped and started again.
     pub fn is_idle(&self) -> bool {
-        *self.shared.is_ready.borrow() && self.is_empty()
+        self.shared.state.try_lock().is_some_and(|state| state.has_whole_log && !state.has_alerts())
     }
 
     /// The same, but also while it reads its state. One that is busy does not count as empty, so that the caller never waits.
@@ -244,84 +250,39 @@ fn without_empty(labels: &Labels) -> Labels {
 impl AlertmanagerState {
     /// Notifies receivers while this process is the owner of the tenant. Never returns.
     async fn run(self: Arc<Self>) {
-        while let Err(error) = self.read_state().await {
-            let tenant = &self.tenant;
-            if error.kind() == ErrorKind::Unavailable {
-                tracing::debug!(%error, %tenant, "cannot read the state of the Alertmanager yet");
-                tokio::time::sleep(RETRY_PAUSE).await;
-            } else {
-                tracing::error!(%error, %tenant, "nobody is notified of alerts: the Alertmanager cannot use its state");
-                tokio::time::sleep(INVALID_PAUSE).await;
-            }
-        }
+        self.wait_for_documents().await;
         loop {
-            while self.is_owner() {
-                let wait = self.notify_due().await;
+            let now_ns = self.environment.clock.now_ns();
+            self.wait_for_log(now_ns).await;
+            if self.is_owner() {
                 tokio::select! {
-                    () = tokio::time::sleep(wait) => {}
-                    () = self.has_changed.notified() => {}
+                    () = self.notify_while_owner() => {}
+                    () = self.complete_log(now_ns) => {}
                 }
             }
+            self.forget_alerts();
             self.wait_for_ownership().await;
+        }
+    }
+
+    async fn notify_while_owner(self: &Arc<Self>) {
+        while self.is_owner() {
+            let wait = self.notify_due().await;
+            tokio::select! {
+                () = tokio::time::sleep(wait) => {}
+                () = self.has_changed.notified() => {}
+            }
         }
     }
 
     fn is_owner(&self) -> bool {
         (self.environment.is_owner)(&self.tenant)
     }
-
-    /// Waits until the tenant comes back to this process. Meanwhile another one gets its alerts, whose senders repeat them, and
-    /// notifies its receivers.
-    async fn wait_for_ownership(self: &Arc<Self>) {
-        loop {
-            {
-                let mut state = self.state.lock();
-                let charge = || self.environment.quotas.charge(&self.tenant, ObjectKind::Alert);
-                (state.alerts, state.log) = (AlertStore::new(charge()), NotificationLog::new(charge()));
-                state.regroup(self.environment.clock.now_ns());
-            }
-            if self.is_owner() {
-                // The node that had the tenant may have taken acknowledgements a moment ago.
-                let acknowledged = self.read_list(&acknowledgements::ACKNOWLEDGEMENTS).await;
-                if let Err(error) = acknowledged {
-                    tracing::warn!(%error, tenant = %self.tenant, "cannot read the newest acknowledgements of alerts");
-                }
-                match self.read_log().await {
-                    Ok(()) => return self.take_known_alerts().await,
-                    Err(error) => {
-                        tracing::debug!(%error, tenant = %self.tenant, "cannot read the log of notifications yet")
-                    }
-                }
-            }
-            tokio::time::sleep(RETRY_PAUSE).await;
-        }
-    }
-
-    async fn read_state(self: &Arc<Self>) -> Result<()> {
-        self.read_log().await?;
-        self.read_config().await?;
-        for list in &silences::SILENCES {
-            self.read_list(list).await?;
-        }
-        self.read_list(&on_call::OVERRIDES).await?;
-        self.read_list(&acknowledgements::ACKNOWLEDGEMENTS).await?;
-        self.take_known_alerts().await;
-        self.is_ready.send_replace(true);
-        Ok(())
-    }
-
-    async fn read_log(&self) -> Result<()> {
-        let (select, now_ns) = (&self.environment.select, self.environment.clock.now_ns());
-        let charge = || self.environment.quotas.charge(&self.tenant, ObjectKind::Alert);
-        // The log of an earlier attempt must not take the room of this one.
-        self.state.lock().log = NotificationLog::new(charge());
-        let log = notification_log::read(&**select, &self.tenant, now_ns, charge()).await?;
-        self.state.lock().log = log;
-        Ok(())
-    }
 }
 
 #[cfg(test)]
 mod limit_tests;
+#[cfg(test)]
+mod outage_tests;
 #[cfg(test)]
 mod tests;

@@ -55,6 +55,8 @@ struct Entry {
     /// Since when each of `firing` has rung without a break, in an entry with a [`ringing_key`].
     since_ns: Box<[i64]>,
     memory: Memory,
+    /// Whether it is from an incomplete log, so that there may be a newer one.
+    is_doubtful: bool,
     /// The firing alerts, from the reading of the log until [`NotificationLog::take_firing_alerts`].
     restored: Option<Box<(NotificationKey, Vec<KnownAlert>)>>,
 }
@@ -131,6 +133,32 @@ impl NotificationLog {
             return Some(Reason::SomeResolved);
         }
         (last.sent_ns < now_ns - repeat_interval.ns()).then_some(Reason::Repeated)
+    }
+
+    /// Whether the receiver may have been told since its last known notification that one of `alerts` has ended: the log is
+    /// incomplete, and the alert began again after that notification.
+    pub fn may_lack_end(&self, key: &NotificationKey, alerts: &[Alert], now_ns: i64) -> bool {
+        let doubtful = self.entries.get(&key_of(key)).filter(|last| last.is_doubtful);
+        doubtful.is_some_and(|last| {
+            alerts.iter().any(|alert| !alert.is_resolved(now_ns) && alert.starts_ns > last.sent_ns)
+        })
+    }
+
+    /// Notes that the stored log may have newer entries than these.
+    pub(super) fn doubt_all(&mut self) {
+        self.entries.values_mut().for_each(|entry| entry.is_doubtful = true);
+    }
+
+    /// Takes the entries of `stored`, unless newer ones are known.
+    pub fn absorb(&mut self, stored: Self) {
+        if self.entries.is_empty() {
+            *self = stored;
+            return;
+        }
+        let Self { entries, losses, charge, .. } = stored;
+        drop(charge);
+        self.losses += losses;
+        entries.into_iter().for_each(|(key, entry)| self.put(key, entry));
     }
 
     /// Takes the alerts that receivers knew as firing when the log was read, if `is_in_use` holds for the receiver and its

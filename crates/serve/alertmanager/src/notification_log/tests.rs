@@ -3,6 +3,10 @@ use base::unit::Period;
 use model::memory_store::MemoryStore;
 use quota::{ObjectKind, Quotas};
 
+async fn write(store: &dyn model::Append, tenant: &Tenant, sent_ns: i64, entry: &Notification) -> Result<()> {
+    store.append(batch(tenant, sent_ns, entry).0).await.map(drop)
+}
+
 const S: i64 = 1_000_000_000;
 
 fn charge() -> Charge {
@@ -54,7 +58,7 @@ async fn the_log_is_read_from_the_lines() {
     let (store, tenant) = (MemoryStore::new(), Tenant::single());
     write(&store, &tenant, S, &notification(&["a"], &[])).await.unwrap();
     write(&store, &tenant, 2 * S, &notification(&["a", "b"], &[])).await.unwrap();
-    let log = read(&store, &tenant, 3 * S, charge()).await.unwrap();
+    let log = read(&store, &tenant, 3 * S, charge()).await.unwrap().0;
     assert_eq!(log.reason(&notification(&["a", "b"], &[]), true, Period::seconds(100), 50 * S), None);
 }
 
@@ -66,7 +70,7 @@ async fn failures_are_listed_and_change_nothing() {
     for (time, notification) in [(S, &sent), (2 * S, &failed), (3 * S, &sent), (4 * S, &failed)] {
         write(&store, &tenant, time, notification).await.unwrap();
     }
-    let log = read(&store, &tenant, 5 * S, charge()).await.unwrap();
+    let log = read(&store, &tenant, 5 * S, charge()).await.unwrap().0;
     assert_eq!(
         log.reason(&notification(&["a", "b"], &[]), true, Period::seconds(100), 5 * S),
         Some(Reason::NewAlerts)
@@ -98,7 +102,7 @@ async fn a_log_that_is_larger_than_the_memory_is_read_in_part_and_says_so() {
     }
     let limits = model::Limits::default().fixed();
     let quotas = Quotas::new(limits, 10_200_000, base::Clock::System, base::metrics::Registry::default());
-    let mut log = read(&store, &tenant, 2 * S, quotas.charge(&tenant, ObjectKind::Alert)).await.unwrap();
+    let mut log = read(&store, &tenant, 2 * S, quotas.charge(&tenant, ObjectKind::Alert)).await.unwrap().0;
     assert!(quotas.charged_bytes(&tenant, ObjectKind::Alert) <= 5_100_000);
     assert_eq!((log.take_firing_alerts(|_| true, 2 * S).len(), log.take_losses()), (50, 50));
     let is_known = |group| log.reason(&of_group(group), true, Period::seconds(100), 2 * S).is_none();

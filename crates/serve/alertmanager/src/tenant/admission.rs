@@ -111,6 +111,30 @@ impl Alertmanager {
         shared.has_changed.notify_one();
         problems.error(total).map_or(Ok(()), Err)
     }
+
+    /// Repeats the firing alerts for which `is_wanted` holds in place of their sender, and returns them. An alert is left to its
+    /// sender until half of its time is over.
+    pub fn prolong(&self, is_wanted: &dyn Fn(&Alert) -> bool) -> Vec<PostedAlert> {
+        let now_ns = self.shared.environment.clock.now_ns();
+        let valid_ns = |alert: &Alert| alert.ends_ns.saturating_sub(alert.updated_ns);
+        let is_due = |alert: &&Arc<Alert>| {
+            !alert.is_resolved(now_ns) && now_ns - alert.updated_ns > valid_ns(alert) / 2 && is_wanted(alert)
+        };
+        let repeat = |alert: &Arc<Alert>| PostedAlert {
+            labels: alert.labels.clone(),
+            annotations: alert.annotations.clone(),
+            starts_ns: Some(alert.starts_ns),
+            ends_ns: Some(now_ns.saturating_add(valid_ns(alert))),
+            generator_url: alert.generator_url.clone(),
+            failure: alert.failure.clone(),
+        };
+        let alerts: Vec<_> = self.shared.state.lock().alerts.after(None).filter(is_due).map(repeat).collect();
+        if !alerts.is_empty() {
+            // Limits never reject an alert that is stored already.
+            let _ = self.put(alerts.clone());
+        }
+        alerts
+    }
 }
 
 impl AlertmanagerState {
@@ -131,9 +155,16 @@ impl AlertmanagerState {
             let (mut problems, total) = (Problems::default(), alerts.len());
             for alert in alerts {
                 let labels = alert.labels.clone();
-                if state.alerts.get(&labels).is_none()
-                    && let Err(error) = state.admit(alert, &limits, now_ns, true)
-                {
+                let taken = match state.alerts.get(&labels).cloned() {
+                    None => state.admit(alert, &limits, now_ns, true),
+                    // It may have left its groups without a notification, while the log was not known.
+                    Some(ended) if ended.is_resolved(now_ns) => {
+                        let setup = state.setup().clone();
+                        state.dispatcher.insert(&setup.config.route, &ended, now_ns)
+                    }
+                    Some(_) => Ok(()),
+                };
+                if let Err(error) = taken {
                     problems.add(error, labels);
                 }
                 MutexGuard::bump(&mut state);

@@ -32,6 +32,10 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Time that a notification without retries, such as a test, waits for the others of its tenant.
 const ONLY_ATTEMPT_WAIT_MAX: Duration = Duration::from_secs(10);
 
+/// Time for which a delivery waits for its entry in the log, and for which the entry is tried again after that.
+const LOG_WAIT_MAX: Duration = Duration::from_secs(1);
+const LOG_RETRY_TIME: Duration = Duration::from_secs(3600);
+
 /// Memory of the task of a delivery while it waits.
 const DELIVERY_BYTES: usize = 4 << 10;
 
@@ -194,6 +198,8 @@ impl AlertmanagerState {
         let state = self.state.lock();
         let reason =
             state.log.reason(entry, integration.sends_resolved, route.repeat_interval, message.now_ns);
+        let is_new = || state.log.may_lack_end(&entry.key, &message.alerts, message.now_ns);
+        let reason = reason.or_else(|| is_new().then_some(Reason::First));
         reason.filter(|reason| *reason != Reason::Repeated || !state.is_acknowledged(message))
     }
 
@@ -248,12 +254,28 @@ impl AlertmanagerState {
         self.log(&Notification { error: error.to_string(), ..entry }).await;
     }
 
-    /// Writes a notification to the logs of the tenant.
+    /// Writes a notification to the logs of the tenant. If the store is down or slow, that goes on in the background.
     pub(super) async fn log(&self, notification: &Notification) {
-        let (append, now_ns) = (&*self.environment.append, self.environment.clock.now_ns());
-        if let Err(error) = notification_log::write(append, &self.tenant, now_ns, notification).await {
-            tracing::warn!(%error, "cannot log a notification; after a restart it may be sent again");
+        let (append, now_ns) = (self.environment.append.clone(), self.environment.clock.now_ns());
+        let (batch, bytes) = notification_log::batch(&self.tenant, now_ns, notification);
+        if let Ok(Ok(_)) = tokio::time::timeout(LOG_WAIT_MAX, append.append(batch.clone())).await {
+            return;
         }
+        let kib = u32::try_from((bytes + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
+        let (room, tenant) = (self.unlogged.clone().try_acquire_many_owned(kib), self.tenant.clone());
+        task::spawn_job("notification_log", async move {
+            let (mut backoff, mut cause) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
+            let retries = async {
+                while let Err(error) = append.append(batch.clone()).await {
+                    cause = Some(error.to_string());
+                    tokio::time::sleep(backoff.pause()).await;
+                }
+            };
+            let time = if room.is_ok() { LOG_RETRY_TIME } else { ONLY_ATTEMPT_WAIT_MAX };
+            if tokio::time::timeout(time, retries).await.is_err() {
+                tracing::warn!(%tenant, error = cause, "cannot log a notification; after a restart it may be sent again");
+            }
+        });
     }
 
     /// Sends `message` about `group`, with retries until `deadline`, and returns the answer. No answer or error has a secret.

@@ -3,6 +3,7 @@
 use super::acknowledgements::ACKNOWLEDGEMENTS;
 use super::on_call::OVERRIDES;
 use super::silences::SILENCES;
+use super::startup::Readiness;
 use super::{Alertmanager, AlertmanagerState};
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
@@ -54,9 +55,12 @@ pub fn new_id() -> String {
 
 impl AlertmanagerState {
     pub(super) fn check_ready(&self) -> Result<()> {
-        match *self.is_ready.borrow() {
-            true => Ok(()),
-            false => Err(Error::unavailable("the Alertmanager is still reading its state")),
+        match &*self.readiness.borrow() {
+            Readiness::Ready => Ok(()),
+            Readiness::Reading => Err(Error::unavailable("the Alertmanager is still reading its state")),
+            Readiness::Failed(cause) => Err(Error::unavailable(format!(
+                "the Alertmanager cannot read its routes and silences: {cause}"
+            ))),
         }
     }
 }

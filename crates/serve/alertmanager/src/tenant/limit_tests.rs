@@ -5,6 +5,7 @@ use super::*;
 use crate::AlertmanagerService;
 use crate::schedule::Override;
 use crate::silence::{Silence, SilenceState};
+use base::ErrorKind;
 use base::unit::{ByteSize, DAY_NS};
 use bucket::Bucket;
 use model::Limits;

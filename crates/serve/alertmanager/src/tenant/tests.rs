@@ -54,12 +54,12 @@ pub(super) async fn settle(alertmanager: &Alertmanager) {
 }
 
 /// Moves the clock to the next notification of all groups.
-fn pass_interval(alertmanager: &Alertmanager) {
+pub(super) fn pass_interval(alertmanager: &Alertmanager) {
     alertmanager.shared.environment.clock.advance(GROUP_INTERVAL);
     alertmanager.shared.has_changed.notify_one();
 }
 
-fn posted(name: &str, severity: &str) -> PostedAlert {
+pub(super) fn posted(name: &str, severity: &str) -> PostedAlert {
     let labels = Labels::from_pairs([("alertname", name), ("severity", severity), ("empty", "")]);
     PostedAlert { labels, ..PostedAlert::default() }
 }
@@ -84,7 +84,7 @@ pub(super) fn silence(name: &str) -> Silence {
     }
 }
 
-fn config(url: &str) -> String {
+pub(super) fn config(url: &str) -> String {
     format!(
         "route: {{receiver: r, group_by: [alertname], group_wait: 0s, group_interval: 60s}}\n\
          inhibit_rules: [{{source_matchers: [severity=page], target_matchers: [severity=info]}}]\n\
@@ -92,7 +92,7 @@ fn config(url: &str) -> String {
     )
 }
 
-fn names(alertmanager: &Alertmanager, filter: &AlertFilter) -> Vec<String> {
+pub(super) fn names(alertmanager: &Alertmanager, filter: &AlertFilter) -> Vec<String> {
     let alerts = alertmanager.alerts(filter).into_iter();
     alerts.map(|status| status.alert.labels.get("alertname").unwrap().to_owned()).collect()
 }

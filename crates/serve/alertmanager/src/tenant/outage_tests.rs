@@ -1,0 +1,188 @@
+//! Notifications while the bucket or the store of logs is down.
+
+use super::tests::{S, START, config, environment, names, pass_interval, posted, settle, start};
+use super::*;
+use crate::AlertmanagerService;
+use crate::testing::{next, server};
+use base::{Error, Result};
+use bucket::{Bucket, Connection};
+use model::memory_store::MemoryStore;
+use model::{Ack, Batch, BoxFuture, RunStream, Selection, StreamQuery, StreamStats, TimeRange};
+
+#[derive(Clone, Copy, Default)]
+enum Fault {
+    #[default]
+    None,
+    /// Reads lack the entries from this time on.
+    LacksFrom(i64),
+    Down,
+    Hangs,
+}
+
+#[derive(Default)]
+struct Store {
+    rows: Arc<MemoryStore>,
+    fault: Mutex<Fault>,
+}
+
+impl Select for Store {
+    fn select(&self, selection: Selection) -> RunStream {
+        match *self.fault.lock() {
+            Fault::None => self.rows.select(selection),
+            Fault::LacksFrom(end_ns) => {
+                selection.completeness.report_missing("node-1 is down".to_owned()).unwrap();
+                self.rows.select(Selection { range: TimeRange::new(0, end_ns), ..selection })
+            }
+            Fault::Down => Box::pin(futures_util::stream::iter([Err(Error::unavailable("down"))])),
+            Fault::Hangs => Box::pin(futures_util::stream::pending()),
+        }
+    }
+
+    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        self.rows.streams(query)
+    }
+}
+
+impl Append for Store {
+    fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
+        match *self.fault.lock() {
+            Fault::Down => Box::pin(std::future::ready(Err(Error::unavailable("down")))),
+            Fault::Hangs => Box::pin(std::future::pending()),
+            _ => self.rows.append(batch),
+        }
+    }
+}
+
+fn faulty(bucket: &Bucket) -> (Arc<Environment>, Arc<Store>) {
+    let store = Arc::<Store>::default();
+    let base = Arc::into_inner(environment(bucket, &store.rows)).unwrap();
+    (Arc::new(Environment { append: store.clone(), select: store.clone(), ..base }), store)
+}
+
+async fn wait_until(condition: impl Fn() -> bool) {
+    let polling = async {
+        while !condition() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(100), polling).await.unwrap();
+}
+
+/// Lets a receiver at `url` learn of the alert `A`.
+async fn notify_once(environment: &Arc<Environment>, url: &str) -> Alertmanager {
+    let alertmanager = start(environment, &config(url));
+    alertmanager.put(vec![posted("A", "page")]).unwrap();
+    settle(&alertmanager).await;
+    alertmanager
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_wait_only_briefly_for_the_log() {
+    for (fault, seconds) in [(Fault::LacksFrom(0), 0), (Fault::Down, 4), (Fault::Hangs, 6)] {
+        let (environment, store) = faulty(&Bucket::memory());
+        *store.fault.lock() = fault;
+        let started = tokio::time::Instant::now();
+        let alertmanager =
+            start(&environment, "route: {receiver: r, group_wait: 0s}\nreceivers: [{name: r}]");
+        alertmanager.put(vec![posted("A", "page")]).unwrap();
+        wait_until(|| alertmanager.shared.state.lock().dispatcher.next_ns() > Some(START)).await;
+        assert_eq!(started.elapsed().as_secs(), seconds);
+        assert_eq!(alertmanager.silences().unwrap().len(), 0);
+    }
+}
+
+#[tokio::test]
+async fn a_log_that_lacks_the_end_of_an_alert_hides_no_new_one() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    drop(notify_once(&environment, &url).await);
+    next(&mut requests).await;
+    *store.fault.lock() = Fault::LacksFrom(START + S);
+    environment.clock.advance(600 * S);
+    for (starts_ns, is_sent) in [(START, false), (START + 500 * S, true)] {
+        let alertmanager = start(&environment, &config(&url));
+        alertmanager.ready().await;
+        assert_eq!(names(&alertmanager, &AlertFilter::default()), [""; 0], "the alert could only expire");
+        assert!(!alertmanager.is_idle());
+        alertmanager.put(vec![PostedAlert { starts_ns: Some(starts_ns), ..posted("A", "page") }]).unwrap();
+        settle(&alertmanager).await;
+        assert_eq!(requests.try_recv().is_ok(), is_sent);
+    }
+}
+
+#[tokio::test]
+async fn the_end_of_an_alert_is_sent_when_the_log_is_back() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    drop(notify_once(&environment, &url).await);
+    next(&mut requests).await;
+    *store.fault.lock() = Fault::LacksFrom(0);
+    environment.clock.advance(S);
+    let alertmanager = start(&environment, &config(&url));
+    alertmanager.put(vec![PostedAlert { ends_ns: Some(START), ..posted("A", "page") }]).unwrap();
+    settle(&alertmanager).await;
+    *store.fault.lock() = Fault::None;
+    wait_until(|| alertmanager.shared.state.lock().has_whole_log).await;
+    pass_interval(&alertmanager);
+    let (_, body) = next(&mut requests).await;
+    assert!(body.contains("\"status\":\"resolved\""), "{body}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_notification_is_logged_when_the_store_is_back() {
+    let (environment, store) = faulty(&Bucket::memory());
+    let alertmanager = start(&environment, &config("http://127.0.0.1:9"));
+    *store.fault.lock() = Fault::Down;
+    alertmanager.shared.log(&crate::notification_log::Notification::default()).await;
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    *store.fault.lock() = Fault::None;
+    wait_until(|| store.rows.row_count() == 1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn alerts_wait_for_routes_that_were_never_known() {
+    let bucket = Bucket::memory();
+    bucket.set_connection(Connection::Refuses);
+    let (environment, _) = faulty(&bucket);
+    let alertmanager = start(&environment, "route: {receiver: r, group_wait: 0s}\nreceivers: [{name: r}]");
+    alertmanager.put(vec![posted("A", "page")]).unwrap();
+    wait_until(|| environment.registry.render().contains("state_read_failures_total 1")).await;
+    let error = alertmanager.silences().unwrap_err().to_string();
+    assert!(error.starts_with("the Alertmanager cannot read its routes and silences: "), "{error}");
+    let next_ns = || alertmanager.shared.state.lock().dispatcher.next_ns();
+    assert_eq!(next_ns(), Some(START));
+    bucket.set_connection(Connection::Works);
+    wait_until(|| next_ns() > Some(START)).await;
+}
+
+#[tokio::test]
+async fn an_alertmanager_that_a_sweep_interrupts_reads_its_log_later() {
+    let (url, _requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    drop(notify_once(&environment, &url).await);
+    let files = ConfigFiles { alertmanager_config: config(&url), ..ConfigFiles::default() };
+    let environment = Arc::into_inner(super::tests::environment(&Bucket::memory(), &store.rows)).unwrap();
+    let quotas = environment.quotas.clone();
+    let service = AlertmanagerService::new(environment, files.setup().unwrap());
+    service.for_tenant(&Tenant::single());
+    (0..256).for_each(|number| drop(service.for_tenant(&Tenant::new(&format!("t{number}")).unwrap())));
+    assert_eq!(service.running_count(), 1);
+    service.refresh().await.unwrap();
+    wait_until(|| quotas.charged_bytes(&Tenant::single(), ObjectKind::Alert) > 0).await;
+}
+
+#[tokio::test]
+async fn alerts_are_prolonged_in_place_of_their_sender() {
+    let (environment, _) = faulty(&Bucket::memory());
+    let alertmanager = start(&environment, "route: {receiver: r}\nreceivers: [{name: r}]");
+    let alert = |name| PostedAlert { ends_ns: Some(START + 240 * S), ..posted(name, "page") };
+    alertmanager.put(vec![alert("A"), alert("B")]).unwrap();
+    let mut ends = Vec::new();
+    for _ in 0..6 {
+        environment.clock.advance(60 * S);
+        let prolonged = alertmanager.prolong(&|alert| alert.labels.get("alertname") == Some("A"));
+        ends.extend(prolonged.iter().map(|alert| (alert.ends_ns.unwrap() - START) / S));
+    }
+    assert_eq!(ends, [420, 600]);
+    assert_eq!(names(&alertmanager, &AlertFilter::default()), ["A"]);
+}

@@ -1,0 +1,158 @@
+//! Reading of the state with which an Alertmanager begins, at its start and when its tenant comes from another node.
+//!
+//! Routes and silences must be known before anybody is notified. The log of notifications is only waited for briefly, because a
+//! repeated message is better than a lost one.
+
+use super::{AlertmanagerState, acknowledgements, on_call, silences};
+use crate::alert::AlertStore;
+use crate::notification_log::{self, NotificationLog};
+use base::metrics::Metric;
+use base::{Backoff, ErrorKind, Result};
+use quota::{Charge, ObjectKind};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Pause after a failed attempt to read the state, and between two looks at the owner of the tenant.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// The same pause for a state that is damaged or invalid, and the longest one for a log that is incomplete.
+const LONG_PAUSE: Duration = Duration::from_secs(60);
+
+/// Time for which alerts and requests wait for a log that cannot be read.
+const LOG_WAIT: Duration = Duration::from_secs(4);
+
+/// Time for which a node keeps alerts of a tenant that it does not own. Their sender may have seen a change of members first.
+const FOREIGN_ALERTS_TIME: Duration = Duration::from_secs(15);
+
+static STATE_FAILURES: Metric = Metric::counter(
+    "trefoil_alertmanager_state_read_failures_total",
+    "Attempts to read the routes and silences of a tenant that failed while its alerts were waiting for them.",
+    &[],
+);
+
+/// Progress of the reading of routes and silences.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Readiness {
+    Reading,
+    /// The newest attempt has failed with this error.
+    Failed(String),
+    Ready,
+}
+
+impl AlertmanagerState {
+    /// Reads the routes and silences, however long that takes.
+    pub(super) async fn wait_for_documents(&self) {
+        let (tenant, mut warned_at) = (&self.tenant, None::<Instant>);
+        while let Err(error) = self.read_documents().await {
+            self.readiness.send_replace(Readiness::Failed(error.to_string()));
+            let alerts = self.state.lock().alerts.count();
+            self.environment.registry.counter(&STATE_FAILURES, &[]).add(f64::from(alerts > 0));
+            if error.kind() != ErrorKind::Unavailable {
+                tracing::error!(%error, %tenant, "nobody is notified of alerts: the Alertmanager cannot use its state");
+                sleep(LONG_PAUSE).await;
+                continue;
+            }
+            if alerts > 0 && warned_at.is_none_or(|at| at.elapsed() >= LONG_PAUSE) {
+                tracing::error!(%error, %tenant, alerts, "alerts wait for the bucket: this server has no copy of the tenant's routes and silences");
+                warned_at = Some(Instant::now());
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        self.readiness.send_replace(Readiness::Reading);
+    }
+
+    async fn read_documents(&self) -> Result<()> {
+        self.read_config().await?;
+        for list in &silences::SILENCES {
+            self.read_list(list).await?;
+        }
+        self.read_list(&on_call::OVERRIDES).await?;
+        self.read_list(&acknowledgements::ACKNOWLEDGEMENTS).await
+    }
+
+    /// Reads the log of the notifications until `until_ns`, or gives up when alerts have waited for [`LOG_WAIT`].
+    pub(super) async fn wait_for_log(self: &Arc<Self>, until_ns: i64) {
+        let (started, mut waiting_since) = (Instant::now(), None);
+        loop {
+            let attempted_at = Instant::now();
+            let error = match self.read_log(until_ns).await {
+                Ok(None) => break,
+                Ok(Some(reason)) => {
+                    tracing::warn!(reason, tenant = %self.tenant, "a part of the log of notifications is missing, so some may be repeated");
+                    break;
+                }
+                Err(error) => error,
+            };
+            let has_alerts = self.state.lock().has_alerts();
+            if has_alerts && waiting_since.get_or_insert(attempted_at).elapsed() >= LOG_WAIT {
+                tracing::warn!(%error, tenant = %self.tenant, "cannot read the log of notifications, so some may be repeated");
+                break;
+            }
+            if started.elapsed() >= LOG_WAIT {
+                self.readiness.send_replace(Readiness::Ready);
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        self.readiness.send_replace(Readiness::Ready);
+    }
+
+    /// Reads the log until `until_ns` again and again while a part of it is missing. Never returns.
+    pub(super) async fn complete_log(self: &Arc<Self>, until_ns: i64) {
+        let mut backoff = Backoff::new(RETRY_PAUSE, LONG_PAUSE);
+        while !self.state.lock().has_whole_log {
+            sleep(backoff.pause()).await;
+            if let Err(error) = self.read_log(until_ns).await {
+                tracing::debug!(%error, tenant = %self.tenant, "cannot read the log of notifications yet");
+            }
+        }
+        std::future::pending().await
+    }
+
+    /// Reads the log until `until_ns`, and returns a reason why a part of it may be missing.
+    async fn read_log(self: &Arc<Self>, until_ns: i64) -> Result<Option<String>> {
+        let select = &*self.environment.select;
+        let (log, missing) =
+            notification_log::read(select, &self.tenant, until_ns, self.alert_charge()).await?;
+        self.state.lock().log.absorb(log);
+        // A part of the log may show alerts as firing that have ended long ago, so only the whole log brings them back.
+        if missing.is_empty() {
+            self.take_known_alerts().await;
+            self.state.lock().has_whole_log = true;
+            self.has_changed.notify_one();
+        }
+        Ok(missing.into_iter().next())
+    }
+
+    /// Waits until the tenant comes back to this process. Meanwhile another one gets its alerts, whose senders repeat them, and
+    /// notifies its receivers.
+    pub(super) async fn wait_for_ownership(&self) {
+        let mut arrived_at = None;
+        while !self.is_owner() {
+            let has_alerts = self.state.lock().has_alerts();
+            if has_alerts && arrived_at.get_or_insert_with(Instant::now).elapsed() >= FOREIGN_ALERTS_TIME {
+                self.forget_alerts();
+                arrived_at = None;
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        self.state.lock().has_whole_log = false;
+        // The node that had the tenant may have taken silences and acknowledgements a moment ago.
+        if let Err(error) = self.read_documents().await {
+            tracing::warn!(%error, tenant = %self.tenant, "cannot read the newest routes and silences; the last known ones hold");
+        }
+    }
+
+    pub(super) fn forget_alerts(&self) {
+        let mut state = self.state.lock();
+        (state.alerts, state.log) =
+            (AlertStore::new(self.alert_charge()), NotificationLog::new(self.alert_charge()));
+        // The log is the business of the owner now.
+        state.has_whole_log = true;
+        state.regroup(self.environment.clock.now_ns());
+    }
+
+    fn alert_charge(&self) -> Charge {
+        self.environment.quotas.charge(&self.tenant, ObjectKind::Alert)
+    }
+}
