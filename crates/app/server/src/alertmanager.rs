@@ -15,7 +15,8 @@ use config::alerting::AlertmanagerConfig;
 use model::{Labels, Tenant};
 use quota::Quotas;
 use rules::alert::AlertMessage;
-use rules::evaluator::AlertSink;
+use rules::evaluator::{AlertSink, AlertSource};
+use rules::expand::AlertTexts;
 use rules::notifier::{AlertLabels, Notifier};
 use std::path::Path;
 use std::sync::Arc;
@@ -159,6 +160,41 @@ impl AlertSink for AlertDistributor {
             notifier.send(tenant, messages);
         }
     }
+
+    /// The built-in Alertmanager gets all alerts, so it also tells what those outside have.
+    fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
+        let (owners, service) = (self.owners.clone(), self.service.clone());
+        let (notifier, tenant) = (self.notifier.clone(), tenant.clone());
+        task::spawn_job("alerts_prolong", async move {
+            match (owners.prolong(service, &tenant, rules).await, notifier) {
+                (Ok(alerts), Some(notifier)) => {
+                    notifier
+                        .send_labelled(&tenant, &Vec::from_iter(alerts.into_iter().filter_map(to_message)));
+                }
+                (Ok(_), None) => {}
+                (Err(error), _) => {
+                    tracing::warn!(%tenant, %error, "cannot keep alerts firing whose state is not restored yet");
+                }
+            }
+        });
+    }
+
+    fn destination(&self, tenant: &Tenant) -> u64 {
+        self.owners.process_of(tenant)
+    }
+}
+
+/// An alert of the built-in Alertmanager as a message for those outside.
+fn to_message(alert: PostedAlert) -> Option<AlertMessage> {
+    let annotations =
+        alert.annotations.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    Some(AlertMessage {
+        texts: AlertTexts { labels: alert.labels, annotations },
+        starts_ns: alert.starts_ns?,
+        ends_ns: alert.ends_ns?,
+        generator_url: alert.generator_url,
+        failure: None,
+    })
 }
 
 /// The message of a rule as the Alertmanager takes it.

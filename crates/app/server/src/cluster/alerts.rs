@@ -1,6 +1,7 @@
 //! The way of alerts to the node that runs the Alertmanager of their tenant.
 
 use alertmanager::AlertmanagerService;
+use alertmanager::alert::Alert;
 use alertmanager::tenant::PostedAlert;
 use api::alerts::work_name;
 use base::{Error, ErrorKind, Result};
@@ -11,12 +12,17 @@ use cluster::rpc::{Client, Services, is_refused};
 use cluster::transport::{Request, Service, Transport as _};
 use futures_util::future::BoxFuture;
 use model::Tenant;
+use rules::evaluator::AlertSource;
 use serde::{Deserialize, Serialize};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Name of the operation that takes alerts.
 const ALERTS: &str = "alerts";
+
+/// Name of the operation that keeps the alerts of some rules firing, and returns them. Nodes before protocol 6 reject it.
+const PROLONG: &str = "prolong-alerts";
 
 /// Time for an answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -33,6 +39,26 @@ const MESSAGE_BYTES: usize = 2 << 20;
 struct AlertsMessage {
     tenant: Tenant,
     alerts: Vec<PostedAlert>,
+}
+
+/// Rules of one tenant whose alerts go on firing.
+#[derive(Serialize, Deserialize)]
+struct ProlongMessage {
+    tenant: Tenant,
+    rules: Vec<AlertSource>,
+}
+
+impl ProlongMessage {
+    /// Prolongs the alerts in `service`, and returns them. Blocks.
+    fn apply(&self, service: &AlertmanagerService) -> Vec<PostedAlert> {
+        let is_wanted = |alert: &Alert| {
+            let name = alert.labels.get("alertname");
+            self.rules
+                .iter()
+                .any(|rule| name == Some(&rule.name) && alert.generator_url.ends_with(&rule.url_suffix))
+        };
+        service.for_tenant(&self.tenant).prolong(&is_wanted)
+    }
 }
 
 /// Tells which node runs the Alertmanager of a tenant, and sends alerts to it. Clones share their connections.
@@ -61,7 +87,39 @@ impl AlertmanagerOwners {
     pub fn serve(&self, service: &Arc<AlertmanagerService>) {
         if let Some((_, services)) = &self.network {
             services.add(ALERTS, Arc::new(AlertsService(service.clone())));
+            services.add(PROLONG, Arc::new(ProlongService(service.clone())));
         }
+    }
+
+    /// Number that stands for the process with the Alertmanager of `tenant`.
+    pub fn process_of(&self, tenant: &Tenant) -> u64 {
+        let owner = self.network.as_ref().and_then(|_| self.members.owner(Role::Ruler, &work_name(tenant)));
+        owner.map_or(0, |owner| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((&owner.name, owner.incarnation))
+        })
+    }
+
+    /// Lets the owner of `tenant`, which may be `service`, keep the alerts of `rules` firing. Returns those that it has repeated.
+    ///
+    /// # Errors
+    /// The owner cannot be reached.
+    pub async fn prolong(
+        &self,
+        service: Arc<AlertmanagerService>,
+        tenant: &Tenant,
+        rules: Vec<AlertSource>,
+    ) -> Result<Vec<PostedAlert>> {
+        let message = ProlongMessage { tenant: tenant.clone(), rules };
+        let Some((client, _)) = self.network.as_ref().filter(|_| !self.is_owner()(tenant)) else {
+            return Ok(task::run_blocking(move || message.apply(&service)).await);
+        };
+        let owner = self.members.owner(Role::Ruler, &work_name(tenant));
+        let owner = owner.ok_or_else(|| Error::unavailable("there is no active ruler"))?;
+        let body =
+            serde_json::to_vec(&message).map_err(|e| Error::bug("rules have no JSON").with_source(e))?;
+        let request = Request { operation: PROLONG, body: body.into(), timeout: TIMEOUT };
+        serde_json::from_slice(&client.send(&owner.address, request).await?)
+            .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))
     }
 
     /// Sends alerts to the owner of `tenant`, which may become `service`, the one of this process.
@@ -137,6 +195,21 @@ impl Service for AlertsService {
                 .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))?;
             service.put(&tenant, alerts)?;
             Ok(Bytes::new())
+        }))
+    }
+}
+
+/// Answers the operation [`PROLONG`].
+struct ProlongService(Arc<AlertmanagerService>);
+
+impl Service for ProlongService {
+    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
+        let service = self.0.clone();
+        Box::pin(task::run_blocking(move || -> Result<Bytes> {
+            let message: ProlongMessage = serde_json::from_slice(&body)
+                .map_err(|e| Error::invalid("cannot read the rules of another node").with_source(e))?;
+            let alerts = serde_json::to_vec(&message.apply(&service));
+            alerts.map(Bytes::from).map_err(|e| Error::bug("alerts have no JSON").with_source(e))
         }))
     }
 }
