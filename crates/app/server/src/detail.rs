@@ -5,7 +5,7 @@ use base::{Clock, ErrorKind};
 use fleet::detail::{ALERT_ANNOTATION, DetailRequests, RANGE_MS, for_alert};
 use model::Tenant;
 use rules::alert::AlertMessage;
-use rules::evaluator::AlertSink;
+use rules::evaluator::{AlertSink, AlertSource};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -28,6 +28,14 @@ impl<S> DetailOfAlerts<S> {
 }
 
 impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
+    fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
+        self.next.prolong(tenant, rules);
+    }
+
+    fn destination(&self, tenant: &Tenant) -> u64 {
+        self.next.destination(tenant)
+    }
+
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
         let now_ns = Clock::System.now_ns();
         // Messages about an alert are repeated while it fires, and find the request of the first.
