@@ -302,6 +302,33 @@ def test_object_store(tmp_path: Path) -> None:
     assert {"TrefoilFlushFailing", "TrefoilObjectStoreErrors"} <= firing(readings, tmp_path)
 
 
+def test_object_store_unavailable_and_objects_put_back(tmp_path: Path) -> None:
+    """The series are those of a real server. Their values are those of an outage, and of a repair before the first scrape."""
+    with server(tmp_path / "data") as running:
+        quiet = running.metrics()
+    for name, value, alert in [
+        ("trefoil_bucket_available", "0", "TrefoilObjectStoreUnavailable"),
+        ("trefoil_bucket_repairs_total", "1", "TrefoilObjectsPutBack"),
+    ]:
+        changed = {key: value for key in quiet if key.startswith(f"{name}{{")}
+        assert firing([quiet | changed] * READINGS, tmp_path) == {alert}
+
+
+def test_rules_frozen(tmp_path: Path) -> None:
+    """A rule reads log lines whose block cannot be read any more."""
+    rule = {"alert": "Logs", "expr": 'count_over_time({app="shop"} |= "x" [1h]) > 0'}
+    rules = tmp_path / "own.yaml"
+    rules.write_text(yaml.safe_dump({"groups": [{"name": "own", "interval": "1s", "rules": [rule]}]}))
+    with server(tmp_path / "data", f"rule_files=[{rules}]", "trefoil.page_cache=0") as running:
+        running.push()
+        running.get("/flush", b"")
+        (tmp_path / "data" / "bucket").rename(tmp_path / "away")
+        (tmp_path / "data" / "bucket").write_text("")
+        wait_until(lambda: any("frozen_rules" in key and value == "1" for key, value in running.metrics().items()))
+        readings = running.observe(lambda _: None)
+    assert "TrefoilRulesFrozen" in firing(readings, tmp_path)
+
+
 def test_clock_behind(tmp_path: Path) -> None:
     """All senders agree that it is an hour later than the server thinks. Only the pushes that raise the doubt are refused."""
     answers: list[int] = []

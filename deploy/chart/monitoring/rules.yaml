@@ -184,6 +184,35 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the requests "{{ $labels.operation }}" to the object store fail.'
           impact: Queries over older data are slow or fail.
           action: Check the credentials and the state of the object store.
+      - alert: TrefoilObjectStoreUnavailable
+        expr: min by (cluster, namespace) (trefoil_bucket_available) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The object store does not answer.
+          impact: Pushes, recent data and alerts go on. Older data cannot be queried, and rules, silences and dashboards cannot be changed.
+          action: The server's log has the cause. Check the address, the credentials and the state of the object store.
+      - alert: TrefoilObjectsPutBack
+        # A process may put objects back as it starts, before its first scrape.
+        expr: |
+          sum by (cluster, namespace, kind) (
+            increase(trefoil_bucket_repairs_total[1h]) > 0
+              or (trefoil_bucket_repairs_total > 0 unless trefoil_bucket_repairs_total offset 1h == trefoil_bucket_repairs_total)
+          )
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The object store had lost objects of the kind {{ $labels.kind }}, and Trefoil has put them back.'
+          impact: None from these objects. But whatever deleted them may also delete blocks, which no node can put back.
+          action: Remove lifecycle rules that delete objects of the bucket, and set retention_period instead. The server's log names the objects.
+      - alert: TrefoilRulesFrozen
+        expr: sum by (cluster, namespace, user) (trefoil_rule_group_frozen_rules) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Rules of tenant {{ $labels.user }} are frozen, because data that they read may be missing.'
+          impact: Their alerts neither begin nor end, and they record nothing.
+          action: '`lastError` in /prometheus/api/v1/rules has the reason. Bring back the nodes or the object store. If a disk is lost for good, `trefoil cluster confirm-loss NODE` lets the rules go on.'
       - alert: TrefoilNodeAway
         # A process of the last week that Prometheus still scrapes, or a pod that Kubernetes still wants, as kube-state-metrics tells.
         # Where neither is known, the other nodes miss it for ten minutes.
