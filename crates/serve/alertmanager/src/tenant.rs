@@ -35,6 +35,7 @@ use crate::silence::Silences;
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Documents;
+use bucket::documents::Freshness;
 use documents::DocumentState;
 use model::{Append, Labels, Select, Tenant};
 use parking_lot::Mutex;
@@ -102,6 +103,7 @@ struct AlertmanagerState {
     state: Mutex<State>,
     /// The documents of the lists in `state`.
     stored: lists::StoredLists,
+    freshness: Freshness,
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
@@ -179,6 +181,7 @@ impl Alertmanager {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
             stored: lists::StoredLists::new(&tenant, &environment),
+            freshness: Freshness::default(),
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             has_changed: Notify::new(),
@@ -187,6 +190,7 @@ impl Alertmanager {
             tenant,
             environment,
         });
+        shared.freshness.note(shared.environment.clock.now_ns());
         let state = shared.clone();
         Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
     }
@@ -211,6 +215,7 @@ impl Alertmanager {
         let mut readiness = self.shared.readiness.subscribe();
         let _ =
             tokio::time::timeout(READY_TIMEOUT, readiness.wait_for(|now| *now != Readiness::Reading)).await;
+        self.shared.refresh_if_old().await;
     }
 
     /// Whether there are no alerts, so that nothing is lost if it is stopped and started again.
@@ -267,6 +272,7 @@ impl AlertmanagerState {
 
     async fn notify_while_owner(self: &Arc<Self>) {
         while self.is_owner() {
+            self.refresh_if_old().await;
             let wait = self.notify_due().await;
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
