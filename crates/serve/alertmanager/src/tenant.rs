@@ -257,16 +257,16 @@ impl AlertmanagerState {
     async fn run(self: Arc<Self>) {
         self.wait_for_documents().await;
         loop {
+            if !self.is_owner() {
+                self.wait_for_ownership().await;
+            }
             let now_ns = self.environment.clock.now_ns();
             self.wait_for_log(now_ns).await;
-            if self.is_owner() {
-                tokio::select! {
-                    () = self.notify_while_owner() => {}
-                    () = self.complete_log(now_ns) => {}
-                }
+            tokio::select! {
+                () = self.notify_while_owner() => {}
+                () = self.complete_log(now_ns) => {}
             }
             self.forget_alerts();
-            self.wait_for_ownership().await;
         }
     }
 

@@ -155,6 +155,21 @@ async fn alerts_wait_for_routes_that_were_never_known() {
     wait_until(|| next_ns() > Some(START)).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn alerts_that_arrive_just_before_their_tenant_are_kept() {
+    let (bucket, is_owner) = (Bucket::memory(), Arc::new(Mutex::new(false)));
+    let (base, shared) = (Arc::into_inner(faulty(&bucket).0).unwrap(), is_owner.clone());
+    let environment = Arc::new(Environment { is_owner: Arc::new(move |_| *shared.lock()), ..base });
+    let alertmanager = start(&environment, "route: {receiver: r, group_wait: 0s}\nreceivers: [{name: r}]");
+    for (name, seconds) in [("Foreign", 20), ("Early", 3)] {
+        alertmanager.put(vec![posted(name, "page")]).unwrap();
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+    }
+    *is_owner.lock() = true;
+    wait_until(|| alertmanager.shared.state.lock().dispatcher.next_ns() > Some(START)).await;
+    assert_eq!(names(&alertmanager, &AlertFilter::default()), ["Early"]);
+}
+
 #[tokio::test]
 async fn an_alertmanager_that_a_sweep_interrupts_reads_its_log_later() {
     let (url, _requests) = server(&[]).await;

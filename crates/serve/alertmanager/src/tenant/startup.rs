@@ -73,6 +73,7 @@ impl AlertmanagerState {
 
     /// Reads the log of the notifications until `until_ns`, or gives up when alerts have waited for [`LOG_WAIT`].
     pub(super) async fn wait_for_log(self: &Arc<Self>, until_ns: i64) {
+        self.state.lock().has_whole_log = false;
         let (started, mut waiting_since) = (Instant::now(), None);
         loop {
             let attempted_at = Instant::now();
@@ -124,9 +125,12 @@ impl AlertmanagerState {
         Ok(missing.into_iter().next())
     }
 
-    /// Waits until the tenant comes back to this process. Meanwhile another one gets its alerts, whose senders repeat them, and
+    /// Waits until the tenant comes to this process. Meanwhile another one gets its alerts, whose senders repeat them, and
     /// notifies its receivers.
     pub(super) async fn wait_for_ownership(&self) {
+        // Only the owner needs the log.
+        self.state.lock().has_whole_log = true;
+        self.readiness.send_replace(Readiness::Ready);
         let mut arrived_at = None;
         while !self.is_owner() {
             let has_alerts = self.state.lock().has_alerts();
@@ -136,7 +140,6 @@ impl AlertmanagerState {
             }
             sleep(RETRY_PAUSE).await;
         }
-        self.state.lock().has_whole_log = false;
         // The node that had the tenant may have taken silences and acknowledgements a moment ago.
         if let Err(error) = self.read_documents().await {
             tracing::warn!(%error, tenant = %self.tenant, "cannot read the newest routes and silences; the last known ones hold");
@@ -147,8 +150,6 @@ impl AlertmanagerState {
         let mut state = self.state.lock();
         (state.alerts, state.log) =
             (AlertStore::new(self.alert_charge()), NotificationLog::new(self.alert_charge()));
-        // The log is the business of the owner now.
-        state.has_whole_log = true;
         state.regroup(self.environment.clock.now_ns());
     }
 
