@@ -3,6 +3,7 @@
 use super::acknowledgements::ACKNOWLEDGEMENTS;
 use super::on_call::OVERRIDES;
 use super::silences::SILENCES;
+use super::startup::Readiness;
 use super::{Alertmanager, AlertmanagerState, Environment};
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
@@ -67,9 +68,12 @@ impl AlertmanagerState {
     }
 
     pub(super) fn check_ready(&self) -> Result<()> {
-        match *self.is_ready.borrow() {
-            true => Ok(()),
-            false => Err(Error::unavailable("the Alertmanager is still reading its state")),
+        match &*self.readiness.borrow() {
+            Readiness::Ready => Ok(()),
+            Readiness::Reading => Err(Error::unavailable("the Alertmanager is still reading its state")),
+            Readiness::Failed(cause) => Err(Error::unavailable(format!(
+                "the Alertmanager cannot read its routes and silences: {cause}"
+            ))),
         }
     }
 }
