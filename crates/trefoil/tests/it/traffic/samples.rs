@@ -13,17 +13,11 @@ pub struct Samples;
 
 impl Traffic for Samples {
     fn push(self, rows: &[Row], begin_ns: i64) -> Request {
-        let mut message = Vec::new();
-        for row in rows {
-            put_bytes(&mut message, 1, &series(*row, begin_ns));
-        }
-        let headers = &[
-            ("content-type", "application/x-protobuf"),
-            ("content-encoding", "snappy"),
-            ("x-prometheus-remote-write-version", "0.1.0"),
-        ];
-        let body = snap::raw::Encoder::new().compress_vec(&message).unwrap();
-        Request { path: "/api/v1/push", headers, body }
+        request(rows.iter().map(|row| {
+            let (writer, stream) = (row.writer.to_string(), row.stream().to_string());
+            let labels = [("__name__", "crash_rows"), ("stream", &stream), ("writer", &writer)];
+            series(&labels, row.number as f64, row.ts_ns(begin_ns))
+        }))
     }
 
     async fn find(
@@ -48,11 +42,25 @@ impl Traffic for Samples {
     }
 }
 
+/// The request that pushes the results of [`series`].
+pub fn request(series: impl IntoIterator<Item = Vec<u8>>) -> Request {
+    let mut message = Vec::new();
+    for series in series {
+        put_bytes(&mut message, 1, &series);
+    }
+    let headers = &[
+        ("content-type", "application/x-protobuf"),
+        ("content-encoding", "snappy"),
+        ("x-prometheus-remote-write-version", "0.1.0"),
+    ];
+    let body = snap::raw::Encoder::new().compress_vec(&message).unwrap();
+    Request { path: "/api/v1/push", headers, body }
+}
+
 /// Encodes a `prometheus.TimeSeries` with one sample.
-fn series(row: Row, begin_ns: i64) -> Vec<u8> {
-    let (writer, stream) = (row.writer.to_string(), row.stream().to_string());
+pub fn series(labels: &[(&str, &str)], value: f64, ts_ns: i64) -> Vec<u8> {
     let mut out = Vec::new();
-    for (name, value) in [("__name__", "crash_rows"), ("stream", &stream), ("writer", &writer)] {
+    for (name, value) in labels {
         let mut label = Vec::new();
         put_bytes(&mut label, 1, name.as_bytes());
         put_bytes(&mut label, 2, value.as_bytes());
@@ -60,8 +68,8 @@ fn series(row: Row, begin_ns: i64) -> Vec<u8> {
     }
     // The value is field 1, a double with wire type 1.
     let mut sample = vec![1 << 3 | 1];
-    sample.extend((row.number as f64).to_le_bytes());
-    put_varint(&mut sample, 2, (row.ts_ns(begin_ns) / 1_000_000) as u64);
+    sample.extend(value.to_le_bytes());
+    put_varint(&mut sample, 2, (ts_ns / 1_000_000) as u64);
     put_bytes(&mut out, 2, &sample);
     out
 }
