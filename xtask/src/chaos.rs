@@ -1,5 +1,6 @@
 //! `cargo x chaos`: lets nodes of a cluster fail in their own network namespaces while clients write, and checks that every acknowledged
-//! row is read exactly once. With `--replace`, nodes and disks go for good.
+//! row is read exactly once. With `--replace`, nodes and disks go for good. With `--outages`, volumes and a MinIO bucket lose content or
+//! are down, and alerts are checked, too.
 
 use crate::command;
 use std::path::PathBuf;
@@ -10,9 +11,15 @@ cargo x chaos [OPTIONS]: nodes fail and come back
   --every SECONDS  least time between the beginnings of two faults
 cargo x chaos --replace [OPTIONS]: nodes and disks go for good, as soon as the cluster calls itself healthy
   --reckless       at random times, whatever the cluster says
-both:
+cargo x chaos --outages [OPTIONS]: volumes lose content, objects expire, the bucket or most ingesters are down; checks alerts, too
+  --faults NAMES   only these kinds, separated by commas; an unknown name lists them. Each runs at least once, also with --minutes 0
+  needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO
+all:
   --nodes COUNT  --minutes COUNT  --program FILE
   --seed NUMBER    repeats the sequence of an earlier run";
+
+/// Evaluation interval of the rules with `--outages`. Notifications may take two intervals, which leaves room for a busy machine.
+const EVALUATION_SECONDS: u64 = 8;
 
 /// Options with the variables by which the tests read them.
 #[derive(Debug, Default, PartialEq)]
@@ -22,6 +29,8 @@ struct Options {
     every: u64,
     is_replacing: bool,
     is_reckless: bool,
+    has_outages: bool,
+    faults: Option<String>,
     seed: Option<u64>,
     program: Option<PathBuf>,
 }
@@ -34,6 +43,7 @@ impl Options {
             match name.as_str() {
                 "--replace" => options.is_replacing = true,
                 "--reckless" => options.is_reckless = true,
+                "--outages" => options.has_outages = true,
                 _ => {
                     let value = args.next().ok_or(USAGE)?;
                     let number =
@@ -43,6 +53,7 @@ impl Options {
                         "--minutes" => options.minutes = number()?,
                         "--every" => options.every = number()?,
                         "--seed" => options.seed = Some(number()?),
+                        "--faults" => options.faults = Some(value.clone()),
                         "--program" => options.program = Some(value.into()),
                         _ => return Err(format!("unknown option {name}\n{USAGE}")),
                     }
@@ -58,11 +69,20 @@ impl Options {
         if options.is_replacing && options.every > 0 {
             return Err(format!("--replace does not wait for --every\n{USAGE}"));
         }
+        if options.has_outages && (options.is_replacing || options.every > 0) {
+            return Err(format!("--outages goes with neither --replace nor --every\n{USAGE}"));
+        }
+        if options.faults.is_some() && !options.has_outages {
+            return Err(format!("--faults is an option of --outages\n{USAGE}"));
+        }
         Ok(options)
     }
 
     /// Name of the test, and the variable with its duration.
     fn test(&self) -> (&'static str, &'static str) {
+        if self.has_outages {
+            return ("chaos::data_and_alerts_survive_outages", "TREFOIL_CHAOS_OUTAGE_SECONDS");
+        }
         match self.is_replacing {
             true => ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS"),
             false => ("chaos::a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS"),
@@ -84,6 +104,8 @@ pub fn run(args: &[String]) -> Result<(), String> {
         .env("TREFOIL_CHAOS_NODES", options.nodes.to_string())
         .env(duration, (options.minutes * 60).to_string())
         .env("TREFOIL_CHAOS_INTERVAL_SECONDS", options.every.to_string())
+        .env("TREFOIL_CHAOS_FAULTS", options.faults.as_deref().unwrap_or("all"))
+        .env("TREFOIL_CHAOS_EVALUATION_SECONDS", EVALUATION_SECONDS.to_string())
         .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());
     if let Some(seed) = options.seed {
         test.env("TREFOIL_CHAOS_SEED", seed.to_string());

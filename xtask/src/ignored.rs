@@ -30,6 +30,7 @@ const NEEDS: &[(&str, When)] = &[
     ("the Python clients", When::Always),
     ("the Node clients", When::Always),
     ("nftables and user namespaces", When::Always),
+    ("MinIO, nftables and user namespaces", When::Always),
     ("a file system with creation times", When::Always),
     ("root", When::AsRoot),
     ("a user who cannot read every file", When::WithFilePermissions),

@@ -1,5 +1,6 @@
 //! Chaos: nodes of a cluster fail in many ways while clients write all three signals. Every acknowledged row must be read exactly once,
 //! also while a node is away, and no push may wait for long. In a second test, nodes and disks go for good ([`replace`]).
+//! A third one checks data and alerts through outages over MinIO ([`outage`]).
 //!
 //! Each node has its own network namespace, address and disk, so that connections can be cut and disks filled. `cargo x chaos` runs
 //! this test for as long as it is told. Without its variables it takes less than a minute.
@@ -14,6 +15,7 @@ mod load;
 mod machine;
 mod network;
 mod node;
+mod outage;
 mod reckless;
 mod replace;
 mod server;
@@ -79,6 +81,22 @@ fn a_cluster_survives_nodes_that_go_for_good() {
         0 => runtime.block_on(plan.run()),
         _ => runtime.block_on(reckless::run(&plan)),
     }
+}
+
+#[test]
+#[ignore = "needs MinIO, nftables and user namespaces"]
+fn data_and_alerts_survive_outages() {
+    if !isolation::enter("data_and_alerts_survive_outages") {
+        return;
+    }
+    let plan = outage::Plan {
+        ingesters: setting("TREFOIL_CHAOS_NODES", 3) as usize,
+        duration: Duration::from_secs(setting("TREFOIL_CHAOS_OUTAGE_SECONDS", 0)),
+        seed: seed(),
+        faults: std::env::var("TREFOIL_CHAOS_FAULTS").unwrap_or("old-snapshot,bucket-down".to_owned()),
+        interval: Duration::from_secs(setting("TREFOIL_CHAOS_EVALUATION_SECONDS", 5)),
+    };
+    tokio::runtime::Runtime::new().unwrap().block_on(plan.run());
 }
 
 /// Lets one fault follow another for `seconds`, at least `interval` apart.

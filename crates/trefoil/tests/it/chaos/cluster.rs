@@ -4,7 +4,7 @@ use super::node::{Node, SharedSettings};
 use super::server::Server;
 use super::{clock, network};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
@@ -33,7 +33,8 @@ impl Cluster {
         let dir = tempfile::tempdir().unwrap();
         let library = clock::compile(dir.path());
         let join = (0..count).map(|node| format!("{}:7946", network::address(node))).collect();
-        let shared = SharedSettings { bucket: dir.path().join("bucket"), join, flush_bytes };
+        let shared =
+            SharedSettings { bucket: dir.path().join("bucket"), join, flush_bytes, overrides: json!({}) };
         let node = |number: usize| {
             let mut node = Node::new(number, dir.path().join(format!("node-{number}")), library.clone());
             node.configure(format!("node-{number}"), &shared);

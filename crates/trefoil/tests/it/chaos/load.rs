@@ -9,6 +9,7 @@ use crate::traffic::lines::Lines;
 use crate::traffic::rows::{self, Request, Row, Traffic};
 use crate::traffic::samples::Samples;
 use crate::traffic::spans::Spans;
+use futures_util::future::join_all;
 use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,8 +22,9 @@ const PUSH_PAUSE: Duration = Duration::from_millis(200);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// Time after which a client tries the next node.
 const PUSH_TIMEOUT: Duration = Duration::from_secs(3);
-/// Pushes that take longer are printed with all tries.
+/// Pushes that take longer are printed with their first tries.
 const SLOW: Duration = Duration::from_secs(5);
+const FAILURES_MAX: usize = 5;
 
 /// Missing rows of each kind that are looked at one by one.
 const SAMPLES: usize = 5;
@@ -148,8 +150,8 @@ impl Load {
         number: usize,
         check: impl AsyncFn(Missing),
     ) -> usize {
-        let mut count = 0;
-        for group in &*self.state.epoch(number) {
+        let epoch = self.state.epoch(number);
+        let counts = epoch.iter().map(async |group| {
             let server = self.state.of_tenant(server, group.writer);
             let found = group.ledger.compare(group.signal, &server, self.state.begin_ns).await;
             assert!(found.duplicated.is_empty(), "{:?} are duplicated: {:?}", group.signal, found.duplicated);
@@ -158,9 +160,28 @@ impl Load {
                 check(Missing { signal: group.signal, row: *row, text: text.clone() }).await;
             }
             group.ledger.forget(&found.missing);
-            count += found.missing.len();
-        }
-        count
+            found.missing.len()
+        });
+        join_all(counts).await.into_iter().sum()
+    }
+
+    /// Number of rows of the last `epochs` epochs that `server` does not return although it gives no warning.
+    pub async fn count_silently_missing(&self, server: &Server, epochs: usize) -> usize {
+        let epochs: Vec<_> =
+            (0..self.epochs()).rev().take(epochs).map(|number| self.state.epoch(number)).collect();
+        // Groups are read side by side, because each query may wait for a bucket that hangs.
+        let counts = epochs.iter().flat_map(|epoch| epoch.iter()).map(async |group| {
+            let (server, warnings) = self.state.of_tenant(server, group.writer).taking_incomplete();
+            let found = group.ledger.compare(group.signal, &server, self.state.begin_ns).await;
+            assert!(found.duplicated.is_empty(), "{:?} are duplicated: {:?}", group.signal, found.duplicated);
+            if warnings.load(Ordering::Relaxed) == 0 { found.missing.len() } else { 0 }
+        });
+        join_all(counts).await.into_iter().sum()
+    }
+
+    /// The longest time that a push took since the last call.
+    pub fn take_longest(&self) -> Duration {
+        std::mem::take(&mut self.state.longest.lock().unwrap())
     }
 
     /// Whether `server` returns the row.
@@ -177,6 +198,12 @@ impl Load {
             writer.await.unwrap();
         }
         *self.state.longest.lock().unwrap()
+    }
+}
+
+impl Drop for Load {
+    fn drop(&mut self) {
+        self.writers.lock().unwrap().iter().for_each(JoinHandle::abort);
     }
 }
 
@@ -221,7 +248,7 @@ impl State {
 }
 
 async fn write(signal: Signal, state: Arc<State>) {
-    let client = reqwest::Client::builder().timeout(PUSH_TIMEOUT).build().unwrap();
+    let client = push_client();
     let mut batches: HashMap<u64, u64> = HashMap::new();
     for turn in 0.. {
         if state.stop.load(Ordering::Relaxed) {
@@ -235,20 +262,32 @@ async fn write(signal: Signal, state: Arc<State>) {
         *begin = numbers.end;
         let rows: Vec<Row> = numbers.map(|number| Row { writer: group.writer, number }).collect();
         let (request, started) = (signal.push(&rows, state.begin_ns), Instant::now());
-        let (server, mut failures) = (state.of_tenant(&state.server, group.writer), String::new());
-        loop {
-            server.turn();
-            let (url, tried) = (server.url(), Instant::now());
-            let Err(error) = push(&client, &server, &url, &request).await else { break };
-            let _ = writeln!(failures, "  {url} after {:.1?}: {error}", tried.elapsed());
-            tokio::time::sleep(RETRY_PAUSE).await;
-        }
+        let failures = deliver(&client, &state.of_tenant(&state.server, group.writer), &request).await;
         group.ledger.acknowledge(&rows);
         state.note_duration(started.elapsed());
         if started.elapsed() > SLOW {
             eprintln!("a push to {} took {:.1?}:\n{failures}", request.path, started.elapsed());
         }
         tokio::time::sleep(PUSH_PAUSE).await;
+    }
+}
+
+/// A client that gives up on a node after [`PUSH_TIMEOUT`].
+pub fn push_client() -> reqwest::Client {
+    reqwest::Client::builder().timeout(PUSH_TIMEOUT).build().unwrap()
+}
+
+/// Sends `request` to one node after the other until it is acknowledged. Returns a line for each of the first failures.
+pub async fn deliver(client: &reqwest::Client, server: &Server, request: &Request) -> String {
+    let mut failures = String::new();
+    loop {
+        server.turn();
+        let (url, tried) = (server.url(), Instant::now());
+        let Err(error) = push(client, server, &url, request).await else { return failures };
+        if failures.lines().count() < FAILURES_MAX {
+            let _ = writeln!(failures, "  {url} after {:.1?}: {}", tried.elapsed(), error.trim_end());
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
 }
 

@@ -10,6 +10,11 @@ pub fn address(node: usize) -> String {
     format!("{NETWORK}.{}", node + 10)
 }
 
+/// Address at which nodes reach the servers of this process.
+pub fn host_address() -> String {
+    format!("{NETWORK}.1")
+}
+
 /// Name of the namespace of a node.
 pub fn namespace(node: usize) -> String {
     format!("node{node}")
@@ -20,7 +25,7 @@ pub fn create(nodes: usize) {
     run("mount", &["-t", "tmpfs", "tmpfs", "/run"]);
     ip(&["link", "set", "lo", "up"]);
     ip(&["link", "add", "nodes", "type", "bridge"]);
-    ip(&["address", "add", &format!("{NETWORK}.1/24"), "dev", "nodes"]);
+    ip(&["address", "add", &format!("{}/24", host_address()), "dev", "nodes"]);
     ip(&["link", "set", "nodes", "up"]);
     for node in 0..nodes {
         let (name, device) = (namespace(node), format!("link{node}"));
@@ -51,6 +56,22 @@ pub fn cut(node: usize, others: &[usize], only_incoming: bool) {
 /// Repairs all connections of `node`.
 pub fn repair(node: usize) {
     nft(node, "delete table inet chaos\n");
+}
+
+/// Refuses the connections of all nodes to `port` of [`host_address`]. With `hangs`, they are accepted, but no request arrives.
+pub fn block_host_port(port: u16, hangs: bool) {
+    // The packets of a handshake have at most 80 bytes.
+    let action = if hangs { "ip length > 80 drop" } else { "reject with tcp reset" };
+    let rule = format!("iifname nodes tcp dport {port} {action}");
+    run(
+        "nft",
+        &[&format!("table inet chaos {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}")],
+    );
+}
+
+/// Undoes [`block_host_port`].
+pub fn unblock_host() {
+    run("nft", &["delete table inet chaos"]);
 }
 
 /// Takes the machine of `node` off the network, so that connections to it get no answer at all, or connects it again.

@@ -10,7 +10,7 @@ use std::io::{ErrorKind, Write as _};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Longest wait until a node is ready. The machine may be busy.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
@@ -27,6 +27,8 @@ pub struct Node {
     pub number: usize,
     /// Name of the node among the others.
     pub name: String,
+    /// Roles of the node.
+    pub target: &'static str,
     server: Server,
     dir: PathBuf,
     /// `None` if it cannot jump.
@@ -49,12 +51,15 @@ pub struct SharedSettings {
     pub join: Vec<String>,
     /// Size at which the rows of a tenant are written to a block.
     pub flush_bytes: &'static str,
+    /// Changes of the configuration, in which null removes a key.
+    pub overrides: Value,
 }
 
 impl SharedSettings {
     fn configuration(&self, node: &Node) -> Value {
         let address = address(node.number);
-        json!({
+        let mut configuration = json!({
+            "target": node.target,
             "auth_enabled": true,
             "server": {
                 "http_listen_address": address, "grpc_listen_address": address, "otlp_http_port": 0, "otlp_grpc_port": 0,
@@ -76,7 +81,22 @@ impl SharedSettings {
                 "cluster_secret": "a secret for this test",
                 "bucket_faults": {"fail_percent": 2, "hang_percent": 1, "hang": "300ms"},
             },
-        })
+        });
+        merge(&mut configuration, &self.overrides);
+        configuration
+    }
+}
+
+/// Applies `patch` as a JSON merge patch.
+fn merge(target: &mut Value, patch: &Value) {
+    let (Some(fields), Some(changes)) = (target.as_object_mut(), patch.as_object()) else {
+        return target.clone_from(patch);
+    };
+    for (key, change) in changes {
+        match change {
+            Value::Null => drop(fields.remove(key)),
+            _ => merge(fields.entry(key).or_insert(Value::Null), change),
+        }
     }
 }
 
@@ -86,7 +106,7 @@ impl Node {
         std::fs::create_dir(&dir).unwrap();
         let clock = clock_library.map(|library| NodeClock::new(library, &dir));
         let server = Server::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
-        let node = Self { number, name: String::new(), server, dir, clock, child: None };
+        let node = Self { number, name: String::new(), target: "all", server, dir, clock, child: None };
         std::fs::create_dir(node.disk()).unwrap();
         let size = format!("size={DISK_MIB}m");
         run("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", node.disk().to_str().unwrap()]);
@@ -150,7 +170,24 @@ impl Node {
     /// Fails when the process has ended by itself.
     pub fn check_process(&mut self) {
         let ended = self.child.as_mut().and_then(|child| child.try_wait().unwrap());
-        assert!(ended.is_none(), "node {} ({}) has ended: {ended:?}", self.number, self.name);
+        assert!(
+            ended.is_none(),
+            "node {} ({}) has ended: {ended:?}: {}",
+            self.number,
+            self.name,
+            self.last_log_line()
+        );
+    }
+
+    /// The last line of the log, which has the reason when a node refuses to start.
+    pub fn last_log_line(&self) -> String {
+        std::fs::read_to_string(self.log()).unwrap_or_default().lines().last().unwrap_or_default().to_owned()
+    }
+
+    /// Copies the log into `folder`.
+    pub fn copy_log(&self, folder: &Path) {
+        std::fs::create_dir_all(folder).unwrap();
+        std::fs::copy(self.log(), folder.join(format!("node-{}.log", self.number))).unwrap();
     }
 
     /// `kill -9`.
@@ -171,6 +208,16 @@ impl Node {
         self.signal(Signal::TERM);
         let mut child = self.child.take().unwrap();
         tokio::task::spawn_blocking(move || child.wait()).await.unwrap().unwrap();
+    }
+
+    /// Asks the process to end, and kills it if it has not after `grace`.
+    pub async fn terminate_within(&mut self, grace: Duration) {
+        self.signal(Signal::TERM);
+        let began = Instant::now();
+        while began.elapsed() < grace && self.child.as_mut().unwrap().try_wait().unwrap().is_none() {
+            tokio::time::sleep(PAUSE).await;
+        }
+        self.kill();
     }
 
     /// Deletes all that the node has stored.

@@ -82,13 +82,13 @@ impl Server {
 
     /// Sends a POST request without a body.
     pub async fn post(&self, path: &str) -> Result<(), String> {
-        let answer = client().post(format!("{}{path}", self.url())).send().await;
-        let answer = answer.map_err(|error| format!("{error:?}"))?;
-        let status = answer.status();
-        if status.is_success() {
-            return Ok(());
-        }
-        Err(format!("{path}: {status}: {}", answer.text().await.unwrap_or_default()))
+        send(path, client().post(format!("{}{path}", self.url()))).await
+    }
+
+    /// Sends a POST request of the tenant.
+    pub async fn post_json(&self, path: &str, body: &Value) -> Result<(), String> {
+        let request = self.sign(client().post(format!("{}{path}", self.url())));
+        send(path, request.header("content-type", "application/json").body(body.to_string())).await
     }
 
     /// JSON response to a GET request; `None` for status 404. Repeats it after errors, for the bucket fails now and then, and when
@@ -123,12 +123,18 @@ impl Server {
 
     /// JSON response to one GET request. Errors begin with the status if there is one.
     pub async fn try_get(&self, path: &str, params: &[(&str, String)]) -> Result<Value, String> {
+        let text = self.try_get_text(path, params).await?;
+        serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))
+    }
+
+    /// Like [`Server::try_get`], for a response in any format.
+    pub async fn try_get_text(&self, path: &str, params: &[(&str, String)]) -> Result<String, String> {
         let request = self.sign(client().get(format!("{}{path}", self.url())).query(params));
         let answer =
             request.header("accept", "application/json").send().await.map_err(|e| format!("{e:?}"))?;
         let (status, text) = (answer.status(), answer.text().await.map_err(|e| e.to_string())?);
         match status.as_u16() {
-            200 => serde_json::from_str(&text).map_err(|e| format!("{e}: {text}")),
+            200 => Ok(text),
             code => Err(format!("{code}: {text}")),
         }
     }
@@ -144,6 +150,16 @@ impl QueryTarget for Server {
     async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
         Server::get(self, path, params).await
     }
+}
+
+/// Sends a request to `path` whose answer only tells its success.
+async fn send(path: &str, request: RequestBuilder) -> Result<(), String> {
+    let answer = request.send().await.map_err(|error| format!("{error:?}"))?;
+    let status = answer.status();
+    if status.is_success() {
+        return Ok(());
+    }
+    Err(format!("{path}: {status}: {}", answer.text().await.unwrap_or_default()))
 }
 
 /// Notes of an answer about missing rows: warnings, as those to queries of lines and metrics, or the status of an incomplete trace.

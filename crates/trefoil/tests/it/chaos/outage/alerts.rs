@@ -1,0 +1,197 @@
+//! Writes the series that the rules read, and checks that notifications come in time.
+//!
+//! `chaos_up` is always 1. Each tenant also has one pulse after the other: a series that becomes 1, and 0 when its alert has arrived.
+
+use super::documents::{self, GROUP_WAIT, QUIET_TENANT, TENANTS};
+use super::receiver::{Alert, Receiver};
+use super::report::{Outcome, Report};
+use super::rule_watch::{Health, MemberChange, RuleWatch};
+use crate::chaos::load;
+use crate::chaos::machine::ProcessorTime;
+use crate::chaos::server::Server;
+use crate::traffic::samples;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+
+/// Time between two samples of `chaos_up`.
+const HEARTBEAT: Duration = Duration::from_secs(2);
+/// Time between two pulses of the quiet tenant: longer than an idle Alertmanager runs on.
+const QUIET_PAUSE: Duration = Duration::from_secs(25);
+/// Working time of the rules after which a notification counts as lost. It is longer than `ruler.resend_delay`.
+const LOST_AFTER: Duration = Duration::from_secs(75);
+/// Evaluations for which a ruler lets an alert fire on after it has taken over or thawed the rule, because data may still be on its way.
+const CONFIRMING_EVALUATIONS: u32 = 4;
+/// Longest time from the end of a fault until all rules are evaluated again.
+const THAW_LIMIT: Duration = Duration::from_secs(60);
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The tasks end when this is dropped.
+pub struct Alerts {
+    shared: Arc<Shared>,
+    pulses: JoinSet<()>,
+    /// The receiver, the writers of `chaos_up` and the observers of the rules API.
+    background: JoinSet<()>,
+    receiver: Option<Arc<Receiver>>,
+}
+
+struct Shared {
+    server: Server,
+    client: reqwest::Client,
+    interval: Duration,
+    watch: Arc<RuleWatch>,
+    report: Arc<Report>,
+    is_finishing: AtomicBool,
+}
+
+impl Alerts {
+    /// Stores the documents, and waits until the alerts that are always true have arrived.
+    pub async fn start(server: Server, interval: Duration, report: Arc<Report>) -> Self {
+        let (watch, mut background) = (Arc::<RuleWatch>::default(), JoinSet::new());
+        let (receiver, url) = Receiver::start(watch.clone(), report.clone(), &mut background).await;
+        let (client, is_finishing) = (load::push_client(), AtomicBool::new(false));
+        let shared = Arc::new(Shared { server, client, interval, watch, report, is_finishing });
+        for tenant in TENANTS {
+            shared.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
+            documents::store(&shared.server, tenant, &url, interval).await;
+            let shared = shared.clone();
+            background.spawn(async move {
+                tokio::join!(
+                    shared.write_heartbeats(tenant),
+                    shared.watch.follow(&shared.server, tenant, &shared.report)
+                );
+            });
+        }
+        let mut pulses = JoinSet::new();
+        for tenant in TENANTS {
+            let always = Alert { tenant: tenant.to_owned(), name: "Always".to_owned(), pulse: String::new() };
+            let began = Instant::now().checked_sub(HEARTBEAT).unwrap();
+            while !shared.watch.since(tenant, began).contains(&Health::Ok)
+                || tenant != QUIET_TENANT && receiver.arrival(&always, "firing").is_none()
+            {
+                tokio::time::sleep(PAUSE).await;
+            }
+            pulses.spawn(shared.clone().send_pulses(tenant, receiver.clone()));
+        }
+        Self { shared, pulses, background, receiver: Some(receiver) }
+    }
+
+    /// Notes that nodes start or end, so that rules may have no owner for a while.
+    pub fn begin_change(&self) -> MemberChange {
+        MemberChange::begin(self.shared.watch.clone())
+    }
+
+    /// The error of a rule that was frozen after `since`.
+    pub fn error_since(&self, since: Instant) -> Option<String> {
+        let mut observations = TENANTS.iter().flat_map(|tenant| self.shared.watch.since(tenant, since));
+        observations.find_map(|health| if let Health::Frozen(error) = health { Some(error) } else { None })
+    }
+
+    /// Waits until the rules of all tenants are evaluated without an error.
+    pub async fn wait_for_evaluations(&self) -> Outcome {
+        let began = Instant::now();
+        for tenant in TENANTS {
+            loop {
+                match self.shared.watch.since(tenant, began).pop() {
+                    Some(Health::Ok) => break,
+                    last if began.elapsed() > THAW_LIMIT => {
+                        return Err(format!("the rules of {tenant} are still {last:?} after {THAW_LIMIT:?}"));
+                    }
+                    _ => tokio::time::sleep(PAUSE).await,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for the notifications of the current pulses, and ends all checks.
+    pub async fn finish(&mut self) {
+        self.shared.is_finishing.store(true, Ordering::Relaxed);
+        if tokio::time::timeout(3 * LOST_AFTER, std::mem::take(&mut self.pulses).join_all()).await.is_err() {
+            self.shared.report.add_violation("the last pulses do not end: rules are frozen".to_owned());
+        }
+        self.background.shutdown().await;
+        self.receiver = None;
+    }
+}
+
+impl Shared {
+    /// Pushes a sample with the current time until it is acknowledged.
+    async fn write(&self, tenant: &str, labels: &[(&str, &str)], value: f64) {
+        let series = samples::series(labels, value, base::Clock::System.now_ns());
+        let (request, server) = (samples::request([series]), self.server.of_tenant(tenant.to_owned()));
+        load::deliver(&self.client, &server, &request).await;
+    }
+
+    async fn write_heartbeats(&self, tenant: &str) {
+        loop {
+            tokio::time::sleep(HEARTBEAT).await;
+            self.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
+        }
+    }
+
+    async fn send_pulses(self: Arc<Self>, tenant: &'static str, receiver: Arc<Receiver>) {
+        let (mut next, mut number, mut resolutions) = (Instant::now(), 0, JoinSet::new());
+        while !self.is_finishing.load(Ordering::Relaxed) {
+            if Instant::now() < next {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            }
+            number += 1;
+            let alert =
+                Alert { tenant: tenant.to_owned(), name: "Pulse".to_owned(), pulse: number.to_string() };
+            let labels = [("__name__", "chaos_pulse"), ("pulse", alert.pulse.as_str())];
+            self.write(tenant, &labels, 1.0).await;
+            let has_fired = self.expect(&receiver, &alert, "firing").await;
+            receiver.allow_resolution(&alert);
+            self.write(tenant, &labels, 0.0).await;
+            self.report.count(|counts| counts.pulses += 1);
+            if has_fired {
+                let (shared, receiver) = (self.clone(), receiver.clone());
+                resolutions.spawn(async move { shared.expect(&receiver, &alert, "resolved").await });
+            }
+            // Pauses of different lengths let pulses begin anywhere between two evaluations.
+            let pause = if tenant == QUIET_TENANT { QUIET_PAUSE } else { Duration::ZERO };
+            next = Instant::now() + pause + self.interval * (3 + number % 5) / 5;
+        }
+        resolutions.join_all().await;
+    }
+
+    /// Waits for the notification that a sample calls for which has just been acknowledged. Returns whether it came.
+    async fn expect(&self, receiver: &Receiver, alert: &Alert, status: &str) -> bool {
+        let (began, processor_time) = (Instant::now(), ProcessorTime::now());
+        loop {
+            let arrival = receiver.arrival(alert, status);
+            let until = arrival.unwrap_or_else(Instant::now);
+            if arrival.is_none() && until - began < LOST_AFTER {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            }
+            let delay = self.delay(alert, status, began, until).await;
+            if arrival.is_none() && delay < LOST_AFTER {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            }
+            self.report.record(|results| results.delay = results.delay.max(delay));
+            let (elapsed, limit) = (until - began, 2 * self.interval + GROUP_WAIT);
+            if delay > limit {
+                let verb = if arrival.is_some() { "is sent late" } else { "is not sent" };
+                self.report.add_violation(format!(
+                    "{alert} {verb} as {status}: {elapsed:.1?} have passed, of which {delay:.1?} count; {}",
+                    processor_time.explain()
+                ));
+            } else if self.watch.working_time(&alert.tenant, began, until).await > limit {
+                self.report.count(|counts| counts.postponed += 1);
+            }
+            return arrival.is_some();
+        }
+    }
+
+    /// The part of the time from `began` to `until` that counts against a notification.
+    async fn delay(&self, alert: &Alert, status: &str, began: Instant, until: Instant) -> Duration {
+        let disturbance = self.watch.last_disturbance(&alert.tenant, until).filter(|_| status == "resolved");
+        let from = disturbance.map_or(began, |at| began.max(at + self.interval * CONFIRMING_EVALUATIONS));
+        self.watch.working_time(&alert.tenant, from, until).await
+    }
+}
