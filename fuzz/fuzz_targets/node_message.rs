@@ -5,5 +5,6 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     cluster::distribute::decode_untrusted(bytes);
     cluster::gather::decode_untrusted(bytes);
     let _ = cluster::report::decode(bytes);
-    let _ = cluster::disk_list::decode("disk", 1, bytes);
+    cluster::disk_list::decode_untrusted(bytes);
+    cluster::own_disk::decode_untrusted(bytes);
 });

@@ -6,6 +6,7 @@ mod http;
 mod rules;
 mod service_graph;
 mod shared_limits;
+mod volume;
 
 pub use alerts::AlertmanagerOwners;
 pub use http::HttpCluster;
@@ -30,6 +31,7 @@ use cluster::join::{JoinAddresses, local_address};
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
 use cluster::node::{Links, Node};
+use cluster::own_disk::{DISKS, DisksService, OwnDisk, ask_witnesses};
 use cluster::rpc::{Client, Security, Server, Services};
 use cluster::transport::{NoTransport, Transport};
 use config::Config;
@@ -43,6 +45,7 @@ use std::time::Duration;
 use store::{Maintains, Phase, disk_id};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
+use volume::WalVolume;
 
 /// Time limit for writing all rows to blocks when this node leaves.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -51,7 +54,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(600);
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Longest time between two looks at the health of the cluster while this node waits for it.
-const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
+const HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time for which a leaving node still answers clients although it is not ready. Load balancers need a moment to notice.
 const UNREADY_FOR: Duration = Duration::from_secs(2);
@@ -76,6 +79,9 @@ pub struct ClusterNode {
     presence: Option<Arc<Presence>>,
     /// Disks that may have rows in no block.
     disks: Arc<DiskList>,
+    own_disk: Arc<OwnDisk>,
+    /// Running node whose disk has the id of the own one.
+    original: Option<Arc<str>>,
     /// Folder of the write-ahead logs.
     wal_directory: PathBuf,
     /// Set by [`ClusterNode::connect`].
@@ -114,15 +120,11 @@ impl ClusterNode {
             let address = format!("127.0.0.1:{}", config.server.http_listen_port);
             let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
             let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
-            find_missing(&disks, &members).await;
-            if let Err(error) = disks.forget_oldest(&members).await {
-                tracing::warn!(%error, "cannot shorten the list of lost disks");
-            }
-            if let Some(lost) = LostRows::of(&members.view()) {
-                tracing::warn!("{lost}");
-            }
+            find_lost(&disks, &members).await;
             watch_other_servers(bucket, &members, OtherServers::None);
             return Ok(Self {
+                own_disk: Arc::new(OwnDisk::new(members.clone(), Arc::new(NoTransport))),
+                original: None,
                 members,
                 metrics,
                 // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
@@ -159,15 +161,19 @@ impl ClusterNode {
         for (operation, service) in share_block_caches(bucket, client.clone(), members.watch()) {
             services.add(operation, service);
         }
+        services.add(DISKS, Arc::new(DisksService(members.clone())));
         let (stop, stopped) = oneshot::channel::<()>();
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
         gossip.join().await?;
+        let original = ask_witnesses(&*client, &members).await;
         find_missing(&disks, &members).await;
         watch_other_servers(bucket, &members, OtherServers::Announcing);
         let network = Network { client, services, security, gossip, stop, server };
         let readiness = Readiness::new(Some("joining the cluster"));
         Ok(Self {
+            own_disk: Arc::new(OwnDisk::new(members.clone(), network.client.clone())),
+            original,
             members,
             metrics,
             copies,
@@ -181,9 +187,18 @@ impl ClusterNode {
         })
     }
 
-    /// Whether other nodes get copies of the records in the write-ahead logs.
+    /// Whether other nodes may have records of the write-ahead logs: as copies, or on a clone of this disk.
     pub fn has_copies(&self) -> bool {
-        self.network.is_some() && self.copies > 1
+        self.network.is_some()
+    }
+
+    /// Finds out whether the logs of `stores` hold all that this disk has confirmed. Call it before [`ClusterNode::connect`].
+    pub async fn check_disk(&self, stores: &Stores) {
+        let volume = Arc::new(WalVolume::new(self.wal_directory.clone(), stores.clone()));
+        self.own_disk.open(volume, self.members.own().incarnation, self.original.clone()).await;
+        if let (None, Some(lost)) = (&self.network, LostRows::of(&self.members.view())) {
+            tracing::warn!("{lost}");
+        }
     }
 
     /// Joins `stores` with those of all other nodes. Returns their interfaces for clients, and what keeps rows safe when nodes leave.
@@ -194,9 +209,6 @@ impl ClusterNode {
         pool: &Pool,
         registry: &Registry,
     ) -> (PerSignal<SignalStore>, Arc<Handoff>) {
-        if stores.shared().values().iter().any(|store| store.has_lost_copies()) {
-            self.members.update_own(|own| own.disk = disk_id::replace(&self.wal_directory));
-        }
         let _ = self.stores.set(stores.clone());
         let transport: Arc<dyn Transport> = match &self.network {
             Some(network) => network.client.clone(),
@@ -206,6 +218,7 @@ impl ClusterNode {
             transport,
             members: self.members.clone(),
             disks: self.disks.clone(),
+            own_disk: self.own_disk.clone(),
             copies: self.copies,
             is_ingester: self.members.own().roles.contains(&Role::Ingester),
             pool: pool.clone(),
@@ -368,7 +381,7 @@ impl ClusterNode {
         }
         self.readiness.send_replace(Some("waiting until rows of other nodes are safe; see /cluster/status"));
         let mut health = handoff.watch_health();
-        while health.borrow_and_update().is_changing() && self.is_served_by_others() {
+        while handoff.delays_readiness() && self.is_served_by_others() {
             let _ = tokio::time::timeout(HEALTH_INTERVAL, health.changed()).await;
         }
     }
@@ -476,15 +489,24 @@ fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServer
 
 /// Finds out which ingesters have rows in no block, before this node answers queries.
 async fn find_missing(disks: &DiskList, members: &Members) {
+    disks.recall(members).await;
     match tokio::time::timeout(LIST_TIMEOUT, disks.find_missing(members)).await {
         // The stores of this node read the catalogue later.
-        Ok(Ok(found)) => found.removed.iter().for_each(|member| members.release(&member.name, &member.disk)),
+        Ok(Ok(found)) => found.removed.iter().for_each(|(node, disk)| members.release(node, disk)),
         Ok(Err(error)) => {
             tracing::warn!(%error, "cannot read which ingesters may have rows in no block; will try again")
         }
         Err(_) => tracing::warn!(
             "the bucket does not tell yet which ingesters may have rows in no block; will ask again"
         ),
+    }
+}
+
+/// The same for a server without a cluster, whose missing disks are all lost.
+async fn find_lost(disks: &DiskList, members: &Members) {
+    find_missing(disks, members).await;
+    if let Err(error) = disks.forget_oldest(members).await {
+        tracing::warn!(%error, "cannot shorten the list of lost disks");
     }
 }
 

@@ -78,6 +78,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     .with_maintenance(node.maintenance())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
+    node.check_disk(&stores).await;
     let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
     task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();

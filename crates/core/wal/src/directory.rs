@@ -1,19 +1,25 @@
 //! Directory of a log. Segments are created and removed so that a crash at any moment leaves either the old
 //! or the new state.
 
-use crate::segment::{HEADER_BYTES, Header, RECORD_HEADER_BYTES};
+use crate::inventory::Inventory;
+use crate::segment::{HEADER_BYTES, Header, Position, RECORD_HEADER_BYTES};
 use base::disk::DiskSpace;
 use base::{Error, Result};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Digits of a segment number in a file name.
 const DIGITS: usize = 20;
+
+/// Name of the file that is locked, and that holds the [`Inventory`].
+const LOCK_FILE: &str = "LOCK";
+/// Most bytes that are read of it.
+const LOCK_FILE_BYTES_MAX: u64 = 1024;
 
 /// File extension of a removed segment whose file is kept for a later segment.
 const SPARE_EXTENSION: &str = "spare";
@@ -47,6 +53,12 @@ pub struct Directory {
     /// Numbers of the spare files. Writing into a file that already has its blocks on the disk and its pages
     /// in memory takes a tenth of the CPU time of writing a new file.
     spares: Mutex<Vec<u64>>,
+    /// Held while the inventory is written.
+    inventory: Mutex<Inventory>,
+    /// Position behind the newest acknowledged record.
+    reach: Mutex<Position>,
+    /// Lock on a directory that was created again while the log was open.
+    new_lock: Mutex<Option<File>>,
 }
 
 impl Directory {
@@ -61,7 +73,8 @@ impl Directory {
             Error::unavailable(format!("{what} wal directory {}", path.display())).with_source(e)
         };
         create_dir_durably(path).map_err(|e| failed("cannot create", e))?;
-        let lock = File::create(path.join("LOCK")).map_err(|e| failed("cannot write to", e))?;
+        let is_new = !path.join(LOCK_FILE).exists();
+        let lock = open_lock_file(path).map_err(|e| failed("cannot write to", e))?;
         lock_with_retries(&lock).map_err(|e| match e {
             TryLockError::WouldBlock => {
                 Error::unavailable(format!("wal directory {} is in use by another process", path.display()))
@@ -69,7 +82,105 @@ impl Directory {
             TryLockError::Error(e) => failed("cannot lock", e),
         })?;
         let (sizes, spares) = list_segments(path).map_err(|e| failed("cannot list", e))?;
-        Ok((Self { path: path.to_owned(), sizes: Mutex::new(sizes), spares: Mutex::new(spares) }, lock))
+        let mut stored = Vec::new();
+        (&lock).take(LOCK_FILE_BYTES_MAX).read_to_end(&mut stored).map_err(|e| failed("cannot read", e))?;
+        let inventory = Inventory::decode(&stored).unwrap_or_else(|| assumed_inventory(&sizes));
+        let segment = if is_new && sizes.is_empty() { 0 } else { inventory.first };
+        let directory = Self {
+            path: path.to_owned(),
+            sizes: Mutex::new(sizes),
+            spares: Mutex::new(spares),
+            inventory: Mutex::new(inventory),
+            reach: Mutex::new(Position { segment, sequence: 0 }),
+            new_lock: Mutex::default(),
+        };
+        if directory.next_segment() > directory.newest().unwrap_or(0).saturating_add(1) {
+            directory.advance_reach(Position { segment: directory.next_segment(), sequence: 0 });
+        }
+        Ok((directory, lock))
+    }
+
+    /// Number for a new segment. That of a lost one is not used again.
+    pub fn next_segment(&self) -> u64 {
+        let last = self.inventory.lock().last;
+        self.newest().unwrap_or(0).max(last).saturating_add(1)
+    }
+
+    /// Position behind the newest acknowledged record.
+    pub fn reach(&self) -> Position {
+        *self.reach.lock()
+    }
+
+    /// Notes that the records before `position` are acknowledged.
+    pub fn advance_reach(&self, position: Position) {
+        let mut reach = self.reach.lock();
+        *reach = position.max(*reach);
+    }
+
+    /// Whether segments of the inventory were missing when the directory was listed. Call it before the log is changed.
+    pub fn lacks_segments(&self) -> bool {
+        let inventory = *self.inventory.lock();
+        Inventory::new(inventory.first, inventory.last, &self.sizes()).count < inventory.count
+    }
+
+    /// Whether somebody has removed or shortened files since the directory was listed.
+    pub fn has_lost_files(&self) -> bool {
+        file_bytes(&self.path.join(LOCK_FILE)).is_none() || !self.lost_segments().is_empty()
+    }
+
+    /// Needed segments whose files are too short, with their sizes, or gone.
+    fn lost_segments(&self) -> Vec<(u64, Option<u64>)> {
+        let is_short = |(segment, written): (u64, u64)| {
+            let bytes = file_bytes(&self.segment_path(segment, "wal"));
+            // The log itself may have removed or truncated the file meanwhile.
+            let is_needed = segment >= self.inventory.lock().first;
+            let written = written.min(*self.sizes.lock().get(&segment)?);
+            (is_needed && bytes.is_none_or(|bytes| bytes < written)).then_some((segment, bytes))
+        };
+        self.sizes().into_iter().filter_map(is_short).collect()
+    }
+
+    /// Goes on with the files that are there. Returns whether segments were lost since the directory was listed.
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub fn accept_losses(&self) -> io::Result<bool> {
+        create_dir_durably(&self.path)?;
+        let lock = open_lock_file(&self.path)?;
+        // Locking fails if this is still the file that the log has locked.
+        if lock.try_lock().is_ok() {
+            *self.new_lock.lock() = Some(lock);
+        }
+        let lost = self.lost_segments();
+        for (segment, bytes) in &lost {
+            match bytes {
+                Some(bytes) => self.set_size(*segment, *bytes),
+                None => drop(self.sizes.lock().remove(segment)),
+            }
+        }
+        self.write_inventory(0)?.iter().try_for_each(File::sync_data)?;
+        self.advance_reach(Position { segment: 1, sequence: 0 });
+        Ok(!lost.is_empty())
+    }
+
+    /// Releases the lock that [`Directory::accept_losses`] has taken.
+    pub fn unlock(&self) {
+        self.new_lock.lock().take();
+    }
+
+    /// Notes the segments from `first` on in the inventory. Returns its file, which is not synced, unless that is gone.
+    fn write_inventory(&self, first: u64) -> io::Result<Option<File>> {
+        let mut inventory = self.inventory.lock();
+        let last = inventory.last.max(self.newest().unwrap_or(0));
+        let first = inventory.first.max(first.min(last.saturating_add(1)));
+        *inventory = Inventory::new(first, last, &self.sizes.lock());
+        let file = match OpenOptions::new().write(true).open(self.path.join(LOCK_FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            file => file?,
+        };
+        // On a full disk, no inventory is better than an outdated one.
+        file.write_all_at(&inventory.encode(), 0).or_else(|_| file.set_len(0))?;
+        Ok(Some(file))
     }
 
     pub fn path(&self) -> &Path {
@@ -144,6 +255,8 @@ impl Directory {
             return Err(e);
         }
         self.set_size(header.segment, HEADER_BYTES as u64);
+        // An inventory that lacks the newest segment is still true, so it needs no sync and may fail.
+        let _ = self.write_inventory(0);
         Ok(file)
     }
 
@@ -190,9 +303,17 @@ impl Directory {
         let sizes = self.sizes();
         let newest = sizes.last_key_value().map(|(number, _)| *number);
         let (mut removed, mut kept) = (0, Vec::new());
+        let is_kept =
+            |(number, bytes): (&u64, &u64)| Some(*number) == newest && *bytes <= HEADER_BYTES as u64;
+        if !sizes.range(..segment).all(is_kept) {
+            // Otherwise the segments would count as lost after a crash.
+            self.write_inventory(segment)?.iter().try_for_each(File::sync_data)?;
+        }
         for (number, bytes) in sizes.range(..segment) {
-            if Some(*number) != newest {
-                let path = self.segment_path(*number, "wal");
+            let path = self.segment_path(*number, "wal");
+            if file_bytes(&path).is_none() && *number < self.inventory.lock().first {
+                self.sizes.lock().remove(number);
+            } else if Some(*number) != newest {
                 if self.spares.lock().len() + kept.len() < SPARES_MAX
                     && self.has_free_space(bytes * SPARE_FREE_FACTOR)
                 {
@@ -241,6 +362,25 @@ impl Directory {
     fn segment_path(&self, segment: u64, extension: &str) -> PathBuf {
         self.path.join(format!("{segment:0DIGITS$}.{extension}"))
     }
+}
+
+/// Size of a file; `None` if it does not exist. Another failure is no sign of a loss.
+fn file_bytes(file: &Path) -> Option<u64> {
+    match fs::metadata(file) {
+        Ok(metadata) => Some(metadata.len()),
+        Err(error) => (error.kind() != io::ErrorKind::NotFound).then_some(u64::MAX),
+    }
+}
+
+fn open_lock_file(directory: &Path) -> io::Result<File> {
+    OpenOptions::new().read(true).write(true).create(true).truncate(false).open(directory.join(LOCK_FILE))
+}
+
+/// The inventory of a log that has none: it is new, or an older program has written it.
+fn assumed_inventory(sizes: &BTreeMap<u64, u64>) -> Inventory {
+    let last = sizes.last_key_value().map_or(0, |(segment, _)| *segment);
+    let was_emptied = sizes.len() == 1 && sizes.values().all(|bytes| *bytes == HEADER_BYTES as u64);
+    Inventory::new(if was_emptied { last.saturating_add(1) } else { 1 }, last, sizes)
 }
 
 /// Creates `path` and its missing parents, and syncs the parent of each new directory.

@@ -16,6 +16,7 @@
 //! convert extents at the first write, and it hides how full the disk is.
 
 mod directory;
+mod inventory;
 mod metrics;
 mod options;
 mod queue;
@@ -51,10 +52,20 @@ struct Inner {
     directory: Arc<Directory>,
     queue: Arc<Queue>,
     metrics: Metrics,
+    at_open: Contents,
     /// The writer thread holds the sender and drops it when it ends.
     ended: watch::Receiver<()>,
     #[cfg(test)]
     faults: writer::Faults,
+}
+
+/// Records that the files of a log held when it was opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Contents {
+    /// [`Wal::reach`] at that time.
+    pub reach: Position,
+    /// Whether segments were gone that the log had not removed.
+    pub lacks_segments: bool,
 }
 
 /// Disk usage of a log.
@@ -78,6 +89,7 @@ impl Wal {
         let (directory, lock) = Directory::open(dir)?;
         let directory = Arc::new(directory);
         let replay = Replay::open(Arc::clone(&directory), metrics.clone())?;
+        let at_open = Contents { reach: directory.reach(), lacks_segments: directory.lacks_segments() };
         let queue = Arc::new(Queue::new(options.queue_bytes));
         let writer = Writer::new(Arc::clone(&directory), lock, Arc::clone(&queue), &options, metrics.clone());
         #[cfg(test)]
@@ -94,6 +106,7 @@ impl Wal {
             directory,
             queue,
             metrics,
+            at_open,
             ended,
             #[cfg(test)]
             faults,
@@ -224,6 +237,42 @@ impl Wal {
             removed
                 .await
                 .unwrap_or_else(|e| Err(Error::bug("deleting files of the log panicked").with_source(e)))
+        })
+    }
+
+    /// Position behind the newest acknowledged record. It only grows, also over truncations and restarts, unless the files lose
+    /// records. Its segment is 0 in a new directory, until the first record or [`Wal::accept_losses`].
+    pub fn reach(&self) -> Position {
+        self.0.directory.reach()
+    }
+
+    /// Records that the files held when the log was opened.
+    pub fn contents_at_open(&self) -> Contents {
+        self.0.at_open
+    }
+
+    /// Whether somebody has removed or shortened files of the log since it was opened. Blocks on the disk.
+    pub fn has_lost_files(&self) -> bool {
+        self.0.directory.has_lost_files()
+    }
+
+    /// Goes on with the files that are there, in a new segment, so that lost ones are not reported again. Returns whether segments were
+    /// lost since the log was opened.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
+    pub fn accept_losses(&self) -> BoxFuture<'_, Result<bool>> {
+        Box::pin(async move {
+            // The newest segment may be written through a file that has no name any more.
+            self.rotate().await?;
+            let directory = Arc::clone(&self.0.directory);
+            let accepted = task::spawn_blocking_job("wal_cleanup", move || {
+                let failed = format!("cannot repair wal directory {}", directory.path().display());
+                directory.accept_losses().map_err(|e| Error::unavailable(failed).with_source(e))
+            });
+            accepted
+                .await
+                .unwrap_or_else(|e| Err(Error::bug("repairing the write-ahead log panicked").with_source(e)))
         })
     }
 

@@ -163,12 +163,17 @@ impl Iterator for Replay {
 
 /// Truncates the newest segment behind its last valid record and returns the number of bytes removed. These
 /// bytes were being written when the process ended, or remain from an older segment. Damage before the last
-/// valid record stays, and the replay reports it.
+/// valid record stays, and the replay reports it. Also notes how far the log reaches.
 fn truncate_torn_tail(directory: &Directory) -> Result<u64> {
     let Some(segment) = directory.newest() else { return Ok(0) };
     let scan = || -> io::Result<(u64, u64)> {
         let mut scanner = Scanner::new(directory.open_segment(segment)?, Some(segment))?;
-        while scanner.next()?.is_some() {}
+        directory.advance_reach(Position { segment, sequence: 0 });
+        while let Some(event) = scanner.next()? {
+            if let Event::Record { sequence, .. } = event {
+                directory.advance_reach(Position { segment, sequence: sequence + 1 });
+            }
+        }
         Ok((scanner.valid_end(), scanner.length()))
     };
     let (valid_end, length) = scan().map_err(|e| read_error(directory, segment, e))?;

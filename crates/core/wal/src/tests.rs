@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 mod disk;
+mod losses;
 mod reader;
 mod twin;
 

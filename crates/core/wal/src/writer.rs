@@ -93,7 +93,7 @@ impl Writer {
         metrics: Metrics,
     ) -> Self {
         Self {
-            next_segment: directory.newest().map_or(1, |newest| newest.saturating_add(1)),
+            next_segment: directory.next_segment(),
             directory,
             queue,
             segment_bytes: options.segment_bytes,
@@ -134,6 +134,7 @@ impl Writer {
                 failure.message
             );
         }
+        self.directory.unlock();
         drop(close_on_exit);
     }
 
@@ -180,6 +181,8 @@ impl Writer {
                         self.directory.path().display()
                     );
                 }
+                self.directory
+                    .advance_reach(Position { sequence: first.sequence + group.len() as u64, ..first });
                 for (number, record) in (first.sequence..).zip(group) {
                     let _ = record.reply.send(Ok(Position { sequence: number, ..first }));
                 }
@@ -303,8 +306,8 @@ impl Writer {
             // the other settings they were acknowledged, so they stay, and a replay returns those that
             // reached the disk.
             let end = if self.sync == Sync::Always { active.synced_bytes } else { active.written_bytes };
-            let _ = active.file.set_len(end);
             self.directory.set_size(active.header.segment, end);
+            let _ = active.file.set_len(end);
         }
         Err(failure)
     }

@@ -3,12 +3,13 @@
 use crate::disk_list::DiskList;
 use crate::disks::{CopySet, Disk};
 use crate::members::Members;
+use crate::reach::Reach;
 use model::{BoxFuture, LogName, RecordPosition};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 /// Time that the bucket has for an announcement. Then the gossip record alone has it, and the list gets it later: a bucket that
 /// does not answer is no reason to refuse rows.
@@ -24,8 +25,21 @@ pub struct Announcements {
     sets: Mutex<Vec<(CopySet, LastRecords)>>,
     /// Sets that the list has.
     listed: Mutex<Vec<CopySet>>,
-    /// Held while the list is written. Whether it lacks an announcement.
-    writing: tokio::sync::Mutex<bool>,
+    /// Held while the list is written.
+    writing: tokio::sync::Mutex<ListState>,
+}
+
+/// State of the own object in the list.
+#[derive(Default)]
+struct ListState {
+    /// The list lacks an announcement.
+    is_behind: bool,
+    /// The object has vanished without a release.
+    was_lost: bool,
+    /// Id of the disk at the last announcement.
+    disk: Arc<str>,
+    /// Reaches that the object has.
+    reaches: Vec<Reach>,
 }
 
 impl Announcements {
@@ -67,12 +81,12 @@ impl Announcements {
             if self.note(log, position, &set) {
                 return;
             }
-            let mut is_behind = self.writing.lock().await;
+            let mut list = self.writing.lock().await;
             if self.note(log, position, &set) {
                 return;
             }
             let known: Vec<CopySet> = self.sets.lock().iter().map(|(set, _)| set.clone()).collect();
-            self.publish(known.into_iter().chain([set.clone()]).collect(), &mut is_behind).await;
+            self.publish(known.into_iter().chain([set.clone()]).collect(), &mut list).await;
             self.sets.lock().push((set, BTreeMap::from([(log, position)])));
         })
     }
@@ -95,7 +109,7 @@ impl Announcements {
         planned: &CopySet,
         copied: impl Fn() -> Vec<Vec<Arc<str>>>,
     ) {
-        let mut is_behind = self.writing.lock().await;
+        let mut list = self.writing.lock().await;
         let is_needed = |records: &LastRecords| {
             records.iter().any(|(log, last)| stored_to.get(log).is_some_and(|stored| last > stored))
         };
@@ -127,27 +141,40 @@ impl Announcements {
             let is_new = after.len() != before.len() || after.iter().any(|set| !before.contains(set));
             (after, is_new)
         };
-        if is_new || *is_behind {
-            self.publish(copies, &mut is_behind).await;
+        if is_new || list.is_behind {
+            self.publish(copies, &mut list).await;
         }
     }
 
     /// Tells `planned` if this process has told nothing yet. That replaces what an earlier process with this disk has left in the list.
     pub fn begin_with(&self, planned: CopySet) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let mut is_behind = self.writing.lock().await;
+            let mut list = self.writing.lock().await;
             if self.members.own().copies_number == 0 {
-                self.publish(vec![planned.clone()], &mut is_behind).await;
+                self.publish(vec![planned.clone()], &mut list).await;
                 self.sets.lock().push((planned, LastRecords::new()));
             }
         })
     }
 
-    /// Notes that the list lacks the announcements.
-    pub fn repeat(&self) -> BoxFuture<'_, ()> {
+    /// Notes that the list lacks the announcements. `was_lost` says that they have vanished without a release.
+    pub fn repeat(&self, was_lost: bool) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let mut is_behind = self.writing.lock().await;
-            *is_behind = !self.sets.lock().is_empty();
+            let mut list = self.writing.lock().await;
+            list.is_behind = self.members.own().copies_number > 0;
+            list.was_lost |= was_lost;
+        })
+    }
+
+    /// Writes the announcements again if the disk has a new id, or if disks reach farther than the list says.
+    pub fn renew(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut list = self.writing.lock().await;
+            let Some(disk) = self.members.own().announced_disk() else { return };
+            let reach_farther = || self.members.needed_reaches(&disk).concat() != list.reaches;
+            if disk.id != list.disk || !self.list.keeps_outdated() && reach_farther() {
+                self.publish(disk.copies, &mut list).await;
+            }
         })
     }
 
@@ -169,20 +196,29 @@ impl Announcements {
         })
     }
 
-    async fn publish(&self, copies: Vec<CopySet>, is_behind: &mut bool) {
+    async fn publish(&self, copies: Vec<CopySet>, list: &mut ListState) {
         let own = self.members.own();
         let number = self.list.next_number(own.copies_number);
         let disk = Disk { id: own.disk.clone(), node: own.name.clone(), number, copies: copies.clone() };
-        let written = timeout(WRITE_TIMEOUT, self.list.write(&disk)).await;
-        *is_behind = !matches!(written, Ok(Ok(())));
-        if !*is_behind {
-            self.listed.lock().clone_from(&copies);
-        }
-        if let Ok(Err(error)) = written {
+        let reaches = self.members.needed_reaches(&disk).concat();
+        let deadline = Instant::now() + WRITE_TIMEOUT;
+        let written = timeout_at(deadline, self.list.write(&disk, reaches.clone())).await;
+        let is_listed = matches!(written, Ok(Ok(())));
+        if let (Ok(Err(error)), false) = (written, list.is_behind) {
             tracing::warn!(%error, "cannot note in the bucket which nodes have copies of new rows; will try again");
         }
+        (list.is_behind, list.disk) = (!is_listed, disk.id.clone());
         self.members.update_own(|own| {
-            (own.copies, own.copies_number, own.is_listed) = (copies, number, !*is_behind);
+            (own.copies, own.copies_number, own.is_listed) =
+                (copies, number, is_listed && own.disk == disk.id);
         });
+        if is_listed {
+            self.listed.lock().clone_from(&disk.copies);
+            list.reaches = reaches;
+            if std::mem::take(&mut list.was_lost) {
+                self.list.note_repair(&disk);
+            }
+            let _ = timeout_at(deadline, self.list.delete_outdated(&disk.id)).await;
+        }
     }
 }

@@ -1,75 +1,151 @@
 //! The list of disks in the bucket. `docs/format/cluster.md` describes its objects.
 //!
-//! An object never changes: a disk writes the next one, and deletes the one before it. Who has made sure that all rows of a disk
-//! are in blocks deletes its objects.
+//! An object never changes: a disk writes the next one, and deletes the one before it. Who has made sure that all rows of a disk are in
+//! blocks leaves a mark of this release, and deletes its objects. Only the mark counts: an object that vanishes without one is put
+//! back, and one that cannot be deleted does no harm.
 
+mod local_list;
+mod objects;
+
+use crate::checked_json;
 use crate::disks::{CopySet, Disk};
-use crate::member::Member;
 use crate::members::Members;
-use crate::membership::MemberStatus;
+use crate::reach::Reach;
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::{Bucket, OtherServers};
+use bucket::{Bucket, OtherServers, RepairKind};
+use local_list::LocalList;
 use model::BoxFuture;
+use objects::{Objects, PREFIX, mark_name, object_name};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use xxhash_rust::xxh3::xxh3_64;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
 
-const PREFIX: &str = "cluster/disks";
-/// First word of an object, before its version and the checksum of the JSON behind the line.
+/// First words of an object.
 const MAGIC: &str = "trefoil disk";
-const VERSION: u32 = 1;
 
 /// Lost disks of a server without a cluster that stay in the list until somebody confirms the loss.
 const LOST_MAX: usize = 10;
+/// Time for which a node tells others of a release that the bucket has: longer than the record of a silent member is passed on.
+const RELEASE_TOLD_NS: i64 = 2 * crate::membership::FORGET_NS;
+/// Time for reading the list from a bucket that answers.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for deleting outdated objects.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Least time between two attempts to delete those that others have left.
+const CLEAN_INTERVAL: Duration = Duration::from_secs(50);
+/// Number of outdated objects from which only necessary announcements are written.
+const OUTDATED_MAX: usize = 100;
 
 /// Disks that may have rows in no block.
 pub struct DiskList {
     bucket: Bucket,
     clock: Clock,
-    /// Disks by the name of their object, as read last.
-    known: Mutex<BTreeMap<String, Disk>>,
+    local: LocalList,
+    state: Mutex<State>,
 }
+
+#[derive(Default)]
+struct State {
+    /// Disks by the name of their object, as read last. `None` before the first reading.
+    known: Option<BTreeMap<String, Entry>>,
+    /// Greatest number in the list. A clock that was set back must not give a new announcement the number of a released one.
+    last_number: u64,
+    /// Disks that this process has released, with the number and the time.
+    releases: BTreeMap<Arc<str>, (u64, i64)>,
+    /// Disks from a local copy that is older than the marks in the bucket. They count only until the bucket answers.
+    assumed: Vec<Disk>,
+    /// Number of outdated objects in the last listing.
+    outdated: usize,
+    /// Last search for such objects that their writers have left.
+    cleaned_at: Option<Instant>,
+}
+
+type Entry = (Disk, Vec<Reach>);
 
 /// Result of [`DiskList::find_missing`].
 pub struct Listing {
-    /// The whole list.
-    pub listed: Vec<Disk>,
-    /// Members that do not answer, and whose disks were removed from the list: all their rows are in blocks.
-    pub removed: Vec<Arc<Member>>,
+    /// Whether the list has the own disk.
+    pub has_own: bool,
+    /// Whether the own announcement has vanished without a release.
+    pub has_lost_own: bool,
+    /// Names of nodes and ids of their disks that were released: all their rows are in blocks, or are given up.
+    pub removed: Vec<(Arc<str>, Arc<str>)>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Content {
     node: Arc<str>,
     copies: Vec<CopySet>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    reaches: Vec<Reach>,
 }
 
 impl DiskList {
     /// The list in `bucket`.
     pub fn new(bucket: Bucket, clock: Clock) -> Self {
-        Self { bucket, clock, known: Mutex::default() }
+        Self { local: LocalList::new(&bucket), bucket, clock, state: Mutex::default() }
+    }
+
+    /// The bucket that has the list.
+    pub fn bucket(&self) -> &Bucket {
+        &self.bucket
     }
 
     /// Number for an announcement after the one with the number `last`.
     pub fn next_number(&self, last: u64) -> u64 {
-        u64::try_from(self.clock.now_ns()).unwrap_or(0).max(last + 1)
+        let last = last.max(self.state.lock().last_number);
+        u64::try_from(self.clock.now_ns()).unwrap_or(0).max(last.saturating_add(1))
     }
 
-    /// Writes what is true of `disk` from now on. Only the process that has the disk calls this, one call after the other.
+    /// Writes what is true of `disk` from now on, with `reaches` for whoever starts later. Only the process that has the disk calls this,
+    /// one call after the other, and then [`DiskList::delete_outdated`].
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Then the object before it may still be there.
-    pub fn write<'a>(&'a self, disk: &'a Disk) -> BoxFuture<'a, Result<()>> {
+    /// [`ErrorKind::Unavailable`].
+    pub fn write<'a>(&'a self, disk: &'a Disk, reaches: Vec<Reach>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let name = object_name(&disk.id, disk.number);
-            self.bucket
-                .put(&name, encode(disk)?.into())
-                .await
-                .inspect_err(|_| self.bucket.forget_listings())?;
-            self.delete(&disk.id, |other| other != name).await
+            let (name, bytes) = (object_name(&disk.id, disk.number), encode(disk, reaches)?);
+            // Another node may have put the same announcement back, with other reaches.
+            let created = self.bucket.unless_away(self.bucket.create(&name, bytes.into())).await;
+            // Only a server without a cluster repeats an earlier listing.
+            if self.bucket.other_servers() == OtherServers::None {
+                self.bucket.forget_listings();
+            }
+            created.map(drop)
         })
+    }
+
+    /// Says that the object of `disk` had vanished, and is there again.
+    pub fn note_repair(&self, disk: &Disk) {
+        self.bucket.note_repair(RepairKind::Cluster, &object_name(&disk.id, disk.number));
+    }
+
+    /// Deletes the objects of the disk called `id` that newer ones replace, and tells servers without a cluster that the list has changed.
+    pub fn delete_outdated<'a>(&'a self, id: &'a str) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let deleting = async {
+                let objects =
+                    Objects::new(self.bucket.list(&format!("{PREFIX}/{id}")).await?, self.clock.now_ns());
+                for (_, name) in objects.outdated {
+                    self.bucket.delete(&name).await?;
+                }
+                Ok(())
+            };
+            if let Ok(Err::<(), Error>(error)) = timeout(DELETE_TIMEOUT, deleting).await {
+                tracing::warn!(%error, "cannot delete outdated objects in {PREFIX}; they count no more, but take space");
+            }
+            if self.bucket.other_servers() != OtherServers::Announcing {
+                self.bucket.announce_change().await;
+            }
+        })
+    }
+
+    /// Whether the bucket refuses to delete outdated objects. Each announcement makes the list longer then.
+    pub fn keeps_outdated(&self) -> bool {
+        self.state.lock().outdated >= OUTDATED_MAX
     }
 
     /// Reads the newest object of each disk.
@@ -78,56 +154,155 @@ impl DiskList {
     /// [`ErrorKind::Unavailable`]; [`ErrorKind::Invalid`] for an object of a newer program.
     pub fn read(&self) -> BoxFuture<'_, Result<Vec<Disk>>> {
         Box::pin(async move {
-            let mut newest: BTreeMap<String, String> = BTreeMap::new();
-            // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
-            let objects = match self.bucket.other_servers() {
-                OtherServers::None => self.bucket.list_watched(PREFIX).await?,
-                OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
-            };
-            // Objects come sorted by name, so the newest of a disk is the last.
-            for object in objects {
-                if let Some(id) = disk_of(&object.name) {
-                    newest.insert(id.to_owned(), object.name);
-                }
-            }
-            let mut disks = BTreeMap::new();
-            for (id, name) in newest {
-                let known = self.known.lock().get(&name).cloned();
-                let disk = match known {
-                    Some(disk) => Some(disk),
-                    None => self.read_one(&id, &name).await?,
-                };
-                disks.extend(disk.map(|disk| (name, disk)));
-            }
-            *self.known.lock() = disks.clone();
-            Ok(disks.into_values().collect())
+            let entries = self.read_entries(&self.list().await?, &|_| true).await?;
+            Ok(entries.into_iter().map(|(disk, _)| disk).collect())
         })
     }
 
-    /// Reads the list, and tells `members` which disks are missing because no healthy member has them.
+    async fn list(&self) -> Result<Objects> {
+        // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
+        let listed = match self.bucket.other_servers() {
+            OtherServers::None => self.bucket.list_watched(PREFIX).await?,
+            OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
+        };
+        let objects = Objects::new(listed, self.clock.now_ns());
+        let state = &mut *self.state.lock();
+        let numbers = objects.newest.values().chain(objects.released.values());
+        state.last_number = numbers.copied().fold(state.last_number, u64::max);
+        state.outdated = objects.outdated.len();
+        Ok(objects)
+    }
+
+    /// Reads the listed disks: all at the first time, later those for which `is_wanted` holds.
+    async fn read_entries(
+        &self,
+        objects: &Objects,
+        is_wanted: &(dyn Fn(&str) -> bool + Sync),
+    ) -> Result<Vec<Entry>> {
+        let (known, mut entries) = (self.state.lock().known.clone(), BTreeMap::new());
+        for (id, number) in objects.listed().filter(|(id, _)| known.is_none() || is_wanted(id)) {
+            let name = object_name(id, number);
+            let entry = match known.as_ref().and_then(|known| known.get(&name)) {
+                Some(entry) => entry.clone(),
+                None => match self.bucket.get(&name).await {
+                    Ok(bytes) => decode_entry(id, number, &bytes)?,
+                    // It was replaced or removed meanwhile.
+                    Err(error) if error.kind() == ErrorKind::Missing => continue,
+                    Err(error) => return Err(error),
+                },
+            };
+            entries.insert(name, entry);
+        }
+        self.state.lock().known = Some(entries.clone());
+        Ok(entries.into_values().collect())
+    }
+
+    /// Tells `members` which disks there were when this node ran last, unless another node has told them. Call it at the start.
+    pub fn recall<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if !members.view().knows_disks()
+                && let Some((disks, is_recent)) = self.local.read(self.clock.now_ns()).await
+            {
+                if !is_recent {
+                    self.state.lock().assumed.clone_from(&disks);
+                }
+                members.add_disks(disks);
+            }
+        })
+    }
+
+    /// Keeps the disks that `members` know for [`DiskList::recall`].
+    pub fn remember<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if members.view().knows_disks() && self.state.lock().assumed.is_empty() {
+                self.local.write(members.announced_disks(), self.clock.now_ns()).await;
+            }
+        })
+    }
+
+    /// Reads the list, tells `members` which disks are missing because no healthy member has them, and puts back those that it has lost.
     ///
     /// # Errors
     /// Errors of [`DiskList::read`].
     pub fn find_missing<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, Result<Listing>> {
         Box::pin(async move {
-            let view = members.view();
-            let listed = self.read().await?;
-            let is_removed = |status: &&MemberStatus| {
-                let member = &status.member;
-                // An ingester tells of its disk before it acknowledges anything.
-                let would_be_listed = member.reports() && (member.is_listed || member.copies_number == 0);
-                !status.is_healthy && would_be_listed && !listed.iter().any(|disk| member.has_disk(disk))
-            };
-            let removed = view.ingesters().filter(is_removed).map(|status| status.member.clone()).collect();
-            let view = members.view();
-            let has_member = |disk: &Disk| {
-                let mut members = view.members().iter().filter(|status| status.is_healthy);
-                members.any(|status| status.member.has_disk(disk))
-            };
-            let missing = listed.iter().filter(|disk| !has_member(disk));
-            members.set_missing_disks(missing.cloned().collect());
-            Ok(Listing { listed, removed })
+            let found = timeout(READ_TIMEOUT, self.bucket.unless_away(Box::pin(self.compare(members)))).await;
+            let found = found.unwrap_or_else(|_| Err(Error::unavailable("the bucket answers too slowly")));
+            if found.is_err() && members.view().knows_disks() {
+                members.add_disks(Vec::new());
+            }
+            found
         })
+    }
+
+    async fn compare(&self, members: &Members) -> Result<Listing> {
+        // Announcements that come later may be missing in the listing without being lost.
+        let (view, own, before) = (members.view(), members.own(), members.announced_disks());
+        let mut objects = self.list().await?;
+        self.complete_releases(&objects, members).await;
+        let told = view.members().iter().flat_map(|status| &status.member.released);
+        told.chain(&members.own().released).for_each(|(id, number)| objects.add_release(id, *number));
+        let healthy =
+            || view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
+        // Records tell the same of these disks, and their objects change whenever they reach farther.
+        let is_wanted = |id: &str| !healthy().any(|member| *member.disk == *id && member.copies_number > 0);
+        let (disks, reaches): (Vec<_>, Vec<_>) =
+            self.read_entries(&objects, &is_wanted).await?.into_iter().unzip();
+        members.reaches().note(&reaches.concat());
+        let assumed = std::mem::take(&mut self.state.lock().assumed);
+        members.change(|membership, now_ns| {
+            membership.forget_disks(|disk| assumed.contains(disk));
+            membership.add_disks(disks, now_ns);
+        });
+        // A node of an older release deletes objects without leaving a mark.
+        let leave_marks = view.members().iter().all(|status| status.member.tells_reach());
+        let is_lost = |disk: &&Disk| leave_marks && objects.has_lost(disk) && !assumed.contains(disk);
+        let mut has_lost_own = false;
+        for disk in before.iter().filter(is_lost) {
+            match healthy().find(|member| member.has_disk(disk)) {
+                Some(owner) if owner.name != own.name => {}
+                Some(_) if own.copies_number > 0 => has_lost_own = own.is_listed,
+                _ => self.put_back(disk, members).await,
+            }
+        }
+        Ok(Listing { has_own: objects.has(&own.disk), has_lost_own, removed: removed(members, &objects) })
+    }
+
+    async fn put_back(&self, disk: &Disk, members: &Members) {
+        let view = members.view();
+        let was_listed = view.member(&disk.node).is_none_or(|status| {
+            let member = &status.member;
+            member.is_listed || member.copies_number != disk.number
+        });
+        match self.write(disk, disk.ids().flat_map(|id| members.reaches().of(id)).collect()).await {
+            Ok(()) if was_listed => self.note_repair(disk),
+            Ok(()) => {}
+            Err(error) => {
+                tracing::warn!(%error, "cannot put a lost object back into {PREFIX}; will try again")
+            }
+        }
+    }
+
+    /// Writes the marks that the bucket has not taken before, deletes those that are old, and stops telling of old releases.
+    async fn complete_releases(&self, objects: &Objects, members: &Members) {
+        let (now_ns, releases) = (self.clock.now_ns(), self.state.lock().releases.clone());
+        for (id, (number, at_ns)) in releases {
+            let is_marked = objects.released.get(&id).is_some_and(|marked| *marked >= number);
+            if !is_marked && objects.newest.get(&id).is_none_or(|newest| *newest <= number) {
+                // The first failure was reported.
+                let _ = self.remove(&id, number).await;
+            } else if now_ns.saturating_sub(at_ns) > RELEASE_TOLD_NS {
+                self.state.lock().releases.remove(&id);
+                members.update_own(|own| own.released.retain(|other, _| *other != id));
+            }
+        }
+        let cleaned_at = self.state.lock().cleaned_at;
+        if let Some((id, _)) = objects.outdated.first()
+            && cleaned_at.is_none_or(|at| at.elapsed() >= CLEAN_INTERVAL)
+        {
+            self.state.lock().cleaned_at = Some(Instant::now());
+            self.delete_outdated(id).await;
+        }
     }
 
     /// Removes the oldest of the missing disks whose rows nobody else has, if there are more than [`LOST_MAX`]. For a server without a
@@ -149,89 +324,52 @@ impl DiskList {
         })
     }
 
+    /// Does without `disk`, and tells the other members. If the list has not taken that, its next reading tries again.
+    pub fn release(&self, disk: &Disk, members: &Members) {
+        self.state.lock().releases.insert(disk.id.clone(), (disk.number, self.clock.now_ns()));
+        members.update_own(|own| own.released.extend([(disk.id.clone(), disk.number)]));
+        members.release(&disk.node, &disk.id);
+    }
+
     /// Removes the disk called `id`, whose rows are all in blocks, or are given up. What it has told after the announcement `number`
     /// stays: its node may have come back meanwhile, and taken new rows.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
     pub fn remove<'a>(&'a self, id: &'a str, number: u64) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { self.delete(id, |object| number_of(object) <= number).await })
-    }
-
-    /// The disk in an object; `None` if it was replaced or removed meanwhile.
-    async fn read_one(&self, id: &str, name: &str) -> Result<Option<Disk>> {
-        match self.bucket.get(name).await {
-            Ok(bytes) => decode(id, number_of(name), &bytes).map(Some),
-            Err(error) if error.kind() == ErrorKind::Missing => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Deletes the objects of the disk called `id` that are outdated, and tells servers without a cluster that the list has changed.
-    async fn delete(&self, id: &str, is_outdated: impl Fn(&str) -> bool) -> Result<()> {
-        let deleting = async {
-            for object in self.bucket.list(&format!("{PREFIX}/{id}")).await? {
-                if disk_of(&object.name) == Some(id) && is_outdated(&object.name) {
-                    self.bucket.delete(&object.name).await?;
-                }
-            }
+        Box::pin(async move {
+            let mark = mark_name(id, number, self.clock.now_ns());
+            self.bucket.unless_away(self.bucket.put(&mark, bytes::Bytes::new())).await?;
+            self.delete_outdated(id).await;
             Ok(())
-        };
-        let deleted = deleting.await;
-        if self.bucket.other_servers() != OtherServers::Announcing {
-            self.bucket.announce_change().await;
-        }
-        deleted
+        })
     }
 }
 
-fn object_name(id: &str, number: u64) -> String {
-    format!("{PREFIX}/{id}/{number:020}")
+/// Names of nodes with disks that no healthy member has, and that the list does not need any more.
+fn removed(members: &Members, objects: &Objects) -> Vec<(Arc<str>, Arc<str>)> {
+    let (view, announced) = (members.view(), members.announced_disks());
+    let silent = view.ingesters().filter(|status| !status.is_healthy && status.member.reports());
+    let silent = silent.map(|status| (status.member.name.clone(), status.member.disk_id()));
+    let missing = view.missing_disks().iter().map(|disk| (disk.node.clone(), disk.id.clone()));
+    // An ingester tells of its disk before it acknowledges anything.
+    let is_needed = |id: &Arc<str>| announced.iter().any(|disk| disk.id == *id && !objects.is_released(disk));
+    silent.chain(missing).filter(|(_, id)| !objects.has(id) && !is_needed(id)).collect()
 }
 
-/// Id of the disk to which an object belongs.
-fn disk_of(object: &str) -> Option<&str> {
-    let (id, number) = object.strip_prefix(PREFIX)?.strip_prefix('/')?.split_once('/')?;
-    number.bytes().all(|byte| byte.is_ascii_digit()).then_some(id)
+fn encode(disk: &Disk, reaches: Vec<Reach>) -> Result<Vec<u8>> {
+    checked_json::encode(MAGIC, &Content { node: disk.node.clone(), copies: disk.copies.clone(), reaches })
 }
 
-fn number_of(object: &str) -> u64 {
-    object.rsplit('/').next().and_then(|number| number.parse().ok()).unwrap_or(0)
+fn decode_entry(id: &str, number: u64, bytes: &[u8]) -> Result<Entry> {
+    let what = format!("the object of the disk {id} in {PREFIX}");
+    let Content { node, copies, reaches } = checked_json::decode(MAGIC, &what, bytes)?;
+    Ok((Disk { id: id.into(), node, number, copies }, reaches))
 }
 
-fn encode(disk: &Disk) -> Result<Vec<u8>> {
-    let content = Content { node: disk.node.clone(), copies: disk.copies.clone() };
-    let json =
-        serde_json::to_vec(&content).map_err(|e| Error::bug("cannot describe a disk").with_source(e))?;
-    let mut bytes = format!("{MAGIC} {VERSION} {:016x}\n", xxh3_64(&json)).into_bytes();
-    bytes.extend(json);
-    Ok(bytes)
-}
-
-/// Decodes the object `number` of the disk called `id`.
-///
-/// # Errors
-/// [`ErrorKind::Corrupt`]; [`ErrorKind::Invalid`] for an object of a newer program.
-pub fn decode(id: &str, number: u64, bytes: &[u8]) -> Result<Disk> {
-    let damaged = || Error::corrupt(format!("the object of the disk {id} in {PREFIX} is damaged; delete it"));
-    let end = bytes.iter().position(|byte| *byte == b'\n').ok_or_else(damaged)?;
-    let (header, json) = (std::str::from_utf8(&bytes[..end]).map_err(|_| damaged())?, &bytes[end + 1..]);
-    let (version, checksum) =
-        header.strip_prefix(MAGIC).and_then(|rest| rest.trim_start().split_once(' ')).ok_or_else(damaged)?;
-    match version.parse::<u32>().map_err(|_| damaged())? {
-        VERSION => {}
-        0 => return Err(damaged()),
-        _ => {
-            return Err(Error::invalid(format!(
-                "the object of the disk {id} in {PREFIX} has version {version}, which is newer than this program; update it"
-            )));
-        }
-    }
-    if u64::from_str_radix(checksum, 16) != Ok(xxh3_64(json)) {
-        return Err(damaged());
-    }
-    let Content { node, copies } = serde_json::from_slice(json).map_err(|e| damaged().with_source(e))?;
-    Ok(Disk { id: id.into(), node, number, copies })
+/// Decodes `bytes` as an object of the list and as its local copy. The fuzz target calls this.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = (decode_entry("disk", 1, bytes), local_list::decode(bytes));
 }
 
 #[cfg(test)]

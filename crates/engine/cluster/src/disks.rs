@@ -48,9 +48,9 @@ impl CopySet {
 }
 
 /// Disk of an ingester that may have rows in no block.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disk {
-    /// Random name. An empty disk gets a new one, and so does a disk that has lost copies.
+    /// Random name. An empty disk gets a new one, and so does a disk that holds less than it has confirmed.
     pub id: Arc<str>,
     /// Name of the ingester.
     pub node: Arc<str>,
@@ -61,6 +61,11 @@ pub struct Disk {
 }
 
 impl Disk {
+    /// Its own id, and those of the disks with its copies.
+    pub fn ids(&self) -> impl Iterator<Item = &Arc<str>> {
+        std::iter::once(&self.id).chain(self.copies.iter().flat_map(|set| &set.disks))
+    }
+
     /// Whether rows are missing when this disk is gone, and only the disks for which `is_there` holds can be read.
     pub fn may_miss_rows(&self, is_there: impl Fn(&str) -> bool) -> bool {
         self.copies.iter().any(|set| set.may_be_lost(&is_there))

@@ -11,36 +11,34 @@
 //! write twice is read once.
 
 mod absence;
+mod list_upkeep;
 mod write_copies;
 
-use crate::disk_list::{DiskList, Listing};
+use crate::disk_list::DiskList;
 use crate::disks::Disk;
 use crate::gather::{Gatherer, Network};
 use crate::health::{Health, Problem};
 use crate::member::Role;
 use crate::members::Members;
+use crate::own_disk::OwnDisk;
 use crate::replicate::Replicator;
 use crate::report::{ReportService, Survey};
 use absence::Absences;
-use base::{Error, Result};
+use base::Result;
 use futures_util::future::join_all;
+use list_upkeep::ListUpkeep;
 use model::{BoxFuture, Copies, LogState, Operate, Recent};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::sleep;
 pub use write_copies::{WRITE_COPIES, WriteCopiesService};
 
-/// Time between two looks while something is about to get better, and else.
+/// Time between two looks while the cluster is not healthy, and else.
 const INTERVAL: Duration = Duration::from_secs(1);
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
-/// The same for readings of the list of disks, each of which is a request to the bucket.
-const LIST_INTERVAL: Duration = Duration::from_secs(1);
-const QUIET_LIST_INTERVAL: Duration = Duration::from_secs(60);
-/// Time for reading the list of disks. The look at the nodes waits for it, also when the bucket does not answer.
-const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time that a node with copies of a log has for writing them before the next one does it as well.
 const TURN: Duration = Duration::from_secs(60);
 /// Time between two looks of a node that leaves.
@@ -66,6 +64,7 @@ pub struct Handoff {
     network: Arc<Network>,
     members: Members,
     list: Arc<DiskList>,
+    disk: Arc<OwnDisk>,
     replicator: Replicator,
     report: Arc<ReportService>,
     /// In the order of [`model::Signal::ALL`].
@@ -78,9 +77,7 @@ pub struct Handoff {
 #[derive(Default)]
 struct Progress {
     absences: Absences,
-    list_read_at: Option<Instant>,
-    /// Whether the list had the own disk then.
-    is_listed: bool,
+    list: ListUpkeep,
     /// Writes the own rows to blocks.
     own: Option<JoinHandle<()>>,
     /// Write copies to blocks, by number of the store and log.
@@ -89,19 +86,26 @@ struct Progress {
 
 impl Handoff {
     /// Uses the network of `gatherer`. `stores` are those of this node, in the order of [`model::Signal::ALL`], and `replicator` copies
-    /// their logs. `list` has the disks of the cluster.
+    /// their logs. `list` has the disks of the cluster, and `disk` is the own one.
     pub fn new(
         gatherer: &Gatherer,
         members: Members,
         list: Arc<DiskList>,
+        disk: Arc<OwnDisk>,
         stores: [LocalStore; 3],
         replicator: Replicator,
     ) -> Self {
         let network = gatherer.0.clone();
         let recent = stores.each_ref().map(|store| store.recent.clone());
-        let report = Arc::new(ReportService::new(recent, network.clone(), replicator.clone()));
+        let report = Arc::new(ReportService::new(
+            recent,
+            network.clone(),
+            members.clone(),
+            replicator.clone(),
+            disk.clone(),
+        ));
         let health = watch::Sender::new(Health { problems: vec![Problem::Unknown] });
-        Self { network, members, list, replicator, report, stores, health, progress: Mutex::default() }
+        Self { network, members, list, disk, replicator, report, stores, health, progress: Mutex::default() }
     }
 
     /// Answers other nodes who ask for the report of this one.
@@ -124,40 +128,55 @@ impl Handoff {
         Box::pin(async move {
             let mut progress = self.progress.lock().await;
             // A node that has a new disk since the last look tells nothing of the old one.
-            progress.list_read_at = None;
-            self.read_list(&mut progress).await;
-            let survey = Survey::of(&self.network, self.report.own()).await;
+            progress.list.read_at = None;
+            self.read_list(&mut progress.list).await;
+            let survey = self.report.survey().await;
             self.judge(&survey, &mut progress)
         })
+    }
+
+    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after the other waits for each.
+    /// Nothing is repaired while the bucket is away, so then only a node waits whose earlier disk is missing.
+    pub fn delays_readiness(&self) -> bool {
+        let view = self.members.view();
+        let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
+        self.health.borrow().is_changing() && (is_replaced || self.list.bucket().outage().is_none())
     }
 
     /// Looks after the rows of all nodes. Runs until it is dropped.
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            loop {
-                let is_quiet = self.look().await;
-                sleep(if is_quiet { QUIET_INTERVAL } else { INTERVAL }).await;
-            }
+            let looking = async {
+                loop {
+                    let is_quiet = self.look().await;
+                    sleep(if is_quiet { QUIET_INTERVAL } else { INTERVAL }).await;
+                }
+            };
+            tokio::join!(looking, self.watch_disk());
         })
     }
 
     /// Looks once, and does what is necessary. Returns whether the next look has time.
     async fn look(&self) -> bool {
         let progress = &mut *self.progress.lock().await;
-        self.read_list(progress).await;
-        let survey = Survey::of(&self.network, self.report.own()).await;
+        self.read_list(&mut progress.list).await;
+        let survey = self.report.survey().await;
         let health = self.judge(&survey, progress);
         self.write_own_rows(&survey, progress);
         self.write_copies(&survey, progress).await;
         self.release(&survey, progress).await;
         if !self.share_entries().await {
+            self.write_reaches(&survey, &mut progress.list).await;
             return false;
         }
-        if progress.is_listed && self.members.own().copies_number == 0 {
+        // The own object also tells how far the copies of a node reach that is gone.
+        let has_orphans = survey.orphans().values().flatten().any(|holder| survey.view.is_own(holder));
+        if (progress.list.is_listed || has_orphans) && self.members.own().copies_number == 0 {
             self.replicator.replace_earlier_announcement(&self.log_states()).await;
         }
         self.replicator.prune(&self.log_states()).await;
-        !health.is_changing()
+        self.write_reaches(&survey, &mut progress.list).await;
+        health.is_healthy()
     }
 
     /// Whether enough other ingesters know the catalogue entries of this node. Until then, its announcements of copies must stay.
@@ -174,9 +193,6 @@ impl Handoff {
         progress.absences.update(survey, copies);
         let mut health =
             Health::of(survey, copies, |disk, holder| progress.absences.has_written(disk, holder));
-        if !survey.view.knows_disks() {
-            health.problems.push(Problem::Unknown);
-        }
         if !self.network.transport.has_others() {
             // `LostRows` tells them. Nothing makes the rows that are there safer.
             health.problems.retain(Problem::is_temporary);
@@ -189,32 +205,6 @@ impl Handoff {
         health
     }
 
-    /// Finds disks of nodes that nobody has told of: they were gone before this node started, or are replaced.
-    async fn read_list(&self, progress: &mut Progress) {
-        let is_quiet = !self.health.borrow().is_changing();
-        let interval = if is_quiet { QUIET_LIST_INTERVAL } else { LIST_INTERVAL };
-        if progress.list_read_at.is_some_and(|at| at.elapsed() < interval) {
-            return;
-        }
-        let found = timeout(LIST_TIMEOUT, self.list.find_missing(&self.members)).await;
-        match found.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
-            Ok(Listing { listed, removed }) => {
-                progress.is_listed = listed.iter().any(|disk| disk.id == self.members.own().disk);
-                if !progress.is_listed {
-                    // Others took this node for gone, or the bucket did not answer.
-                    self.replicator.announce_again().await;
-                }
-                if !removed.is_empty() && self.refresh().await {
-                    removed.iter().for_each(|member| self.members.release(&member.name, &member.disk));
-                }
-                progress.list_read_at = Some(Instant::now());
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot read which ingesters may have rows in no block; will try again")
-            }
-        }
-    }
-
     /// Writes the rows of this node to blocks if too few nodes with copies of them are there.
     fn write_own_rows(&self, survey: &Survey, progress: &mut Progress) {
         if progress.own.as_ref().is_some_and(|task| !task.is_finished()) {
@@ -224,12 +214,14 @@ impl Handoff {
         let will_be_there = |id: &str| survey.keeps_disk(id) || absences.may_return(id);
         let (own_name, copies) = (self.members.own().name.clone(), self.network.copies);
         // Nothing else ends the distrust when a disk with copies does not return.
-        if survey.has_few_copies(&own_name, copies, will_be_there)
+        if survey.reports.get(&own_name).is_some_and(|report| report.lacks_rows)
+            || survey.has_few_copies(&own_name, copies, will_be_there)
             || survey.is_distrusted(&own_name, copies, will_be_there)
         {
             tracing::info!("some rows are in too few write-ahead logs; writing all recent rows to blocks");
-            let stores = self.stores.clone();
-            progress.own = Some(task::spawn_job("handoff_flush", async move { flush(&stores).await }));
+            let (stores, report) = (self.stores.clone(), self.report.clone());
+            progress.own =
+                Some(task::spawn_job("handoff_flush", async move { flush(&stores, &report).await }));
         }
     }
 
@@ -247,10 +239,10 @@ impl Handoff {
                 is_waiting |= before > 0;
                 continue;
             }
-            let store = self.stores[number].copies.clone();
+            let (store, report) = (self.stores[number].copies.clone(), self.report.clone());
             let writing = async move {
-                if let Err(error) = store.write_copies(log.clone()).await {
-                    tracing::warn!(%log, %error, "cannot write the rows of a node that is gone; will try again");
+                if let Err(error) = store.write_copies(log).await {
+                    report.note_failure("write the rows of a node that is gone", &error);
                 }
             };
             progress.copies.insert(key, task::spawn_job("handoff_copies", writing));
@@ -270,22 +262,21 @@ impl Handoff {
         }
         for disk in released {
             if let Err(error) = self.list.remove(&disk.id, disk.number).await {
-                tracing::warn!(%error, "cannot remove the disk of an ingester that is gone from the list; will try again");
-                continue;
+                self.report.note_failure("remove the disk of an ingester that is gone from the list", &error);
             }
             tracing::info!(node = %disk.node, "all rows of an ingester that is gone are in blocks");
-            self.members.release(&disk.node, &disk.id);
+            self.list.release(&disk, &self.members);
         }
     }
 
     /// Reads what other nodes have written. Returns whether that succeeded.
     async fn refresh(&self) -> bool {
-        let read = join_all(self.stores.iter().map(|store| store.operate.refresh())).await;
-        let failed = read.into_iter().find_map(Result::err);
-        if let Some(error) = &failed {
-            tracing::warn!(%error, "cannot read what other nodes have written; will try again");
-        }
-        failed.is_none()
+        let reading = async {
+            join_all(self.stores.iter().map(|store| store.operate.refresh())).await.into_iter().collect()
+        };
+        let read: Result<()> = self.list.bucket().unless_away(Box::pin(reading)).await;
+        read.inspect_err(|error| self.report.note_failure("read what other nodes have written", error))
+            .is_ok()
     }
 
     /// Gives up the rows that only the node called `name` had, or without a name all that are lost. Returns false if nothing of it is
@@ -295,7 +286,9 @@ impl Handoff {
     /// [`base::ErrorKind::Unavailable`] when the bucket does not answer.
     pub fn confirm_loss<'a>(&'a self, name: Option<&'a str>) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let survey = Survey::of(&self.network, self.report.own()).await;
+            // A release applies to the announcements that this node knows.
+            self.list.find_missing(&self.members).await?;
+            let survey = self.report.survey().await;
             let is_meant = |disk: &Disk| match name {
                 Some(name) => *disk.node == *name,
                 None => disk.may_miss_rows(|id| survey.has_disk(id)),
@@ -303,7 +296,7 @@ impl Handoff {
             let mut is_known = false;
             for disk in survey.absent_disks(self.network.copies).into_iter().filter(is_meant) {
                 self.list.remove(&disk.id, disk.number).await?;
-                self.members.release(&disk.node, &disk.id);
+                self.list.release(&disk, &self.members);
                 is_known = true;
             }
             Ok(is_known)
@@ -317,7 +310,7 @@ impl Handoff {
             let is_ingester = self.members.own().roles.contains(&Role::Ingester);
             let mut was_done = false;
             loop {
-                flush(&self.stores).await;
+                flush(&self.stores, &self.report).await;
                 let survey = self.survey_before_end().await;
                 let own_name = self.members.own().name.clone();
                 let orphans = survey.orphans().into_iter().filter(|(_, holders)| holders.contains(&own_name));
@@ -325,7 +318,7 @@ impl Handoff {
                 for ((number, log), _) in orphans {
                     has_orphans = true;
                     if let Err(error) = self.stores[number].copies.write_copies(log).await {
-                        tracing::warn!(%error, "cannot write the rows of a node that is gone; will try again");
+                        self.report.note_failure("write the rows of a node that is gone", &error);
                     }
                 }
                 let is_done = !has_orphans
@@ -349,8 +342,8 @@ impl Handoff {
     /// A look of a node that leaves.
     async fn survey_before_end(&self) -> Survey {
         let progress = &mut *self.progress.lock().await;
-        self.read_list(progress).await;
-        let survey = Survey::of(&self.network, self.report.own()).await;
+        self.read_list(&mut progress.list).await;
+        let survey = self.report.survey().await;
         self.judge(&survey, progress);
         self.release(&survey, progress).await;
         survey
@@ -370,9 +363,9 @@ impl Handoff {
 }
 
 /// Writes all rows of `stores` to blocks.
-async fn flush(stores: &[LocalStore; 3]) {
+async fn flush(stores: &[LocalStore; 3], report: &ReportService) {
     let flushed = join_all(stores.iter().map(|store| store.operate.flush(None))).await;
     for error in flushed.into_iter().filter_map(Result::err) {
-        tracing::warn!(%error, "cannot write recent rows to blocks; will try again");
+        report.note_failure("write recent rows to blocks", &error);
     }
 }

@@ -17,6 +17,10 @@ pub struct Health {
 pub enum Problem {
     /// The rows of this ingester that are in no block cannot be read, and too few nodes with copies are there.
     MayBeLost(Arc<str>),
+    /// Repairs of this ingester do not succeed, for this cause.
+    Failure(Arc<str>, String),
+    /// The disk of this ingester holds less than it has confirmed, or is the clone of another one.
+    LostWrites(Arc<str>),
     /// The list of disks in the bucket was never read.
     Unknown,
     /// The ingester does not answer.
@@ -46,6 +50,13 @@ impl std::fmt::Display for Problem {
                 "newest rows of {node} may be lost, because it is gone together with others that had copies: start it with its disk, \
                  or give these rows up with `trefoil cluster confirm-loss {node}`"
             ),
+            Self::Failure(node, cause) => write!(f, "{node} {cause}"),
+            Self::LostWrites(node) => {
+                write!(
+                    f,
+                    "the disk of {node} has lost data or is a clone; the data is being flushed to blocks"
+                )
+            }
             Self::Unknown => write!(f, "the bucket has not told yet which ingesters there were"),
             Self::Silent(node) => {
                 write!(f, "{node} does not answer; the others will write its rows to blocks")
@@ -72,6 +83,11 @@ impl Health {
             });
         }
         for (name, report) in &survey.reports {
+            let is_shared =
+                survey.reports.iter().any(|(other, its)| other != name && its.disk == report.disk);
+            if report.lacks_rows || report.disk.is_empty() || is_shared {
+                problems.push(Problem::LostWrites(name.clone()));
+            }
             if report.is_leaving {
                 problems.push(Problem::Leaving(name.clone()));
             } else if report.is_replaying() {
@@ -84,6 +100,14 @@ impl Health {
         }
         let holders = survey.orphans().into_values().flatten();
         problems.extend(holders.map(Problem::Copies));
+        if !survey.view.knows_disks() {
+            problems.push(Problem::Unknown);
+        }
+        if problems.iter().any(Problem::is_temporary) {
+            let failures =
+                survey.reports.iter().filter_map(|(name, report)| Some((name, report.failure.clone()?)));
+            problems.extend(failures.map(|(name, cause)| Problem::Failure(name.clone(), cause)));
+        }
         problems.sort_unstable();
         problems.dedup();
         Self { problems }

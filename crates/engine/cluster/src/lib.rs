@@ -5,6 +5,7 @@
 //! so that they run in simulated time. [`transport`] declares how requests travel, [`rpc`] sends them over HTTP.
 
 pub mod announcements;
+mod checked_json;
 pub mod disk_list;
 pub mod disks;
 pub mod distribute;
@@ -21,6 +22,8 @@ pub mod membership;
 pub mod memory_network;
 pub mod node;
 pub mod operate;
+pub mod own_disk;
+pub mod reach;
 pub mod replicate;
 pub mod report;
 pub mod ring;

@@ -1,6 +1,7 @@
 //! The record that a node publishes about itself.
 
 use crate::disks::{CopySet, Disk};
+use crate::reach::Reach;
 pub use config::Role;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -13,6 +14,8 @@ use std::sync::Arc;
 pub const PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
 const OUTAGE_PROTOCOL: u32 = 6;
+/// First version of the protocol in which nodes tell the reach of disks, and leave a mark for each disk that they release.
+const REACH_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes read the journal of a [`bucket::Collection`].
 const JOURNAL_PROTOCOL: u32 = 5;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
@@ -58,9 +61,15 @@ pub struct Member {
     /// Number of this announcement, as in [`crate::disks::Disk`].
     #[serde(default)]
     pub copies_number: u64,
-    /// The bucket has this announcement, too. When it is gone there, others have seen to all rows.
+    /// The bucket has this announcement, too.
     #[serde(default)]
     pub is_listed: bool,
+    /// Reach of its disk, and of disks whose copies are needed.
+    #[serde(default)]
+    pub reaches: Vec<Reach>,
+    /// Disks that it has lately removed from the list, with the number of the last announcement that this applies to.
+    #[serde(default)]
+    pub released: BTreeMap<Arc<str>, u64>,
     /// It takes no more rows, and has written all to blocks.
     #[serde(default)]
     pub has_written_all: bool,
@@ -102,6 +111,8 @@ impl Member {
             copies: Vec::new(),
             copies_number: 0,
             is_listed: false,
+            reaches: Vec::new(),
+            released: BTreeMap::new(),
             has_written_all: false,
             is_ready: false,
             unknown: BTreeMap::new(),
@@ -127,6 +138,17 @@ impl Member {
     /// Whether `disk` is that of this node. Where the record does not tell its id, it is taken to have the one that it had.
     pub fn has_disk(&self, disk: &Disk) -> bool {
         if self.disk.is_empty() { self.name == disk.node } else { self.disk == disk.id }
+    }
+
+    /// The disk as this process has announced it, if it has.
+    pub fn announced_disk(&self) -> Option<Disk> {
+        let (id, node, number) = (self.disk_id(), self.name.clone(), self.copies_number);
+        (number > 0).then(|| Disk { id, node, number, copies: self.copies.clone() })
+    }
+
+    /// Whether it tells the reach of disks, and leaves a mark for each disk that it releases.
+    pub fn tells_reach(&self) -> bool {
+        self.protocol >= REACH_PROTOCOL
     }
 
     /// Whether it speaks of disks and copies.

@@ -3,10 +3,12 @@
 use crate::disks::Disk;
 use crate::member::{Member, Role, State};
 use crate::membership::{Membership, NameConflict, News};
+use crate::reach::{Reach, Reaches};
 use crate::view::{View, ViewReceiver};
 use base::Clock;
 use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::watch;
@@ -22,6 +24,7 @@ struct Inner {
     clock: SteadyClock,
     membership: Mutex<Membership>,
     view: watch::Sender<Arc<View>>,
+    reaches: Reaches,
 }
 
 /// Unix time that does not follow when somebody sets the clock of the machine. Otherwise, all other members would be silent for too long
@@ -53,7 +56,7 @@ impl Members {
         let now_ns = clock.now_ns();
         let membership = Membership::new(own, now_ns);
         let view = watch::Sender::new(Arc::new(View::new(&membership, now_ns)));
-        Self(Arc::new(Inner { clock, membership: Mutex::new(membership), view }))
+        Self(Arc::new(Inner { clock, membership: Mutex::new(membership), view, reaches: Reaches::default() }))
     }
 
     /// The current view.
@@ -118,11 +121,35 @@ impl Members {
         self.change(|membership, _| membership.set_missing_disks(disks));
     }
 
+    /// Adds a whole list of disks to those that are known.
+    pub fn add_disks(&self, disks: Vec<Disk>) {
+        self.change(|membership, now_ns| membership.add_disks(disks, now_ns));
+    }
+
+    /// The newest announcement of each disk that may have rows in no block, by id.
+    pub fn announced_disks(&self) -> Vec<Disk> {
+        self.read(|membership, _| membership.announced_disks())
+    }
+
+    /// The farthest reaches of disks that this node has heard of.
+    pub fn reaches(&self) -> &Reaches {
+        &self.0.reaches
+    }
+
+    /// Reaches that others should know when this node is gone, for each disk those of its runs: of `own`, of the disks with its copies,
+    /// and of those that missing rows depend on.
+    pub fn needed_reaches(&self, own: &Disk) -> Vec<Vec<Reach>> {
+        let view = self.view();
+        let ids: BTreeSet<_> = std::iter::once(own).chain(view.missing_disks()).flat_map(Disk::ids).collect();
+        ids.into_iter().map(|id| self.reaches().of(id)).collect()
+    }
+
     /// Takes over what another node knows.
     ///
     /// # Errors
     /// [`NameConflict`] when another process has this node's name and started later.
     pub fn merge(&self, news: News) -> Result<(), NameConflict> {
+        news.members().for_each(|member| self.reaches().note(&member.reaches));
         self.change(|membership, now_ns| membership.merge(news, now_ns))
     }
 

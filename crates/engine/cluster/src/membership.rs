@@ -7,6 +7,8 @@
 //! [`Membership`] is a plain state machine: its callers pass the time and carry the messages. A wrong suspicion costs a few
 //! bytes and no rows, so plain heartbeats suffice, without indirect probes.
 
+mod known_disks;
+
 use crate::disks::Disk;
 use crate::member::{Member, Role, State};
 use crate::ring::Ring;
@@ -36,7 +38,9 @@ pub struct Membership {
     /// Forgotten members, so that peers which still know them do not bring them back.
     forgotten: BTreeMap<Arc<str>, Tombstone>,
     /// Disks that no healthy member has, and whose rows are not all in blocks.
-    missing_disks: Option<Arc<[Disk]>>,
+    missing_disks: Arc<[Disk]>,
+    /// Whether somebody has told which disks there are.
+    knows_disks: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +61,8 @@ struct Entry {
     is_suspect: bool,
     /// All rows that it has taken are in blocks, and this node has read the catalogue since. Until its next heartbeat.
     is_released: bool,
+    /// Announcement of its disk from elsewhere than its record, which has none after a start.
+    earlier: Option<Disk>,
 }
 
 /// Incarnation and heartbeat: greater is later.
@@ -97,7 +103,12 @@ struct NewsEntry {
 impl News {
     /// The record of `name`, if it is among the news.
     pub fn member(&self, name: &str) -> Option<&Arc<Member>> {
-        self.entries.iter().map(|entry| &entry.member).find(|member| *member.name == *name)
+        self.members().find(|member| *member.name == *name)
+    }
+
+    /// All records among the news.
+    pub fn members(&self) -> impl Iterator<Item = &Arc<Member>> {
+        self.entries.iter().map(|entry| &entry.member)
     }
 }
 
@@ -140,9 +151,16 @@ impl Membership {
             heard_ns: now_ns,
             is_suspect: false,
             is_released: false,
+            earlier: None,
         };
         let entries = BTreeMap::from([(own_name.clone(), entry)]);
-        Self { entries, own_name, forgotten: BTreeMap::new(), missing_disks: None }
+        Self {
+            entries,
+            own_name,
+            forgotten: BTreeMap::new(),
+            missing_disks: Arc::default(),
+            knows_disks: false,
+        }
     }
 
     /// This node's own record.
@@ -205,31 +223,6 @@ impl Membership {
         }
     }
 
-    /// Notes that all rows that the node called `name` has taken on the disk called `disk` are in blocks that this node knows.
-    pub fn release(&mut self, name: &str, disk: &str) {
-        if *name != *self.own_name
-            && let Some(entry) = self.entries.get_mut(name)
-            && *entry.member.disk_id() == *disk
-        {
-            entry.is_released = true;
-        }
-        if let Some(missing) = &self.missing_disks {
-            self.set_missing_disks(missing.iter().filter(|missing| *missing.id != *disk).cloned().collect());
-        }
-    }
-
-    /// Disks that no healthy member has, and whose rows are not all in blocks; `None` until the bucket has told them.
-    pub fn missing_disks(&self) -> Option<&Arc<[Disk]>> {
-        self.missing_disks.as_ref()
-    }
-
-    /// Replaces the list of [`Membership::missing_disks`].
-    pub fn set_missing_disks(&mut self, disks: Vec<Disk>) {
-        if self.missing_disks.as_ref().is_none_or(|known| **known != *disks) {
-            self.missing_disks = Some(disks.into());
-        }
-    }
-
     /// Versions of all records here.
     pub fn digest(&self) -> Digest {
         let entry = |entry: &Entry| DigestEntry {
@@ -278,7 +271,14 @@ impl Membership {
                 continue;
             }
             let heard_ns = now_ns.saturating_sub(age_ns.max(0));
-            self.merge_one(Entry { member, heartbeat, heard_ns, is_suspect: false, is_released: false });
+            self.merge_one(Entry {
+                member,
+                heartbeat,
+                heard_ns,
+                is_suspect: false,
+                is_released: false,
+                earlier: None,
+            });
         }
         conflict.map_or(Ok(()), Err)
     }
@@ -291,6 +291,7 @@ impl Membership {
             }
             self.forgotten.remove(&name);
         }
+        let mut lost = None;
         let has_room = self.entries.len() < MAX_MEMBERS;
         match self.entries.get_mut(&name) {
             Some(known) => {
@@ -302,6 +303,7 @@ impl Membership {
                     known.is_released &= known.member.state == State::Leaving;
                 }
                 if new.member.is_newer_than(&known.member) {
+                    lost = known.keep_announcement(&new.member);
                     known.is_released &= known.member.incarnation == new.member.incarnation;
                     known.member = new.member;
                 }
@@ -311,6 +313,7 @@ impl Membership {
             }
             None => {}
         }
+        lost.into_iter().for_each(|disk| self.add_missing(disk));
     }
 
     /// All members, ordered by name.
@@ -320,12 +323,18 @@ impl Membership {
             let heard_ns = if entry.member.name == self.own_name { now_ns } else { entry.heard_ns };
             MemberStatus {
                 member: entry.member.clone(),
-                is_healthy: !entry.is_suspect && now_ns.saturating_sub(heard_ns) <= UNHEALTHY_NS,
+                is_healthy: self.is_healthy(entry, now_ns),
                 heard_ns,
                 is_released: entry.is_released,
             }
         };
         self.entries.values().map(status).collect()
+    }
+
+    fn is_healthy(&self, entry: &Entry, now_ns: i64) -> bool {
+        let is_heard =
+            entry.member.name == self.own_name || now_ns.saturating_sub(entry.heard_ns) <= UNHEALTHY_NS;
+        is_heard && !entry.is_suspect
     }
 
     /// The ring of the healthy ingesters that take rows.

@@ -11,6 +11,7 @@ use crate::handoff::{Handoff, LocalStore, WRITE_COPIES, WriteCopiesService};
 use crate::member::State;
 use crate::members::Members;
 use crate::operate::{ERASE, EraseService, FLUSH, FlushService, OperateAll};
+use crate::own_disk::OwnDisk;
 use crate::replicate::{COPY, CopyService, Replicator};
 use crate::report::REPORT;
 use crate::suspects::Suspects;
@@ -33,6 +34,8 @@ pub struct Links {
     pub members: Members,
     /// Disks that may have rows in no block.
     pub disks: Arc<DiskList>,
+    /// Disk of this node.
+    pub own_disk: Arc<OwnDisk>,
     /// Number of write-ahead logs that each row should be in (`common.replication_factor`).
     pub copies: usize,
     /// Whether this node takes rows itself.
@@ -55,12 +58,13 @@ pub struct Node<S> {
     replicator: Replicator,
     handoff: Arc<Handoff>,
     members: Members,
+    own_disk: Arc<OwnDisk>,
 }
 
 impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> {
     /// Joins `stores`.
     pub fn new(stores: PerSignal<Arc<S>>, links: Links) -> Self {
-        let Links { transport, members, disks, copies, is_ingester, pool, registry } = links;
+        let Links { transport, members, disks, own_disk, copies, is_ingester, pool, registry } = links;
         let view = members.watch();
         let suspects = Suspects::default();
         let distributor = |store: &Arc<S>| {
@@ -73,10 +77,21 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
         let gatherer =
             Gatherer::new(transport.clone(), view.clone(), Suspects::default(), copies, pool.clone());
         let announcements = Announcements::new(members.clone(), disks.clone());
-        let replicator = Replicator::new(transport, view, suspects, copies, announcements, &registry);
+        let replicator =
+            Replicator::new(transport, members.clone(), suspects, copies, announcements, &registry);
         let local = stores.values().map(|store| LocalStore::new(store.clone()));
-        let handoff = Handoff::new(&gatherer, members.clone(), disks, local, replicator.clone());
-        Self { stores, pool, distributor, gatherer, replicator, handoff: Arc::new(handoff), members }
+        let handoff =
+            Handoff::new(&gatherer, members.clone(), disks, own_disk.clone(), local, replicator.clone());
+        Self {
+            stores,
+            pool,
+            distributor,
+            gatherer,
+            replicator,
+            handoff: Arc::new(handoff),
+            members,
+            own_disk,
+        }
     }
 
     fn store(&self, signal: Signal) -> &Arc<S> {
@@ -136,7 +151,7 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
             named(FLUSH, FlushService::new(operate.clone())),
             named(ERASE, EraseService::new(operate)),
             named(WRITE_COPIES, WriteCopiesService::new(copies.clone())),
-            named(COPY, CopyService::new(copies)),
+            named(COPY, CopyService::new(copies, self.own_disk.clone())),
             (REPORT, self.handoff.report_service()),
         ]
     }

@@ -6,9 +6,13 @@
 mod ledger;
 
 use crate::announcements::Announcements;
+use crate::checked_json::to_json;
 use crate::disks::CopySet;
 use crate::member::State;
+use crate::members::Members;
 use crate::membership::MemberStatus;
+use crate::own_disk::OwnDisk;
+use crate::reach::Reach;
 use crate::suspects::Suspects;
 use crate::transport::{Request, Service, Transport};
 use crate::view::{View, ViewReceiver};
@@ -21,6 +25,7 @@ pub use ledger::Disks;
 use ledger::Ledger;
 use model::{BoxFuture, Copies, LogCopy, LogName, LogState, PerSignal, RecordPosition, Replicate};
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -52,6 +57,7 @@ pub struct Replicator(Arc<Inner>);
 
 struct Inner {
     transport: Arc<dyn Transport>,
+    members: Members,
     view: ViewReceiver,
     suspects: Suspects,
     /// Number of logs that each record should be in.
@@ -75,12 +81,20 @@ struct Record {
     bytes: Bytes,
 }
 
+/// Answer to a copy. Nodes of an older release send no bytes.
+#[derive(Serialize, Deserialize)]
+struct Receipt {
+    /// Id of the disk that has the copy. The record of the follower may still tell another one.
+    disk: Arc<str>,
+    reach: Option<Reach>,
+}
+
 impl Replicator {
-    /// Copies to the ingesters in `view`. `copies` is the number of logs that each record should be in, this node's own one
+    /// Copies to the ingesters among `members`. `copies` is the number of logs that each record should be in, this node's own one
     /// included (`common.replication_factor`).
     pub fn new(
         transport: Arc<dyn Transport>,
-        view: ViewReceiver,
+        members: Members,
         suspects: Suspects,
         copies: usize,
         announcements: Announcements,
@@ -88,7 +102,8 @@ impl Replicator {
     ) -> Self {
         Self(Arc::new(Inner {
             transport,
-            view,
+            view: members.watch(),
+            members,
             suspects,
             copies,
             waiting: ByteBudget::new("copies", WAITING_BYTES_MAX),
@@ -164,11 +179,9 @@ impl Replicator {
         })
     }
 
-    /// Writes the list of disks again at the next opportunity.
-    pub fn announce_again(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async move {
-            self.0.announcements.repeat().await;
-        })
+    /// Sets of disks that this node has announced.
+    pub fn announcements(&self) -> &Announcements {
+        &self.0.announcements
     }
 
     /// Removes this disk from the list of those that may have rows in no block.
@@ -217,6 +230,7 @@ impl Inner {
         let row = followers(view, &[]);
         let mut disks: Vec<_> = row.iter().take(wanted).map(|status| status.member.disk_id()).collect();
         disks.sort_unstable();
+        disks.dedup();
         (wanted, CopySet { disks, least })
     }
 
@@ -249,6 +263,10 @@ impl Inner {
                 // With a fixed order, simulations can be repeated.
                 biased;
                 Some(sent) = running.next() => match sent {
+                    // Clones count once until they have noticed each other.
+                    Ok(disk) if stored.contains(&disk) || disk == self.members.own().disk => {
+                        running.extend(followers.next().map(send));
+                    }
                     Ok(disk) => stored.push(disk),
                     Err(error) => {
                         reason = error.to_string();
@@ -280,9 +298,13 @@ impl Inner {
         let (name, address) = (&follower.member.name, &follower.member.address);
         let request = Request { operation: COPY, body: record, timeout: COPY_TIMEOUT };
         match self.transport.send(address, request).await {
-            Ok(_) => {
+            Ok(answer) => {
                 self.suspects.remove(name);
-                Ok(follower.member.disk_id())
+                let Ok(Receipt { disk, reach }) = serde_json::from_slice(&answer) else {
+                    return Ok(follower.member.disk_id());
+                };
+                self.members.reaches().note(reach.as_slice());
+                Ok(disk)
             }
             Err(error) => {
                 self.suspects.add(name);
@@ -310,6 +332,9 @@ fn followers<'a>(view: &'a View, suspects: &[Arc<str>]) -> Vec<&'a MemberStatus>
     let first = others.iter().filter_map(|zone| zone.first().copied());
     let rest = others.iter().flat_map(|zone| zone.iter().skip(1).copied());
     let mut row: Vec<&MemberStatus> = first.chain(in_turn(&neighbours, place + 1)).chain(rest).collect();
+    let own_disk = view.member(view.own_name()).map(|own| own.member.disk_id());
+    // A clone of this disk is no follower before one of the two has a new id.
+    row.retain(|status| Some(status.member.disk_id()) != own_disk);
     row.retain(|status| {
         let member = &status.member;
         // If too many are read-only, the ring has them nevertheless.
@@ -324,12 +349,13 @@ fn followers<'a>(view: &'a View, suspects: &[Arc<str>]) -> Vec<&'a MemberStatus>
 /// Answers the operation [`COPY`].
 pub struct CopyService {
     stores: PerSignal<Arc<dyn Copies>>,
+    disk: Arc<OwnDisk>,
 }
 
 impl CopyService {
-    /// Keeps copies in `stores`.
-    pub fn new(stores: PerSignal<Arc<dyn Copies>>) -> Self {
-        Self { stores }
+    /// Keeps copies in `stores`, which write to `disk`.
+    pub fn new(stores: PerSignal<Arc<dyn Copies>>, disk: Arc<OwnDisk>) -> Self {
+        Self { stores, disk }
     }
 }
 
@@ -337,8 +363,10 @@ impl Service for CopyService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let (signal, _) = LogCopy::decode(body.clone())?.owner()?;
+            // Read first: a copy that goes to a removed file must not count for the id that the disk gets then.
+            let disk = self.disk.id_for_copy().await;
             self.stores[signal].add_copy(body).await?;
-            Ok(Bytes::new())
+            Ok(to_json(&Receipt { reach: self.disk.reach(disk.clone()), disk })?.into())
         })
     }
 }

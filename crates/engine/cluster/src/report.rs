@@ -3,6 +3,9 @@
 use crate::disks::{CopySet, Disk};
 use crate::gather::{LOGS, Network, decode_logs};
 use crate::member::{Member, State, unknown_disk_of};
+use crate::members::Members;
+use crate::own_disk::{OwnDisk, tell_reaches};
+use crate::reach::{History, Reach};
 use crate::replicate::{Disks, Replicator};
 use crate::transport::{Request, Service};
 use crate::view::View;
@@ -10,21 +13,25 @@ use base::{Error, Result};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use model::{BoxFuture, LogState, Recent, RecentLogs};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Name of the operation that returns a [`Report`].
 pub const REPORT: &str = "report";
 
 /// Time that a node has for its report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time for which a failure is reported. Steps that fail are repeated sooner.
+const FAILURE_TOLD_FOR: Duration = Duration::from_secs(15);
 
 /// Rows of one node that are in no block.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
-    /// Id of its disk.
+    /// Id of its disk. In a [`Survey`] it is empty if the disk holds less than it has confirmed.
     pub disk: Arc<str>,
     /// It writes its rows to blocks and ends then.
     pub is_leaving: bool,
@@ -33,6 +40,18 @@ pub struct Report {
     pub announced: Vec<CopySet>,
     /// In the order of [`model::Signal::ALL`].
     pub stores: Vec<StoreReport>,
+    /// Runs on its disk. Nodes of an older release do not tell.
+    #[serde(default)]
+    pub history: Option<History>,
+    /// Reaches of its disk and of those with its copies.
+    #[serde(default)]
+    pub reaches: Vec<Reach>,
+    /// Its write-ahead log has lost rows that are in no block yet.
+    #[serde(default)]
+    pub lacks_rows: bool,
+    /// Cause for which its repairs do not succeed.
+    #[serde(default)]
+    pub failure: Option<String>,
 }
 
 /// Rows of one store of a node.
@@ -50,12 +69,7 @@ pub struct StoreReport {
 
 impl Report {
     fn new(member: &Member, stores: Vec<StoreReport>) -> Self {
-        Self {
-            disk: member.disk_id(),
-            is_leaving: member.state == State::Leaving,
-            announced: Vec::new(),
-            stores,
-        }
+        Self { disk: member.disk_id(), is_leaving: member.state == State::Leaving, stores, ..Self::default() }
     }
 
     /// Whether the node reads its write-ahead log.
@@ -69,36 +83,94 @@ pub struct ReportService {
     /// In the order of [`model::Signal::ALL`].
     stores: [Arc<dyn Recent>; 3],
     network: Arc<Network>,
+    members: Members,
     replicator: Replicator,
+    disk: Arc<OwnDisk>,
+    /// Last failure of a repair, with its time.
+    failure: Mutex<Option<(String, Instant)>>,
 }
 
 impl ReportService {
-    /// Reports on `stores`, which are in the order of [`model::Signal::ALL`]. `replicator` copies their logs.
-    pub fn new(stores: [Arc<dyn Recent>; 3], network: Arc<Network>, replicator: Replicator) -> Self {
-        Self { stores, network, replicator }
+    /// Reports on `stores`, which are in the order of [`model::Signal::ALL`] and write to `disk`. `replicator` copies their logs.
+    pub fn new(
+        stores: [Arc<dyn Recent>; 3],
+        network: Arc<Network>,
+        members: Members,
+        replicator: Replicator,
+        disk: Arc<OwnDisk>,
+    ) -> Self {
+        Self { stores, network, members, replicator, disk, failure: Mutex::default() }
     }
 
-    /// The report of this node.
-    pub fn own(&self) -> Report {
+    /// Logs that a step of a repair has failed, and tells it in the next reports. `what` completes "cannot …".
+    pub fn note_failure(&self, what: &str, error: &Error) {
+        let text = format!("cannot {what}: {error}");
+        let last = self.failure.lock().replace((text.clone(), Instant::now()));
+        if last.is_none_or(|(last, at)| last != text || at.elapsed() >= FAILURE_TOLD_FOR) {
+            tracing::warn!(%error, "cannot {what}; will try again");
+        }
+    }
+
+    /// The report of this node, after a look at its files.
+    async fn own(&self) -> Report {
+        self.disk.check().await;
         let states: Vec<LogState> = self.stores.iter().map(|store| store.log_state()).collect();
-        let rows = self.replicator.rows_in_memory(&states);
+        let (rows, lacks_rows) = (self.replicator.rows_in_memory(&states), self.disk.lacks_rows(&states));
         let stores = self.stores.iter().zip(states).zip(rows).map(|((store, state), rows)| StoreReport {
             own: state.name,
             replayed: state.replayed,
             copied: store.logs().copied,
             rows,
         });
-        let view = self.network.view.borrow().clone();
-        let own = view.member(view.own_name()).map(|status| Report::new(&status.member, stores.collect()));
-        Report { announced: self.replicator.announced_copies(), ..own.unwrap_or_default() }
+        let mut report = Report::new(&self.members.own(), stores.collect());
+        if let Some((disk, history)) = self.disk.history() {
+            (report.disk, report.history) = (disk, Some(history));
+        }
+        let followers = report.stores.iter().flat_map(|store| store.rows.iter().flatten());
+        let disks: BTreeSet<_> = followers.chain([&report.disk]).collect();
+        let reaches = disks.into_iter().flat_map(|id| self.members.reaches().of(id)).collect();
+        let failure = self.failure.lock().clone().filter(|(_, at)| at.elapsed() < FAILURE_TOLD_FOR);
+        let failure = self.disk.failure().or(failure.map(|(text, _)| text));
+        Report { announced: self.replicator.announced_copies(), reaches, lacks_rows, failure, ..report }
+    }
+
+    /// Asks all ingesters for their reports.
+    pub fn survey(&self) -> BoxFuture<'_, Survey> {
+        Box::pin(async move {
+            let own = self.own().await;
+            let view = self.members.view();
+            let others =
+                view.ingesters().filter(|status| !view.is_own(&status.member.name) && status.is_healthy);
+            let asked = others.map(|status| async {
+                let member = &status.member;
+                Some((member.name.clone(), ask(&self.network, member).await.ok()?))
+            });
+            let mut reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
+            reports.insert(view.own_name().clone(), own);
+            let (reaches, mut telling) = (self.members.reaches(), Vec::new());
+            reports.values().for_each(|report| reaches.note(&report.reaches));
+            for (name, report) in &mut reports {
+                if report.history.as_ref().is_some_and(|history| !reaches.verify(&report.disk, history)) {
+                    // The disk with this id is gone, although its node does not know that yet.
+                    let known = reaches.of(&std::mem::replace(&mut report.disk, "".into()));
+                    let other = view.member(name).filter(|_| !view.is_own(name));
+                    telling.extend(
+                        other.map(|other| tell_reaches(&*self.network.transport, &other.member, known)),
+                    );
+                }
+            }
+            join_all(telling).await;
+            Survey { view, reports }
+        })
     }
 }
 
 impl Service for ReportService {
     fn answer(&self, _body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        let bytes = serde_json::to_vec(&self.own());
-        let bytes = bytes.map_err(|e| Error::bug("cannot write a report").with_source(e));
-        Box::pin(std::future::ready(bytes.map(Bytes::from)))
+        Box::pin(async move {
+            let bytes = serde_json::to_vec(&self.own().await);
+            bytes.map(Bytes::from).map_err(|e| Error::bug("cannot write a report").with_source(e))
+        })
     }
 }
 
@@ -112,22 +184,6 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// Asks all ingesters in the view of `network`. `own` is the report of this node.
-    pub fn of(network: &Network, own: Report) -> BoxFuture<'_, Self> {
-        Box::pin(async move {
-            let view = network.view.borrow().clone();
-            let others =
-                view.ingesters().filter(|status| !view.is_own(&status.member.name) && status.is_healthy);
-            let asked = others.map(|status| async {
-                let member = &status.member;
-                Some((member.name.clone(), ask(network, member).await.ok()?))
-            });
-            let mut reports: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
-            reports.insert(view.own_name().clone(), own);
-            Self { view, reports }
-        })
-    }
-
     /// Whether the disk called `id` can be read.
     pub fn has_disk(&self, id: &str) -> bool {
         self.reports.values().any(|report| *report.disk == *id)

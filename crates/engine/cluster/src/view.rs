@@ -17,7 +17,8 @@ pub struct View {
     own_name: Arc<str>,
     members: Vec<MemberStatus>,
     ring: Arc<Ring>,
-    missing_disks: Option<Arc<[Disk]>>,
+    missing_disks: Arc<[Disk]>,
+    knows_disks: bool,
 }
 
 impl View {
@@ -25,8 +26,8 @@ impl View {
     pub fn new(membership: &Membership, now_ns: i64) -> Self {
         let members = membership.members(now_ns);
         let ring = Ring::shared(leaders(&members));
-        let missing_disks = membership.missing_disks().cloned();
-        Self { own_name: membership.own().name.clone(), members, ring, missing_disks }
+        let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
+        Self { own_name: membership.own().name.clone(), members, ring, missing_disks, knows_disks }
     }
 
     /// The view after a change of `membership`. The ring is computed only if other ingesters take rows than before.
@@ -37,8 +38,8 @@ impl View {
             true => self.ring.clone(),
             false => Ring::shared(leaders(&members)),
         };
-        let missing_disks = membership.missing_disks().cloned();
-        Self { own_name: self.own_name.clone(), members, ring, missing_disks }
+        let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
+        Self { own_name: self.own_name.clone(), members, ring, missing_disks, knows_disks }
     }
 
     /// Name of the node that has this view.
@@ -79,12 +80,12 @@ impl View {
 
     /// Disks that no healthy member has, and whose rows are not all in blocks.
     pub fn missing_disks(&self) -> &[Disk] {
-        self.missing_disks.as_deref().unwrap_or_default()
+        &self.missing_disks
     }
 
-    /// Whether the bucket has told which disks there were. Before, nobody knows what is missing.
+    /// Whether the bucket, its local copy or another node has told which disks there were. Before, nobody knows what is missing.
     pub fn knows_disks(&self) -> bool {
-        self.missing_disks.is_some()
+        self.knows_disks
     }
 
     /// Whether every server that may use the bucket announces its changes: no member is of an older release, and no disk belongs to
@@ -132,10 +133,10 @@ impl View {
 
     /// The disk of `member`. Where it has not told yet, copies of its rows are on any of the others. Nodes of an older release never tell.
     fn disk(&self, member: &Member, copies: usize) -> Disk {
-        let (id, node) = (member.disk_id(), member.name.clone());
-        if member.copies_number > 0 {
-            return Disk { id, node, number: member.copies_number, copies: member.copies.clone() };
+        if let Some(disk) = member.announced_disk() {
+            return disk;
         }
+        let (id, node) = (member.disk_id(), member.name.clone());
         let others = self.ingesters().filter(|other| other.member.name != member.name);
         let mut disks: Vec<_> = others.map(|other| other.member.disk_id()).collect();
         disks.sort_unstable();

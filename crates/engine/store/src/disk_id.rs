@@ -1,17 +1,35 @@
-//! Id of the disk with the write-ahead logs. Other nodes know by it which copies they can count on.
+//! Id of the disk with the write-ahead logs, and the history that is kept beside it. Other nodes know by the id which copies they can
+//! count on.
 
 use crate::writer_name;
+use base::file::replace_file;
+use base::{Error, Result};
+use std::fs::{self, File};
+use std::io::Read as _;
 use std::path::Path;
 use std::sync::Arc;
 
 /// Folder of the id, beside the logs.
 const FOLDER: &str = "disk";
+/// File in it that tells how far the logs have reached.
+const HISTORY_FILE: &str = "history";
+/// Most bytes that are read of it.
+const HISTORY_BYTES_MAX: u64 = 64 << 10;
 
 /// The id of the disk that has the logs in `wal_directory`. An empty disk gets a new one.
 pub fn of(wal_directory: &Path) -> Arc<str> {
+    load_or_create(wal_directory, false)
+}
+
+/// Gives the disk a new id, because it has lost records. Blocks on the disk.
+pub fn replace(wal_directory: &Path) -> Arc<str> {
+    load_or_create(wal_directory, true)
+}
+
+fn load_or_create(wal_directory: &Path, is_new: bool) -> Arc<str> {
     let dir = wal_directory.join(FOLDER);
-    let id = match std::fs::create_dir_all(&dir) {
-        Ok(()) => writer_name::load_or_create(&dir, false).map_err(|error| error.to_string()),
+    let id = match fs::create_dir_all(&dir) {
+        Ok(()) => writer_name::load_or_create(&dir, is_new).map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
     id.unwrap_or_else(|error| {
@@ -22,9 +40,28 @@ pub fn of(wal_directory: &Path) -> Arc<str> {
     .into()
 }
 
-/// Gives the disk a new id, because copies on it are lost.
-pub fn replace(wal_directory: &Path) -> Arc<str> {
-    writer_name::replace(&wal_directory.join(FOLDER)).into()
+/// The bytes that [`write_history`] has stored; none if they cannot be read. Blocks on the disk.
+pub fn read_history(wal_directory: &Path) -> Vec<u8> {
+    let (file, mut bytes) = (File::open(wal_directory.join(FOLDER).join(HISTORY_FILE)), Vec::new());
+    let read = file.and_then(|file| file.take(HISTORY_BYTES_MAX).read_to_end(&mut bytes));
+    read.map(|_| bytes).unwrap_or_default()
+}
+
+/// Whether the history is stored. Blocks on the disk.
+pub fn has_history(wal_directory: &Path) -> bool {
+    wal_directory.join(FOLDER).join(HISTORY_FILE).exists()
+}
+
+/// Stores the history of the disk called `id`, and the id if it was removed. Blocks on the disk.
+///
+/// # Errors
+/// [`base::ErrorKind::Unavailable`] when the disk is full or fails.
+pub fn write_history(wal_directory: &Path, id: &str, history: &[u8]) -> Result<()> {
+    let dir = wal_directory.join(FOLDER);
+    fs::create_dir_all(&dir).and_then(|()| writer_name::restore(&dir, id)).map_err(|error| {
+        Error::unavailable(format!("cannot write to {}", dir.display())).with_source(error)
+    })?;
+    replace_file(&dir.join(HISTORY_FILE), history)
 }
 
 #[cfg(test)]
@@ -40,5 +77,8 @@ mod tests {
         assert_ne!(second, first);
         assert_eq!(of(directory.path()), second);
         assert_ne!(of(&directory.path().join("other")), second);
+        fs::remove_dir_all(directory.path().join(FOLDER)).unwrap();
+        write_history(directory.path(), &second, b"history").unwrap();
+        assert_eq!((of(directory.path()), read_history(directory.path())), (second, b"history".to_vec()));
     }
 }

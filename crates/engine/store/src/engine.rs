@@ -104,6 +104,8 @@ pub struct Engine {
     pub copies: CopyLog,
     /// Log of the process before this one, while its rows are in no block.
     pub replayed: Mutex<Option<ReplayedLog>>,
+    /// Last error of a step that [`Engine::retry_until_done`] repeats.
+    pub failure: Mutex<Option<String>>,
     phase: watch::Sender<Phase>,
     tenants: RwLock<HashMap<Tenant, Arc<TenantState>>>,
     /// Position of the newest record that is known to be written.
@@ -167,6 +169,7 @@ impl Engine {
             separation_times: OnceLock::new(),
             copies,
             replayed: Mutex::default(),
+            failure: Mutex::default(),
             phase: watch::Sender::new(Phase::Opening),
             tenants: RwLock::default(),
             last_position: Mutex::new(Position { segment: 0, sequence: 0 }),
@@ -319,6 +322,7 @@ impl Engine {
             match step().await {
                 Ok(done) => {
                     if attempt > 1 {
+                        *self.failure.lock() = None;
                         tracing::info!(attempt, "retry succeeded: {what}");
                     }
                     return Ok(done);
@@ -326,6 +330,7 @@ impl Engine {
                 Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
                 Err(error) => {
                     self.metrics.flush_failures.inc();
+                    *self.failure.lock() = Some(format!("cannot {what}: {error}"));
                     tracing::error!(attempt, %error, next_in = ?wait, "failed to {what}, trying again; no rows are lost");
                 }
             }

@@ -119,16 +119,7 @@ impl OpenCopyLog {
     fn open(dir: &std::path::Path, options: Options) -> Result<Self> {
         let (wal, mut replay) = Wal::open(dir, options)?;
         let mut name = writer_name::load_or_create(dir, wal.usage().segments == 0)?;
-        let mut index = Index::default();
-        for record in replay.by_ref() {
-            let record = record?;
-            // Damaged copies are left out. Other nodes have copies, too.
-            if let Ok(copy) = LogCopy::decode(record.payload)
-                && let Ok((_, tenant)) = copy.owner()
-            {
-                index.add(record.position.segment, &copy, tenant);
-            }
-        }
+        let index = Index::read(&mut replay)?;
         let has_damage = replay.damage().places > 0;
         if has_damage {
             name = writer_name::replace(dir);
@@ -148,6 +139,25 @@ impl OpenCopyLog {
             erase_before,
             budget,
         })
+    }
+
+    /// The log that holds the copies.
+    pub fn wal(&self) -> &Wal {
+        &self.wal
+    }
+
+    /// Goes on with the files that are there, and forgets the copies that were in others.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk fails.
+    pub async fn accept_losses(&self) -> Result<()> {
+        let _gate = self.gate.write().await;
+        if self.wal.accept_losses().await? {
+            let mut replay = self.read().await?;
+            let read = task::spawn_blocking_job("copies_read", move || Index::read(&mut replay)).await;
+            *self.index.lock() = read.map_err(|e| Error::bug("reading copies panicked").with_source(e))??;
+        }
+        Ok(())
     }
 
     /// Writes a copy and syncs it.

@@ -62,6 +62,11 @@ impl Engine {
         let (catalogue, writer) = (self.catalogue.state(), self.catalogue.writer());
         let (mut replayed, mut reported_bytes) = (ReplayResult::default(), 0);
         let mut samples = SeriesLogReader::new(self.signal);
+        // The log is an older snapshot if blocks cover records behind its end. Its new records must not count as covered.
+        let reach = self.wal.contents_at_open().reach;
+        if catalogue.checkpoints_of(&writer).is_some_and(|covered| covered.values().any(|at| *at >= reach)) {
+            self.rename_log(&writer);
+        }
         while let Some(record) = replay.next() {
             let Record { position, payload } = record?;
             self.advance_last_position(position);
@@ -73,7 +78,7 @@ impl Engine {
                 let is_new = !catalogue.is_stored(&writer, batch.tenant(), position);
                 replayed.records.add(position, is_new);
                 if is_new {
-                    self.replay_batch(&batch, position)?;
+                    self.replay_batch(&batch, position, &writer)?;
                     replayed.rows += batch.row_count();
                 } else {
                     replayed.skipped += 1;
@@ -132,12 +137,16 @@ impl Engine {
         }
     }
 
-    fn replay_batch(&self, batch: &Batch, position: Position) -> Result<()> {
+    fn replay_batch(&self, batch: &Batch, position: Position, old_name: &str) -> Result<()> {
         let tenant = self.tenant(batch.tenant());
         tenant.metrics.streams_created.add(tenant.admission.register(batch) as f64);
         tenant.metrics.streams.set(tenant.admission.len() as f64);
         tenant.active().insert(batch, position);
         if self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes {
+            // The disk may be a clone, whose original still covers the old name.
+            if self.is_copied {
+                self.rename_log(old_name);
+            }
             self.flush_largest_tenant()?;
         }
         Ok(())
@@ -170,7 +179,9 @@ impl Engine {
     /// Commits the checkpoints of the log under its new name. Without them the next start replays rows that are in blocks.
     async fn repeat_checkpoints(&self, old_name: &str) -> Result<()> {
         let (state, new_name) = (self.catalogue.state(), self.catalogue.writer());
-        let old = state.checkpoints_of(old_name).into_iter().flatten();
+        // A checkpoint behind the end of the log would cover its next records.
+        let reach = self.wal.contents_at_open().reach;
+        let old = state.checkpoints_of(old_name).into_iter().flatten().filter(|(_, at)| **at < reach);
         let checkpoints: Vec<_> =
             old.map(|(tenant, position)| Checkpoint::new(&new_name, tenant, *position)).collect();
         match checkpoints.is_empty() {

@@ -8,6 +8,7 @@ use crate::flush::FlushReason;
 use crate::label_set::LabelPart;
 use crate::labels::label_texts;
 use crate::log_copies::CopyLog;
+use crate::log_files::LogFiles;
 use crate::resources::SharedResources;
 use crate::retention::RetentionStats;
 use crate::sample_log;
@@ -114,9 +115,14 @@ impl Store {
         DiskUsage { free_bytes: self.engine.wal.free_bytes(), syncs, sync_seconds }
     }
 
-    /// Whether copies of records of other nodes were found to be damaged at the start.
-    pub fn has_lost_copies(&self) -> bool {
-        self.engine.copies.get().is_some_and(|copies| copies.has_damage)
+    /// Files of the write-ahead log, and those of the log of copies.
+    pub fn log_files(&self) -> [LogFiles; 2] {
+        [false, true].map(|has_copies| LogFiles { engine: self.engine.clone(), has_copies })
+    }
+
+    /// Cause for which a step that is repeated until it succeeds, such as a flush, has not succeeded yet.
+    pub fn failure(&self) -> Option<String> {
+        self.engine.failure.lock().clone()
     }
 
     /// Adds the recent rows of other nodes to the results of all queries from now on. Only the first call has an effect.

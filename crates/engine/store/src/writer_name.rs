@@ -69,6 +69,14 @@ pub fn replace(dir: &Path) -> String {
     name
 }
 
+/// Writes `name` unless `dir` has one.
+///
+/// # Errors
+/// Errors of the file system.
+pub fn restore(dir: &Path, name: &str) -> io::Result<()> {
+    if dir.join(FILE).exists() { Ok(()) } else { write(dir, name) }
+}
+
 fn is_name(text: &str) -> bool {
     text.len() == DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }

@@ -53,7 +53,7 @@ impl Absences {
             absence.patience = if does_not_return(survey, &disk) { GONE } else { AWAY };
             if absence.since.elapsed() >= GONE {
                 let has_written = |store: &crate::report::StoreReport| {
-                    store.copied.iter().all(|log| !orphans.contains(log))
+                    store.copied.iter().all(|log| !orphans.contains(log) && !is_replayed(survey, log))
                 };
                 let written = survey.reports.values().filter(|report| report.stores.iter().all(has_written));
                 absence.written.extend(written.map(|report| report.disk.clone()));
@@ -109,7 +109,12 @@ impl Absences {
         let has_answered = |status: &crate::membership::MemberStatus| {
             !status.is_healthy || survey.reports.contains_key(&status.member.name)
         };
-        if !survey.orphans().is_empty() || !view.ingesters().all(has_answered) {
+        let mut copied =
+            survey.reports.values().flat_map(|report| &report.stores).flat_map(|store| &store.copied);
+        if copied.any(|log| is_replayed(survey, log))
+            || !survey.orphans().is_empty()
+            || !view.ingesters().all(has_answered)
+        {
             return Vec::new();
         }
         let is_released = |disk: &Disk| {
@@ -124,6 +129,15 @@ impl Absences {
         let absent = survey.absent_disks(copies);
         absent.into_iter().filter(is_released).collect()
     }
+}
+
+/// Whether a node has replayed `log`, and is writing its rows. It may have only a part of them: its disk may be an old snapshot or a clone.
+fn is_replayed(survey: &Survey, log: &Arc<str>) -> bool {
+    survey
+        .reports
+        .values()
+        .flat_map(|report| &report.stores)
+        .any(|store| store.replayed.as_ref() == Some(log))
 }
 
 /// Whether the node of `disk` has another one now, or has said goodbye.

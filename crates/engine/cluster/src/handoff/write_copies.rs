@@ -30,7 +30,7 @@ impl Handoff {
     /// [`base::ErrorKind::Unavailable`] with the names of ingesters whose rows may be missing all the same.
     pub fn write_all_copies(&self, signal: Signal) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let survey = Survey::of(&self.network, self.report.own()).await;
+            let survey = self.report.survey().await;
             for ((number, log), holders) in survey.orphans() {
                 if number != usize::from(signal.tag()) {
                     continue;

@@ -1,7 +1,6 @@
 use super::*;
 use crate::disk_list::DiskList;
 use crate::member::{Member, Role};
-use crate::members::Members;
 use crate::membership::Membership;
 use crate::transport::NoTransport;
 use base::Clock;
@@ -53,9 +52,9 @@ async fn rows_that_were_taken_alone_stay_announced_until_they_are_stored() {
     members.set_missing_disks(Vec::new());
     let list = Arc::new(DiskList::new(Bucket::memory(), Clock::manual(0)));
     let announcements = Announcements::new(members.clone(), list);
-    let (view, registry) = (members.watch(), Registry::default());
+    let (known, registry) = (members.clone(), Registry::default());
     let replicator =
-        Replicator::new(Arc::new(NoTransport), view, Suspects::default(), 3, announcements, &registry);
+        Replicator::new(Arc::new(NoTransport), known, Suspects::default(), 3, announcements, &registry);
     let log = LogName(7);
     let state = |stored_to, last| {
         let at = |sequence| RecordPosition { segment: 1, sequence };

@@ -5,6 +5,7 @@
 //! A seed decides everything, so a failed history can be repeated: `TREFOIL_SIMULATION_FIRST=<seed>`. `cargo x simulate` runs many.
 
 mod changes;
+mod disk;
 mod disk_faults;
 mod outage;
 mod rule;
@@ -45,6 +46,8 @@ pub enum Broken {
     FewCopiesAreNoProblem,
     /// 10: a cluster is always called healthy.
     NothingIsAProblem,
+    /// 11: a disk is not compared with what it has confirmed.
+    DisksAreKnownByTheirIds,
     /// Rules act on answers that may lack rows.
     RulesIgnoreWarnings,
 }
@@ -147,4 +150,11 @@ fn every_rule_is_needed() {
         assert!(violation.is_some(), "{rule:?}: no history shows why the rule is needed");
         eprintln!("without {rule:?}: {}", violation.unwrap_or_default());
     }
+}
+
+#[test]
+fn a_disk_that_is_known_by_its_id_alone_loses_rows() {
+    let violation = run(&[History::DiskFaults], Broken::DisksAreKnownByTheirIds, 0..SEEDS_BROKEN);
+    eprintln!("{violation:?}");
+    assert!(violation.is_some());
 }

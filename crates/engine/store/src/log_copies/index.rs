@@ -1,11 +1,12 @@
 //! Index of copies: which segments have rows that are in no block.
 
 use crate::catalogue::State;
+use base::Result;
 use hashbrown::HashMap;
 use model::{LogCopy, LogName, Tenant};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use wal::Position;
+use wal::{Position, Replay};
 
 /// Copies that must be kept.
 #[derive(Debug, Default)]
@@ -20,6 +21,24 @@ pub struct Index {
 }
 
 impl Index {
+    /// The index of all copies in `replay`. Blocks on the disk.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk cannot be read.
+    pub fn read(replay: &mut Replay) -> Result<Self> {
+        let mut index = Self::default();
+        for record in replay {
+            let record = record?;
+            // Damaged copies are left out. Other nodes have copies, too.
+            if let Ok(copy) = LogCopy::decode(record.payload)
+                && let Ok((_, tenant)) = copy.owner()
+            {
+                index.add(record.position.segment, &copy, tenant);
+            }
+        }
+        Ok(index)
+    }
+
     /// Adds a copy in `segment` of the log of copies.
     pub fn add(&mut self, segment: u64, copy: &LogCopy, tenant: Tenant) {
         let position = Position { segment: copy.segment, sequence: copy.sequence };

@@ -12,6 +12,7 @@ use cluster::member::{Member, Role, State};
 use cluster::membership::Membership;
 use cluster::memory_network::{Fault, MemoryNetwork};
 use cluster::node::{Links, Node};
+use cluster::own_disk::OwnDisk;
 use config::Config;
 use futures_util::TryStreamExt as _;
 use model::{
@@ -119,6 +120,7 @@ impl Cluster {
             transport: self.network.transport(&node.name),
             members: node.members.clone(),
             disks: Arc::new(DiskList::new(node.bucket.clone(), self.clock.clone())),
+            own_disk: Arc::new(OwnDisk::new(node.members.clone(), self.network.transport(&node.name))),
             copies: self.copies,
             is_ingester: true,
             pool: POOL.clone(),

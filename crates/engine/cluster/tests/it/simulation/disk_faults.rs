@@ -1,5 +1,6 @@
 //! Disks that keep their id but not their content. As soon as the cluster calls itself healthy after one, another disk is lost.
 
+use super::disk::Disk;
 use super::world::World;
 use std::time::Duration;
 
@@ -19,9 +20,15 @@ impl World {
             let one = self.any_running();
             if self.random.below(8) == 0 {
                 told.push(self.old_snapshot_beside_a_dead_node(one).await);
-                return self.check_warnings(&told).await;
+                self.check_warnings(&told).await?;
+                return self.confirm_loss(&told).await;
             }
-            told.push(self.disk_fault(one).await);
+            self.are_witnesses_late = self.random.below(3) == 0;
+            let fault = self.disk_fault(one).await;
+            told.push(format!(
+                "{fault} (witnesses are late: {})",
+                std::mem::take(&mut self.are_witnesses_late)
+            ));
             self.check_warnings(&told).await?;
             self.wait_until_healthy(&told).await?;
             let other = self.any_running();
@@ -40,8 +47,7 @@ impl World {
         self.pass_up_to(5000).await;
         let (kind, is_down) = (self.random.below(5), self.random.below(2) == 0);
         if kind == 0 {
-            let clone = self.add_with(snapshot).await;
-            return format!("node {clone} started from a clone of the disk of node {one}");
+            return self.clone_disk(one, snapshot, is_down).await;
         }
         // Only a disk without a process can go back in time.
         let is_down = is_down || kind <= 2;
@@ -57,8 +63,9 @@ impl World {
                     "an old snapshot".to_owned()
                 }
                 2 => {
-                    disk.lose_writes(count);
-                    format!("a disk without its last {count} records and copies")
+                    disk.tear_copies(count);
+                    disk.tear(count / 2);
+                    format!("a disk without its last {count} copies")
                 }
                 3 => {
                     disk.remove_copies();
@@ -77,11 +84,50 @@ impl World {
         format!("node {one} has {fault} (restarted: {is_down})")
     }
 
+    /// Starts a new node from `snapshot` of the disk of node `one`, which runs or `is_down` meanwhile.
+    async fn clone_disk(&mut self, one: usize, mut snapshot: Disk, is_down: bool) -> String {
+        if is_down {
+            self.kill(one);
+        }
+        let is_fresh = self.random.below(2) == 0;
+        if is_fresh {
+            snapshot = self.disk(one).lock().unwrap().clone();
+        }
+        let clone = self.add_with(snapshot).await;
+        if is_down {
+            let limit_ms = [1, 15_000][self.random.below(2) as usize];
+            self.pass_up_to(limit_ms).await;
+            self.start(one).await;
+        }
+        format!(
+            "node {clone} started from a clone of the disk of node {one} (down: {is_down}, fresh: {is_fresh})"
+        )
+    }
+
+    /// Gives up all lost rows at one node. Then no node warns any more.
+    async fn confirm_loss(&mut self, told: &[String]) -> Result<(), String> {
+        self.pass(Duration::from_secs(12)).await;
+        let asked = self.any_running();
+        let handoff = self.process(asked).unwrap().node.handoff();
+        handoff.confirm_loss(None).await.map_err(|error| error.to_string())?;
+        self.give_up_rows();
+        self.pass(Duration::from_secs(6)).await;
+        for number in self.running() {
+            let (_, warnings) = self.read(number).await?;
+            if !warnings.is_empty() {
+                return Err(format!(
+                    "after {told:?} and confirm-loss at node {asked}, node {number} warns: {warnings:?}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Two faults at once may lose rows, but not in silence.
     async fn old_snapshot_beside_a_dead_node(&mut self, one: usize) -> String {
         let snapshot = self.disk(one).lock().unwrap().clone();
-        // Somebody has to hear how far the disk has come.
-        self.pass(Duration::from_secs(8)).await;
+        // Somebody has to hear how far the disk has come: a third node, or else the bucket.
+        self.pass(Duration::from_secs(if self.running().len() > 2 { 8 } else { 70 })).await;
         let others: Vec<_> = self.running().into_iter().filter(|other| *other != one).collect();
         let dead = others[self.random.below(others.len() as u64) as usize];
         self.kill(one);

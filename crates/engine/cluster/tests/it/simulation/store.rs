@@ -1,6 +1,7 @@
-//! A store in memory that takes time, and the disk and bucket behind it. A row is the text of a batch with one row.
+//! A store in memory that takes time, and the bucket behind it. A row is the text of a batch with one row.
 
 use super::Broken;
+use super::disk::Disk;
 use super::world::Random;
 use base::{Error, Result};
 use bucket::Connection;
@@ -19,7 +20,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// Segment and number of a record.
-type Position = (u64, u64);
+pub type Position = (u64, u64);
 
 /// Catalogue and blocks.
 #[derive(Default)]
@@ -52,53 +53,6 @@ impl Bucket {
                 || entry.taken.contains(&(log, position))
         };
         self.log.iter().take(entries).any(says)
-    }
-}
-
-/// Logs of a node, which survive its process.
-#[derive(Clone)]
-pub struct Disk {
-    pub id: Arc<str>,
-    pub log: LogName,
-    segment: u64,
-    records: BTreeMap<Position, Batch>,
-    copies: BTreeMap<(LogName, Position), Batch>,
-    /// Keys of all copies, in the order in which they were written.
-    copy_order: Vec<(LogName, Position)>,
-    /// Number of the catalogue entries in the local copy.
-    applied: usize,
-}
-
-impl Disk {
-    /// An empty disk. `number` is another one for each.
-    pub fn new(number: u64) -> Self {
-        let (id, log) = (format!("disk-{number}").into(), LogName(u128::from(number) << 64));
-        let (records, copies, copy_order) = Default::default();
-        Self { id, log, segment: 0, records, copies, copy_order, applied: 0 }
-    }
-
-    /// Loses the last `count` records of its own log, as a disk that lied does in a power failure.
-    pub fn tear(&mut self, count: usize) {
-        for _ in 0..count {
-            self.records.pop_last();
-        }
-    }
-
-    /// Loses the last `count` records of its own log and of its copies.
-    pub fn lose_writes(&mut self, count: usize) {
-        self.tear(count);
-        for key in self.copy_order.split_off(self.copy_order.len().saturating_sub(count)) {
-            self.copies.remove(&key);
-        }
-    }
-
-    pub fn remove_copies(&mut self) {
-        self.copies.clear();
-        self.copy_order.clear();
-    }
-
-    pub fn remove_log(&mut self) {
-        self.records.clear();
     }
 }
 
@@ -148,13 +102,14 @@ impl Drop for Arrival<'_> {
 }
 
 impl Store {
-    /// Starts a process on `disk`, which replays its log.
+    /// Starts a process on `disk`, which replays its log. `start` is another number for each process.
     pub fn start(
         disk: Arc<Mutex<Disk>>,
         bucket: Arc<Mutex<Bucket>>,
         is_alive: Arc<AtomicBool>,
         random: Random,
         broken: Broken,
+        start: u64,
     ) -> Self {
         let heads = {
             let (mut disk, bucket) = (disk.lock().unwrap(), bucket.lock().unwrap());
@@ -169,7 +124,7 @@ impl Store {
             disk.records.retain(|at, _| !bucket.is_stored(applied, log, *at));
             let keeps_name = broken == Broken::LogKeepsName;
             if !keeps_name {
-                disk.log = LogName(disk.log.0 + 1);
+                disk.log = LogName(u128::from(start));
             }
             let replayed = (!keeps_name).then_some(replayed);
             let active = disk.records.clone();
@@ -228,7 +183,7 @@ impl Store {
             let (mut disk, mut heads) = (self.disk.lock().unwrap(), self.heads.lock().unwrap());
             let position = heads.next;
             heads.next.1 += 1;
-            disk.records.insert(position, batch.clone());
+            disk.add_record(position, batch.clone());
             heads.arriving.insert(position);
             (disk.log, position)
         };
@@ -399,11 +354,7 @@ impl Copies for Store {
             self.work(60).await?;
             let copy = LogCopy::decode(copy)?;
             let (position, batch) = ((copy.segment, copy.sequence), Batch::decode(copy.batch)?);
-            {
-                let mut disk = self.disk.lock().unwrap();
-                disk.copies.insert((copy.log, position), batch);
-                disk.copy_order.push((copy.log, position));
-            }
+            self.disk.lock().unwrap().add_copy((copy.log, position), batch);
             self.work(5).await
         })
     }

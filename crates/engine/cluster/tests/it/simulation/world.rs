@@ -1,7 +1,8 @@
 //! Nodes, their network and what happens to them.
 
+use super::disk::{Disk, StoreVolume};
 use super::rule::{Answer, Rule};
-use super::store::{Bucket, Disk, Store, batch, text};
+use super::store::{Bucket, Store, batch, text};
 use super::{Broken, History};
 use base::metrics::Registry;
 use base::{Clock, Pool, Result};
@@ -10,9 +11,10 @@ use bytes::Bytes;
 use cluster::Members;
 use cluster::disk_list::DiskList;
 use cluster::member::{Member, Role, State};
-use cluster::membership::ROUND_NS;
+use cluster::membership::{Digest, ROUND_NS};
 use cluster::memory_network::{Fault, MemoryNetwork};
 use cluster::node::{Links, Node};
+use cluster::own_disk::{DISKS, DisksService, OwnDisk, ask_witnesses};
 use cluster::transport::{Request, Transport};
 use futures_util::future::join_all;
 use model::{
@@ -104,6 +106,8 @@ pub struct World {
     /// Connections that fail.
     faults: Vec<(usize, usize)>,
     starts: u64,
+    /// Starting nodes hear of the others only after they have checked their disks.
+    pub are_witnesses_late: bool,
 }
 
 fn name(number: usize) -> String {
@@ -152,6 +156,7 @@ impl World {
             down: None,
             faults: Vec::new(),
             starts: 0,
+            are_witnesses_late: false,
         };
         for _ in 0..nodes {
             world.add().await;
@@ -180,6 +185,12 @@ impl World {
     pub fn any_running(&mut self) -> usize {
         let running = self.running();
         running[self.random.below(running.len() as u64) as usize]
+    }
+
+    /// Expects none of the rows any more that were acknowledged so far.
+    pub fn give_up_rows(&mut self) {
+        self.acknowledged.lock().unwrap().clear();
+        self.rule = Rule::default();
     }
 
     pub fn disk(&self, number: usize) -> Arc<Mutex<Disk>> {
@@ -233,22 +244,26 @@ impl World {
         };
         let members = Members::new(own, self.clock.clone());
         let random = self.random.fork();
-        let store = Store::start(disk, self.bucket.clone(), is_alive.clone(), random, self.broken);
+        let store =
+            Store::start(disk, self.bucket.clone(), is_alive.clone(), random, self.broken, self.starts);
         let store = Arc::new(store);
         let transport = self.network.transport(&own_name);
         let list = self.list.reconnect();
         list.set_local_copy(self.machines.lock().unwrap()[number].local_copy.clone());
         list.set_connection(self.bucket.lock().unwrap().connection);
-        let disks = Arc::new(DiskList::new(list.clone(), self.clock.clone()));
+        let transport = Arc::new(ProcessTransport { transport, is_alive: is_alive.clone() });
         let links = Links {
-            transport: Arc::new(ProcessTransport { transport, is_alive: is_alive.clone() }),
+            own_disk: Arc::new(OwnDisk::new(members.clone(), transport.clone())),
+            transport,
             members: members.clone(),
-            disks: disks.clone(),
+            disks: Arc::new(DiskList::new(list.clone(), self.clock.clone())),
             copies: COPIES,
             is_ingester: true,
             pool: Pool::inline(),
             registry: Registry::default(),
         };
+        self.network.serve(&own_name, DISKS, Arc::new(DisksService(members.clone())));
+        self.check_disk(&links, &store).await;
         let node = Node::new(PerSignal::new(|_| store.clone()), links);
         let _ = store.replicate.set(node.replicate());
         for (operation, service) in node.services() {
@@ -257,9 +272,6 @@ impl World {
         // A node is ready when it knows the others, and they know it.
         for other in self.running().into_iter().filter_map(|other| self.process(other)) {
             exchange(&members, &other.members);
-        }
-        if let Ok(Ok(found)) = timeout(Duration::from_secs(5), disks.find_missing(&members)).await {
-            found.removed.iter().for_each(|member| members.release(&member.name, &member.disk));
         }
         let (handoff, replayed) = (node.handoff(), store.clone());
         let looking = tokio::spawn(async move {
@@ -274,6 +286,27 @@ impl World {
         let tasks = vec![looking.abort_handle(), tokio::spawn(gossip).abort_handle()];
         let process = Arc::new(Process { is_alive, store, node, members, list, tasks });
         self.machines.lock().unwrap()[number].process = Some(process);
+    }
+
+    /// Lets a starting node find out which disks there are, and whether its own holds what it has confirmed.
+    async fn check_disk(&self, links: &Links, store: &Arc<Store>) {
+        let members = &links.members;
+        for other in self.running().into_iter().filter_map(|other| self.process(other)) {
+            if !self.are_witnesses_late {
+                let all =
+                    other.members.read(|membership, now_ns| membership.reply(&Digest::default(), now_ns));
+                let _ = members.merge(all.news);
+            }
+        }
+        let original = ask_witnesses(&*links.transport, members).await;
+        links.disks.recall(members).await;
+        if let Ok(found) = links.disks.find_missing(members).await {
+            found.removed.iter().for_each(|(node, disk)| members.release(node, disk));
+        }
+        if self.broken != Broken::DisksAreKnownByTheirIds {
+            let volume = Arc::new(StoreVolume { store: store.clone(), start: self.starts });
+            links.own_disk.open(volume, self.starts * 10_000_000, original).await;
+        }
     }
 
     pub fn kill(&mut self, number: usize) {

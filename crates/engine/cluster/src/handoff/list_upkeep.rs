@@ -1,0 +1,106 @@
+//! Upkeep of the list of disks: reading it, putting the own object back, and telling how far disks reach.
+
+use super::{Handoff, INTERVAL};
+use crate::disk_list::Listing;
+use crate::disks::Disk;
+use crate::report::Survey;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Time between two readings of the list while nothing is about to get better. Each is a request to the bucket.
+const QUIET_LIST_INTERVAL: Duration = Duration::from_secs(60);
+/// Least time between two writes of reaches while all disks are there. They follow readings of the list.
+const REACH_INTERVAL: Duration = Duration::from_secs(50);
+
+/// State of the upkeep between two looks.
+#[derive(Default)]
+pub struct ListUpkeep {
+    /// `None` if the next look has to read the list.
+    pub read_at: Option<Instant>,
+    /// Whether the list had the own disk then.
+    pub is_listed: bool,
+    /// Releases that members had told of then.
+    releases: BTreeSet<(Arc<str>, u64)>,
+    /// `None` if reaches have to be written now.
+    reaches_written_at: Option<Instant>,
+    /// Ids of the disks that were absent at the last look.
+    absent: BTreeSet<Arc<str>>,
+}
+
+impl Handoff {
+    /// Finds disks of nodes that nobody has told of: they were gone before this node started, or are replaced.
+    pub(super) async fn read_list(&self, upkeep: &mut ListUpkeep) {
+        let view = self.members.view();
+        let told = view.members().iter().flat_map(|status| status.member.released.clone());
+        let releases: BTreeSet<_> = told.collect();
+        let is_quiet = !self.health.borrow().is_changing() && releases.is_subset(&upkeep.releases);
+        let interval = if is_quiet { QUIET_LIST_INTERVAL } else { INTERVAL };
+        if upkeep.read_at.is_some_and(|at| at.elapsed() < interval) {
+            return;
+        }
+        match self.list.find_missing(&self.members).await {
+            Ok(Listing { has_own, has_lost_own, removed }) => {
+                upkeep.is_listed = has_own;
+                if !has_own {
+                    // Others took this node for gone, the bucket did not answer, or it has lost the object.
+                    self.replicator.announcements().repeat(has_lost_own).await;
+                }
+                if removed.is_empty() || self.refresh().await {
+                    removed.iter().for_each(|(node, disk)| self.members.release(node, disk));
+                    (upkeep.read_at, upkeep.releases) = (Some(Instant::now()), releases);
+                }
+            }
+            Err(error) => self.report.note_failure("read which ingesters may have rows in no block", &error),
+        }
+    }
+
+    /// Writes to the list how far disks reach: once a minute, and as soon as a disk is gone, because fewer nodes know it then.
+    pub(super) async fn write_reaches(&self, survey: &Survey, upkeep: &mut ListUpkeep) {
+        let absent: BTreeSet<_> =
+            survey.absent_disks(self.network.copies).into_iter().map(|disk| disk.id).collect();
+        if !absent.is_subset(&upkeep.absent) {
+            (upkeep.read_at, upkeep.reaches_written_at) = (None, None);
+        }
+        upkeep.absent = absent;
+        let is_due = |at: Instant| upkeep.read_at.is_some_and(|read_at| read_at >= at + REACH_INTERVAL);
+        if self.network.transport.has_others() && upkeep.reaches_written_at.is_none_or(is_due) {
+            self.replicator.announcements().renew().await;
+            upkeep.reaches_written_at = Some(Instant::now());
+        }
+        let disks = survey.view.disks(self.network.copies);
+        self.members.reaches().prune(&disks.iter().flat_map(Disk::ids).cloned().collect());
+    }
+
+    /// Checks the own disk, and keeps what is known of disks in the own record and in the local copy. Never returns.
+    pub(super) async fn watch_disk(&self) {
+        loop {
+            self.list.remember(&self.members).await;
+            sleep(INTERVAL).await;
+            self.disk.check().await;
+            if let Some(former_id) = self.disk.take_former_id() {
+                self.release_former_disk(&former_id).await;
+            }
+            let own = self.members.own();
+            let (id, node) = (own.disk_id(), own.name.clone());
+            let disk = own.announced_disk().unwrap_or(Disk { id, node, number: 0, copies: Vec::new() });
+            let newest = self.members.needed_reaches(&disk).into_iter().filter_map(|mut runs| runs.pop());
+            let reaches: Vec<_> = newest.collect();
+            if self.network.transport.has_others() && reaches != own.reaches {
+                self.members.update_own(|own| own.reaches = reaches);
+            }
+        }
+    }
+
+    /// Announces the own rows under the new id of the disk, and takes back what was announced under `former_id`.
+    async fn release_former_disk(&self, former_id: &Arc<str>) {
+        self.replicator.announcements().renew().await;
+        let view = self.members.view();
+        if self.members.own().copies_number > 0
+            && let Some(former) = view.missing_disks().iter().find(|disk| disk.id == *former_id)
+        {
+            self.list.release(former, &self.members);
+        }
+    }
+}

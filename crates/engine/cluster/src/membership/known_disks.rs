@@ -1,0 +1,102 @@
+//! Disks that a node knows to have rows in no block. It forgets one only when it is released, never because a record was replaced or an
+//! object has vanished.
+
+use super::{Entry, Membership};
+use crate::disks::Disk;
+use crate::member::Member;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+impl Membership {
+    /// Notes that all rows that the node called `name` has taken on the disk called `disk` are in blocks that this node knows.
+    pub fn release(&mut self, name: &str, disk: &str) {
+        if *name != *self.own_name
+            && let Some(entry) = self.entries.get_mut(name)
+            && *entry.member.disk_id() == *disk
+        {
+            entry.is_released = true;
+        }
+        self.forget_disks(|known| *known.id == *disk);
+    }
+
+    /// Forgets the announcements that are in no record, and for which `is_void` holds.
+    pub fn forget_disks(&mut self, is_void: impl Fn(&Disk) -> bool) {
+        self.missing_disks = self.missing_disks.iter().filter(|disk| !is_void(disk)).cloned().collect();
+        for entry in self.entries.values_mut() {
+            entry.earlier.take_if(|disk| is_void(disk));
+        }
+    }
+
+    /// Disks that no healthy member has, and whose rows are not all in blocks.
+    pub fn missing_disks(&self) -> &Arc<[Disk]> {
+        &self.missing_disks
+    }
+
+    /// Whether somebody has told which disks there are. Before, nobody knows what is missing.
+    pub fn knows_disks(&self) -> bool {
+        self.knows_disks
+    }
+
+    /// Replaces the list of [`Membership::missing_disks`].
+    pub fn set_missing_disks(&mut self, disks: Vec<Disk>) {
+        (self.missing_disks, self.knows_disks) = (disks.into(), true);
+    }
+
+    /// The newest announcement of each disk that may have rows in no block, by id.
+    pub fn announced_disks(&self) -> Vec<Disk> {
+        let of_members = self.entries.values().filter_map(Entry::announcement);
+        newest(of_members.chain(self.missing_disks.iter().cloned()))
+    }
+
+    /// Adds a whole list of disks to those that are known, and finds out which of all these no healthy member has.
+    pub fn add_disks(&mut self, disks: Vec<Disk>, now_ns: i64) {
+        let mut missing = Vec::new();
+        for disk in newest(self.announced_disks().into_iter().chain(disks)) {
+            let has_disk = |entry: &&Entry| entry.member.has_disk(&disk) && self.is_healthy(entry, now_ns);
+            let owner = self.entries.values().find(has_disk).map(|entry| entry.member.name.clone());
+            match owner.and_then(|name| self.entries.get_mut(&name)) {
+                Some(owner) => owner.earlier = Some(disk),
+                None => missing.push(disk),
+            }
+        }
+        self.set_missing_disks(missing);
+    }
+
+    /// Gives the own disk another id. The disk with the old one is missing from now on.
+    pub fn replace_own_disk(&mut self, id: Arc<str>) {
+        let Some(own) = self.entries.get_mut(&self.own_name) else { return };
+        let lost = own.announcement();
+        own.earlier = None;
+        self.update_own(|own| (own.disk, own.is_listed) = (id, false));
+        lost.into_iter().for_each(|disk| self.add_missing(disk));
+    }
+
+    pub(super) fn add_missing(&mut self, disk: Disk) {
+        self.missing_disks = newest(self.missing_disks.iter().cloned().chain([disk])).into();
+    }
+}
+
+impl Entry {
+    /// The newest announcement of its disk, unless all rows of that are in blocks.
+    fn announcement(&self) -> Option<Disk> {
+        let known = self.member.announced_disk().into_iter().chain(self.earlier.clone());
+        known.max_by_key(|disk| disk.number).filter(|_| !self.is_released && !self.member.has_written_all)
+    }
+
+    /// Keeps the announcement before `next` replaces the record. Returns it if `next` has another disk.
+    pub(super) fn keep_announcement(&mut self, next: &Member) -> Option<Disk> {
+        self.earlier = self.announcement();
+        self.earlier.take_if(|disk| !next.has_disk(disk))
+    }
+}
+
+/// The newest of `disks` for each id.
+fn newest(disks: impl Iterator<Item = Disk>) -> Vec<Disk> {
+    let mut newest: BTreeMap<Arc<str>, Disk> = BTreeMap::new();
+    for disk in disks {
+        if newest.get(&disk.id).is_none_or(|known| known.number < disk.number) {
+            newest.insert(disk.id.clone(), disk);
+        }
+    }
+    newest.into_values().collect()
+}

@@ -1,0 +1,297 @@
+//! The disk of this node, and whether it still holds what it has confirmed.
+//!
+//! | finding | consequence |
+//! |---|---|
+//! | at the start, a log lacks segments or ends too early | a new id |
+//! | somebody knows a [`Reach`] that the disk does not hold: it is an old snapshot, or a clone | a new id |
+//! | files of copies vanish while the node runs | a new id |
+//! | files of its own logs vanish while it runs | the heads have these rows, and are written to blocks |
+//!
+//! The others then see that the disk with the old id is gone, and repair that like any lost disk.
+
+mod witnesses;
+
+use crate::checked_json;
+use crate::members::Members;
+use crate::reach::{Ends, History, Reach, covers};
+use crate::transport::Transport;
+use base::Result;
+use model::{BoxFuture, LogState, RecordPosition};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::sync::{Arc, OnceLock};
+pub use witnesses::{DISKS, DisksService, ask_witnesses, tell_reaches};
+
+const MAGIC: &str = "trefoil disk history";
+
+/// Files of a node with its write-ahead logs and copies.
+pub trait Volume: Send + Sync {
+    /// Ends of the logs when they were opened, and whether the logs were complete then.
+    fn at_start(&self) -> (Ends, bool);
+
+    /// Ends of the logs now.
+    fn ends(&self) -> Ends;
+
+    /// Looks for files that were removed or shortened since the start.
+    fn find_losses(&self) -> BoxFuture<'_, Losses>;
+
+    /// Lets the logs of `losses` go on with the files that are there.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk fails.
+    fn accept_losses(&self, losses: Losses) -> BoxFuture<'_, Result<()>>;
+
+    /// Returns a position for each of [`model::Signal::ALL`]. When [`LogState::stored_to`] is there, the rows of all records that were
+    /// written before the call are in blocks.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk fails.
+    fn rotate_logs(&self) -> BoxFuture<'_, Result<Vec<RecordPosition>>>;
+
+    /// Gives the disk a new id.
+    fn replace_id(&self) -> BoxFuture<'_, Arc<str>>;
+
+    /// The bytes that [`Volume::write_history`] has stored last, or none.
+    fn read_history(&self) -> BoxFuture<'_, Vec<u8>>;
+
+    /// Stores the history of the disk called `id`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the disk is full or fails.
+    fn write_history(&self, id: Arc<str>, bytes: Vec<u8>) -> BoxFuture<'_, Result<()>>;
+
+    /// Cause for which rows do not get from the logs into blocks.
+    fn failure(&self) -> Option<String>;
+}
+
+/// Kinds of files that a running node has lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Losses {
+    /// Its own write-ahead logs.
+    pub own: bool,
+    /// Copies for other nodes.
+    pub copies: bool,
+    /// The id or the history of the disk.
+    pub history: bool,
+}
+
+/// Content of the history file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct HistoryFile {
+    disk: Arc<str>,
+    #[serde(flatten)]
+    history: History,
+    /// Ends that the logs have reached at least. A log whose folder was removed begins before them.
+    ends: Ends,
+    /// Rows that the write-ahead logs have lost are only in memory.
+    lacks_rows: bool,
+}
+
+/// The disk of this node.
+pub struct OwnDisk {
+    members: Members,
+    transport: Arc<dyn Transport>,
+    volume: OnceLock<Arc<dyn Volume>>,
+    state: Mutex<State>,
+    /// Held during a check.
+    checking: tokio::sync::Mutex<()>,
+    /// Held while copies may still go to files that are gone, although the disk has its new id.
+    repairing: tokio::sync::RwLock<()>,
+}
+
+#[derive(Default)]
+struct State {
+    file: HistoryFile,
+    /// The file as it is stored. Before this run is, its reach is not told: the next start would take it for a loss.
+    stored: Option<HistoryFile>,
+    /// Result of [`Volume::rotate_logs`], until these rows are in blocks.
+    lost_to: Vec<RecordPosition>,
+    /// Id that the disk had until it lost copies. Its own rows are all there.
+    former_id: Option<Arc<str>>,
+}
+
+impl OwnDisk {
+    /// The disk in the own record of `members`. It tells no reach until [`OwnDisk::open`].
+    pub fn new(members: Members, transport: Arc<dyn Transport>) -> Self {
+        let (volume, state, checking, repairing) = Default::default();
+        Self { members, transport, volume, state, checking, repairing }
+    }
+
+    /// Compares `volume` with all that is known of it, and gives it a new id if it holds less. Call it after [`ask_witnesses`], and before
+    /// the node takes rows or copies. `owner` is a running node that has the id, too. `run` differs from that of any other start.
+    pub fn open(&self, volume: Arc<dyn Volume>, run: u64, owner: Option<Arc<str>>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let _checking = self.checking.lock().await;
+            let (id, (found, is_complete)) = (self.id(), volume.at_start());
+            let stored = decode_history(&volume.read_history().await).ok().filter(|file| file.disk == id);
+            let is_complete = is_complete
+                && stored.as_ref().is_none_or(|file| !file.lacks_rows && covers(&found, &file.ends));
+            let mut history = History { run, earlier: Vec::new() };
+            if let Some(stored) = stored {
+                history = stored.history;
+                // The clock may have been set back, also on two clones.
+                history.begin(run.max(history.run.saturating_add(1 + run % 1_000_000)), found);
+            }
+            self.state.lock().file = HistoryFile { disk: id, history, ..HistoryFile::default() };
+            match owner {
+                Some(owner) => {
+                    self.replace_id(&*volume, &format!("it is a clone of the disk of {owner}")).await
+                }
+                None if !is_complete => {
+                    self.replace_id(&*volume, "files of its logs are missing or damaged").await
+                }
+                None => self.compare(&*volume).await,
+            }
+            if let Err(error) = volume.accept_losses(Losses { own: true, copies: true, history: false }).await
+            {
+                tracing::warn!(%error, "cannot note which segments the write-ahead logs have");
+            }
+            if let Err(error) = self.store(&*volume).await {
+                tracing::warn!(%error, "cannot note how far the write-ahead logs reach; will try again");
+            }
+            let _ = self.volume.set(volume);
+            self.members.reaches().note(self.reach(self.id()).as_slice());
+        })
+    }
+
+    /// Looks at the files, compares the disk with the reaches that are known of it, and acts on a loss.
+    pub fn check(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(volume) = self.volume.get() else { return };
+            let _checking = self.checking.lock().await;
+            self.members.reaches().note(self.reach(self.id()).as_slice());
+            self.compare(&**volume).await;
+            if let Err(error) = self.repair(&**volume, volume.find_losses().await).await {
+                tracing::error!(%error, "cannot go on after the loss of files; will try again");
+            }
+            // The start has reported a disk that does not take the history.
+            let _ = self.store(&**volume).await;
+            self.members.reaches().note(self.reach(self.id()).as_slice());
+        })
+    }
+
+    async fn compare(&self, volume: &dyn Volume) {
+        let history = self.state.lock().file.history.clone();
+        if !self.members.reaches().verify(&self.id(), &history) {
+            let cause = "it lacks records that it has confirmed, as an old snapshot or a clone does";
+            self.replace_id(volume, cause).await;
+        }
+    }
+
+    async fn repair(&self, volume: &dyn Volume, losses: Losses) -> Result<()> {
+        if losses.history {
+            self.state.lock().stored = None;
+        }
+        let is_unfinished = {
+            let state = self.state.lock();
+            state.file.lacks_rows && state.lost_to.is_empty()
+        };
+        if losses.own || is_unfinished {
+            tracing::error!("files of the write-ahead log were removed; writing all recent rows to blocks");
+            {
+                let state = &mut *self.state.lock();
+                state.file.lacks_rows = true;
+                state.lost_to.clear();
+            }
+            // The logs forget their loss now, so the next start has to learn it from the history.
+            let _ = self.store(volume).await;
+            volume.accept_losses(Losses { own: true, ..Losses::default() }).await?;
+            let lost_to = volume.rotate_logs().await?;
+            self.state.lock().lost_to = lost_to;
+        }
+        if losses.copies {
+            let (_repairing, former_id) = (self.repairing.write().await, self.id());
+            self.replace_id(volume, "files with copies for other nodes were removed").await;
+            self.state.lock().former_id = Some(former_id);
+            volume.accept_losses(Losses { copies: true, ..Losses::default() }).await?;
+        }
+        Ok(())
+    }
+
+    async fn replace_id(&self, volume: &dyn Volume, cause: &str) {
+        let (old_id, id) = (self.id(), volume.replace_id().await);
+        tracing::warn!(%old_id, %id, "the disk of this node gets a new id, and the old one counts as lost, because {cause}");
+        {
+            let file = &mut self.state.lock().file;
+            file.disk = id.clone();
+            file.history.earlier.clear();
+        }
+        self.members.change(|membership, _| membership.replace_own_disk(id));
+        witnesses::tell_new_id(&*self.transport, &self.members).await;
+    }
+
+    /// Writes the history file if it has changed.
+    async fn store(&self, volume: &dyn Volume) -> Result<()> {
+        let file = {
+            let state = &mut *self.state.lock();
+            // Only the first end of a log is noted, which saves a write for each record.
+            let ends = state.file.ends.iter_mut().zip(volume.ends());
+            ends.filter(|(_, now)| now.0 > 0).for_each(|(end, _)| *end = (1, 0));
+            if state.stored.as_ref() == Some(&state.file) {
+                return Ok(());
+            }
+            state.file.clone()
+        };
+        volume.write_history(file.disk.clone(), checked_json::encode(MAGIC, &file)?).await?;
+        self.state.lock().stored = Some(file);
+        Ok(())
+    }
+
+    /// Id of the disk.
+    pub fn id(&self) -> Arc<str> {
+        self.members.own().disk_id()
+    }
+
+    /// Id under which a copy that is written from now on can be confirmed.
+    pub async fn id_for_copy(&self) -> Arc<str> {
+        let _repairing = self.repairing.read().await;
+        self.id()
+    }
+
+    /// The reach now, for the disk called `disk`. `None` if it cannot be told.
+    pub fn reach(&self, disk: Arc<str>) -> Option<Reach> {
+        let run = self.state.lock().stored.as_ref()?.history.run;
+        Some(Reach { disk, run, ends: self.volume.get()?.ends() })
+    }
+
+    /// Id of the disk with the runs on it, if they are known.
+    pub fn history(&self) -> Option<(Arc<str>, History)> {
+        let file = &self.state.lock().file;
+        self.volume.get().map(|_| (file.disk.clone(), file.history.clone()))
+    }
+
+    /// Whether rows that the write-ahead logs have lost are in no block yet. `logs` has the state of these logs now.
+    pub fn lacks_rows(&self, logs: &[LogState]) -> bool {
+        let state = &mut *self.state.lock();
+        if !state.lost_to.is_empty()
+            && logs.iter().zip(&state.lost_to).all(|(log, lost)| log.stored_to >= *lost)
+        {
+            state.lost_to.clear();
+            state.file.lacks_rows = false;
+        }
+        state.file.lacks_rows
+    }
+
+    /// Returns once the id that the disk had until it lost copies. It has all own rows that it had under that id.
+    pub fn take_former_id(&self) -> Option<Arc<str>> {
+        self.state.lock().former_id.take()
+    }
+
+    /// Cause for which rows do not get from the logs into blocks.
+    pub fn failure(&self) -> Option<String> {
+        self.volume.get()?.failure()
+    }
+}
+
+fn decode_history(bytes: &[u8]) -> Result<HistoryFile> {
+    checked_json::decode(MAGIC, "the history of the disk", bytes)
+}
+
+/// Decodes `bytes` as a history and as each kind of message. The fuzz target calls this.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = decode_history(bytes);
+    witnesses::decode_untrusted(bytes);
+}
+
+#[cfg(test)]
+mod tests;
