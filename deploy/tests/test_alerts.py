@@ -317,9 +317,11 @@ def test_object_store_unavailable_and_objects_put_back(tmp_path: Path) -> None:
 def test_rules_frozen(tmp_path: Path) -> None:
     """A rule reads log lines whose block cannot be read any more."""
     rule = {"alert": "Logs", "expr": 'count_over_time({app="shop"} |= "x" [1h]) > 0'}
-    rules = tmp_path / "own.yaml"
+    rules = tmp_path / "rules" / "fake" / "own.yaml"
+    rules.parent.mkdir(parents=True)
+    settings = [f"ruler.storage.local.directory={tmp_path / 'rules'}"]
     rules.write_text(yaml.safe_dump({"groups": [{"name": "own", "interval": "1s", "rules": [rule]}]}))
-    with server(tmp_path / "data", f"rule_files=[{rules}]", "trefoil.page_cache=0") as running:
+    with server(tmp_path / "data", *settings, "trefoil.page_cache=0") as running:
         running.push()
         running.get("/flush", b"")
         (tmp_path / "data" / "bucket").rename(tmp_path / "away")
