@@ -112,32 +112,48 @@ impl ClusterNode {
     /// Unusable settings, a port that is taken, or a cluster that this node does not belong to.
     pub async fn open(config: &Config, bucket: &Bucket, registry: &Registry) -> Result<Self> {
         let roles = Role::of_target(&config.target)?;
-        let (metrics, copies) = (MemberMetrics::new(registry), config.common.replication_factor);
-        let (name, disk): (Arc<str>, _) = (own_name(config).into(), disk_id::of(&config.wal_directory()));
-        let disks = Arc::new(DiskList::new(bucket.clone(), Clock::System));
-        let kvstore = &config.common.ring.kvstore;
-        if config.memberlist.join_members.is_empty() && !kvstore.is_used() && roles == Role::ALL {
-            let address = format!("127.0.0.1:{}", config.server.http_listen_port);
-            let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
-            let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
-            find_lost(&disks, &members).await;
-            watch_other_servers(bucket, &members, OtherServers::None);
-            return Ok(Self {
-                own_disk: Arc::new(OwnDisk::new(members.clone(), Arc::new(NoTransport))),
-                original: None,
-                members,
-                metrics,
-                // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
-                copies: 1,
-                readiness: Readiness::default(),
-                network: None,
-                presence,
-                disks,
-                wal_directory: config.wal_directory(),
-                stores: OnceLock::new(),
-                handoff: OnceLock::new(),
-            });
+        let has_others = !config.memberlist.join_members.is_empty() || config.common.ring.kvstore.is_used();
+        if has_others || roles != Role::ALL {
+            return Self::join(config, bucket, registry, roles).await;
         }
+        let address = format!("127.0.0.1:{}", config.server.http_listen_port);
+        let members =
+            Members::new(own_record(config, own_name(config).into(), address, roles), Clock::System);
+        let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
+        let node = Self::new(config, bucket, registry, members, Arc::new(NoTransport));
+        find_lost(&node.disks, &node.members).await;
+        watch_other_servers(bucket, &node.members, OtherServers::None);
+        Ok(Self { presence, ..node })
+    }
+
+    /// A node that has not looked for others.
+    fn new(
+        config: &Config,
+        bucket: &Bucket,
+        registry: &Registry,
+        members: Members,
+        transport: Arc<dyn Transport>,
+    ) -> Self {
+        Self {
+            own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
+            original: None,
+            members,
+            metrics: MemberMetrics::new(registry),
+            // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
+            copies: 1,
+            readiness: Readiness::default(),
+            network: None,
+            presence: None,
+            disks: Arc::new(DiskList::new(bucket.clone(), Clock::System)),
+            wal_directory: config.wal_directory(),
+            stores: OnceLock::new(),
+            handoff: OnceLock::new(),
+        }
+    }
+
+    async fn join(config: &Config, bucket: &Bucket, registry: &Registry, roles: Vec<Role>) -> Result<Self> {
+        let (name, copies): (Arc<str>, _) = (own_name(config).into(), config.common.replication_factor);
+        let kvstore = &config.common.ring.kvstore;
         check_name(&name)?;
         if copies == 0 {
             bail!("common.replication_factor is 0, so no ingester would keep a row; set it to 1, 2, 3 or 5");
@@ -150,7 +166,7 @@ impl ClusterNode {
         let server = Server::bind(&listen_addresses(config), security.clone()).await?;
         let address = own_address(config, &server.addresses(), &join).await?;
         check_protection(config, &security, &address)?;
-        let members = Members::new(own_record(config, name, address, roles, disk), Clock::System);
+        let members = Members::new(own_record(config, name, address, roles), Clock::System);
         let client = Arc::new(Client::new(security.clone()));
         let identity = Identity::new(bucket, &config.memberlist.cluster_label)
             .with_keys(security.key_names())
@@ -167,24 +183,12 @@ impl ClusterNode {
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
         gossip.join().await?;
         let original = ask_witnesses(&*client, &members).await;
-        find_missing(&disks, &members).await;
-        watch_other_servers(bucket, &members, OtherServers::Announcing);
-        let network = Network { client, services, security, gossip, stop, server };
+        let node = Self::new(config, bucket, registry, members, client.clone());
+        find_missing(&node.disks, &node.members).await;
+        watch_other_servers(bucket, &node.members, OtherServers::Announcing);
+        let network = Some(Network { client, services, security, gossip, stop, server });
         let readiness = Readiness::new(Some("joining the cluster"));
-        Ok(Self {
-            own_disk: Arc::new(OwnDisk::new(members.clone(), network.client.clone())),
-            original,
-            members,
-            metrics,
-            copies,
-            readiness,
-            network: Some(network),
-            presence: None,
-            disks,
-            wal_directory: config.wal_directory(),
-            stores: OnceLock::new(),
-            handoff: OnceLock::new(),
-        })
+        Ok(Self { original, copies, readiness, network, ..node })
     }
 
     /// Whether other nodes may have records of the write-ahead logs: as copies, or on a clone of this disk.
@@ -510,13 +514,13 @@ async fn find_lost(disks: &DiskList, members: &Members) {
     }
 }
 
-fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>, disk: Arc<str>) -> Member {
+fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>) -> Member {
     let now_ns = Clock::System.now_ns();
     Member {
         incarnation: u64::try_from(now_ns).unwrap_or(0),
         zone: config.common.ring.instance_availability_zone.clone(),
         registered_ns: now_ns,
-        disk,
+        disk: disk_id::of(&config.wal_directory()),
         ..Member::new(&name, &address, roles)
     }
 }

@@ -103,6 +103,29 @@ async fn rows_that_were_acknowledged_in_blocks_are_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_others_confirm_the_catalogue_of_a_node_that_starts_in_an_outage() {
+    let mut cluster = Cluster::start_with_caches(3, 3).await;
+    cluster.kill(2);
+    cluster.push_to(0, "a", &[(NOW_NS, "flushed")]).await;
+    cluster.flush(0).await;
+    wait_for_block(&cluster, 1).await;
+    cluster.process(1).store.catch_up(1, false).await.unwrap();
+    cut_bucket(&cluster, Connection::Refuses);
+    cluster.nodes[2].bucket.set_local_copy(bucket::Bucket::memory());
+    cluster.start_node(2).await;
+    assert_eq!(cluster.process(2).store.logs().catalogue_entry, model::UNCONFIRMED_ENTRY);
+    assert_complete(&cluster, 2, &["flushed"]).await;
+    cluster.fail(1, 0, Some(Fault::Refuses));
+    assert_eq!(cluster.texts(1).await.1.len(), 1, "two of three tell no entry");
+    let (handoff, store) = (cluster.process(2).joined.handoff(), &cluster.process(2).store);
+    tokio::select! {
+        () = handoff.run() => {}
+        () = wait_until(async || store.logs().catalogue_entry == 1) => {}
+    }
+    assert_complete(&cluster, 1, &["flushed"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn too_many_silent_nodes_are_reported() {
     for (nodes, copies, dead) in [(2, 3, 1), (3, 1, 1), (3, 3, 2)] {
         let mut cluster = Cluster::start_with_caches(nodes, copies).await;

@@ -9,8 +9,9 @@ use bytes::Bytes;
 use futures_util::stream;
 use model::{
     Ack, Append, Batch, BatchBuilder, BoxFuture, Copies, Follow, FollowEvent, LogCopy, LogName, LogState,
-    Operate, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, RecordPosition,
+    Operate, Peers, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, RecordPosition,
     Replicate, RunStream, ScannedRows, Select, Selection, Signal, StreamQuery, StreamStats, Tenant,
+    UNCONFIRMED_ENTRY,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -69,6 +70,7 @@ pub struct Store {
     /// False after a kill. Then nothing has an effect.
     is_alive: Arc<AtomicBool>,
     pub replicate: OnceLock<Arc<dyn Replicate>>,
+    pub peers: OnceLock<Arc<dyn Peers>>,
     random: Mutex<Random>,
     broken: Broken,
     heads: Mutex<Heads>,
@@ -87,6 +89,17 @@ struct Heads {
     next: Position,
     /// Number of catalogue entries that the node has applied.
     applied: usize,
+    /// Number of entries that it has learned from other nodes. They serve reads alone.
+    learned: usize,
+    /// False from a start without the bucket until that or the other nodes have told the newest entry.
+    is_confirmed: bool,
+}
+
+impl Heads {
+    /// Notes that the bucket has `entries`, and no more.
+    fn apply(&mut self, entries: usize) {
+        (self.applied, self.is_confirmed) = (entries, true);
+    }
 }
 
 /// Record on its way to the head. It arrives, or its append is given up.
@@ -135,6 +148,8 @@ impl Store {
                 arriving: BTreeSet::new(),
                 next: (disk.segment, 0),
                 applied,
+                learned: 0,
+                is_confirmed: bucket.connection == Connection::Works,
             }
         };
         Self {
@@ -142,6 +157,7 @@ impl Store {
             bucket,
             is_alive,
             replicate: OnceLock::new(),
+            peers: OnceLock::new(),
             random: Mutex::new(random),
             broken,
             heads: Mutex::new(heads),
@@ -171,9 +187,27 @@ impl Store {
         Err(Error::unavailable("the bucket does not answer"))
     }
 
-    /// Number of the catalogue entries that this process has applied.
-    pub fn applied(&self) -> usize {
-        self.heads.lock().unwrap().applied
+    /// Number of the catalogue entries that reads of this process use.
+    pub fn known_entries(&self) -> usize {
+        let heads = self.heads.lock().unwrap();
+        heads.applied.max(heads.learned)
+    }
+
+    /// Learns the catalogue up to `entry` from the bucket, or else from another node.
+    pub async fn learn_entry(&self, entry: u64) -> Result<()> {
+        if self.known_entries() as u64 >= entry {
+            return Ok(());
+        }
+        if self.bucket.lock().unwrap().connection == Connection::Works {
+            let mut heads = self.heads.lock().unwrap();
+            heads.applied = heads.applied.max(entry as usize);
+            return Ok(());
+        }
+        let outline = self.peers.get().unwrap().catalogue_outline(Signal::Line, entry).await;
+        let outline = outline.ok_or_else(|| Error::unavailable("nobody has the catalogue"))?;
+        let mut heads = self.heads.lock().unwrap();
+        heads.learned = heads.learned.max(usize::from_le_bytes(outline[..].try_into().unwrap()));
+        Ok(())
     }
 
     async fn store(&self, batch: Batch) -> Result<()> {
@@ -206,6 +240,8 @@ impl Store {
                 return Err(error);
             }
             self.flush_rows().await?;
+            let shared = self.peers.get().unwrap().share_entry(Signal::Line, self.known_entries() as u64);
+            let _ = tokio::time::timeout(Duration::from_millis(500), shared).await;
         }
         self.work(1).await
     }
@@ -218,7 +254,9 @@ impl Store {
         self.reach_bucket().await?;
         let taken = records.into_iter().map(|position| (log, position)).collect();
         self.bucket.lock().unwrap().log.push(Entry { rows: BTreeSet::new(), covered: None, taken });
-        self.heads.lock().unwrap().replayed = None;
+        let (entries, mut heads) = (self.bucket.lock().unwrap().entries(), self.heads.lock().unwrap());
+        heads.apply(entries);
+        heads.replayed = None;
         Ok(())
     }
 
@@ -250,7 +288,7 @@ impl Store {
             let (mut disk, mut bucket) = (self.disk.lock().unwrap(), self.bucket.lock().unwrap());
             bucket.log.push(Entry { rows, covered: Some((disk.log, last)), taken: BTreeSet::new() });
             disk.applied = bucket.entries();
-            self.heads.lock().unwrap().applied = bucket.entries();
+            self.heads.lock().unwrap().apply(bucket.entries());
         }
         self.work(100).await?;
         self.disk.lock().unwrap().records.retain(|position, _| *position > last);
@@ -262,7 +300,7 @@ impl Store {
     pub fn refresh(&self) {
         let (mut disk, bucket) = (self.disk.lock().unwrap(), self.bucket.lock().unwrap());
         let entries = bucket.entries();
-        self.heads.lock().unwrap().applied = entries;
+        self.heads.lock().unwrap().apply(entries);
         disk.applied = entries;
         disk.copies.retain(|(log, position), _| !bucket.is_stored(entries, *log, *position));
     }
@@ -297,7 +335,10 @@ impl Recent for Store {
             own: Some(disk.log.to_string().into()),
             copied: copied.into_iter().map(|log| log.to_string().into()).collect(),
             copies_log: None,
-            catalogue_entry: heads.applied as u64,
+            catalogue_entry: match heads.is_confirmed {
+                true => heads.applied.max(heads.learned) as u64,
+                false => UNCONFIRMED_ENTRY,
+            },
         }
     }
 
@@ -337,12 +378,21 @@ impl Recent for Store {
         })
     }
 
-    fn catch_up(&self, entry: u64, _: bool) -> BoxFuture<'_, Result<()>> {
+    fn catch_up(&self, entry: u64, confirms: bool) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             self.work(20).await?;
-            let mut heads = self.heads.lock().unwrap();
-            heads.applied = heads.applied.max(entry as usize);
+            self.learn_entry(entry).await?;
+            self.heads.lock().unwrap().is_confirmed |= confirms;
             Ok(())
+        })
+    }
+
+    fn catalogue_outline(&self, entry: u64) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move {
+            self.work(20).await?;
+            let known = Some(self.known_entries()).filter(|known| *known as u64 >= entry);
+            let known = known.ok_or_else(|| Error::unavailable("this node lacks the entry"))?;
+            Ok(Bytes::copy_from_slice(&known.to_le_bytes()))
         })
     }
 }

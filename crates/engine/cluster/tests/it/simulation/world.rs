@@ -18,7 +18,8 @@ use cluster::own_disk::{DISKS, DisksService, OwnDisk, ask_witnesses};
 use cluster::transport::{Request, Transport};
 use futures_util::future::join_all;
 use model::{
-    BoxFuture, Direction, PartialResponse, PerSignal, RecentQuery, RecentSource, Signal, Tenant, TimeRange,
+    BoxFuture, Direction, NewerEntries, PartialResponse, PerSignal, Recent as _, RecentQuery, RecentSource,
+    Signal, Tenant, TimeRange, UNCONFIRMED_ENTRY,
 };
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
@@ -266,6 +267,7 @@ impl World {
         self.check_disk(&links, &store).await;
         let node = Node::new(PerSignal::new(|_| store.clone()), links);
         let _ = store.replicate.set(node.replicate());
+        let _ = store.peers.set(node.peers());
         for (operation, service) in node.services() {
             self.network.serve(&own_name, operation, service);
         }
@@ -452,7 +454,9 @@ impl World {
             sleep(Duration::from_millis(self.random.below(400))).await;
         }
         let Some(process) = self.process(number) else { return Ok((Vec::new(), Vec::new())) };
-        let (mut found, warnings, mut entries) = (process.store.own_rows(), PartialResponse::default(), 0);
+        let (mut found, warnings) = (process.store.own_rows(), PartialResponse::default());
+        let is_confirmed = process.store.logs().catalogue_entry != UNCONFIRMED_ENTRY;
+        let mut told = (0, if is_confirmed { NewerEntries::Unneeded } else { NewerEntries::Required });
         let query = RecentQuery {
             tenant: Tenant::single(),
             signal: Signal::Line,
@@ -476,15 +480,14 @@ impl World {
                 let texts = stream.rows().map(|row| String::from_utf8(row.body.to_vec()).unwrap());
                 texts.collect::<Vec<_>>()
             }));
-            let is_told = part.newer_entries == model::NewerEntries::Unneeded;
-            entries = entries.max(if is_told { part.catalogue_entry } else { u64::MAX });
+            told = (part.catalogue_entry, part.newer_entries);
             if part.end_ns.is_none() {
                 reader = None;
             }
         }
         let entries = match self.broken {
             Broken::CatalogueIsReadFirst => entries_before,
-            _ => self.read_catalogue(&process, entries, &warnings),
+            _ => self.read_catalogue(&process.store, told, &warnings).await,
         };
         found.extend(self.bucket.lock().unwrap().rows(entries));
         let answer = Answer { expected, found, warnings: warnings.reasons() };
@@ -492,23 +495,24 @@ impl World {
         Ok((answer.expected.difference(&answer.found).cloned().collect(), answer.warnings))
     }
 
-    /// Number of the entries that `process` knows after reading the catalogue up to `wanted`. While the bucket is away, it gets those
-    /// that a running node has applied.
-    fn read_catalogue(&self, process: &Process, wanted: u64, partial: &PartialResponse) -> usize {
-        let wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
-        let (newest, connection) = {
+    /// Number of the entries that `store` knows after reading the catalogue as the ingesters have told.
+    async fn read_catalogue(
+        &self,
+        store: &Store,
+        (entry, newer): (u64, NewerEntries),
+        partial: &PartialResponse,
+    ) -> usize {
+        let (newest, has_bucket) = {
             let bucket = self.bucket.lock().unwrap();
-            (bucket.entries(), bucket.connection)
+            (bucket.entries(), bucket.connection == Connection::Works)
         };
-        if connection == Connection::Works {
-            return newest.min(wanted).max(process.store.applied());
+        if has_bucket && newer != NewerEntries::Unneeded {
+            return newest;
         }
-        let running = self.running().into_iter().filter_map(|number| self.process(number));
-        let known = running.map(|other| other.store.applied()).max().unwrap_or(0);
-        if wanted > known {
+        if store.learn_entry(entry).await.is_err() || newer == NewerEntries::Required {
             partial.completeness().report_missing("the catalogue cannot be read".to_owned()).unwrap();
         }
-        known.min(wanted).max(process.store.applied())
+        store.known_entries()
     }
 }
 
