@@ -158,6 +158,13 @@ impl Directory {
                 None => drop(self.sizes.lock().remove(segment)),
             }
         }
+        // An emptied segment is no loss, but readers would look for its file.
+        let first = self.inventory.lock().first;
+        for (segment, _) in self.sizes().range(..first) {
+            if file_bytes(&self.segment_path(*segment, "wal")).is_none() {
+                self.sizes.lock().remove(segment);
+            }
+        }
         self.write_inventory(0)?.iter().try_for_each(File::sync_data)?;
         self.advance_reach(Position { segment: 1, sequence: 0 });
         Ok(!lost.is_empty())

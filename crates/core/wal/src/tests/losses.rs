@@ -87,6 +87,17 @@ async fn an_open_log_notices_removed_files_and_goes_on() {
     }
 }
 
+#[tokio::test]
+async fn a_log_is_readable_after_the_loss_of_an_emptied_segment() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("log");
+    let wal = filled(&dir).await;
+    wal.truncate_before(wal.rotate().await.unwrap()).await.unwrap();
+    fs::remove_dir_all(&dir).unwrap();
+    assert!(wal.has_lost_files() && !wal.accept_losses().await.unwrap());
+    assert_eq!(drain(wal.read_again().await.unwrap()), []);
+}
+
 #[test]
 fn inventories_stay_readable_and_damaged_ones_are_ignored() {
     let inventory = Inventory { first: 2, last: 7, count: 6 };
