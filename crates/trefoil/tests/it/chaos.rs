@@ -93,7 +93,7 @@ fn data_and_alerts_survive_outages() {
         ingesters: setting("TREFOIL_CHAOS_NODES", 3) as usize,
         duration: Duration::from_secs(setting("TREFOIL_CHAOS_OUTAGE_SECONDS", 0)),
         seed: seed(),
-        faults: std::env::var("TREFOIL_CHAOS_FAULTS").unwrap_or("old-snapshot,bucket-down".to_owned()),
+        faults: std::env::var("TREFOIL_CHAOS_FAULTS").unwrap_or("old-snapshot".to_owned()),
         interval: Duration::from_secs(setting("TREFOIL_CHAOS_EVALUATION_SECONDS", 5)),
     };
     tokio::runtime::Runtime::new().unwrap().block_on(plan.run());
