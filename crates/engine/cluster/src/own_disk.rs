@@ -108,6 +108,8 @@ struct State {
     lost_to: Vec<RecordPosition>,
     /// Id that the disk had until it lost copies. Its own rows are all there.
     former_id: Option<Arc<str>>,
+    /// Id that the disk had before the current one, for whatever cause.
+    previous_id: Option<Arc<str>>,
 }
 
 impl OwnDisk {
@@ -212,9 +214,10 @@ impl OwnDisk {
         let (old_id, id) = (self.id(), volume.replace_id().await);
         tracing::warn!(%old_id, %id, "the disk of this node gets a new id, and the old one counts as lost, because {cause}");
         {
-            let file = &mut self.state.lock().file;
-            file.disk = id.clone();
-            file.history.earlier.clear();
+            let state = &mut *self.state.lock();
+            state.previous_id = Some(old_id);
+            state.file.disk = id.clone();
+            state.file.history.earlier.clear();
         }
         self.members.change(|membership, _| membership.replace_own_disk(id));
         witnesses::tell_new_id(&*self.transport, &self.members).await;
@@ -270,6 +273,11 @@ impl OwnDisk {
             state.file.lacks_rows = false;
         }
         state.file.lacks_rows
+    }
+
+    /// Id that the disk had before the current one. A clone may still have it, without what was confirmed here.
+    pub fn previous_id(&self) -> Option<Arc<str>> {
+        self.state.lock().previous_id.clone()
     }
 
     /// Returns once the id that the disk had until it lost copies. It has all own rows that it had under that id.

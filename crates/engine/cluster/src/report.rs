@@ -127,7 +127,8 @@ impl ReportService {
             (report.disk, report.history) = (disk, Some(history));
         }
         let followers = report.stores.iter().flat_map(|store| store.rows.iter().flatten());
-        let disks: BTreeSet<_> = followers.chain([&report.disk]).collect();
+        let previous_id = self.disk.previous_id();
+        let disks: BTreeSet<_> = followers.chain([&report.disk]).chain(&previous_id).collect();
         let reaches = disks.into_iter().flat_map(|id| self.members.reaches().of(id)).collect();
         let failure = self.failure.lock().clone().filter(|(_, at)| at.elapsed() < FAILURE_TOLD_FOR);
         let failure = self.disk.failure().or(failure.map(|(text, _)| text));

@@ -154,7 +154,14 @@ fn every_rule_is_needed() {
 
 #[test]
 fn a_disk_that_is_known_by_its_id_alone_loses_rows() {
-    let violation = run(&[History::DiskFaults], Broken::DisksAreKnownByTheirIds, 0..SEEDS_BROKEN);
-    eprintln!("{violation:?}");
-    assert!(violation.is_some());
+    let violation = run(&[History::DiskFaults], Broken::DisksAreKnownByTheirIds, 13..13 + SEEDS_BROKEN);
+    let violation = violation.expect("no history shows why the rule is needed");
+    eprintln!("{violation}");
+    assert!(violation.contains("the true alert"), "rows are missing without a warning");
+}
+
+/// In this history a clone and its original have one id for a moment, and only the first of them to take a new one knows of the other.
+#[test]
+fn the_cluster_is_not_healthy_before_both_clones_have_noticed_each_other() {
+    assert_eq!(run(&[History::DiskFaults], Broken::Nothing, 553..554), None);
 }

@@ -56,6 +56,7 @@ impl World {
         let is_hidden = |problem: &Problem| match self.broken {
             Broken::CopiesAreNoProblem => matches!(problem, Problem::Copies(_) | Problem::Silent(_)),
             Broken::FewCopiesAreNoProblem => matches!(problem, Problem::FewCopies(_)),
+            Broken::DisksAreKnownByTheirIds => matches!(problem, Problem::LostWrites(_)),
             Broken::NothingIsAProblem => true,
             _ => false,
         };
