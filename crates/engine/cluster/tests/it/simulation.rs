@@ -114,22 +114,6 @@ fn an_idle_node_does_not_name_followers_that_are_gone() {
 }
 
 #[test]
-#[ignore]
-fn survey() {
-    for kind in History::ALL {
-        let (started, mut bad) = (std::time::Instant::now(), 0);
-        let count = setting("COUNT", 40);
-        for seed in 0..count {
-            if let Err(found) = World::run(seed, *kind, Broken::Nothing) {
-                bad += 1;
-                eprintln!("{kind:?} {seed}: {}", &found[..found.len().min(330)]);
-            }
-        }
-        eprintln!("{kind:?}: {bad} of {count} in {:?}", started.elapsed());
-    }
-}
-
-#[test]
 fn every_rule_is_needed() {
     // Each with the history from which on the search begins, so that it is short.
     let rules = [

@@ -4,12 +4,10 @@ use super::world::World;
 use bucket::Connection;
 use std::time::Duration;
 
-/// Outages of a history.
-const OUTAGES: usize = 2;
 /// Time between two evaluations of the rule.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Evaluations in each phase of an outage.
-const EVALUATIONS: usize = 3;
+const EVALUATIONS: usize = 2;
 
 impl World {
     /// Runs a history of outages.
@@ -18,7 +16,7 @@ impl World {
     /// Rows that are missing without a warning, a frozen rule, and pushes that stop.
     pub async fn outages(&mut self) -> Result<(), String> {
         let mut told = Vec::new();
-        for _ in 0..OUTAGES {
+        for _ in 0..self.rounds() {
             self.pass_up_to(4000).await;
             self.wait_until_healthy(&told).await?;
             match self.random.below(3) {

@@ -314,8 +314,9 @@ impl Store {
     fn copied_rows(&self, logs: &[Arc<str>]) -> BTreeSet<String> {
         let (disk, bucket) = (self.disk.lock().unwrap(), self.bucket.lock().unwrap());
         let applied = self.heads.lock().unwrap().applied;
+        let logs: Vec<LogName> = logs.iter().map(|name| name.parse().unwrap()).collect();
         let is_wanted = |(log, position): &(LogName, Position)| {
-            logs.iter().any(|name| **name == log.to_string()) && !bucket.is_stored(applied, *log, *position)
+            logs.contains(log) && !bucket.is_stored(applied, *log, *position)
         };
         disk.copies.iter().filter(|(key, _)| is_wanted(key)).map(|(_, batch)| text(batch)).collect()
     }
@@ -330,10 +331,13 @@ impl Append for Store {
 impl Recent for Store {
     fn logs(&self) -> RecentLogs {
         let (disk, heads) = (self.disk.lock().unwrap(), self.heads.lock().unwrap());
-        let copied: BTreeSet<LogName> = disk.copies.keys().map(|(log, _)| *log).collect();
+        let next = |log: &LogName| {
+            disk.copies.range((LogName(log.0 + 1), (0, 0))..).next().map(|((log, _), _)| *log)
+        };
+        let copied = std::iter::successors(disk.copies.keys().next().map(|(log, _)| *log), next);
         RecentLogs {
             own: Some(disk.log.to_string().into()),
-            copied: copied.into_iter().map(|log| log.to_string().into()).collect(),
+            copied: copied.map(|log| log.to_string().into()).collect(),
             copies_log: None,
             catalogue_entry: match heads.is_confirmed {
                 true => heads.applied.max(heads.learned) as u64,

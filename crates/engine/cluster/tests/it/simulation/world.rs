@@ -183,6 +183,11 @@ impl World {
         (0..machines.len()).filter(|number| machines[*number].process.is_some()).collect()
     }
 
+    /// Number of the long faults of a history. Most have one, because many short histories find more than few long ones.
+    pub fn rounds(&mut self) -> usize {
+        if self.random.below(4) == 0 { 2 } else { 1 }
+    }
+
     pub fn any_running(&mut self) -> usize {
         let running = self.running();
         running[self.random.below(running.len() as u64) as usize]
