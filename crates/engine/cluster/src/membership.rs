@@ -299,8 +299,10 @@ impl Membership {
                     known.heartbeat = new.heartbeat;
                     known.heard_ns = known.heard_ns.max(new.heard_ns);
                     known.is_suspect = false;
-                    // A node that has said goodbye still counts its heartbeats until it ends.
-                    known.is_released &= known.member.state == State::Leaving;
+                    // A node that has said goodbye still counts its heartbeats until it ends. The heartbeat of a new process says nothing
+                    // about the disk of the one before.
+                    let is_restart = new.member.incarnation > known.member.incarnation;
+                    known.is_released &= known.member.state == State::Leaving || is_restart;
                 }
                 if new.member.is_newer_than(&known.member) {
                     lost = known.keep_announcement(&new.member);

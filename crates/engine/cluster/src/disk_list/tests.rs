@@ -166,6 +166,18 @@ async fn a_replaced_disk_is_missed_without_the_bucket() {
 }
 
 #[test]
+fn a_released_disk_is_not_missed_again_when_its_node_returns_with_another_one() {
+    let members = Members::new(Member::new("own", "own", vec![Role::Ingester]), Clock::manual(9));
+    let Disk { id, node, number, copies } = disk("a", 1);
+    let first = Member { disk: id, ..Member::new(&node, &node, vec![Role::Ingester]) };
+    let news = |record| Membership::new(record, 9).news_of(std::slice::from_ref(&node), 9);
+    members.merge(news(Member { copies_number: number, copies, ..first.clone() })).unwrap();
+    members.release(&node, "a");
+    members.merge(news(Member { incarnation: 3, disk: "b".into(), ..first })).unwrap();
+    assert_eq!(members.view().missing_disks(), []);
+}
+
+#[test]
 fn objects_stay_readable() {
     assert_eq!(local_list::decode(include_bytes!("known-disks-1.txt")).unwrap(), [disk("a", 1)]);
     let golden: &[u8] = include_bytes!("disk-1.txt");
