@@ -251,7 +251,9 @@ impl DiskList {
         members.reaches().note(&reaches.concat());
         let assumed = std::mem::take(&mut self.state.lock().assumed);
         members.change(|membership, now_ns| {
-            membership.forget_disks(|disk| assumed.contains(disk));
+            // The local copy may have an announcement of the own disk that was released at the last shutdown.
+            let is_withdrawn = |disk: &Disk| disk.id == own.disk && objects.is_released(disk);
+            membership.forget_disks(|disk| assumed.contains(disk) || is_withdrawn(disk));
             membership.add_disks(disks, now_ns);
         });
         // A node of an older release deletes objects without leaving a mark.

@@ -177,6 +177,19 @@ fn a_released_disk_is_not_missed_again_when_its_node_returns_with_another_one() 
     assert_eq!(members.view().missing_disks(), []);
 }
 
+#[tokio::test]
+async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let (list, _) = node_beside_a_missing_disk(&bucket, &clock).await;
+    list.remove("a", 7).await.unwrap();
+    let own = Member { disk: "a".into(), ..Member::new("own", "own", vec![Role::Ingester]) };
+    let (list, members) = (DiskList::new(bucket, clock.clone()), Members::new(own, clock));
+    list.recall(&members).await;
+    assert_eq!(members.announced_disks(), [disk("a", 1)]);
+    list.find_missing(&members).await.unwrap();
+    assert_eq!(members.announced_disks(), []);
+}
+
 #[test]
 fn objects_stay_readable() {
     assert_eq!(local_list::decode(include_bytes!("known-disks-1.txt")).unwrap(), [disk("a", 1)]);
