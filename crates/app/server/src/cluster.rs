@@ -134,6 +134,7 @@ impl ClusterNode {
         members: Members,
         transport: Arc<dyn Transport>,
     ) -> Self {
+        let disks = DiskList::new(bucket.clone(), Clock::System).with_cluster(transport.has_others());
         Self {
             own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
             original: None,
@@ -144,7 +145,7 @@ impl ClusterNode {
             readiness: Readiness::default(),
             network: None,
             presence: None,
-            disks: Arc::new(DiskList::new(bucket.clone(), Clock::System)),
+            disks: Arc::new(disks),
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
             handoff: OnceLock::new(),

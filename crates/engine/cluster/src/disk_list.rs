@@ -44,6 +44,8 @@ pub struct DiskList {
     bucket: Bucket,
     clock: Clock,
     local: LocalList,
+    /// Whether this node knows the other servers on the bucket as members.
+    has_cluster: bool,
     state: Mutex<State>,
 }
 
@@ -86,7 +88,13 @@ struct Content {
 impl DiskList {
     /// The list in `bucket`.
     pub fn new(bucket: Bucket, clock: Clock) -> Self {
-        Self { local: LocalList::new(&bucket), bucket, clock, state: Mutex::default() }
+        Self { local: LocalList::new(&bucket), bucket, clock, has_cluster: true, state: Mutex::default() }
+    }
+
+    /// Says whether this node is a member of a cluster, which is the default.
+    #[must_use]
+    pub fn with_cluster(self, has_cluster: bool) -> Self {
+        Self { has_cluster, ..self }
     }
 
     /// The bucket that has the list.
@@ -239,6 +247,9 @@ impl DiskList {
         // Announcements that come later may be missing in the listing without being lost.
         let (view, own, before) = (members.view(), members.own(), members.announced_disks());
         let mut objects = self.list().await?;
+        if !self.has_cluster {
+            self.note_unmarked_releases(&objects, &own.disk, members);
+        }
         self.complete_releases(&objects, members).await;
         let told = view.members().iter().flat_map(|status| &status.member.released);
         told.chain(&members.own().released).for_each(|(id, number)| objects.add_release(id, *number));
@@ -268,6 +279,17 @@ impl DiskList {
             }
         }
         Ok(Listing { has_own: objects.has(&own.disk), has_lost_own, removed: removed(members, &objects) })
+    }
+
+    /// Takes the vanished object of a server of an older release for a release, because such a server leaves no mark. Without a cluster,
+    /// only the lack of reaches in its object tells its version. The disk stays missing until the caller has read the catalogue.
+    fn note_unmarked_releases(&self, objects: &Objects, own_disk: &str, members: &Members) {
+        let known = self.state.lock().known.clone().unwrap_or_default();
+        for (disk, reaches) in known.values() {
+            if reaches.is_empty() && *disk.id != *own_disk && objects.has_lost(disk) {
+                self.tell_release(disk, members);
+            }
+        }
     }
 
     async fn put_back(&self, disk: &Disk, members: &Members) {
@@ -328,9 +350,13 @@ impl DiskList {
 
     /// Does without `disk`, and tells the other members. If the list has not taken that, its next reading tries again.
     pub fn release(&self, disk: &Disk, members: &Members) {
+        self.tell_release(disk, members);
+        members.release(&disk.node, &disk.id);
+    }
+
+    fn tell_release(&self, disk: &Disk, members: &Members) {
         self.state.lock().releases.insert(disk.id.clone(), (disk.number, self.clock.now_ns()));
         members.update_own(|own| own.released.extend([(disk.id.clone(), disk.number)]));
-        members.release(&disk.node, &disk.id);
     }
 
     /// Removes the disk called `id`, whose rows are all in blocks, or are given up. What it has told after the announcement `number`

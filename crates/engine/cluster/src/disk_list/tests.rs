@@ -190,6 +190,20 @@ async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
     assert_eq!(members.announced_disks(), []);
 }
 
+#[tokio::test]
+async fn a_single_server_does_not_put_back_what_an_older_release_has_withdrawn() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let (list, members) = start(&bucket, &clock).await;
+    let list = list.with_cluster(false);
+    let reach = Reach { disk: "new".into(), run: 1, ends: [(1, 0); 6] };
+    list.write(&disk("new", 1), vec![reach]).await.unwrap();
+    list.write(&disk("old", 1), Vec::new()).await.unwrap();
+    list.find_missing(&members).await.unwrap();
+    expire(&bucket).await;
+    assert_eq!(list.find_missing(&members).await.unwrap().removed, [(disk("old", 1).node, "old".into())]);
+    assert_eq!(list.read().await.unwrap(), [disk("new", 1)]);
+}
+
 #[test]
 fn objects_stay_readable() {
     assert_eq!(local_list::decode(include_bytes!("known-disks-1.txt")).unwrap(), [disk("a", 1)]);
