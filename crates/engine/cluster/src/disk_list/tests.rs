@@ -166,6 +166,45 @@ async fn a_replaced_disk_is_missed_without_the_bucket() {
 }
 
 #[test]
+fn a_released_disk_is_not_missed_again_when_its_node_returns_with_another_one() {
+    let members = Members::new(Member::new("own", "own", vec![Role::Ingester]), Clock::manual(9));
+    let Disk { id, node, number, copies } = disk("a", 1);
+    let first = Member { disk: id, ..Member::new(&node, &node, vec![Role::Ingester]) };
+    let news = |record| Membership::new(record, 9).news_of(std::slice::from_ref(&node), 9);
+    members.merge(news(Member { copies_number: number, copies, ..first.clone() })).unwrap();
+    members.release(&node, "a");
+    members.merge(news(Member { incarnation: 3, disk: "b".into(), ..first })).unwrap();
+    assert_eq!(members.view().missing_disks(), []);
+}
+
+#[tokio::test]
+async fn the_local_copy_does_not_bring_back_what_the_own_disk_has_withdrawn() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let (list, _) = node_beside_a_missing_disk(&bucket, &clock).await;
+    list.remove("a", 7).await.unwrap();
+    let own = Member { disk: "a".into(), ..Member::new("own", "own", vec![Role::Ingester]) };
+    let (list, members) = (DiskList::new(bucket, clock.clone()), Members::new(own, clock));
+    list.recall(&members).await;
+    assert_eq!(members.announced_disks(), [disk("a", 1)]);
+    list.find_missing(&members).await.unwrap();
+    assert_eq!(members.announced_disks(), []);
+}
+
+#[tokio::test]
+async fn a_single_server_does_not_put_back_what_an_older_release_has_withdrawn() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let (list, members) = start(&bucket, &clock).await;
+    let list = list.with_cluster(false);
+    let reach = Reach { disk: "new".into(), run: 1, ends: [(1, 0); 6] };
+    list.write(&disk("new", 1), vec![reach]).await.unwrap();
+    list.write(&disk("old", 1), Vec::new()).await.unwrap();
+    list.find_missing(&members).await.unwrap();
+    expire(&bucket).await;
+    assert_eq!(list.find_missing(&members).await.unwrap().removed, [(disk("old", 1).node, "old".into())]);
+    assert_eq!(list.read().await.unwrap(), [disk("new", 1)]);
+}
+
+#[test]
 fn objects_stay_readable() {
     assert_eq!(local_list::decode(include_bytes!("known-disks-1.txt")).unwrap(), [disk("a", 1)]);
     let golden: &[u8] = include_bytes!("disk-1.txt");
