@@ -5,11 +5,15 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Change, State, Tombstone, unless_missing};
 use crate::engine::Engine;
 use base::{Error, Result};
+use futures_util::future::try_join_all;
 use hashbrown::HashSet;
 use model::time::rfc3339;
+use std::sync::Arc;
 
 /// Attempts if blocks are merged and deleted during the listing.
 const ATTEMPTS: usize = 3;
+/// Number of parallel requests about blocks.
+const REQUESTS_IN_FLIGHT: usize = 32;
 
 impl Engine {
     /// Whether the bucket has no object of the block.
@@ -18,6 +22,20 @@ impl Engine {
     /// [`base::ErrorKind::Unavailable`].
     pub async fn is_lost(&self, meta: &BlockMeta) -> Result<bool> {
         Ok(unless_missing(self.bucket.size(&meta.name).await)?.is_none())
+    }
+
+    /// Asks for the object of each block. A listing is no proof of a loss, and an object that is given up by mistake would be deleted
+    /// as an orphan.
+    async fn lost_among(&self, metas: &[Arc<BlockMeta>]) -> Result<Vec<Arc<BlockMeta>>> {
+        let mut lost = Vec::new();
+        for group in metas.chunks(REQUESTS_IN_FLIGHT) {
+            let requests: Vec<_> = group.iter().map(|meta| self.is_lost(meta)).collect();
+            let answers = try_join_all(requests).await?;
+            lost.extend(
+                group.iter().zip(answers).filter(|(_, is_lost)| *is_lost).map(|(meta, _)| meta.clone()),
+            );
+        }
+        Ok(lost)
     }
 
     /// Removes the lost blocks from the catalogue, and returns their number.
@@ -31,8 +49,9 @@ impl Engine {
             let state = self.catalogue.complete_state().await?;
             let objects = self.catalogue.listed_blocks().await?;
             let present: HashSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
-            let lost: Vec<_> =
-                state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).collect();
+            let unlisted: Vec<Arc<BlockMeta>> =
+                state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).cloned().collect();
+            let lost = self.lost_among(&unlisted).await?;
             let at_ns = self.clock.now_ns();
             let removed = lost.iter().map(|meta| Tombstone {
                 tenant: meta.tenant.clone(),

@@ -131,7 +131,8 @@ impl Catalogue {
         let (mut added, mut removed) = (sides.unlisted(), sides.unknown_tombstones());
         let listed: HashSet<&str> = objects.iter().map(|object| object.name.as_str()).collect();
         let unsure = added.iter().map(|meta| &meta.name).filter(|name| !listed.contains(name.as_str()));
-        let unsure = unsure.filter(|_| !knowledge.lacks_entries).chain(removed.iter().map(|one| &one.name));
+        // A listing is no proof of a loss, and a block that is left out by mistake would be deleted as an orphan.
+        let unsure = unsure.chain(removed.iter().map(|one| &one.name));
         let times_ns = self.object_times(unsure.cloned().collect()).await?;
         let exists = |name: &str| listed.contains(name) || times_ns.contains_key(name);
         let is_lost =
