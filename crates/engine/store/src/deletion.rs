@@ -137,6 +137,7 @@ impl Engine {
     ) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move {
             let (mut clean, mut deleted): (HashSet<String>, u64) = Default::default();
+            let mut lost: Vec<Arc<BlockMeta>> = Vec::new();
             loop {
                 // Meanwhile, another process may have merged blocks that still had such rows.
                 self.catalogue.refresh().await?;
@@ -146,12 +147,13 @@ impl Engine {
                     |meta: &BlockMeta| deletion.concerns(meta.received_min_ns, meta.received_max_ns);
                 blocks.retain(|meta| !clean.contains(&meta.name) && concerns(meta));
                 if blocks.is_empty() {
-                    return Ok(deleted);
+                    return self.check_none_listed(&lost).map(|()| deleted);
                 }
                 for meta in &blocks {
                     let result = self.delete_from_block(meta, deletion, mode, &mut clean).await;
-                    // A lost block has no rows to delete. `restore` applies the request again to blocks that it brings back.
+                    // A lost block must not keep the rows of the other blocks in the bucket.
                     if result.is_err() && self.is_lost(meta).await? {
+                        lost.push(meta.clone());
                         clean.insert(meta.name.clone());
                         continue;
                     }
@@ -164,6 +166,19 @@ impl Engine {
                 }
             }
         })
+    }
+
+    /// Fails while the catalogue lists one of the `lost` blocks. Its object may return, and a finished request hides no rows.
+    fn check_none_listed(&self, lost: &[Arc<BlockMeta>]) -> Result<()> {
+        let state = self.catalogue.state();
+        match lost.iter().find(|meta| state.has(&meta.tenant, &meta.name)) {
+            None => Ok(()),
+            Some(meta) => Err(Error::corrupt(format!(
+                "cannot delete rows from the block {}, whose object is missing; run `trefoil restore` with a backup, or give the block \
+                 up with `trefoil cluster confirm-loss --all`",
+                meta.name
+            ))),
+        }
     }
 
     /// Rewrites a block if it has rows of `deletion`, and returns their number. Adds blocks without such rows to `clean`.

@@ -195,7 +195,7 @@ async fn deleted_streams_leave_room_for_others_at_once() {
 }
 
 #[tokio::test]
-async fn a_lost_block_holds_up_no_deletion() {
+async fn a_deletion_passes_over_a_lost_block_and_ends_when_it_is_given_up() {
     let setup = TestSetup::new();
     let store = setup.open().await;
     for text in ["secret 1", "secret 2"] {
@@ -205,6 +205,9 @@ async fn a_lost_block_holds_up_no_deletion() {
     let lost = store.engine.catalogue.state().all_blocks().next().unwrap().name.clone();
     setup.bucket.delete(&lost).await.unwrap();
     store.engine.block_cache.remove(&lost);
-    assert_eq!(store.delete(deletion("secret")).await.unwrap(), 1);
+    let error = store.delete(deletion("secret")).await.unwrap_err();
+    assert!(error.to_string().contains(&lost), "{error}");
     assert_eq!(blocks(&store), 1);
+    assert_eq!(store.give_up_lost_blocks().await.unwrap(), 1);
+    assert_eq!(store.delete(deletion("secret")).await.unwrap(), 0);
 }
