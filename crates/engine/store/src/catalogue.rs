@@ -113,6 +113,8 @@ impl Tip {
 struct LogStatus {
     /// Time at which the state was last known to be the newest. `None` before the log was read.
     read_ns: Option<i64>,
+    /// Time of the last look for changes, also a failed one, unless this process has paused since `read_ns`.
+    watched_ns: Option<i64>,
     /// Numbers of the snapshots and the times at which they were first seen, oldest first.
     snapshots: Vec<(u64, i64)>,
     /// Time of the last listing of the log.
@@ -264,6 +266,11 @@ impl Catalogue {
 
     fn is_stale(&self, log: &LogStatus) -> bool {
         !self.is_recent(log.read_ns, STALE_NS + 1)
+    }
+
+    /// Whether this process has read the log lately, or has kept trying since the bucket last answered.
+    fn is_watching(&self, log: &LogStatus) -> bool {
+        !self.is_stale(log) || self.is_recent(log.watched_ns, STALE_NS)
     }
 
     /// Whether `time_ns` is less than `age_ns` ago. A time in the future was noted before the clock was set back.

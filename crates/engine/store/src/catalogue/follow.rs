@@ -55,6 +55,9 @@ impl Catalogue {
                 return Ok(());
             }
             let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+            if self.is_watching(&log) {
+                log.watched_ns = Some(now_ns);
+            }
             let (sequence, kind) = log.base.unwrap_or((1, ObjectKind::Entry));
             let has_base =
                 unless_missing(self.bucket.size(&object_name(self.signal, sequence, kind)).await)?.is_some();

@@ -50,7 +50,7 @@ impl Catalogue {
             let mut log = self.log.lock().await;
             self.catch_up(&mut log).await?;
             // A stale state does not vouch for blocks whose objects are missing.
-            log.read_ns = None;
+            (log.read_ns, log.watched_ns) = (None, None);
             let loaded = LoadedLog { is_damaged: true, ..self.load_log().await? };
             self.repair(&mut log, &loaded, true).await?;
             self.reload(&mut log).await
@@ -146,7 +146,7 @@ impl Catalogue {
             // A snapshot does not tell which blocks were deleted before it.
             let shows_deletions = is_broken || loaded.base.is_none_or(|base| base.1 == ObjectKind::Entry);
             let knowledge = Knowledge {
-                vouches_for_blocks: shows_deletions && own.is_complete() && !self.is_stale(log),
+                vouches_for_blocks: shows_deletions && own.is_complete() && self.is_watching(log),
                 lacks_entries: lacks_entries || is_broken || has_strays,
                 deleted: self.tip.lock().deleted.iter().cloned().collect(),
                 own,

@@ -315,3 +315,21 @@ async fn a_query_does_not_wait_for_a_commit_that_hangs() {
     };
     assert_eq!(tokio::join!(node.commit(&change), queries).1, 3);
 }
+
+#[tokio::test(start_paused = true)]
+async fn blocks_stay_listed_if_the_bucket_returns_empty_after_a_long_outage() {
+    let (bucket, clock) = (Bucket::memory(), clock());
+    let node = start_empty(&bucket, "a", &clock).await;
+    add(&node, 1).await;
+    node.bucket.set_connection(Connection::Refuses);
+    for _ in 0..30 {
+        clock.advance(60 * SECOND_NS);
+        assert!(node.refresh_if_changed().await.is_err());
+    }
+    for object in bucket.list("").await.unwrap() {
+        bucket.delete(&object.name).await.unwrap();
+    }
+    node.bucket.set_connection(Connection::Works);
+    node.refresh().await.unwrap();
+    assert_eq!(numbers(&start_empty(&bucket, "b", &clock).await), [1].into());
+}
