@@ -45,7 +45,7 @@ use base::{Clock, Error, ErrorKind, Result};
 use bucket::{Bucket, ChangeMark};
 use model::{BoxFuture, Signal};
 use parking_lot::RwLock;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::Mutex;
@@ -98,13 +98,22 @@ struct Tip {
     entries: usize,
     lines: usize,
     /// Blocks whose objects were deleted last. A repair by a process that lags behind would take them for lost ones.
-    deleted: VecDeque<String>,
+    deleted: Vec<String>,
 }
 
 impl Tip {
     fn note_deleted(&mut self, names: &[String]) {
         self.deleted.extend(names.iter().skip(names.len().saturating_sub(DELETED_MAX)).cloned());
         self.deleted.drain(..self.deleted.len().saturating_sub(DELETED_MAX));
+    }
+}
+
+/// Removes the blocks that `change` brings back from the names of `deleted` ones, so that a later loss does not pass for a deletion.
+/// A repair proves nothing, because its writer may not have known of the deletion.
+fn forget_restored(deleted: &mut Vec<String>, change: &Change) {
+    if !change.reset && !change.added.is_empty() && !deleted.is_empty() {
+        let added: HashSet<&str> = change.added.iter().map(|meta| meta.name.as_str()).collect();
+        deleted.retain(|name| !added.contains(name.as_str()));
     }
 }
 

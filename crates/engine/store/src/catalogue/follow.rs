@@ -2,7 +2,7 @@
 
 use super::listing::Listing;
 use super::load::{LogObject, unless_missing};
-use super::{Catalogue, LogStatus, ObjectKind, object_name};
+use super::{Catalogue, LogStatus, ObjectKind, forget_restored, object_name};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
 use bucket::OtherServers;
@@ -183,6 +183,7 @@ impl Catalogue {
         state.apply(entry.id.0, change);
         self.state.store(Arc::new(state));
         tip.anchor = Some(entry.anchor());
+        forget_restored(&mut tip.deleted, change);
         tip.note_deleted(&change.deleted);
         tip.entries += 1;
         tip.lines += change.added.len()

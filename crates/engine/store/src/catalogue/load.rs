@@ -2,7 +2,7 @@
 
 use super::entry::{Change, ObjectKind, decode};
 use super::listing::{Listing, ObjectId, READS_MAX, changes_too_fast};
-use super::{Catalogue, State, object_name, run_snapshot_job};
+use super::{Catalogue, State, forget_restored, object_name, run_snapshot_job};
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
 use bytes::Bytes;
@@ -70,6 +70,7 @@ impl LoadedLog {
                 self.base = entry.change.reset.then_some(entry.id).or(self.base);
                 self.anchor = Some(entry.anchor());
                 self.state.apply(sequence, &entry.change);
+                forget_restored(&mut self.deleted, &entry.change);
                 self.deleted.extend(entry.change.deleted);
             }
             Err(e) if e.kind() == ErrorKind::Corrupt => {

@@ -148,7 +148,7 @@ impl Catalogue {
             let knowledge = Knowledge {
                 vouches_for_blocks: shows_deletions && own.is_complete() && self.is_watching(log),
                 lacks_entries: lacks_entries || is_broken || has_strays,
-                deleted: self.tip.lock().deleted.iter().cloned().collect(),
+                deleted: self.tip.lock().deleted.clone(),
                 own,
             };
             let united = self.unite(loaded, knowledge).await?;

@@ -333,3 +333,18 @@ async fn blocks_stay_listed_if_the_bucket_returns_empty_after_a_long_outage() {
     node.refresh().await.unwrap();
     assert_eq!(numbers(&start_empty(&bucket, "b", &clock).await), [1].into());
 }
+
+#[tokio::test]
+async fn a_restored_block_that_is_lost_again_stays_listed() {
+    let (bucket, clock) = (Bucket::memory(), clock());
+    let node = start_empty(&bucket, "a", &clock).await;
+    add(&node, 1).await;
+    assert!(replace(&node, 1, 2).await);
+    delete_removed(&node).await;
+    let (meta, bytes) = block(1);
+    bucket.put(&meta.name, bytes).await.unwrap();
+    node.commit(&Change { added: vec![meta.clone()], ..Change::default() }).await.unwrap();
+    bucket.delete(&meta.name).await.unwrap();
+    node.open().await.unwrap();
+    assert_eq!(numbers(&node), [1, 2].into());
+}
