@@ -44,7 +44,8 @@ impl Engine {
         !self.catalogue.is_confirmed() || self.known_state().sequence > self.catalogue.state().sequence
     }
 
-    /// A state with the blocks that may have rows in `range`. Reports to `completeness` if the older ones are unknown.
+    /// A state with the blocks that may have rows in `range`. Reports to `completeness` if the older ones are unknown; the state does
+    /// not cover `range` then.
     ///
     /// # Errors
     /// Errors of [`crate::catalogue::Catalogue::complete_state`] other than an outage, and of [`Completeness::report_missing`].

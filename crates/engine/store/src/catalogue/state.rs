@@ -214,6 +214,11 @@ impl State {
     /// Unless the state [`State::covers`] the range.
     pub fn blocks(&self, tenant: &Tenant, range: TimeRange) -> Vec<Arc<BlockMeta>> {
         assert!(self.covers(range), "older blocks are not read yet");
+        self.known_blocks_in(tenant, range)
+    }
+
+    /// Like [`State::blocks`], as far as the state has them. For reads that have reported the others as missing.
+    pub(crate) fn known_blocks_in(&self, tenant: &Tenant, range: TimeRange) -> Vec<Arc<BlockMeta>> {
         let blocks = self.blocks.get(tenant).into_iter().flat_map(|blocks| blocks.overlapping(range));
         ListedBlock::in_order(blocks).cloned().collect()
     }

@@ -73,7 +73,7 @@ pub async fn find_blocks(
             Err(_) => tracing::warn!(%tenant, "key indexes take longer than {TIMEOUT:?}; opening all blocks"),
         }
     }
-    Ok(state.blocks(tenant, range))
+    Ok(state.known_blocks_in(tenant, range))
 }
 
 struct Lookup<'q> {

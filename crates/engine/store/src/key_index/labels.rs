@@ -41,7 +41,7 @@ pub async fn find_label_texts(
         Some(join_all(read).await)
     };
     let Ok(Some(summaries)) = tokio::time::timeout(TIMEOUT, summaries).await else {
-        return Ok(state.blocks(tenant, range));
+        return Ok(state.known_blocks_in(tenant, range));
     };
     let (part, texts) = (part.clone(), texts.clone());
     let find = move || {

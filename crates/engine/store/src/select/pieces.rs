@@ -155,11 +155,12 @@ async fn count(
         }
     }
     let key = || {
-        let blocks = engine.known_state().blocks(&selection.tenant, selection.range);
-        ResultKey::new(&selection, &blocks)
+        // During an outage, the newest blocks of another node may have replaced the state since the range was divided.
+        let state = Some(engine.known_state()).filter(|state| state.covers(selection.range))?;
+        Some(ResultKey::new(&selection, &state.blocks(&selection.tenant, selection.range)))
     };
     // No other query has the same hint, and its values must not outlive their query.
-    let known_key = (is_stored && !has_hint).then(key);
+    let known_key = if is_stored && !has_hint { key() } else { None };
     if let Some(counted) = known_key.as_ref().and_then(|key| engine.result_cache.get(key)) {
         lease.grow(held_bytes(&counted))?;
         return Ok((counted, lease));
@@ -183,7 +184,7 @@ async fn count(
     let missing = partial.reasons();
     // The counts must be those of exactly these blocks: without rows that arrived in the meantime, and without damaged parts.
     let is_exact = missing.is_empty() && stats.head_rows.load(Relaxed) == 0;
-    if let Some(known_key) = known_key.filter(|known| is_exact && *known == key()) {
+    if let Some(known_key) = known_key.filter(|known| is_exact && key().as_ref() == Some(known)) {
         engine.result_cache.insert(known_key, &runs);
     }
     missing.into_iter().try_for_each(|reason| selection.completeness.report_missing(reason))?;

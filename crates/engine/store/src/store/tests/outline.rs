@@ -63,3 +63,23 @@ async fn each_question_and_each_operation_sees_the_older_blocks() {
         kill(store).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn older_blocks_are_reported_as_missing_while_the_bucket_is_away() {
+    let setup = TestSetup::new();
+    let store = started_from_outline(&setup).await;
+    push(&store, "a", &[(NOW_NS + 4000, "new")]).await;
+    store.flush(None).await.unwrap();
+    let bucket = &store.engine.bucket;
+    bucket.set_connection(bucket::Connection::Refuses);
+    while bucket.outage().is_none() {
+        assert!(bucket.unless_away(bucket.get("any")).await.is_err());
+    }
+    let partial = model::PartialResponse::default();
+    let all = Selection { completeness: partial.completeness(), ..selection(Direction::Forward) };
+    let query = StreamQuery { matchers: Vec::new(), ..all.stream_query() };
+    runs(&store, all).await;
+    store.label_values(query, "app").await.unwrap();
+    let reasons = partial.reasons();
+    assert!(reasons.iter().any(|reason| reason.contains("the list of older blocks")), "{reasons:?}");
+}
