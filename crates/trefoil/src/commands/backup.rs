@@ -25,7 +25,8 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     nodes.dedup();
     if !nodes.is_empty() {
         eprintln!(
-            "The newest rows of {} are in the backup only if `POST /flush` was answered without an error before.",
+            "The newest rows of {} are in the backup only if `POST /flush` was answered without an error before, and \
+             `trefoil cluster status` names no lost rows.",
             nodes.join(", ")
         );
     }
