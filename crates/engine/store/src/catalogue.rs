@@ -45,7 +45,7 @@ use base::{Clock, Error, ErrorKind, Result};
 use bucket::{Bucket, ChangeMark};
 use model::{BoxFuture, Signal};
 use parking_lot::RwLock;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::Mutex;
@@ -98,7 +98,7 @@ struct Tip {
     entries: usize,
     lines: usize,
     /// Blocks whose objects were deleted last. A repair by a process that lags behind would take them for lost ones.
-    deleted: VecDeque<String>,
+    deleted: Vec<String>,
 }
 
 impl Tip {
@@ -108,11 +108,22 @@ impl Tip {
     }
 }
 
+/// Removes the blocks that `change` brings back from the names of `deleted` ones, so that a later loss does not pass for a deletion.
+/// A repair proves nothing, because its writer may not have known of the deletion.
+fn forget_restored(deleted: &mut Vec<String>, change: &Change) {
+    if !change.reset && !change.added.is_empty() && !deleted.is_empty() {
+        let added: HashSet<&str> = change.added.iter().map(|meta| meta.name.as_str()).collect();
+        deleted.retain(|name| !added.contains(name.as_str()));
+    }
+}
+
 /// Status of the log, in addition to the state it describes.
 #[derive(Debug, Default)]
 struct LogStatus {
     /// Time at which the state was last known to be the newest. `None` before the log was read.
     read_ns: Option<i64>,
+    /// Time of the last look for changes, also a failed one, unless this process has paused since `read_ns`.
+    watched_ns: Option<i64>,
     /// Numbers of the snapshots and the times at which they were first seen, oldest first.
     snapshots: Vec<(u64, i64)>,
     /// Time of the last listing of the log.
@@ -264,6 +275,11 @@ impl Catalogue {
 
     fn is_stale(&self, log: &LogStatus) -> bool {
         !self.is_recent(log.read_ns, STALE_NS + 1)
+    }
+
+    /// Whether this process has read the log lately, or has kept trying since the bucket last answered.
+    fn is_watching(&self, log: &LogStatus) -> bool {
+        !self.is_stale(log) || self.is_recent(log.watched_ns, STALE_NS)
     }
 
     /// Whether `time_ns` is less than `age_ns` ago. A time in the future was noted before the clock was set back.

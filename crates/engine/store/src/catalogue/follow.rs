@@ -2,7 +2,7 @@
 
 use super::listing::Listing;
 use super::load::{LogObject, unless_missing};
-use super::{Catalogue, LogStatus, ObjectKind, object_name};
+use super::{Catalogue, LogStatus, ObjectKind, forget_restored, object_name};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
 use bucket::OtherServers;
@@ -55,6 +55,9 @@ impl Catalogue {
                 return Ok(());
             }
             let (known, now_ns) = (self.state().sequence, self.clock.now_ns());
+            if self.is_watching(&log) {
+                log.watched_ns = Some(now_ns);
+            }
             let (sequence, kind) = log.base.unwrap_or((1, ObjectKind::Entry));
             let has_base =
                 unless_missing(self.bucket.size(&object_name(self.signal, sequence, kind)).await)?.is_some();
@@ -180,6 +183,7 @@ impl Catalogue {
         state.apply(entry.id.0, change);
         self.state.store(Arc::new(state));
         tip.anchor = Some(entry.anchor());
+        forget_restored(&mut tip.deleted, change);
         tip.note_deleted(&change.deleted);
         tip.entries += 1;
         tip.lines += change.added.len()
