@@ -1,27 +1,31 @@
 //! `trefoil tail`: prints new lines as they arrive over a websocket, and goes on when the server was away.
 
+mod catch_up;
 mod printed_lines;
 
 use super::client::{Client, ConnectError};
 use super::language;
-use super::lines::{LinePrinter, parse_lines};
+use super::lines::{Line, LinePrinter, parse_lines};
 use crate::args::{Language, TailOptions};
 use crate::output;
 use crate::terminal::Colors;
 use anyhow::{Context, Result, anyhow, bail};
+use catch_up::{CatchUp, MISSED_LINES_MAX};
 use futures_util::StreamExt;
+use model::time::rfc3339;
 use printed_lines::PrintedLines;
 use serde_json::{Value, json};
+use std::ops::Range;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 
 type Socket = WebSocketStream<reqwest::Upgraded>;
 
 const PATH: &str = "/loki/api/v1/tail";
-/// Lines that a server returns of the time without a connection; the default of its largest limit.
-const MISSED_LINES_MAX: usize = 5000;
+/// Longest wait for the answer whether a gap has lines.
+const GAP_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pause between two attempts to connect again.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 /// A connection that ends sooner with a reason was refused.
@@ -51,9 +55,10 @@ pub async fn run(options: TailOptions) -> Result<()> {
         }
         Err(ConnectError::Refused(reason) | ConnectError::Unreachable(reason)) => bail!(reason),
     };
+    let mut catch_up = None;
     loop {
         let started = Instant::now();
-        match follow(&mut socket, &mut printer, &mut printed).await? {
+        match follow(&client, &options.query, &mut socket, &mut printer, &mut printed, catch_up).await? {
             Ending::Closed(reason)
                 if started.elapsed() < REFUSED_WITHIN && !TEMPORARY_REASONS.contains(&reason.as_str()) =>
             {
@@ -62,6 +67,7 @@ pub async fn run(options: TailOptions) -> Result<()> {
             Ending::Closed(_) | Ending::Lost => {}
         }
         socket = reconnect(&client, &options, &printed).await?;
+        catch_up = Some(CatchUp::new(printed.unprinted_ns()));
     }
 }
 
@@ -99,13 +105,23 @@ async fn connect(
 
 /// Prints lines until the connection ends.
 async fn follow(
+    client: &Client,
+    query: &str,
     socket: &mut Socket,
     printer: &mut LinePrinter,
     printed: &mut PrintedLines,
+    mut catch_up: Option<CatchUp>,
 ) -> Result<Ending> {
     while let Some(message) = socket.next().await {
         match message {
-            Ok(Message::Text(text)) => print_frame(&text, printer, printed)?,
+            Ok(Message::Text(text)) => {
+                let lines = print_frame(&text, printer, printed)?;
+                for line in &lines {
+                    if let Some(gap) = catch_up.as_mut().and_then(|catch_up| catch_up.add(line.ts_ns)) {
+                        report_gap(client, query, gap).await;
+                    }
+                }
+            }
             Ok(Message::Close(Some(frame))) => return Ok(Ending::Closed(frame.reason.to_string())),
             Ok(Message::Close(None)) | Err(_) => break,
             Ok(_) => {}
@@ -114,12 +130,35 @@ async fn follow(
     Ok(Ending::Lost)
 }
 
-fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines) -> Result<()> {
+/// Warns that the lines in `gap` were left out, unless the server says that there are none.
+async fn report_gap(client: &Client, query: &str, gap: Range<i64>) {
+    let params = [
+        ("query", query.to_owned()),
+        ("start", gap.start.to_string()),
+        ("end", gap.end.to_string()),
+        ("limit", "1".to_owned()),
+    ];
+    let answer = timeout(GAP_TIMEOUT, client.get("/loki/api/v1/query_range", &params)).await;
+    if let Ok(Ok(response)) = answer
+        && parse_lines(&response["data"]).is_ok_and(|lines| lines.is_empty())
+    {
+        return;
+    }
+    client.warn(&format!(
+        "lines may be missing, because a new connection catches up on only the newest {MISSED_LINES_MAX}; \
+         to see the others, run `trefoil query` with --from {} --to {} --limit 0 --forward",
+        rfc3339(gap.start),
+        rfc3339(gap.end)
+    ));
+}
+
+/// Prints the new lines and the warnings of a frame. Returns all of its lines.
+fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines) -> Result<Vec<Line>> {
     let frame: Value = serde_json::from_str(text).context("the server sent a message that is not JSON")?;
     let lines = parse_lines(&json!({ "result": frame["streams"] })).map_err(|error| anyhow!("{error:#}"))?;
-    for line in lines {
-        if printed.add(&line) {
-            printer.print(&line);
+    for line in &lines {
+        if printed.add(line) {
+            printer.print(line);
         }
     }
     let warnings = frame["warnings"].as_array().map_or(&[][..], Vec::as_slice);
@@ -132,5 +171,5 @@ fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines
         let warning = format!("the server dropped {dropped} lines because this client is too slow");
         eprintln!("{}", Colors::stderr().warning(&warning));
     }
-    Ok(())
+    Ok(lines)
 }

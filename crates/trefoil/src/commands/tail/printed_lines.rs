@@ -40,6 +40,11 @@ impl PrintedLines {
         is_new
     }
 
+    /// Time from which no line was printed.
+    pub fn unprinted_ns(&self) -> i64 {
+        self.lines.last().map_or(self.first_ns, |(ts_ns, _)| ts_ns.saturating_add(1))
+    }
+
     /// Time from which a new connection must return lines.
     pub fn resume_ns(&self) -> i64 {
         let last_ns = self.lines.last().map_or(self.first_ns, |(ts_ns, _)| *ts_ns);
