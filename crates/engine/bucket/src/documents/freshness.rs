@@ -25,7 +25,7 @@ pub struct Freshness {
 }
 
 impl Freshness {
-    /// Notes a successful look that began at `began_ns`.
+    /// Notes the end of a look that began at `began_ns`.
     pub fn note(&self, began_ns: i64) {
         *self.looked_ns.lock() = Some(began_ns);
     }

@@ -249,10 +249,9 @@ impl TokenRegistry {
     /// Reads the shared tokens if they have changed, and shares those of this node's file.
     async fn look(&self) -> Result<()> {
         let Some(shared) = &self.shared else { return Ok(()) };
+        let began_ns = self.clock.now_ns();
         let look = async {
-            let began_ns = self.clock.now_ns();
             self.read_shared(&mut *shared.collection.lock().await).await?;
-            shared.freshness.note(began_ns);
             let Some(disk) = shared.disk() else { return Ok(()) };
             let share = |known: &KnownTokens| Ok(known.shared().share_file(known.file(), disk));
             if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
@@ -261,7 +260,10 @@ impl TokenRegistry {
             Ok(())
         };
         let timed_out = |_| Error::unavailable(format!("no answer within {} s", BUCKET_TIMEOUT.as_secs()));
-        tokio::time::timeout(BUCKET_TIMEOUT, look).await.map_err(timed_out)?
+        let looked = tokio::time::timeout(BUCKET_TIMEOUT, look).await;
+        // A failure counts too. Otherwise requests would repeat the look, and wait for a bucket that is too slow for it.
+        shared.freshness.note(began_ns);
+        looked.map_err(timed_out)?
     }
 
     /// Takes over what others have written. It lists the bucket each time: the change mark may tell of a change minutes late, and a

@@ -247,6 +247,22 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
 }
 
 #[tokio::test(start_paused = true)]
+async fn requests_do_not_wait_while_the_regular_looks_time_out() {
+    let (dir, bucket, clock) = (tempfile::tempdir().unwrap(), Bucket::memory(), Clock::manual(0));
+    let shared = SharedTokens::new(Documents::unwatched(bucket.clone()), None);
+    let registry = TokenRegistry::open(&config(dir.path()), Some(shared), clock.clone()).unwrap();
+    let (secret, _) = registry.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
+    bucket.set_connection(Connection::Hangs);
+    for _ in 0..4 {
+        registry.start().await;
+        clock.advance(9 * SECOND_NS);
+        let began = tokio::time::Instant::now();
+        assert_eq!(status_at(&registry, &secret).await, 200);
+        assert_eq!(began.elapsed(), std::time::Duration::ZERO);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn tokens_in_the_file_of_a_node_are_taken_over() {
     let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
     let file = TokenFile::new(config(dirs[0].path()).token_file());
