@@ -16,6 +16,8 @@ pub const PROTOCOL: u32 = 6;
 const OUTAGE_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes tell the reach of disks, and leave a mark for each disk that they release.
 const REACH_PROTOCOL: u32 = 6;
+/// First version of the protocol in which rulers keep copies of firing alerts.
+const ALERT_COPIES_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes read the journal of a [`bucket::Collection`].
 const JOURNAL_PROTOCOL: u32 = 5;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
@@ -164,6 +166,11 @@ impl Member {
     /// Whether it passes on catalogue entries and cached blocks.
     pub fn shares_reads(&self) -> bool {
         self.protocol >= OUTAGE_PROTOCOL
+    }
+
+    /// Whether it keeps copies of firing alerts, if it is a ruler.
+    pub fn keeps_alerts(&self) -> bool {
+        self.protocol >= ALERT_COPIES_PROTOCOL
     }
 
     /// Whether it reads documents that are journals.

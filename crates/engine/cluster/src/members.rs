@@ -87,8 +87,15 @@ impl Members {
 
     /// The member to which `work` belongs, among those that take on tasks of `role` now.
     pub fn owner(&self, role: Role, work: &str) -> Option<Arc<Member>> {
-        let rank = |member: &Arc<Member>| xxh3_64_with_seed(member.name.as_bytes(), xxh3_64(work.as_bytes()));
-        self.with_role(role).into_iter().max_by_key(rank)
+        self.ranked(role, work).into_iter().next()
+    }
+
+    /// Members that take on tasks of `role` now, in the order in which `work` passes from one to the next.
+    pub fn ranked(&self, role: Role, work: &str) -> Vec<Arc<Member>> {
+        let (mut members, seed) = (self.with_role(role), xxh3_64(work.as_bytes()));
+        members
+            .sort_by_cached_key(|member| std::cmp::Reverse(xxh3_64_with_seed(member.name.as_bytes(), seed)));
+        members
     }
 
     /// This node's record.
