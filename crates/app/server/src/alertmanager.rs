@@ -145,6 +145,9 @@ impl AlertSink for AlertDistributor {
         }
         let prepared = messages.iter().filter_map(|message| self.labels.apply(message.clone()));
         let alerts: Vec<PostedAlert> = prepared.map(to_posted_alert).collect();
+        if let (Some(copies), Some(_)) = (self.owners.copies(), &self.notifier) {
+            task::spawn_job("alert_copies", copies.update(tenant.clone(), alerts.clone()));
+        }
         if self.owners.is_owner()(tenant) {
             if let Err(error) = self.service.put(tenant, alerts) {
                 tracing::error!(%tenant, %error, "the Alertmanager rejects alerts of rules, so nobody is notified of them");
@@ -161,8 +164,16 @@ impl AlertSink for AlertDistributor {
         }
     }
 
-    /// The built-in Alertmanager gets all alerts, so it also tells what those outside have.
+    /// The built-in Alertmanager gets all alerts, so it also tells what those outside have. The copies tell it if the
+    /// process with that Alertmanager was lost.
     fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
+        if let (Some(copies), Some(notifier)) = (self.owners.copies(), self.notifier.clone()) {
+            let (tenant, rules) = (tenant.clone(), rules.clone());
+            task::spawn_job("alert_copies", async move {
+                let alerts = copies.prolong(tenant.clone(), rules).await;
+                notifier.send_labelled(&tenant, &Vec::from_iter(alerts.into_iter().filter_map(to_message)));
+            });
+        }
         let (owners, service) = (self.owners.clone(), self.service.clone());
         let (notifier, tenant) = (self.notifier.clone(), tenant.clone());
         task::spawn_job("alerts_prolong", async move {

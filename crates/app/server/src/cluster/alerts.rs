@@ -1,5 +1,7 @@
 //! The way of alerts to the node that runs the Alertmanager of their tenant.
 
+mod copies;
+
 use alertmanager::AlertmanagerService;
 use alertmanager::alert::Alert;
 use alertmanager::tenant::PostedAlert;
@@ -10,8 +12,9 @@ use cluster::Members;
 use cluster::member::Role;
 use cluster::rpc::{Client, Services, is_refused};
 use cluster::transport::{Request, Service, Transport as _};
+use copies::AlertCopies;
 use futures_util::future::BoxFuture;
-use model::Tenant;
+use model::{Labels, Tenant};
 use rules::evaluator::AlertSource;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -51,14 +54,15 @@ struct ProlongMessage {
 impl ProlongMessage {
     /// Prolongs the alerts in `service`, and returns them. Blocks.
     fn apply(&self, service: &AlertmanagerService) -> Vec<PostedAlert> {
-        let is_wanted = |alert: &Alert| {
-            let name = alert.labels.get("alertname");
-            self.rules
-                .iter()
-                .any(|rule| name == Some(&rule.name) && alert.generator_url.ends_with(&rule.url_suffix))
-        };
+        let is_wanted = |alert: &Alert| is_of_rules(&alert.labels, &alert.generator_url, &self.rules);
         service.for_tenant(&self.tenant).prolong(&is_wanted)
     }
+}
+
+/// Whether the alert with `labels` and `generator_url` comes from one of `rules`.
+fn is_of_rules(labels: &Labels, generator_url: &str, rules: &[AlertSource]) -> bool {
+    let name = labels.get("alertname");
+    rules.iter().any(|rule| name == Some(rule.name.as_str()) && generator_url.ends_with(&rule.url_suffix))
 }
 
 /// Tells which node runs the Alertmanager of a tenant, and sends alerts to it. Clones share their connections.
@@ -67,11 +71,18 @@ pub struct AlertmanagerOwners {
     members: Members,
     /// `None` for a process without a cluster.
     network: Option<(Arc<Client>, Services)>,
+    copies: Option<AlertCopies>,
 }
 
 impl AlertmanagerOwners {
     pub(super) fn new(members: Members, network: Option<(Arc<Client>, Services)>) -> Self {
-        Self { members, network }
+        let copies = network.as_ref().map(|(client, _)| AlertCopies::new(members.clone(), client.clone()));
+        Self { members, network, copies }
+    }
+
+    /// Copies of firing alerts on several rulers; `None` for a process without a cluster.
+    pub fn copies(&self) -> Option<AlertCopies> {
+        self.copies.clone()
     }
 
     /// Whether this process runs the Alertmanager of a tenant.
@@ -88,6 +99,9 @@ impl AlertmanagerOwners {
         if let Some((_, services)) = &self.network {
             services.add(ALERTS, Arc::new(AlertsService(service.clone())));
             services.add(PROLONG, Arc::new(ProlongService(service.clone())));
+            if let Some(copies) = &self.copies {
+                copies.serve(services);
+            }
         }
     }
 
@@ -177,11 +191,15 @@ impl AlertmanagerOwners {
 fn message_length(alerts: &[PostedAlert]) -> usize {
     let mut bytes = 0;
     let is_full = |alert: &PostedAlert| {
-        bytes += size_of::<PostedAlert>() + alert.generator_url.len();
-        bytes += alert.labels.bytes().len() + alert.annotations.bytes().len();
+        bytes += alert_bytes(alert);
         bytes >= MESSAGE_BYTES
     };
     alerts.iter().position(is_full).map_or(alerts.len(), |last| last + 1)
+}
+
+fn alert_bytes(alert: &PostedAlert) -> usize {
+    let texts = alert.labels.bytes().len() + alert.annotations.bytes().len();
+    size_of::<PostedAlert>() + alert.generator_url.len() + texts
 }
 
 /// Answers the operation [`ALERTS`].
