@@ -385,7 +385,9 @@ impl GroupEvaluator {
         let labels = Labels::from_pairs([(METRIC_NAME, GROUP_EVALUATION), (RULE_GROUP, group.as_str())]);
         self.recorder.add(labels, ts_ns, &Value::Float(ts_ns as f64 / 1e9));
         let stored = self.recorder.flush(self.environment.clock.now_ns()).await;
-        if self.recorder.is_failing() {
+        // A store that rejects the results for their size still accepts pushes.
+        let is_too_large = stored.as_ref().is_err_and(|error| error.kind() == ErrorKind::Limit);
+        if self.recorder.is_failing() && !is_too_large {
             self.note_write_failure(ts_ns);
         }
         stored

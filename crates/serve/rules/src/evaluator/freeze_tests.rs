@@ -27,6 +27,7 @@ struct Faults {
     reads_hang: bool,
     writes_fail: bool,
     writes_hang: bool,
+    writes_are_too_large: bool,
     destination: u64,
 }
 
@@ -55,6 +56,9 @@ impl Append for Node {
         match *self.faults.lock() {
             Faults { writes_hang: true, .. } => Box::pin(std::future::pending()),
             Faults { writes_fail: true, .. } => Box::pin(std::future::ready(Err(Error::unavailable("full")))),
+            Faults { writes_are_too_large: true, .. } => {
+                Box::pin(std::future::ready(Err(Error::limit("large"))))
+            }
             _ => self.fixture.store.append(batch),
         }
     }
@@ -254,6 +258,16 @@ async fn rules_wait_for_senders_after_pushes_could_not_be_stored() {
         node.run(&mut [group], 225, 420, up).await;
         assert_eq!(node.changes()[1..], *changes);
     }
+}
+
+#[tokio::test]
+async fn results_that_are_too_large_delay_no_alert_about_a_dead_sender() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{alert: Absent, expr: 'absent_over_time(up[40s])'}");
+    node.run(&mut [group], 0, 15, Some(1.0)).await;
+    node.set(Faults { writes_are_too_large: true, ..Faults::default() });
+    node.run(&mut [group], 30, 90, None).await;
+    assert_eq!(node.changes(), ["60 Absent firing"]);
 }
 
 #[tokio::test]
