@@ -4,7 +4,7 @@
 //! at a time do no harm.
 
 use super::{Gossip, PRESENCE_PROTOCOL};
-use crate::member::State;
+use crate::member::{Role, State};
 use base::{Error, ErrorKind, Result};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,10 +24,11 @@ impl Gossip {
     /// The member that looks after the id and the presence record; `None` when all are leaving.
     pub(super) fn keeper(&self) -> Option<Arc<str>> {
         let view = self.members.view();
-        let mut healthy =
-            view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
-        let keeper =
-            healthy.find(|member| member.protocol >= PRESENCE_PROTOCOL && member.state != State::Leaving);
+        let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
+        let candidates =
+            healthy.filter(|member| member.protocol >= PRESENCE_PROTOCOL && member.state != State::Leaving);
+        // Ingesters come first, because the credentials of other roles may not allow writes to the bucket.
+        let keeper = candidates.min_by_key(|member| !member.roles.contains(&Role::Ingester));
         keeper.map(|member| member.name.clone())
     }
 

@@ -127,6 +127,18 @@ async fn running_nodes_put_a_lost_id_back_and_every_status_tells() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_keeper_is_an_ingester_if_there_is_one() {
+    let world = World::new();
+    let (a, b) = (world.setup("a", 1, &[1]), world.setup("b", 2, &[1]));
+    let (a, b) = (world.run(&a).await, world.run(&b).await);
+    assert_eq!(a.gossip.keeper().as_deref(), Some("a"));
+    a.gossip.members.update_own(|own| own.roles = vec![Role::Querier]);
+    assert_eq!(a.gossip.keeper().as_deref(), Some("b"));
+    b.gossip.leave().await;
+    assert_eq!(a.gossip.keeper().as_deref(), Some("a"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_starting_node_does_not_replace_a_lost_id() {
     let world = World::new();
     let a = world.setup("a", 1, &[1, 9]);
