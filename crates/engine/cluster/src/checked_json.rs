@@ -26,7 +26,7 @@ fn with_header(magic: &str, json: Vec<u8>) -> Vec<u8> {
 /// # Errors
 /// [`base::ErrorKind::Bug`].
 pub fn to_json(content: &impl Serialize) -> Result<Vec<u8>> {
-    serde_json::to_vec(content).map_err(|e| Error::bug("cannot describe a disk").with_source(e))
+    serde_json::to_vec(content).map_err(|e| Error::bug("cannot encode JSON").with_source(e))
 }
 
 /// Decodes what [`encode`] has written. Errors call the bytes `what`.

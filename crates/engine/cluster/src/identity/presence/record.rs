@@ -1,16 +1,16 @@
 //! Content of a presence record. The format is described in `docs/format/cluster.md`.
 
+use crate::checked_json;
 use crate::identity::Identity;
 use crate::member::Member;
 use crate::view::View;
-use base::{Error, Result};
+use base::Result;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use xxhash_rust::xxh3::xxh3_64;
 
-/// Beginning of a record, with its version. The checksum of the JSON behind the line follows.
-const MAGIC: &str = "trefoil presence 1";
+/// Beginning of a record.
+const MAGIC: &str = "trefoil presence";
 /// Size from which an object is not read.
 pub const BYTES_MAX: u64 = 256 << 10;
 /// Most members that a record names.
@@ -75,18 +75,11 @@ impl Record {
     }
 
     pub(super) fn encode(&self) -> Result<Bytes> {
-        let json = serde_json::to_string(self);
-        let json = json.map_err(|e| Error::bug("cannot write a presence record").with_source(e))?;
-        Ok(format!("{}\n{json}", first_line(&json)).into())
+        checked_json::encode(MAGIC, self).map(Bytes::from)
     }
 
     /// Returns `None` for a damaged record or a newer version. Those refuse nobody, and are deleted like any other.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (line, json) = str::from_utf8(bytes).ok()?.split_once('\n')?;
-        (line == first_line(json)).then(|| serde_json::from_str(json).ok())?
+        checked_json::decode(MAGIC, "a presence record", bytes).ok()
     }
-}
-
-fn first_line(json: &str) -> String {
-    format!("{MAGIC} {:016x}", xxh3_64(json.as_bytes()))
 }
