@@ -100,8 +100,10 @@ impl KeyValueList {
         self.store.put(&own_key, own).await?;
         let mut addresses = Vec::new();
         let listed = self.store.list(&self.prefix).await?;
+        // Consul stores keys without the leading slash that the prefix may have.
+        let is_own = |key: &str| key.trim_start_matches('/') == own_key.trim_start_matches('/');
         // Consul leaves out keys that the token may not read, and any other server says 404 as Consul does for an empty list.
-        if !listed.iter().any(|(key, _)| *key == own_key) {
+        if !listed.iter().any(|(key, _)| is_own(key)) {
             return Err(Error::unavailable(format!(
                 "the key-value store does not list the key {own_key} that this node has written; {ADVICE}"
             )));
@@ -111,7 +113,7 @@ impl KeyValueList {
             let age_ns = now_ns.saturating_sub(member.written_ns);
             if age_ns > DELETION_NS {
                 self.store.delete(&key).await?;
-            } else if age_ns <= EXPIRY_NS && key != own_key {
+            } else if age_ns <= EXPIRY_NS && !is_own(&key) {
                 addresses.push(member.address);
             }
         }

@@ -321,7 +321,7 @@ async fn a_node_does_not_start_alone_while_consul_refuses_it() {
     let world = World::new();
     let store = KvStoreConfig {
         store: "consul".to_owned(),
-        prefix: String::new(),
+        prefix: "/".to_owned(),
         consul,
         ..KvStoreConfig::default()
     };
