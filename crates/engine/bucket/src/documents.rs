@@ -359,6 +359,4 @@ pub fn decode(bytes: Bytes) -> Result<(Format, Bytes), &'static str> {
 }
 
 #[cfg(test)]
-mod outage_tests;
-#[cfg(test)]
 mod tests;

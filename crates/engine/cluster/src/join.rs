@@ -61,7 +61,7 @@ pub struct JoinTargets {
     pub addresses: BTreeSet<String>,
     /// Entries that led to nothing, with the reason.
     pub errors: Vec<String>,
-    /// Those of the addresses that only this node's memory has, because a list cannot be read. Strangers may have them now.
+    /// Addresses that only this node's memory has, because a list cannot be read. Strangers may have them now.
     pub remembered: BTreeSet<String>,
     /// Whether nodes may be running that the entries do not lead to yet.
     pub may_be_outdated: bool,

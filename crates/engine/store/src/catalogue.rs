@@ -37,6 +37,7 @@ pub(crate) use load::unless_missing;
 use load::{Anchor, LogObject};
 use local::LocalStatus;
 pub use outline::OUTLINE_ENTRIES;
+pub(crate) use peer_outline::PeerCatalogue;
 pub use state::State;
 
 use arc_swap::ArcSwap;

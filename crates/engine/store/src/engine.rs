@@ -1,11 +1,11 @@
 //! State that all parts of a store share, and its life cycle.
 
 use crate::catalogue::Catalogue;
+use crate::catalogue::PeerCatalogue;
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
 use crate::metrics::Metrics;
-use crate::outage::PeerCatalogue;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;
 use crate::retention_rules::RetentionSchedule;

@@ -12,18 +12,7 @@ use base::{Error, Result};
 use bytes::Bytes;
 use model::{BoxFuture, Completeness, NewerEntries, TimeRange};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
-/// Knowledge of other nodes about the catalogue.
-#[derive(Debug, Default)]
-pub struct PeerCatalogue {
-    /// State of another node, while it is newer than the own one.
-    state: parking_lot::Mutex<Option<Arc<State>>>,
-    /// Held while a state is fetched, so that concurrent reads share it.
-    fetching: tokio::sync::Mutex<()>,
-    /// Whether the other ingesters have confirmed that this node knows their entries.
-    is_confirmed: AtomicBool,
-}
+use std::sync::atomic::Ordering;
 
 impl Engine {
     /// Newest state of the catalogue that this node knows, for reads.

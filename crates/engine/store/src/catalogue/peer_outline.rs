@@ -6,6 +6,19 @@ use super::outline::OUTLINE_BLOCKS;
 use base::{Error, Result};
 use bytes::Bytes;
 use model::Signal;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+/// Knowledge of other nodes about the catalogue.
+#[derive(Debug, Default)]
+pub struct PeerCatalogue {
+    /// State of another node, while it is newer than the own one.
+    pub state: parking_lot::Mutex<Option<Arc<State>>>,
+    /// Held while a state is fetched, so that concurrent reads share it.
+    pub fetching: tokio::sync::Mutex<()>,
+    /// Whether the other ingesters have confirmed that this node knows their entries.
+    pub is_confirmed: AtomicBool,
+}
 
 impl State {
     /// Encodes the newest blocks of this catalogue of `signal`, in the format of an outline.

@@ -29,14 +29,14 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// The tasks end when this is dropped.
 pub struct Alerts {
-    shared: Arc<Shared>,
+    inner: Arc<Inner>,
     pulses: JoinSet<()>,
     /// The receiver, the writers of `chaos_up` and the observers of the rules API.
     background: JoinSet<()>,
     receiver: Option<Arc<Receiver>>,
 }
 
-struct Shared {
+struct Inner {
     server: Server,
     client: reqwest::Client,
     interval: Duration,
@@ -51,15 +51,15 @@ impl Alerts {
         let (watch, mut background) = (Arc::<RuleWatch>::default(), JoinSet::new());
         let (receiver, url) = Receiver::start(watch.clone(), report.clone(), &mut background).await;
         let (client, is_finishing) = (load::push_client(), AtomicBool::new(false));
-        let shared = Arc::new(Shared { server, client, interval, watch, report, is_finishing });
+        let inner = Arc::new(Inner { server, client, interval, watch, report, is_finishing });
         for tenant in TENANTS {
-            shared.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
-            documents::store(&shared.server, tenant, &url, interval).await;
-            let shared = shared.clone();
+            inner.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
+            documents::store(&inner.server, tenant, &url, interval).await;
+            let inner = inner.clone();
             background.spawn(async move {
                 tokio::join!(
-                    shared.write_heartbeats(tenant),
-                    shared.watch.follow(&shared.server, tenant, &shared.report)
+                    inner.write_heartbeats(tenant),
+                    inner.watch.follow(&inner.server, tenant, &inner.report)
                 );
             });
         }
@@ -67,24 +67,24 @@ impl Alerts {
         for tenant in TENANTS {
             let always = Alert { tenant: tenant.to_owned(), name: "Always".to_owned(), pulse: String::new() };
             let began = Instant::now().checked_sub(HEARTBEAT).unwrap();
-            while !shared.watch.since(tenant, began).contains(&Health::Ok)
+            while !inner.watch.since(tenant, began).contains(&Health::Ok)
                 || tenant != QUIET_TENANT && receiver.arrival(&always, "firing").is_none()
             {
                 tokio::time::sleep(PAUSE).await;
             }
-            pulses.spawn(shared.clone().send_pulses(tenant, receiver.clone()));
+            pulses.spawn(inner.clone().send_pulses(tenant, receiver.clone()));
         }
-        Self { shared, pulses, background, receiver: Some(receiver) }
+        Self { inner, pulses, background, receiver: Some(receiver) }
     }
 
     /// Notes that nodes start or end, so that rules may have no owner for a while.
     pub fn begin_change(&self) -> MemberChange {
-        MemberChange::begin(self.shared.watch.clone())
+        MemberChange::begin(self.inner.watch.clone())
     }
 
     /// The error of a rule that was frozen after `since`.
     pub fn error_since(&self, since: Instant) -> Option<String> {
-        let mut observations = TENANTS.iter().flat_map(|tenant| self.shared.watch.since(tenant, since));
+        let mut observations = TENANTS.iter().flat_map(|tenant| self.inner.watch.since(tenant, since));
         observations.find_map(|health| if let Health::Frozen(error) = health { Some(error) } else { None })
     }
 
@@ -93,7 +93,7 @@ impl Alerts {
         let began = Instant::now();
         for tenant in TENANTS {
             loop {
-                match self.shared.watch.since(tenant, began).pop() {
+                match self.inner.watch.since(tenant, began).pop() {
                     Some(Health::Ok) => break,
                     last if began.elapsed() > THAW_LIMIT => {
                         return Err(format!("the rules of {tenant} are still {last:?} after {THAW_LIMIT:?}"));
@@ -107,16 +107,16 @@ impl Alerts {
 
     /// Waits for the notifications of the current pulses, and ends all checks.
     pub async fn finish(&mut self) {
-        self.shared.is_finishing.store(true, Ordering::Relaxed);
+        self.inner.is_finishing.store(true, Ordering::Relaxed);
         if tokio::time::timeout(3 * LOST_AFTER, std::mem::take(&mut self.pulses).join_all()).await.is_err() {
-            self.shared.report.add_violation("the last pulses do not end: rules are frozen".to_owned());
+            self.inner.report.add_violation("the last pulses do not end: rules are frozen".to_owned());
         }
         self.background.shutdown().await;
         self.receiver = None;
     }
 }
 
-impl Shared {
+impl Inner {
     /// Pushes a sample with the current time until it is acknowledged.
     async fn write(&self, tenant: &str, labels: &[(&str, &str)], value: f64) {
         let series = samples::series(labels, value, base::Clock::System.now_ns());
@@ -148,8 +148,8 @@ impl Shared {
             self.write(tenant, &labels, 0.0).await;
             self.report.count(|counts| counts.pulses += 1);
             if has_fired {
-                let (shared, receiver) = (self.clone(), receiver.clone());
-                resolutions.spawn(async move { shared.expect(&receiver, &alert, "resolved").await });
+                let (inner, receiver) = (self.clone(), receiver.clone());
+                resolutions.spawn(async move { inner.expect(&receiver, &alert, "resolved").await });
             }
             // Pauses of different lengths let pulses begin anywhere between two evaluations.
             let pause = if tenant == QUIET_TENANT { QUIET_PAUSE } else { Duration::ZERO };
