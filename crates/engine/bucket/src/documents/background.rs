@@ -33,10 +33,12 @@ const ALONE_AGES: (Duration, Duration) = (Duration::from_secs(75), Duration::fro
 /// Documents that are copied at a time. Each is in memory as a whole.
 const DOCUMENTS_AT_ONCE: usize = 4;
 
+type PartEntry = (Announcement, Arc<Part>);
+
 /// The parts of a bucket with documents, by their prefixes.
 #[derive(Debug, Default)]
 pub(crate) struct Parts {
-    by_prefix: Mutex<BTreeMap<Arc<str>, (Announcement, Arc<Part>)>>,
+    by_prefix: Mutex<BTreeMap<Arc<str>, PartEntry>>,
     /// Clock of the repair marks.
     pub(super) clock: Mutex<Clock>,
 }

@@ -72,13 +72,16 @@ impl Sides<'_> {
     }
 }
 
+/// A united state, with the names of the blocks that were deleted last.
+type Union = (State, Vec<String>);
+
 impl Catalogue {
-    /// The union, with the blocks that were deleted last. `None` if it equals the state of an intact log.
+    /// The union. `None` if it equals the state of an intact log.
     pub(super) fn unite<'a>(
         &'a self,
         loaded: &'a LoadedLog,
         knowledge: Knowledge,
-    ) -> BoxFuture<'a, Result<Option<(State, Vec<String>)>>> {
+    ) -> BoxFuture<'a, Result<Option<Union>>> {
         Box::pin(async move {
             let mut deleted = [knowledge.deleted.as_slice(), &loaded.deleted].concat();
             let remains = self.read_remains(loaded, &mut deleted).await?;
