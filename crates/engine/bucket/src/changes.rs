@@ -74,6 +74,8 @@ struct MarkState {
     /// Changes of this process, and how many of them are announced.
     made: u64,
     announced: u64,
+    /// Whether [`Bucket::ask_others`] has something to do.
+    asks_others: bool,
     /// The last failure to read the mark, with the pause after it.
     failure: Option<(Instant, Duration)>,
     /// Whether the failure of an announcement was logged.
@@ -135,6 +137,21 @@ impl Bucket {
     pub(crate) fn announce_later(&self) {
         if self.local_directory().is_none() && self.local_copy().is_some() && !self.is_alone() {
             self.inner.changes.known.lock().made += 1;
+        }
+    }
+
+    /// Notes that the other servers should compare their local copies with the bucket.
+    pub(crate) fn ask_others_later(&self) {
+        if self.local_directory().is_none() && !self.is_alone() {
+            self.inner.changes.known.lock().asks_others = true;
+        }
+    }
+
+    /// Does what [`Bucket::ask_others_later`] has noted. It is tried once, because credentials that only read never allow it.
+    pub(crate) async fn ask_others(&self) {
+        let is_due = std::mem::take(&mut self.inner.changes.known.lock().asks_others);
+        if is_due {
+            let _ = timeout(TIMEOUT, self.root().delete(NAME)).await;
         }
     }
 

@@ -107,7 +107,10 @@ impl Bucket {
             sleep(INTERVAL).await;
             // During an outage, this looks whether it has ended.
             match self.unless_away(Box::pin(async { Ok(()) })).await {
-                Ok(()) => self.announce_owed().await,
+                Ok(()) => {
+                    self.announce_owed().await;
+                    self.ask_others().await;
+                }
                 Err(_) => self.retry_change_mark(),
             }
         }
@@ -119,7 +122,7 @@ impl Documents {
         let Some(copy) = self.copy() else { return };
         if !copy.is_complete().await {
             // A new node cannot notice a loss. This makes the others look.
-            self.bucket.announce_later();
+            self.bucket.ask_others_later();
         }
         let mut last: Option<Round> = None;
         loop {

@@ -79,7 +79,7 @@ impl Notices {
         if let Some(cause) = self.outages.values().next() {
             let nodes = names(self.outages.keys());
             notes.push(format!(
-                "the bucket does not answer {nodes}, so new data stays in the write-ahead log: {cause}"
+                "the bucket cannot be reached from {nodes}, so new data stays in the write-ahead log: {cause}"
             ));
         }
         if let Some(cause) = self.list_failures.values().next() {

@@ -198,7 +198,7 @@ async fn a_node_rejoins_by_its_disk_while_the_bucket_is_away() {
         assert_eq!(a.gossip.members.view().member("b").unwrap().member.address, address(3));
         assert!(restarted.gossip.identity().has_id());
         let notices = a.gossip.notices().await;
-        assert!(notices.notes()[0].starts_with("the bucket does not answer b,"), "{notices:?}");
+        assert!(notices.notes()[0].starts_with("the bucket cannot be reached from b,"), "{notices:?}");
         assert_eq!(notices.problems(), [""; 0]);
         b.bucket.set_connection(Connection::Works);
         sleep(Duration::from_secs(35)).await;
