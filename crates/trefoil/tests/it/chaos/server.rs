@@ -103,7 +103,7 @@ impl Server {
                 },
                 Err(error) if error.starts_with("404") => return None,
                 // A trace of which no span was found, although there may be some.
-                Err(error) if error.starts_with("422") && self.takes_incomplete() => return None,
+                Err(error) if may_exist(&error) && self.takes_incomplete() => return None,
                 Err(error) => error,
             };
             let (url, waited) = (self.url(), started.elapsed());
@@ -160,6 +160,11 @@ async fn send(path: &str, request: RequestBuilder) -> Result<(), String> {
         return Ok(());
     }
     Err(format!("{path}: {status}: {}", answer.text().await.unwrap_or_default()))
+}
+
+/// Whether `error` says that nothing was found where data may be missing. Release 5c9e7080 answers 422 then.
+fn may_exist(error: &str) -> bool {
+    error.starts_with("422") || error.starts_with("503") && error.contains("the answer would be incomplete")
 }
 
 /// Notes of an answer about missing rows: warnings, as those to queries of lines and metrics, or the status of an incomplete trace.

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 /// Time between two evaluations of the rule.
 const INTERVAL: Duration = Duration::from_secs(5);
+/// Time in which all nodes of a healthy cluster learn that a disk is released.
+const RELEASE_SECONDS: usize = 90;
 /// Evaluations in each phase of an outage.
 const EVALUATIONS: usize = 2;
 
@@ -28,6 +30,7 @@ impl World {
     }
 
     async fn outage(&mut self, told: &mut Vec<String>) -> Result<(), String> {
+        self.wait_until_disks_are_released(told).await?;
         // The outage comes in the middle of a flush, or soon after one.
         let flushing = self.any_running();
         let store = self.process(flushing).unwrap().store.clone();
@@ -54,6 +57,18 @@ impl World {
             self.start(one).await;
         }
         Ok(())
+    }
+
+    /// Waits until no node misses a disk of an earlier fault. Such a disk and a dead node would be two faults, which may freeze the rule.
+    async fn wait_until_disks_are_released(&mut self, told: &[String]) -> Result<(), String> {
+        for _ in 0..RELEASE_SECONDS {
+            let mut processes = self.running().into_iter().filter_map(|number| self.process(number));
+            if processes.all(|process| process.members.view().missing_disks().is_empty()) {
+                return Ok(());
+            }
+            self.pass(Duration::from_secs(1)).await;
+        }
+        Err(format!("after {told:?} a node still misses a disk"))
     }
 
     /// Evaluates the rule some times. It may be frozen in the first `frozen_max` evaluations, and pushes have to go on.
