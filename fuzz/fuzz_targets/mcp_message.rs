@@ -5,18 +5,22 @@ use futures_util::FutureExt as _;
 use model::BoxFuture;
 use serde_json::Value;
 use tools::mcp::Runner;
-use tools::{Api, Tool, ToolError};
+use tools::{Api, ApiAnswer, Tool, ToolError};
 
 struct Echo(Value);
 
 impl Api for Echo {
-    fn get<'a>(&'a self, _: &'a str, _: &'a [(&str, String)]) -> BoxFuture<'a, Result<Value, ToolError>> {
-        Box::pin(async { Ok(self.0.clone()) })
+    fn get<'a>(&'a self, _: &'a str, _: &'a [(&str, String)]) -> BoxFuture<'a, Result<ApiAnswer, ToolError>> {
+        Box::pin(async { Ok(ApiAnswer { json: self.0.clone(), missing: Vec::new() }) })
     }
 }
 
 impl Runner for Echo {
-    fn run<'a>(&'a self, tool: &'static Tool, arguments: &'a Value) -> BoxFuture<'a, Result<Value, ToolError>> {
+    fn run<'a>(
+        &'a self,
+        tool: &'static Tool,
+        arguments: &'a Value,
+    ) -> BoxFuture<'a, Result<Value, ToolError>> {
         Box::pin(tool.call(self, arguments, 1_800_000_000_000_000_000))
     }
 }
