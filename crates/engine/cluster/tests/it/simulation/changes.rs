@@ -46,7 +46,12 @@ impl World {
             waited += pause;
         };
         if !problems.is_empty() {
-            return Err(format!("after {told:?} the cluster is not healthy: {problems:?}"));
+            let survey = self.process(asked).unwrap().node.handoff().report_service().survey().await;
+            let present: Vec<_> = survey.reports.iter().map(|(name, report)| (name, &report.disk)).collect();
+            return Err(format!(
+                "after {told:?} the cluster is not healthy: {problems:?}; it has {present:?}, and lacks {:?}",
+                survey.absent_disks(super::world::COPIES)
+            ));
         }
         self.query(asked).await.map_err(|error| format!("after {told:?} the healthy {error}"))
     }

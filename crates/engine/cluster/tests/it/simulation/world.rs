@@ -34,7 +34,7 @@ use tokio::time::{sleep, timeout};
 
 /// Nodes at the start.
 const NODES: usize = 4;
-const COPIES: usize = 3;
+pub const COPIES: usize = 3;
 const CLIENTS: usize = 2;
 /// Steps of a history with short faults.
 const STEPS: usize = 30;
