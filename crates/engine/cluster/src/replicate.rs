@@ -60,6 +60,8 @@ struct Inner {
     members: Members,
     view: ViewReceiver,
     suspects: Suspects,
+    /// Incarnation and disk of each node that has confirmed the last copy which it was sent.
+    receipts: Mutex<BTreeMap<Arc<str>, (u64, Arc<str>)>>,
     /// Number of logs that each record should be in.
     copies: usize,
     waiting: ByteBudget,
@@ -105,6 +107,7 @@ impl Replicator {
             view: members.watch(),
             members,
             suspects,
+            receipts: Mutex::default(),
             copies,
             waiting: ByteBudget::new("copies", WAITING_BYTES_MAX),
             ledger: Ledger::default(),
@@ -150,7 +153,12 @@ impl Replicator {
         Box::pin(async move {
             let stored =
                 logs.iter().filter_map(|state| Some((state.name.as_ref()?.parse().ok()?, state.stored_to)));
-            let planned = self.0.plan(&self.0.view.borrow().clone()).1;
+            let view = self.0.view.borrow().clone();
+            self.0
+                .receipts
+                .lock()
+                .retain(|name, _| view.member(name).is_some_and(|status| status.is_healthy));
+            let planned = self.0.plan(&view).1;
             if planned != CopySet::default() && self.may_have_unnoted_rows() {
                 return;
             }
@@ -224,11 +232,18 @@ impl Inner {
     }
 
     /// Number of followers that should have each record, and what can be said of the copies before they are made.
+    ///
+    /// It names only disks that have confirmed a copy. The view may still have a disk that is gone, and if that stood in the last
+    /// announcement of this node, its end would look like a loss of rows.
     fn plan(&self, view: &View) -> (usize, CopySet) {
         let (logs, least) = (self.copies.min(view.ingester_count()), view.quorum(self.copies) - 1);
         let wanted = logs.saturating_sub(1);
         let row = followers(view, &[]);
-        let mut disks: Vec<_> = row.iter().take(wanted).map(|status| status.member.disk_id()).collect();
+        let confirmed_disk = |status: &&MemberStatus| {
+            let (incarnation, disk) = self.receipts.lock().get(&status.member.name).cloned()?;
+            (incarnation == status.member.incarnation && disk == status.member.disk_id()).then_some(disk)
+        };
+        let mut disks: Vec<_> = row.iter().take(wanted).filter_map(confirmed_disk).collect();
         disks.sort_unstable();
         disks.dedup();
         (wanted, CopySet { disks, least })
@@ -300,14 +315,15 @@ impl Inner {
         match self.transport.send(address, request).await {
             Ok(answer) => {
                 self.suspects.remove(name);
-                let Ok(Receipt { disk, reach }) = serde_json::from_slice(&answer) else {
-                    return Ok(follower.member.disk_id());
-                };
+                let Receipt { disk, reach } = serde_json::from_slice(&answer)
+                    .unwrap_or_else(|_| Receipt { disk: follower.member.disk_id(), reach: None });
                 self.members.reaches().note(reach.as_slice());
+                self.receipts.lock().insert(name.clone(), (follower.member.incarnation, disk.clone()));
                 Ok(disk)
             }
             Err(error) => {
                 self.suspects.add(name);
+                self.receipts.lock().remove(name);
                 Err(error)
             }
         }

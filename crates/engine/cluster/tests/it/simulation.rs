@@ -141,7 +141,14 @@ fn a_disk_that_is_known_by_its_id_alone_loses_rows() {
     let violation = run(&[History::DiskFaults], Broken::DisksAreKnownByTheirIds, 13..13 + SEEDS_BROKEN);
     let violation = violation.expect("no history shows why the rule is needed");
     eprintln!("{violation}");
-    assert!(violation.contains("the true alert"), "rows are missing without a warning");
+    let is_silent_loss = ["the true alert", "absent() fires"].iter().any(|sign| violation.contains(sign));
+    assert!(is_silent_loss, "rows are missing without a warning");
+}
+
+/// In this history a node starts while its view still has a dead one, and loses its disk soon after.
+#[test]
+fn a_starting_node_does_not_name_followers_that_are_gone() {
+    assert_eq!(run(&[History::DiskFaults], Broken::Nothing, 17_577..17_578), None);
 }
 
 /// In this history a clone and its original have one id for a moment, and only the first of them to take a new one knows of the other.

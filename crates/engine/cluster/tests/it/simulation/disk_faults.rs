@@ -25,10 +25,8 @@ impl World {
             }
             self.are_witnesses_late = self.random.below(3) == 0;
             let fault = self.disk_fault(one).await;
-            told.push(format!(
-                "{fault} (witnesses are late: {})",
-                std::mem::take(&mut self.are_witnesses_late)
-            ));
+            let were_witnesses_late = std::mem::take(&mut self.are_witnesses_late);
+            told.push(format!("{fault} (witnesses are late: {were_witnesses_late})"));
             self.check_warnings(&told).await?;
             self.wait_until_healthy(&told).await?;
             let other = self.any_running();
@@ -36,8 +34,25 @@ impl World {
             told.push(format!("node {other} is gone for good"));
             self.check_warnings(&told).await?;
             self.add().await;
+            if were_witnesses_late && self.wait_until_healthy(&told).await.is_err() {
+                return self.check_needless_warning(&told).await;
+            }
         }
         self.wait_until_healthy(&told).await
+    }
+
+    /// A disk that is found out late has confirmed copies under its old id. If their writer dies in that moment, nobody can tell that
+    /// the disk still has them. The cluster may then ask for a confirmation, but it must have all rows.
+    async fn check_needless_warning(&mut self, told: &[String]) -> Result<(), String> {
+        for number in self.running() {
+            let (missing, warnings) = self.read(number).await?;
+            if !missing.is_empty() || warnings.is_empty() {
+                return Err(format!(
+                    "after {told:?} the cluster is not healthy; node {number} misses {missing:?} and warns of {warnings:?}"
+                ));
+            }
+        }
+        self.confirm_loss(told).await
     }
 
     /// Lets the disk of node `one` lose content, or clones it. Returns what happened.
