@@ -63,7 +63,11 @@ impl FaultInjector {
         let fault = match connection {
             Connection::Works => self.next(),
             Connection::Refuses => Fault::Fail { executed: false },
-            Connection::Hangs => return std::future::pending().await,
+            Connection::Hangs => {
+                // A listing has its timeout inside of `request`, which is not started here.
+                tokio::time::sleep(crate::request::ATTEMPT_TIMEOUT + std::time::Duration::from_secs(1)).await;
+                Fault::Fail { executed: false }
+            }
         };
         match fault {
             Fault::None => request.await,

@@ -120,10 +120,8 @@ impl Bucket {
 impl Documents {
     async fn keep_part(self) {
         let Some(copy) = self.copy() else { return };
-        if !copy.is_complete().await {
-            // A new node cannot notice a loss. This makes the others look.
-            self.bucket.ask_others_later();
-        }
+        // A node whose copy is new or old cannot notice every loss. This makes the others look.
+        self.bucket.ask_others_later();
         let mut last: Option<Round> = None;
         loop {
             if self.bucket.outage().is_none() {
