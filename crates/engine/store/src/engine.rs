@@ -90,6 +90,8 @@ pub struct Engine {
     pub is_emptying_log: AtomicBool,
     /// Set when a flush has ended since the log was truncated.
     pub can_truncate_log: AtomicBool,
+    /// Held while the log is truncated. Once the store is closed and this is free, no more of its segments are removed.
+    pub truncating: tokio::sync::Mutex<()>,
     /// Points at which tests can stop a flush or a merge.
     pub sync_points: SyncPoints,
     /// Wakes the background loop that starts flushes.
@@ -162,6 +164,7 @@ impl Engine {
             wal_rejected_record: AtomicBool::new(false),
             is_emptying_log: AtomicBool::new(false),
             can_truncate_log: AtomicBool::new(false),
+            truncating: tokio::sync::Mutex::default(),
             sync_points: SyncPoints::default(),
             wake: Notify::new(),
             peers: OnceLock::new(),
@@ -285,6 +288,7 @@ impl Engine {
     /// [`ErrorKind::Unavailable`]. The next flush removes the remaining segments.
     pub fn truncate_log(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
+            let _turn = self.truncating.lock().await;
             // During a replay, records that were not read yet may still be needed.
             if !matches!(*self.phase.borrow(), Phase::Ready | Phase::Draining) {
                 return Ok(());

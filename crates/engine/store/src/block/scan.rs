@@ -11,7 +11,7 @@ use std::ops::Range;
 /// Pages of a block that a scan request has to read.
 #[derive(Clone, Debug, Default)]
 pub struct ScanPlan {
-    /// Whether filters may exclude pages. If so, [`Block::prune`] must be called before pages are read.
+    /// Whether filters may exclude pages. If so, [`Block::prune`] or [`Block::keep_pages`] must be called before pages are read.
     pub needs_filters: bool,
     /// Pages in the order of the block.
     pub pages: Vec<PagePlan>,
@@ -236,12 +236,17 @@ impl Block {
                 remaining.push(page);
             }
         }
-        if !request.is_count_only() {
-            self.list_runs(&mut remaining, ordinals, request);
-        }
-        self.set_fetch_ranges(&mut remaining, request);
         plan.pages = remaining;
+        self.keep_pages(plan, ordinals, request);
         Ok((before - plan.pages.len()) as u64)
+    }
+
+    /// Completes a plan that needs filters with all the pages that it has. Until then, they name no rows to read.
+    pub fn keep_pages(&self, plan: &mut ScanPlan, ordinals: &[u32], request: &ScanRequest) {
+        if !request.is_count_only() {
+            self.list_runs(&mut plan.pages, ordinals, request);
+        }
+        self.set_fetch_ranges(&mut plan.pages, request);
     }
 
     /// Returns the matching rows of a page by ordinal, oldest first. Streams without matching rows are left

@@ -145,6 +145,8 @@ pub async fn plan_block(
         if let Some(filters) = filters {
             skipped_pages = block.prune(&mut scan, &ordinals, &filters, &plan.request)?;
             plan.stats.pages_skipped.fetch_add(skipped_pages, Relaxed);
+        } else if scan.needs_filters {
+            block.keep_pages(&mut scan, &ordinals, &plan.request);
         }
         if !count_pages.is_empty() {
             for (page, stored) in count_pages.iter().zip(&counts) {

@@ -82,6 +82,7 @@ impl TestSetup {
 async fn kill(store: Store) {
     store.engine.enter_phase(Phase::Closed);
     store.engine.wal.close().await;
+    drop(store.engine.truncating.lock().await);
 }
 
 /// Batch with one row for each text.
