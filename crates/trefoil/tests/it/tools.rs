@@ -105,12 +105,15 @@ async fn answers_are_as_described(shop: &Shop) {
         let answer = shop.tool(name, &arguments).await;
         assert_eq!(answer.pointer(place), Some(&expected), "{name} {arguments}: {answer}");
         assert!(!answer.to_string().contains("could not be read"), "{answer}");
+        assert_eq!(answer.get("incomplete"), None, "{name}: the server has all its data");
         check(&answer, schema, name, &mut seen);
         all.extend(described(schema, name));
     }
     assert!(tools::TOOLS.iter().all(|tool| seen.contains(tool.name)));
     // Only an alert that has ended has an end.
-    let is_missing = |path: &&String| !path.ends_with(".notes") && *path != "evidence.alerts.until";
+    let is_missing = |path: &&String| {
+        !path.ends_with(".notes") && !path.ends_with(".incomplete") && *path != "evidence.alerts.until"
+    };
     let missing: Vec<_> = all.difference(&seen).filter(is_missing).collect();
     assert!(missing.is_empty(), "no answer has {missing:?}");
 }
