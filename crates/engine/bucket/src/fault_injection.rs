@@ -5,6 +5,10 @@ use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+/// Time after which a hanging connection fails: longer than the timeout of an attempt. A listing has that timeout inside of its
+/// request, which a hanging connection never starts.
+const HANGS_FOR: Duration = Duration::from_secs(11);
+
 /// Injects faults into requests. The same seed hits the same requests.
 #[derive(Debug)]
 pub struct FaultInjector {
@@ -64,8 +68,7 @@ impl FaultInjector {
             Connection::Works => self.next(),
             Connection::Refuses => Fault::Fail { executed: false },
             Connection::Hangs => {
-                // A listing has its timeout inside of `request`, which is not started here.
-                tokio::time::sleep(crate::request::ATTEMPT_TIMEOUT + std::time::Duration::from_secs(1)).await;
+                tokio::time::sleep(HANGS_FOR).await;
                 Fault::Fail { executed: false }
             }
         };
