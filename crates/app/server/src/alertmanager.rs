@@ -43,7 +43,7 @@ pub fn start(
     let environment = Environment {
         append: logs.append.clone(),
         select: logs.select.clone(),
-        documents: Documents::new(bucket.with_prefix("alerts")?),
+        documents: Documents::urgent(bucket.with_prefix("alerts")?),
         clock: Clock::System,
         external_url: match settings.external_url.trim_end_matches('/') {
             "" => format!("{}/alertmanager", external_url(config)),

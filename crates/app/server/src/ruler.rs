@@ -85,7 +85,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     };
     let ruler = Ruler::new(environment, defaults);
     let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
-    let documents = Documents::new(parts.bucket.with_prefix("rules")?);
+    let documents = Documents::urgent(parts.bucket.with_prefix("rules")?);
     let allows_source_tenants = config.ruler.tenant_federation.enabled;
     let store = || Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), allows_source_tenants));
     let services = RuleServices {

@@ -85,6 +85,14 @@ impl Documents {
         Self::open(bucket, Announcement::AtOnce)
     }
 
+    /// Documents that alerts need. A starting server uses its local copy of one that is under repair, as it does during an outage,
+    /// instead of waiting for the newest version.
+    pub fn urgent(bucket: Bucket) -> Self {
+        let documents = Self::new(bucket);
+        documents.part.is_urgent.store(true, std::sync::atomic::Ordering::Relaxed);
+        documents
+    }
+
     /// Documents that nobody reads by [`Documents::watched_versions`]. Their changes are not announced.
     pub fn unwatched(bucket: Bucket) -> Self {
         Self::open(bucket, Announcement::Never)

@@ -175,6 +175,27 @@ async fn a_node_with_an_old_copy_neither_shows_nor_overwrites_what_was_deleted()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_starting_node_reads_its_copy_of_an_urgent_document_under_repair() {
+    let world = World::new();
+    let current = world.node(Bucket::memory());
+    current.write("a", "old routes").await.unwrap();
+    let old_copy = snapshot(&current.copy).await;
+    current.write("a", "new routes").await.unwrap();
+    world.wait(25).await;
+    world.lose("rules", || true).await;
+    let [old, empty] = [old_copy, Bucket::memory()].map(|copy| {
+        let mut node = world.node(copy);
+        node.documents = Documents::urgent(node.bucket.with_prefix("rules").unwrap());
+        node
+    });
+    assert_eq!(old.text("a").await.unwrap().unwrap(), "old routes");
+    assert_eq!(old.documents.replace("a", 1, b"fork").await.unwrap_err().kind(), ErrorKind::Unavailable);
+    assert_eq!(empty.text("a").await.unwrap_err().kind(), ErrorKind::Unavailable);
+    world.wait(25).await;
+    assert_eq!(old.text("a").await.unwrap().unwrap(), "new routes");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_copy_that_is_damaged_or_cannot_be_written_fails_no_request() {
     let world = World::new();
     let server = world.node(Bucket::memory());
