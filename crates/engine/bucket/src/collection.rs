@@ -128,7 +128,7 @@ impl Collection {
                     // The background task tries again, and reports the cause.
                     let _ = self.exchange(&update, &mut sources).await;
                     if self.version == 0 {
-                        self.documents.check_readable(&self.name, &sources)?;
+                        self.documents.check_readable(&self.name, &sources.stored)?;
                     }
                     Ok(if update.version > self.version { update } else { self.no_update() })
                 }

@@ -61,7 +61,7 @@ pub(super) struct Part {
     pub synchronized_ns: OnceLock<i64>,
     /// Whether a listing has lacked something that the copy has.
     pub has_losses: AtomicBool,
-    /// Whether a document under repair is read from the local copy, however old that is.
+    /// Whether a document under repair is read, however old its known version is.
     pub is_urgent: AtomicBool,
     /// Number of documents that were discarded from the copy.
     pub discards: AtomicU64,

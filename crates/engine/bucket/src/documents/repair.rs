@@ -87,12 +87,12 @@ impl Documents {
     }
 
     /// Fails for a document under repair if this process has not seen it intact: its copy may have what was deleted long ago.
-    pub(crate) fn check_readable(&self, name: &str, sources: &Sources<'_>) -> Result<()> {
-        if sources.kept.newest() > 0 && self.part.is_urgent.load(std::sync::atomic::Ordering::Relaxed) {
+    pub(crate) fn check_readable(&self, name: &str, stored: &Listing) -> Result<()> {
+        if self.part.is_urgent.load(std::sync::atomic::Ordering::Relaxed) {
             return Ok(());
         }
         let synchronized_ns = self.part.synchronized_ns.get();
-        match self.repair_ns(&sources.stored) {
+        match self.repair_ns(stored) {
             Some(repair_ns) if synchronized_ns.is_none_or(|at_ns| *at_ns >= repair_ns) => {
                 Err(self.under_repair(name))
             }

@@ -190,7 +190,7 @@ async fn a_starting_node_reads_its_copy_of_an_urgent_document_under_repair() {
     });
     assert_eq!(old.text("a").await.unwrap().unwrap(), "old routes");
     assert_eq!(old.documents.replace("a", 1, b"fork").await.unwrap_err().kind(), ErrorKind::Unavailable);
-    assert_eq!(empty.text("a").await.unwrap_err().kind(), ErrorKind::Unavailable);
+    assert_eq!(empty.text("a").await.unwrap().unwrap(), "old routes");
     world.wait(25).await;
     assert_eq!(old.text("a").await.unwrap().unwrap(), "new routes");
 }

@@ -34,8 +34,11 @@ impl World {
             told.push(format!("node {other} is gone for good"));
             self.check_warnings(&told).await?;
             self.add().await;
-            if were_witnesses_late && self.wait_until_healthy(&told).await.is_err() {
-                return self.check_needless_warning(&told).await;
+            if were_witnesses_late && let Err(error) = self.wait_until_healthy(&told).await {
+                return match error.contains("is not healthy: [MayBeLost(") {
+                    true => self.check_needless_warning(&told).await,
+                    false => Err(error),
+                };
             }
         }
         self.wait_until_healthy(&told).await
