@@ -60,8 +60,8 @@ struct Inner {
     members: Members,
     view: ViewReceiver,
     suspects: Suspects,
-    /// Incarnation and disk of each node that has confirmed the last copy which it was sent.
-    receipts: Mutex<BTreeMap<Arc<str>, (u64, Arc<str>)>>,
+    /// Nodes that have confirmed the last copy which they were sent, by their names.
+    receipts: Mutex<BTreeMap<Arc<str>, Confirmation>>,
     /// Number of logs that each record should be in.
     copies: usize,
     waiting: ByteBudget,
@@ -75,6 +75,9 @@ struct Inner {
     had_quorum: AtomicBool,
     incomplete_records: Gauge,
 }
+
+/// Incarnation of a follower, and the disk that took its copy.
+type Confirmation = (u64, Arc<str>);
 
 /// Record on its way to followers.
 struct Record {
