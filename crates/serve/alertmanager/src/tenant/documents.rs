@@ -47,13 +47,16 @@ impl AlertmanagerState {
         let began_ns = self.environment.clock.now_ns();
         self.refresh_list(&OVERRIDES, versions).await?;
         self.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
+        // New routes send the alerts that have waited at once, so the silences come first. Damaged ones must not hold the routes back.
+        let mut silences = Ok(());
+        for list in &SILENCES {
+            silences = silences.and(self.refresh_list(list, versions).await);
+        }
         let known = self.state.lock().own.version;
         if versions.get(&self.config_name()).is_some_and(|version| *version > known) {
             self.read_config().await?;
         }
-        for list in &SILENCES {
-            self.refresh_list(list, versions).await?;
-        }
+        silences?;
         self.freshness.note(began_ns);
         Ok(())
     }
