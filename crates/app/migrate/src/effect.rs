@@ -1,5 +1,6 @@
 //! Effects of keys: what becomes of a key that stands in a file.
 
+use config::keys::{Finding, Keys, UNKNOWN, Verdict};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -38,6 +39,16 @@ pub const fn ignored(reason: &'static str) -> KeyEffect {
 /// The program does not start with the key, for this reason.
 pub const fn refused(reason: &'static str) -> KeyEffect {
     KeyEffect::Refused(Cow::Borrowed(reason))
+}
+
+/// The effects of the keys that the translation of an agent's file has left or refused.
+pub fn of_agent_keys(keys: &Keys) -> Effects {
+    let effect = |verdict| match verdict {
+        Verdict::Harmless(reason) => not_needed(reason),
+        Verdict::Refused(reason) => KeyEffect::Refused(reason.into()),
+        Verdict::Unknown => refused(UNKNOWN),
+    };
+    keys.findings().into_iter().map(|Finding { path, verdict }| (path, effect(verdict))).collect()
 }
 
 /// A key with which the program does not start.

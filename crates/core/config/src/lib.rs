@@ -26,6 +26,7 @@
 //! | `masked.rs` | URLs, parameters and labels without their secrets |
 //! | `memory.rs` | sizes that follow the memory of the container |
 //! | `yaml.rs` | YAML whose scalars get the type that is declared for them |
+//! | `keys.rs` | the tree from which translations take keys, and which names those that are left |
 //! | `conversions.rs` | large sections from and to trees of YAML |
 //! | `tuning.rs` | values without a key, which only tests change |
 //!
@@ -40,6 +41,7 @@ mod conversions;
 pub mod discovery;
 pub mod headers;
 pub mod kafka;
+pub mod keys;
 pub mod kubernetes;
 mod local;
 pub mod masked;
