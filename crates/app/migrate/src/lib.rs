@@ -66,7 +66,7 @@ use std::path::Path;
 /// # Errors
 /// A file that cannot be read, is not YAML, or is a list.
 pub fn read_yaml(path: &Path, expand_env: bool) -> Result<Value> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let text = base::text_file::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let text = if expand_env { variables::expand(&text) } else { text };
     let value = config::yaml::parse(&text).map_err(|error| {
         let hint = variables::hint(&text, expand_env);
@@ -81,7 +81,7 @@ pub fn read_yaml(path: &Path, expand_env: bool) -> Result<Value> {
 
 /// Reads the file at `path` as Helm does, which allows repeated keys; `None` unless it has values for a chart that is translated.
 pub fn read_values(path: &Path, expand_env: bool) -> Option<Value> {
-    let text = std::fs::read_to_string(path).ok()?;
+    let text = base::text_file::read(path).ok()?;
     let file =
         config::yaml::parse_with_repeated_keys(&if expand_env { variables::expand(&text) } else { text })
             .ok()?;

@@ -41,7 +41,7 @@ const KEYS: &Table<'_> = &[
 /// # Errors
 /// A file that cannot be read, and a [`effect::RefusedKey`] for protection that would be missing.
 pub fn apply(path: &str, file: &mut Value) -> Result<()> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read --{FLAG} {path}"))?;
+    let text = base::text_file::read(path).with_context(|| format!("cannot read --{FLAG} {path}"))?;
     let settings = config::yaml::parse(&text)
         .map_err(|error| anyhow::anyhow!("--{FLAG} {path} is not valid: {}", public::syntax_error(&error)))?;
     let schema = Config::default_keys();

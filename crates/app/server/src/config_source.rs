@@ -56,7 +56,7 @@ impl ConfigSource {
             .config_file
             .as_ref()
             .filter(|_| self.expand_env)
-            .and_then(|file| std::fs::read_to_string(file).ok());
+            .and_then(|file| base::text_file::read(file).ok());
         migrate::environment::apply(config, &variables, &file.unwrap_or_default())?;
         Ok(loaded)
     }

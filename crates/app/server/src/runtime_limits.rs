@@ -87,7 +87,7 @@ impl RuntimeLimits {
 
     fn read(&self) -> Result<Option<String>> {
         let Some(file) = &self.file else { return Ok(None) };
-        let text = std::fs::read_to_string(file)
+        let text = base::text_file::read(file)
             .with_context(|| format!("cannot read the runtime file {}", file.display()))?;
         Ok(Some(text))
     }

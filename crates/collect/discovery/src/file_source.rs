@@ -105,7 +105,7 @@ fn read(path: &Path, bytes: u64) -> Result<Vec<Labels>> {
     if bytes > FILE_BYTES_MAX {
         return Err(Error::limit(format!("{name} is larger than {FILE_BYTES_MAX} bytes")));
     }
-    let text = std::fs::read_to_string(path)
+    let text = base::text_file::read(path)
         .map_err(|error| Error::unavailable(format!("cannot read {name}")).with_source(error))?;
     let is_json = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json"));
     let groups = match is_json {

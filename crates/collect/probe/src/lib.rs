@@ -192,7 +192,7 @@ fn read_file(file: &str) -> Result<ProbeFileConfig> {
     }
     let invalid =
         |error: &dyn std::fmt::Display| Error::invalid(format!("probes.config_file {file}: {error}"));
-    let text = std::fs::read_to_string(file).map_err(|error| invalid(&error))?;
+    let text = base::text_file::read(file).map_err(|error| invalid(&error))?;
     config::yaml::read(config::yaml::parse(&text).map_err(|error| invalid(&error))?)
         .map_err(|error| invalid(&error))
 }

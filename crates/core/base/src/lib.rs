@@ -19,6 +19,7 @@ pub mod pool;
 pub mod reload;
 pub mod setting;
 pub mod shares;
+pub mod text_file;
 pub mod tokens;
 pub mod unit;
 

@@ -164,7 +164,7 @@ impl AzureIdentity {
                 (tenant_id, client_id, vec![("client_secret", secret.as_str())])
             }
             AzureCredential::Workload { tenant_id, client_id, token_file } => {
-                let text = tokio::fs::read_to_string(&token_file).await;
+                let text = tokio::fs::read(&token_file).await.and_then(base::text_file::decode);
                 let text = text.map_err(|error| {
                     Error::unavailable(format!("cannot read {token_file}")).with_source(error)
                 })?;

@@ -47,7 +47,7 @@ impl GoogleIdentity {
 
     async fn fetch(&self) -> Result<(String, Duration)> {
         let Some(file) = self.file() else { return self.machine_token().await };
-        let text = tokio::fs::read_to_string(&file).await;
+        let text = tokio::fs::read(&file).await.and_then(base::text_file::decode);
         let text = text.map_err(|error| {
             Error::unavailable(format!("cannot read {}", file.display())).with_source(error)
         })?;

@@ -64,7 +64,7 @@ impl Pem<'_> {
         match (self.text, self.file) {
             ("", "") => Ok(None),
             (text, "") => Ok(Some(text.as_bytes().to_vec())),
-            ("", file) => match std::fs::read(file) {
+            ("", file) => match base::text_file::read_bytes(file) {
                 Ok(text) => Ok(Some(text)),
                 Err(error) => Err(self.invalid("it cannot be read").with_source(error)),
             },

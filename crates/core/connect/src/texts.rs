@@ -12,7 +12,7 @@ pub fn secret(text: &str, file: &str) -> Result<String> {
 }
 
 fn read_secret(file: &str) -> Result<String> {
-    let text = std::fs::read_to_string(file);
+    let text = base::text_file::read(file);
     let text = text.map_err(|error| Error::unavailable(format!("cannot read {file}")).with_source(error))?;
     Ok(text.trim().to_owned())
 }

@@ -90,7 +90,7 @@ impl Rules {
             return Ok(DEFAULT.get_or_init(|| rules).clone());
         }
         let wrong = |error: String| Error::invalid(format!("gitleaks_config {path}: {error}"));
-        let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+        let text = base::text_file::read(path).map_err(|error| wrong(error.to_string()))?;
         parse(&text).and_then(Self::new).map(Arc::new).map_err(|error| wrong(error.to_string()))
     }
 

@@ -78,7 +78,7 @@ fn client_options(http: &HttpClientConfig, allow_http: bool) -> Result<(ClientOp
     }
     if !http.ca_file.is_empty() {
         let failed = || Error::invalid(format!("cannot use http_config.ca_file {:?}", http.ca_file));
-        let pem = std::fs::read(&http.ca_file).map_err(|e| failed().with_source(e))?;
+        let pem = base::text_file::read_bytes(&http.ca_file).map_err(|e| failed().with_source(e))?;
         for certificate in Certificate::from_pem_bundle(&pem).map_err(|e| failed().with_source(e))? {
             options = options.with_root_certificate(certificate);
         }

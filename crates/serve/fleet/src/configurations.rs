@@ -72,7 +72,7 @@ fn read_file(directory: &Path, folder: &str, name: &str) -> Result<Option<Vec<u8
         return Ok(None);
     }
     use io::ErrorKind::{InvalidFilename, IsADirectory, NotADirectory, NotFound};
-    match std::fs::read(directory.join(folder).join(format!("{name}.yaml"))) {
+    match base::text_file::read_bytes(directory.join(folder).join(format!("{name}.yaml"))) {
         Ok(text) => Ok(Some(text)),
         Err(error) if matches!(error.kind(), NotFound | NotADirectory | IsADirectory | InvalidFilename) => {
             Ok(None)

@@ -123,7 +123,7 @@ impl RuleText {
         if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
             return Err(Error::limit(format!("the rule file {name} is larger than {FILE_BYTES_MAX} bytes")));
         }
-        let text = fs::read_to_string(path).map_err(|error| unreadable(path, error))?;
+        let text = base::text_file::read(path).map_err(|error| unreadable(path, error))?;
         Ok(Self { name, tenant: tenant.clone(), text })
     }
 }

@@ -34,7 +34,7 @@ fn run_chosen<'a>(
     pool: &'a Pool,
 ) -> BoxFuture<'a, Result<Vec<String>>> {
     Box::pin(async move {
-        let text = std::fs::read_to_string(path)
+        let text = base::text_file::read(path)
             .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))?;
         let file = file::parse(&text)?;
         let groups = load_groups(&file, path.parent().unwrap_or(Path::new("")))?;
@@ -56,7 +56,7 @@ fn load_groups(file: &TestFile, directory: &Path) -> Result<Vec<RuleGroup>> {
     for pattern in patterns {
         for path in model::path_pattern::matching_files(&pattern)? {
             let unreadable = || Error::invalid(format!("cannot read {}", path.display()));
-            let text = std::fs::read_to_string(&path).map_err(|error| unreadable().with_source(error))?;
+            let text = base::text_file::read(&path).map_err(|error| unreadable().with_source(error))?;
             let parsed = parse_file(&text).map_err(|errors| {
                 let errors: Vec<_> =
                     errors.iter().map(|error| format!("{}:{error}", path.display())).collect();

@@ -68,7 +68,7 @@ fn check(files: &[PathBuf]) -> Result<()> {
 }
 
 fn load(path: &Path) -> Result<Result<RuleFile, Vec<rules::file::RuleError>>> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let text = base::text_file::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     Ok(parse_file(&text))
 }
 

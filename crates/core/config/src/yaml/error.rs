@@ -18,18 +18,28 @@ struct Details {
     excerpt: Option<String>,
 }
 
+const NO_BREAK_SPACE: &str = "a no-break space (U+00A0), which YAML does not take for a space; replace it";
+
+/// Whether a line has a no-break space where YAML needs a space, as lines copied from web pages do.
+fn has_no_break_space(line: &str) -> bool {
+    line.contains(":\u{a0}") || line.trim_start_matches([' ', '-']).starts_with('\u{a0}')
+}
+
 impl Error {
     pub(super) fn new(message: String) -> Self {
         Self(Box::new(Details { message, ..Details::default() }))
     }
 
-    pub(super) fn of_parser(error: &serde_saphyr::Error) -> Self {
+    pub(super) fn of_parser(error: &serde_saphyr::Error, document: &str) -> Self {
+        let line = document.lines().position(has_no_break_space);
+        let hint = line.map(|at| format!("; line {} has {NO_BREAK_SPACE}", at + 1)).unwrap_or_default();
         let text = error.without_snippet().to_string();
         Self(Box::new(Details {
-            message: text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned(),
+            message: text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned()
+                + &hint,
             path: String::new(),
             location: error.location().as_ref().map(Location::of_parser).unwrap_or_default(),
-            excerpt: Some(error.to_string()),
+            excerpt: Some(error.to_string() + &hint),
         }))
     }
 
@@ -92,6 +102,9 @@ impl serde::de::Error for Error {
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        if matches!(found, Unexpected::Str(text) if has_no_break_space(text)) {
+            return Self::new(format!("expected {expected}, but found a text with {NO_BREAK_SPACE}"));
+        }
         let found = if found == Unexpected::Unit { Unexpected::Other("null") } else { found };
         Self::new(format!("invalid type: {found}, expected {expected}"))
     }

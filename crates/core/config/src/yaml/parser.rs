@@ -23,7 +23,7 @@ pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree,
         return Ok(Tree { location: Some(Location::default()), ..Kind::Null.into() });
     }
     with_deeper_quotes(text, |text| Ok(tree(root(text, repeated)?, text)))
-        .map_err(|error| Error::of_parser(&error))
+        .map_err(|error| Error::of_parser(&error, text))
 }
 
 /// Parses a text with any number of documents. Empty ones are left out.
@@ -35,7 +35,7 @@ pub fn documents(text: &str) -> Result<Vec<Tree>, Error> {
         let roots = serde_saphyr::from_multiple_with_options(text, options(DuplicateKeyPolicy::Error))?;
         Ok(roots.into_iter().map(|root| tree(root, text)).collect())
     });
-    trees.map_err(|error| Error::of_parser(&error))
+    trees.map_err(|error| Error::of_parser(&error, text))
 }
 
 /// The value that YAML takes `text` for if it has no quotation marks.
@@ -50,7 +50,7 @@ pub(super) fn float(text: &str) -> Option<f64> {
 
 /// The places that the parser reports do not count the mark.
 fn without_byte_order_mark(text: &str) -> &str {
-    text.strip_prefix('\u{feff}').unwrap_or(text)
+    base::text_file::without_mark(text)
 }
 
 fn options(repeated: DuplicateKeyPolicy) -> Options {
@@ -85,7 +85,7 @@ pub fn scalars(text: &str) -> Result<(String, Vec<Scalar>), Error> {
         }
         Ok((text.to_owned(), scalars))
     })
-    .map_err(|error| Error::of_parser(&error))
+    .map_err(|error| Error::of_parser(&error, text))
 }
 
 fn add_scalars(

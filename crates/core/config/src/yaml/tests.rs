@@ -194,3 +194,9 @@ fn settings_are_written_in_the_order_of_their_declaration() {
     assert_eq!(write(&config).unwrap(), serde_saphyr::to_string(&config).unwrap());
     assert_eq!(config.to_value().unwrap(), serde_json::to_value(&config).unwrap());
 }
+
+#[test]
+fn a_no_break_space_is_named() {
+    let error = super::parse("a: 1\nb:\u{a0}2\nc: 3\n").unwrap_err().to_string();
+    assert!(error.contains("line 2 has a no-break space"), "{error}");
+}

@@ -31,7 +31,7 @@ impl Profile {
                 path if path.is_empty() => std::env::home_dir().unwrap_or_default().join(".aws").join(file),
                 path => PathBuf::from(path),
             };
-            std::fs::read_to_string(path).unwrap_or_default()
+            base::text_file::read(path).unwrap_or_default()
         };
         let credentials = text("AWS_SHARED_CREDENTIALS_FILE", "credentials");
         let config = text("AWS_CONFIG_FILE", "config");

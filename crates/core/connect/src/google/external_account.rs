@@ -98,7 +98,7 @@ impl ExternalAccount {
         let source = &self.configuration.credential_source;
         let text = match (&source.file, &source.url) {
             (Some(file), _) => {
-                let text = tokio::fs::read_to_string(file).await;
+                let text = tokio::fs::read(file).await.and_then(base::text_file::decode);
                 text.map_err(|error| Error::unavailable(format!("cannot read {file}")).with_source(error))?
             }
             (None, url) => {

@@ -59,6 +59,7 @@ impl Decoder {
     /// [`base::ErrorKind::Invalid`] with the number of the line, and the errors of `visitor`.
     pub fn decode_line(&mut self, line: &str, visitor: &mut dyn ExpositionVisitor) -> Result<(), WireError> {
         self.number += 1;
+        let line = if self.number == 1 { base::text_file::without_mark(line) } else { line };
         if self.has_ended {
             return Err(WireError::invalid("there is text behind # EOF"));
         }

@@ -43,11 +43,9 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
 fn credentials(config: &GcsConfig) -> Result<String> {
     let configured = config.service_account.reveal();
     match std::env::var(CREDENTIALS) {
-        Ok(path) if configured.is_empty() && !path.is_empty() => {
-            std::fs::read_to_string(&path).map_err(|e| {
-                Error::invalid(format!("cannot read {path:?}, which {CREDENTIALS} names")).with_source(e)
-            })
-        }
+        Ok(path) if configured.is_empty() && !path.is_empty() => base::text_file::read(&path).map_err(|e| {
+            Error::invalid(format!("cannot read {path:?}, which {CREDENTIALS} names")).with_source(e)
+        }),
         _ => Ok(configured.to_owned()),
     }
 }

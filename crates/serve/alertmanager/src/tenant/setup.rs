@@ -75,7 +75,7 @@ impl ConfigFiles {
     /// [`base::ErrorKind::Invalid`] for a file that cannot be read.
     pub fn read(path: &Path) -> Result<Self> {
         let read = |path: &Path| {
-            fs::read_to_string(path)
+            base::text_file::read(path)
                 .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))
         };
         let mut files = Self { alertmanager_config: read(path)?, ..Self::default() };

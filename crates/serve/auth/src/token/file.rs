@@ -48,7 +48,7 @@ impl TokenFile {
 
     /// The file as text; empty when there is no file.
     pub(super) fn text(&self) -> Result<String> {
-        match std::fs::read_to_string(&self.path) {
+        match base::text_file::read(&self.path) {
             Ok(text) => Ok(text),
             Err(e) if e.kind() == ErrorKind::NotFound => Ok(String::new()),
             Err(e) => Err(self.failed("read", e)),

@@ -63,7 +63,7 @@ impl Files {
         let (path, memory) = (self.directory.join(format!("{stem}.{EXTENSION}")), memory.clone());
         task::run_blocking(move || {
             let lease = memory.lease(fs::metadata(&path).map_or(0, |metadata| metadata.len()))?;
-            Ok(fs::read(path).ok().map(|content| leased(content.into(), lease)))
+            Ok(base::text_file::read_bytes(path).ok().map(|content| leased(content.into(), lease)))
         })
         .await
     }
@@ -78,12 +78,26 @@ fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
         let state = fs::metadata(&path).map_or((0, None), |file| (file.len(), file.modified().ok()));
         let unchanged = before.filter(|before| before.states.get(&name) == Some(&state));
         let entry = match unchanged.and_then(|before| before.entries.by_name.get(&name)) {
-            Some(entry) if entry.bytes == state.0 => entry.clone(),
-            _ => Arc::new(Entry::new(&name, 0, &fs::read(&path).unwrap_or_default())),
+            // A file that could not be read is tried again.
+            Some(entry) if entry.bytes > 0 => entry.clone(),
+            known => Arc::new(Entry::new(&name, 0, &read_and_report(&path, known.is_none()))),
         };
         states.insert(name, state);
         Some(entry)
     });
     let entries = Arc::new(entries.collect());
     Scan { began, states, entries }
+}
+
+/// Returns the content of a file, and names it in the log if it has changed and is not JSON.
+fn read_and_report(path: &Path, has_changed: bool) -> Vec<u8> {
+    let content = base::text_file::read_bytes(path);
+    let error = match &content {
+        Ok(content) => serde_json::from_slice::<serde::de::IgnoredAny>(content).err().map(|e| e.to_string()),
+        Err(error) => Some(error.to_string()),
+    };
+    if let Some(error) = error.filter(|_| has_changed) {
+        tracing::warn!(file = %path.display(), %error, "a dashboard is shown empty until its file is valid JSON");
+    }
+    content.unwrap_or_default()
 }
