@@ -41,6 +41,22 @@ client_settings! {
         /// `/v1/logs`, `/v1/traces` and `/v1/metrics` below it. Metrics that the agent scrapes need `metrics_url`, or the processor
         /// `otlp` before this client.
         otlp_url: String = String::new(),
+        /// Protocol of `otlp_url`: `http/protobuf`, `http/json` or `grpc`. With `grpc`, `https://` stands for TLS.
+        otlp_protocol: String = "http/protobuf".to_owned(),
+        /// Compression of OTLP: `gzip`, `zstd`, `snappy` or `none`.
+        otlp_compression: String = "gzip".to_owned(),
+        /// Complete URL for logs, instead of `/v1/logs` below `otlp_url`.
+        otlp_logs_url: String = String::new(),
+        /// Complete URL for metrics, instead of `/v1/metrics` below `otlp_url`.
+        otlp_metrics_url: String = String::new(),
+        /// Send OTLP and remote write under the tenant that a sender or a stage has chosen. Otherwise `tenant_id` always applies.
+        forward_tenant: bool = true,
+        /// Earlier `name` of this client, or its earlier URL if it had no name. It gets the data that wait under that name.
+        former_name: String = String::new(),
+        /// Port at which Prometheus scrapes the metrics, instead of `url`. It takes metrics in OTLP.
+        prometheus_exporter: Option<PrometheusExporterConfig> = None,
+        /// File that gets the data in OTLP, instead of `url`. A remote configuration may not have one.
+        file_exporter: Option<FileExporterConfig> = None,
         /// Topics of Kafka that get the data, instead of `url`. `tenant_id` and `headers` become headers of the records.
         kafka_producer: Option<KafkaProducerConfig> = None,
         /// Time between two reports about this agent, from which a server of Trefoil lists its agents. 0: no reports.
@@ -57,6 +73,9 @@ client_settings! {
 impl ClientConfig {
     /// URL by which the server is known.
     pub fn server_url(&self) -> &str {
+        if let Some(target) = self.local_target() {
+            return target;
+        }
         match &self.kafka_producer {
             Some(kafka) => kafka.brokers.first().map_or("", String::as_str),
             None if self.otlp_url.is_empty() => &self.url,
@@ -64,17 +83,26 @@ impl ClientConfig {
         }
     }
 
+    /// The file or port on this host that takes the place of a server.
+    pub fn local_target(&self) -> Option<&str> {
+        let port = self.prometheus_exporter.as_ref().map(|exporter| exporter.endpoint.as_str());
+        port.or(self.file_exporter.as_ref().map(|exporter| exporter.path.as_str()))
+    }
+
     /// Whether the server takes logs in OTLP, and not as lines.
     pub fn takes_otlp_logs(&self) -> bool {
         self.kafka_producer
             .as_ref()
-            .map_or(!self.otlp_url.is_empty(), |kafka| kafka.logs.encoding.starts_with("otlp"))
+            .map_or(!self.otlp_url.is_empty() || self.local_target().is_some(), |kafka| {
+                kafka.logs.encoding.starts_with("otlp")
+            })
     }
 
     /// Whether the server takes remote write.
     pub fn takes_remote_write(&self) -> bool {
         match &self.kafka_producer {
             Some(kafka) => kafka.metrics.encoding.is_empty(),
+            None if self.local_target().is_some() => false,
             None => self.otlp_url.is_empty() || !self.metrics_url.is_empty(),
         }
     }
@@ -87,5 +115,69 @@ settings! {
         min_period: Period = Period(500_000_000),
         /// Longest pause.
         max_period: Period = Period(5 * MINUTE_NS),
+    }
+}
+
+settings! {
+    /// A port with the latest value of each series, at `/metrics`.
+    pub struct PrometheusExporterConfig {
+        /// Address and port to listen on, such as `0.0.0.0:8889`.
+        endpoint: String = String::new(),
+        /// Prefix of all metric names.
+        namespace: String = String::new(),
+        /// Labels that all series get.
+        const_labels: TextMap = TextMap::default(),
+        /// Show the time of each sample.
+        send_timestamps: bool = false,
+        /// Time after which a series without updates disappears.
+        metric_expiration: Period = Period(5 * MINUTE_NS),
+        /// Make labels of all resource attributes.
+        resource_to_telemetry_conversion: bool = false,
+        /// Leave out those of them that make up `job` and `instance`.
+        exclude_service_attributes: bool = false,
+        /// Answer in OpenMetrics, with exemplars, if the scraper accepts it.
+        enable_open_metrics: bool = false,
+        /// Leave out the labels `otel_scope_*`.
+        without_scope_info: bool = false,
+        /// Append unit and type to metric names.
+        add_metric_suffixes: bool = true,
+        /// Instead of `add_metric_suffixes`: `UnderscoreEscapingWithSuffixes` or `UnderscoreEscapingWithoutSuffixes`.
+        translation_strategy: String = String::new(),
+        /// Memory for the series. Beyond it, new series are dropped and reported.
+        max_size: ByteSize = ByteSize(256 << 20),
+    }
+}
+
+settings! {
+    /// A file with one OTLP request after the other.
+    pub struct FileExporterConfig {
+        /// Path of the file.
+        path: String = String::new(),
+        /// Keep the content that the file has when the agent starts. With `rotation` it is always kept.
+        append: bool = false,
+        /// `json`: one request on each line. `proto`: each request behind its length, in four bytes, big-endian.
+        format: String = "json".to_owned(),
+        /// `zstd` compresses each request, which then stands behind its length. Empty: none.
+        compression: String = String::new(),
+        /// Create the directory of the file.
+        create_directory: bool = false,
+        /// Permissions of created directories, in octal.
+        directory_permissions: String = "0755".to_owned(),
+        /// Limits of the file and its backups. Without them the file grows without limit.
+        rotation: Option<FileRotationConfig> = None,
+    }
+}
+
+settings! {
+    /// Rotation of an exporter's file.
+    pub struct FileRotationConfig {
+        /// Size in MiB at which the file becomes a backup. 0 means 100.
+        max_megabytes: u64 = 100,
+        /// Age in days at which backups are removed. 0: never.
+        max_days: u32 = 0,
+        /// Number of backups that are kept. 0: all.
+        max_backups: u32 = 100,
+        /// Name backups after the local time instead of UTC.
+        localtime: bool = false,
     }
 }

@@ -1,5 +1,6 @@
 //! Configuration files of the OpenTelemetry Collector, translated into the keys of the agent.
 
+pub mod exporters;
 mod operators;
 pub mod providers;
 pub mod servers;

@@ -27,6 +27,10 @@ pub const NAMED_CLIENT: &str = "name";
 /// Keys of a client with the URLs for the protocols that carry only one signal.
 const URL_KEYS: PerSignal<&str> = PerSignal { logs: "url", metrics: "metrics_url", traces: "traces_url" };
 
+/// Keys of a client with the complete URLs for OTLP.
+const EXACT_URL_KEYS: PerSignal<&str> =
+    PerSignal { logs: "otlp_logs_url", metrics: "otlp_metrics_url", traces: "traces_url" };
+
 /// A server that gets data.
 #[derive(Clone, Debug, Default)]
 pub struct Endpoint {
@@ -86,15 +90,27 @@ impl Endpoint {
         Self { key: "otlp_url", url, signals: signals.to_vec(), options, note: "" }
     }
 
-    /// A server of OTLP over gRPC, which has OTLP over HTTP on the usual port, too.
-    pub fn of_grpc(endpoint: &str, is_plain: bool, options: Map<String, Value>) -> Self {
-        let host = endpoint.split("://").last().unwrap_or(endpoint);
-        // The colon in a variable begins no port.
+    /// A server that takes one signal in OTLP at exactly this URL.
+    pub fn of_exact_otlp(url: &str, signal: Signal, mut options: Map<String, Value>) -> Self {
+        let base = url.strip_suffix(&format!("/v1/{}", signal.name()));
+        if base.is_none_or(|base| base.contains('?') || base.ends_with('/')) {
+            options.insert(EXACT_URL_KEYS[signal].to_owned(), url.into());
+        }
+        Self::of_otlp(base.unwrap_or(url), &[signal], options)
+    }
+
+    /// A server of OTLP over gRPC. A scheme in `endpoint` counts more than `is_plain`.
+    pub fn of_grpc(endpoint: &str, is_plain: bool, mut options: Map<String, Value>) -> Self {
+        let scheme = match endpoint.split_once("://") {
+            Some(("http" | "https", _)) => "",
+            _ if is_plain => "http://",
+            _ => "https://",
+        };
         let host =
-            host.rsplit_once(':').filter(|(_, port)| !port.contains('}')).map_or(host, |(host, _)| host);
-        let scheme = if is_plain || endpoint.starts_with("http://") { "http" } else { "https" };
-        let server = Self::of_otlp(&format!("{scheme}://{host}:4318"), &Signal::ALL, options);
-        Self { note: ", by HTTP on port 4318", ..server }
+            ["dns:///", "dns://", "passthrough:///"].iter().find_map(|start| endpoint.strip_prefix(start));
+        options.insert("otlp_protocol".to_owned(), "grpc".into());
+        let server = Self::of_otlp(&format!("{scheme}{}", host.unwrap_or(endpoint)), &Signal::ALL, options);
+        Self { note: ", by gRPC", ..server }
     }
 
     /// The servers of an exporter for OTLP over HTTP. Each signal can have an address of its own, with its path.
@@ -126,17 +142,16 @@ impl Endpoint {
         KeyEffect::UsedAs(format!("clients.{}{}", self.key, self.note).into())
     }
 
-    /// The address for remote write, which servers that have OTLP below `/otlp` have beside it.
+    /// The address for remote write, which servers that have OTLP below `/otlp` have beside it. Only samples that an earlier
+    /// version has left in the outbox go there.
     fn remote_write(&self) -> Option<String> {
         let server = self.url.strip_suffix("/otlp").filter(|_| self.key == "otlp_url")?;
-        Some(format!("{server}/api/v1/push"))
+        (!server.ends_with("/api/v1")).then(|| format!("{server}/api/v1/push"))
     }
 
     /// Whether the server takes metrics in no other form than OTLP.
     pub fn needs_otlp(&self) -> bool {
-        ["otlp_url", NAMED_CLIENT].contains(&self.key)
-            && self.signals.contains(&Signal::Sample)
-            && self.remote_write().is_none()
+        ["otlp_url", NAMED_CLIENT].contains(&self.key) && self.signals.contains(&Signal::Sample)
     }
 }
 
@@ -372,7 +387,7 @@ impl Translation {
     /// Completes the clients: each needs a URL, also where it gets no lines, and a name of its own.
     pub fn name_clients(&mut self) {
         let clients = self.settings.get_mut("clients").and_then(Value::as_array_mut);
-        let mut urls = BTreeSet::new();
+        let (mut urls, mut former_urls) = (BTreeSet::new(), BTreeSet::new());
         let clients = clients.into_iter().flatten().filter_map(Value::as_object_mut);
         for (at, client) in clients.enumerate() {
             let other = client.get("metrics_url").or(client.get("traces_url")).and_then(Value::as_str);
@@ -383,7 +398,14 @@ impl Translation {
             }
             let url = client.get("url").or(client.get("otlp_url")).and_then(Value::as_str);
             let url = url.unwrap_or_default().to_owned();
-            if !urls.insert(url.clone()) && !client.contains_key("name") {
+            let is_grpc = client.get("otlp_protocol").is_some_and(|protocol| protocol == "grpc");
+            let former = if is_grpc { former_grpc_url(&url) } else { url.clone() };
+            let is_first = urls.insert(url.clone()) & former_urls.insert(former.clone());
+            if former != url {
+                let name = if is_first { former } else { format!("{former} {}", at + 1) };
+                client.insert("former_name".to_owned(), name.into());
+            }
+            if !is_first && !client.contains_key("name") {
                 client.insert("name".to_owned(), format!("{url} {}", at + 1).into());
             }
         }
@@ -396,6 +418,13 @@ fn protection(settings: &Value) -> Option<&str> {
         "tls" | "auth" if !tree::is_empty(value) => Some(key.as_str()),
         _ => protection(value),
     })
+}
+
+/// The URL under which the outboxes of earlier versions know a server of gRPC.
+fn former_grpc_url(url: &str) -> String {
+    // The colon of the scheme or in a variable begins no port.
+    let host = url.rsplit_once(':').filter(|(_, port)| !port.contains('}') && !port.starts_with("//"));
+    format!("{}:4318", host.map_or(url, |(host, _)| host))
 }
 
 /// Scheme and host of a URL. Slashes inside of variables do not begin its path.
@@ -427,7 +456,9 @@ mod tests {
             ("http://${HOST}:4317", "http://${HOST}:4318"),
             ("${kubernetes:secret/n/s/host}", "https://${kubernetes:secret/n/s/host}:4318"),
         ] {
-            assert_eq!(Endpoint::of_grpc(endpoint, false, Map::new()).url, url);
+            let server = Endpoint::of_grpc(endpoint, false, Map::new());
+            assert!(server.url.ends_with(endpoint));
+            assert_eq!(former_grpc_url(&server.url), url);
         }
     }
 
