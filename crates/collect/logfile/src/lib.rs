@@ -20,6 +20,7 @@ pub mod open;
 mod read_error;
 mod records;
 pub mod spacing;
+mod table;
 pub mod time;
 mod unpack;
 

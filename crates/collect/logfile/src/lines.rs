@@ -23,6 +23,8 @@ pub struct LineReader<'a> {
     /// Bytes behind `start` that have no line break.
     searched: usize,
     is_at_end: bool,
+    /// Whether a carriage return alone ends a line, too.
+    splits_at_returns: bool,
     /// Reported when the lines before it were returned.
     error: Option<Error>,
     has_utf8: bool,
@@ -40,6 +42,7 @@ impl<'a> LineReader<'a> {
             start: 0,
             searched: 0,
             is_at_end: false,
+            splits_at_returns: false,
             error: None,
             has_utf8: false,
             legacy: None,
@@ -71,6 +74,18 @@ impl<'a> LineReader<'a> {
         }
     }
 
+    /// The length of the next line; `None` at the end and before an error.
+    pub(crate) fn next_length(&mut self) -> Option<usize> {
+        let found = self.find_line().map_err(|error| self.error = Some(error));
+        found.ok().flatten().map(|(length, _)| length)
+    }
+
+    /// Lets a carriage return alone end a line from now on.
+    pub(crate) fn split_at_returns(&mut self) {
+        (self.splits_at_returns, self.searched) = (true, 0);
+        replace_lone_returns(&mut self.buffer[self.start..]);
+    }
+
     /// Whether the next line can be returned without waiting for input.
     pub fn has_line(&self) -> bool {
         memchr::memchr(b'\n', &self.buffer[self.start..]).is_some()
@@ -83,6 +98,9 @@ impl<'a> LineReader<'a> {
     pub fn peek(&mut self, bytes: usize, is_live: bool) -> Result<&[u8]> {
         while self.buffer.len() - self.start < bytes && !self.is_at_end && !(is_live && self.has_line()) {
             self.fill();
+            let zeros = self.buffer[self.start..].iter().take_while(|byte| **byte == 0).count();
+            self.start += zeros;
+            self.searched = 0;
         }
         match self.error.take() {
             Some(error) if self.start == self.buffer.len() => Err(error),
@@ -149,6 +167,9 @@ impl<'a> LineReader<'a> {
         };
         self.is_at_end = count == 0;
         self.buffer.truncate(length + count);
+        if self.splits_at_returns {
+            replace_lone_returns(&mut self.buffer[length..]);
+        }
     }
 
     /// A part of the buffer, decoded if needed.
@@ -172,6 +193,14 @@ impl<'a> LineReader<'a> {
             self.decoded.extend_from_slice(legacy.decode(&self.buffer[start..end]).as_bytes());
         }
         &self.decoded
+    }
+}
+
+fn replace_lone_returns(text: &mut [u8]) {
+    for at in 0..text.len() {
+        if text[at] == b'\r' && text.get(at + 1) != Some(&b'\n') {
+            text[at] = b'\n';
+        }
     }
 }
 

@@ -1,8 +1,9 @@
-//! The parts of a text that can be entries: its lines, or the events of a JSON document.
+//! The parts of a text that can be entries: its lines, the rows of a table, or the events of a JSON document.
 
 use crate::encoding::Encoding;
 use crate::events::{Detection, EventSplitter, detect};
-use crate::lines::LineReader;
+use crate::lines::{LINE_BYTES_MAX, LineReader};
+use crate::table::Row;
 use base::Result;
 
 /// Bytes at the start of a text from which the places and spellings of its times are learned.
@@ -13,6 +14,9 @@ pub struct Records<'a> {
     lines: LineReader<'a>,
     /// Takes events out of JSON that is no object in each line.
     splitter: Option<EventSplitter>,
+    /// The start of a row, if the text is a table.
+    table: Option<Row>,
+    /// The last event or row.
     event: Vec<u8>,
 }
 
@@ -22,6 +26,9 @@ impl<'a> Records<'a> {
     /// # Errors
     /// Errors of the input.
     pub fn new(mut lines: LineReader<'a>, is_live: bool) -> Result<Self> {
+        if has_only_returns(lines.peek(SAMPLE_BYTES, is_live)?) {
+            lines.split_at_returns();
+        }
         let mut is_all = !is_live;
         let splitter = loop {
             let start = lines.peek(SAMPLE_BYTES, is_live)?;
@@ -31,7 +38,10 @@ impl<'a> Records<'a> {
                 Detection::Unclear => is_all = !lines.read_more(),
             }
         };
-        Ok(Self { lines, splitter, event: Vec::new() })
+        let start = lines.peek(SAMPLE_BYTES, is_live)?;
+        // Lines of JSON have commas and quotes, too.
+        let table = Row::detect(lines_of(start)).filter(|_| !start.starts_with(b"{"));
+        Ok(Self { lines, splitter, table, event: Vec::new() })
     }
 
     /// The first records, without consuming them.
@@ -40,9 +50,17 @@ impl<'a> Records<'a> {
     /// Errors of the input, unless there is text before them.
     pub fn sample(&mut self, is_live: bool) -> Result<Vec<Vec<u8>>> {
         let start = self.lines.peek(SAMPLE_BYTES, is_live)?;
-        let lines = start.split(|byte| *byte == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
+        let lines = lines_of(start);
         let Some(mut splitter) = self.splitter.clone() else {
-            return Ok(lines.filter(|line| !line.is_empty()).map(<[u8]>::to_vec).collect());
+            let (mut records, mut open) = (Vec::<Vec<u8>>::new(), None);
+            for line in lines.filter(|line| !line.is_empty()) {
+                match records.last_mut().filter(|_| open.is_some()) {
+                    Some(row) => row.extend(b"\n".iter().chain(line)),
+                    None => records.push(line.to_vec()),
+                }
+                open = open.or(self.table).and_then(|mut row| (!row.ends_with(line)).then_some(row));
+            }
+            return Ok(records);
         };
         lines.for_each(|line| splitter.push(line));
         splitter.finish();
@@ -54,6 +72,9 @@ impl<'a> Records<'a> {
     /// # Errors
     /// Errors of the input, after the records before them.
     pub fn next(&mut self) -> Result<Option<&[u8]>> {
+        if let (None, Some(row)) = (&self.splitter, self.table) {
+            return self.next_row(row);
+        }
         let Some(splitter) = &mut self.splitter else { return self.lines.next_line() };
         loop {
             if let Some(event) = splitter.next_event() {
@@ -72,6 +93,20 @@ impl<'a> Records<'a> {
         }
     }
 
+    fn next_row(&mut self, mut row: Row) -> Result<Option<&[u8]>> {
+        self.event.clear();
+        while let Some(line) = self.lines.next_line()? {
+            self.event.extend_from_slice(line);
+            // A row that is too long is split, and an error of the input is left for the next call.
+            let fits = |length: usize| self.event.len() + length < LINE_BYTES_MAX;
+            if row.ends_with(line) || !self.lines.next_length().is_some_and(fits) {
+                return Ok(Some(&self.event));
+            }
+            self.event.push(b'\n');
+        }
+        Ok(Some(&self.event[..]).filter(|row| !row.is_empty()))
+    }
+
     /// Whether the next record can be returned without waiting for input.
     pub fn has_next(&self) -> bool {
         self.lines.has_line() || self.splitter.as_ref().is_some_and(EventSplitter::has_event)
@@ -81,4 +116,14 @@ impl<'a> Records<'a> {
     pub fn legacy_encoding(&self) -> Option<Encoding> {
         self.lines.legacy_encoding()
     }
+}
+
+fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> + Clone {
+    text.split(|byte| *byte == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line))
+}
+
+/// Whether the lines of a text end in carriage returns alone. Excel for Macintosh still has line feeds inside of quoted cells.
+fn has_only_returns(start: &[u8]) -> bool {
+    let unquoted = || start.split(|byte| *byte == b'"').step_by(2);
+    unquoted().any(|text| text.contains(&b'\r')) && !unquoted().any(|text| text.contains(&b'\n'))
 }

@@ -215,3 +215,35 @@ fn events_of_a_json_array_are_entries() {
     ];
     assert_eq!(entries(text), expected);
 }
+
+/// Times of the entries that contain `row`.
+fn times_of_rows(text: &str) -> Vec<String> {
+    entries(text).iter().filter(|entry| entry.contains("row")).map(|entry| entry[..19].to_owned()).collect()
+}
+
+#[test]
+fn the_time_of_a_row_is_found_in_each_form_of_file() {
+    let forms = [
+        "\"2026-03-DD\",\"10:00:00\",\"row\"",
+        "\"7\";\"DD.03.2026\";\"10:00:00\";\"row\"",
+        "10:00:00,2026-03-DD,row",
+        "\"10:00:00 AM\",\"3/DD/2026\",\"row\"",
+        "2026-03-DD 10:00:00,\"row, \"\"quoted\"\"\n2020-01-01 00:00:00 row goes on\",x",
+        "GET /row?since=2020-01-01T00:00:00Z [DD/Mar/2026:10:00:00 +0000]",
+        "{\"uri\":\"/row 2020-01-01T00:00:00Z\",\"time_iso8601\":\"2026-03-DDT10:00:00+00:00\"}",
+        "<189>45: edge1: *Mar DD 10:00:00.123 UTC: %SYS-5-CONFIG_I: row",
+        "000046: .Mar DD 2026 10:00:00.123: %SYS-5-CONFIG_I: row",
+        "<189>: 2026 Mar DD 10:00:00 UTC: %ETHPORT-5-IF_UP: row",
+    ];
+    for form in forms {
+        for (zeros, end) in [(0, "\n"), (0, "\r\n"), (0, "\r"), (300_000, "\n")] {
+            let text = "\0".repeat(zeros) + &["14", "15"].map(|day| form.replace("DD", day) + end).concat();
+            assert_eq!(
+                times_of_rows(&text),
+                ["2026-03-14T10:00:00", "2026-03-15T10:00:00"],
+                "{form} {zeros} {end:?}"
+            );
+        }
+    }
+    assert_eq!(times_of_rows("1773482400.250 row expires 2020-01-01 00:00:00\n"), ["2026-03-14T10:00:00"]);
+}

@@ -265,7 +265,7 @@ fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
     }
     let at_start = time_at_start(line);
     if let Some(time) = at_start
-        && time.layout != DateLayout::Unix
+        && (time.layout != DateLayout::Unix || has_fraction(line))
     {
         return Some((Place::Start, time));
     }
@@ -283,6 +283,13 @@ fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
         Some(unix) if dated.is_none_or(|(_, time)| is_same_day(&unix, &time)) => Some((Place::Start, unix)),
         _ => dated.or(weak),
     }
+}
+
+/// Whether the first number of a line has decimals, which no id has.
+fn has_fraction(line: &[u8]) -> bool {
+    let mut behind =
+        line.iter().skip_while(|byte| !byte.is_ascii_digit()).skip_while(|byte| byte.is_ascii_digit());
+    behind.next() == Some(&b'.') && behind.next().is_some_and(u8::is_ascii_digit)
 }
 
 /// Whether a Unix time is on the day that is written beside it. Only clear dates can tell.
@@ -342,6 +349,7 @@ fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (usize, Writt
             at += 1;
             if is_start_of_word(line, start)
                 && let Some((time, length)) = parse(&line[start..])
+                && !ends_in_query(&line[..start])
             {
                 at = start + length;
                 return Some((start, time));
@@ -351,12 +359,20 @@ fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (usize, Writt
     })
 }
 
+/// Whether `text` ends inside the parameters of a URL, where a client has chosen the time.
+fn ends_in_query(text: &[u8]) -> bool {
+    text.ends_with(b"=")
+        && text.iter().rev().take_while(|byte| !b" \t\",;|".contains(byte)).any(|byte| *byte == b'?')
+}
+
 /// Whether a time could begin at `at`: behind a space, bracket, quote or equals sign, not inside a file name or number.
 fn is_start_of_word(line: &[u8], at: usize) -> bool {
     let is_separator = match line[at - 1] {
         b' ' | b'\t' | b'[' | b'(' | b'{' | b'<' | b'>' | b'"' | b'\'' | b'=' | b'|' | b',' | b';' | b'*' => {
             true
         }
+        // Cisco puts a point before the time while its clock is not synchronised.
+        b'.' => line[..at].ends_with(b": ."),
         b':' => at > 1 && line[at - 2].is_ascii_alphabetic(),
         _ => false,
     };

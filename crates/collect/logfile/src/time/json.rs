@@ -35,6 +35,9 @@ const FIELDS: &[&str] = &[
     "created_at",
     "createdat",
     "start_time",
+    "time_iso8601",
+    "time_local",
+    "msec",
 ];
 /// Number of the first fields, which are searched in objects inside of a line, too. The others can belong to something else there.
 const NESTED_FIELDS: usize = 6;

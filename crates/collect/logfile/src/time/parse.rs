@@ -198,6 +198,9 @@ impl Cursor<'_> {
             (1 | 2, b':') => {
                 self.at = start;
                 let clock = self.clock(b':').filter(|clock| clock.has_seconds)?;
+                if let Some(date) = self.date_behind_clock() {
+                    return Some(WrittenTime { ns: clock.ns, zone: clock.zone, ..date });
+                }
                 Some(WrittenTime {
                     layout: DateLayout::NoDate,
                     date: [0; 3],
@@ -209,6 +212,28 @@ impl Cursor<'_> {
             (1 | 2, _) => self.day_or_month_first(first as i32),
             _ => None,
         }
+    }
+
+    /// Reads a date that is the next cell behind a time of day. The time of the result is midnight.
+    fn date_behind_clock(&mut self) -> Option<WrittenTime> {
+        let border = self.cell_border()?;
+        let cell = self.rest().get(border..)?;
+        let length = cell.iter().take(WORD_BYTES_MAX).take_while(|byte| !b",;|\t\":".contains(byte)).count();
+        let whole = [&cell[..length], b" 00:00:00"].concat();
+        let (date, _) = parse(&whole).filter(|(_, parsed)| *parsed == whole.len())?;
+        matches!(date.layout, DateLayout::Complete | DateLayout::YearLast | DateLayout::ShortYear).then(
+            || {
+                self.at += border + length;
+                date
+            },
+        )
+    }
+
+    /// The length of the separator of two cells that is next, with their quotes.
+    fn cell_border(&self) -> Option<usize> {
+        let behind = |at: usize, byte: u8| at + usize::from(self.peek_at(at) == byte);
+        let separator = behind(0, b'"');
+        b",;|\t".contains(&self.peek_at(separator)).then(|| behind(behind(separator + 1, b' '), b'"'))
     }
 
     /// A Unix time, with a fraction of seconds if it has ten digits.
@@ -424,7 +449,7 @@ impl Cursor<'_> {
     /// Reads the time of day behind a gap, which may be missing, and a word for the half of the day.
     fn clock_behind(&mut self, date_separator: u8) -> Option<Clock> {
         // December 20, 2026 at 10:00:00 AM
-        self.skip(",");
+        self.at += self.cell_border().unwrap_or(0);
         self.skip(" at");
         if self.skip_gap() || self.peek().is_ascii_digit() {
             return self.clock(date_separator);

@@ -15,7 +15,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::{fmt, fs};
+use std::fmt;
 
 /// Configuration that notifies nobody. Its alerts are listed.
 const NO_RECEIVER: &str = "route: {receiver: none}\nreceivers: [{name: none}]\n";
