@@ -8,6 +8,7 @@
 //!
 //! All are functions of a request. None waits, or asks another program.
 
+pub mod connectors;
 pub mod data;
 pub mod ottl;
 pub mod steps;
