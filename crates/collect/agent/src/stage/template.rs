@@ -1,5 +1,8 @@
 //! `template`: sets an extracted value by a template of Go.
 
+mod collections;
+mod texts;
+
 use super::{Stage, StageContext};
 use crate::entry::Entry;
 use agent_config::TemplateStageConfig;
@@ -8,7 +11,7 @@ use base::{Clock, Error, Result};
 use std::sync::Arc;
 use template::{Context, Function, FunctionTable, Regexes, Type, Value, function, text};
 
-/// Functions of the agent's templates: those of Loki, and hashes.
+/// Functions of the agent's templates: those of Loki, hashes, and most of Sprig.
 const FUNCTIONS: FunctionTable = &[
     HASH_FUNCTIONS,
     template::LOKI_FUNCTIONS[0],
@@ -16,6 +19,8 @@ const FUNCTIONS: FunctionTable = &[
     template::LOKI_FUNCTIONS[2],
     template::LOKI_FUNCTIONS[3],
     template::LOKI_FUNCTIONS[4],
+    collections::FUNCTIONS,
+    texts::FUNCTIONS,
 ];
 
 const HASH_FUNCTIONS: &[Function] = &[
