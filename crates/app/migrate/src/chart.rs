@@ -157,6 +157,7 @@ fn translate_store(chart: Chart, file: &Value) -> TranslatedValues {
     }
     flatten_claims(&mut rest);
     texts.extend(add_receivers(&mut rest, &mut values));
+    texts.extend(take_unknown_mode(&mut rest));
     texts.extend(take_own_zones(&mut rest));
     tree::remove_empty(&mut rest);
     let pods = pods(is_distributed);
@@ -222,6 +223,19 @@ fn take_own_zones(file: &mut Value) -> Option<(String, KeyEffect)> {
     let reason = "zones with a nodeSelector of their own are not kept: ingesters are spread over all zones; choose their machines with \
                   roles.ingester.affinity, and remove the key";
     Some((place.to_owned(), refused(reason)))
+}
+
+/// Takes a mode that Loki's chart does not have out of `file`. During a migration it has two, as in `SingleBinary<->SimpleScalable`.
+fn take_unknown_mode(file: &mut Value) -> Option<(String, KeyEffect)> {
+    let place = "deploymentMode";
+    tree::text(file, place)?
+        .split("<->")
+        .find(|mode| !["SingleBinary", "SimpleScalable", "Distributed"].contains(mode))?;
+    take(file, place);
+    Some((
+        place.to_owned(),
+        ignored("an unknown mode is read as SimpleScalable; the others are SingleBinary and Distributed"),
+    ))
 }
 
 /// Decides between equal pods and pods for each role, and tells whether it is the latter.
@@ -321,6 +335,16 @@ impl TranslatedValues {
             // Defaults of the chart have no place in the values.
             let Some(place) = self.place_of(original, &path) else { continue };
             let effect = match effect {
+                KeyEffect::Used if path == "schema_config" => {
+                    not_needed("blocks have one format, and the value bucket names their store")
+                }
+                KeyEffect::Used
+                    if product == Product::Loki
+                        && path.contains("storage")
+                        && !tree::has_key(&schema, &path) =>
+                {
+                    ignored("this way to name a store is not translated; name the store in the value bucket")
+                }
                 // Some keys only decide how others are read.
                 KeyEffect::Used if !tree::has_key(&schema, &path) => KeyEffect::Used,
                 KeyEffect::Used => effect_in_chart(&path),
@@ -361,15 +385,19 @@ impl TranslatedValues {
 
     /// Path among the values in `original` of the key `path` of the configuration.
     fn place_of(&self, original: &Value, path: &str) -> Option<String> {
-        let mut places = self.chart.sections().iter().rev().filter_map(|(place, section)| {
+        self.chart.sections().iter().rev().find_map(|(place, section)| {
             let rest = match *section {
-                "" => format!(".{path}"),
-                section if path == section => String::new(),
-                section => format!(".{}", path.strip_prefix(section)?.strip_prefix('.')?),
+                "" => path,
+                section if path == section => "",
+                section => path.strip_prefix(section)?.strip_prefix('.')?,
             };
-            Some(format!("{place}{rest}"))
-        });
-        places.find(|place| tree::at(original, place).is_some())
+            let value = tree::at(original, place)?;
+            let parsed = value.as_str().and_then(|text| parse_text(text).ok());
+            // A key in an item of a list is where the list is.
+            let key = rest.split('[').next().unwrap_or(rest);
+            let is_there = key.is_empty() || tree::at(parsed.as_ref().unwrap_or(value), key).is_some();
+            is_there.then(|| tree::joined(place, rest))
+        })
     }
 }
 

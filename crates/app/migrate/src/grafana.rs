@@ -3,12 +3,14 @@
 
 mod condition;
 mod contact_points;
+mod fields;
 mod math;
 mod routing;
 mod rules;
 
 use crate::tree;
 use anyhow::{Result, bail};
+use config::keys::{Finding, Keys, Verdict};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -54,6 +56,8 @@ pub fn translate(files: &[Value], check: RuleCheck<'_>, variables: Variables<'_>
             SECTIONS.join(", ")
         );
     }
+    let mut report = Report::default();
+    let files: Vec<Value> = files.iter().map(|file| known_keys(file, &mut report)).collect();
     let [groups, contact_points, policies, mute_times, templates] =
         SECTIONS.map(|key| files.iter().flat_map(|file| list(file, key)).collect::<Vec<_>>());
     let all = groups.iter().chain(&contact_points).chain(&policies);
@@ -61,7 +65,6 @@ pub fn translate(files: &[Value], check: RuleCheck<'_>, variables: Variables<'_>
     if organizations.len() > 1 {
         bail!("the files have the organizations {organizations:?}; import each into a tenant of its own");
     }
-    let mut report = Report::default();
     let (groups, direct_routes) = rules::translate(&groups, check, &mut report);
     if !templates.is_empty() {
         report.changed.push(
@@ -79,6 +82,20 @@ pub fn translate(files: &[Value], check: RuleCheck<'_>, variables: Variables<'_>
     let parts = routing::Parts { receivers, policy: policies.last().copied(), direct_routes, mute_times };
     let alertmanager = has_routing.then(|| routing::config(parts, &mut report));
     Ok(Alerting { groups, alertmanager, report })
+}
+
+/// Returns the keys of `file` that the translation reads, and reports the others.
+fn known_keys(file: &Value, report: &mut Report) -> Value {
+    let keys = Keys::new("", file);
+    let known = fields::FILE.take(&keys);
+    for Finding { path, verdict } in keys.findings() {
+        match verdict {
+            Verdict::Harmless(_) => {}
+            Verdict::Unknown => report.changed.push(format!("the key {path} is not translated")),
+            Verdict::Refused(reason) => report.left_out.push(format!("{path}: {reason}")),
+        }
+    }
+    known
 }
 
 /// Items of the list at `path`; none if it is missing.

@@ -42,6 +42,8 @@ mod review;
 mod runtime_file;
 mod scraping;
 mod server;
+#[cfg(test)]
+mod server_mutations;
 mod spelling;
 mod storage;
 mod tree;
@@ -52,6 +54,7 @@ mod web_config;
 pub use effect::{KeyEffect, RefusedKey};
 pub use kind::FileKind;
 pub use product::Product;
+pub use review::is_unknown;
 pub use runtime_file::parse_overrides;
 pub use server::{LoadedConfig, Sources, load};
 

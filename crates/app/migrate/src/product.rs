@@ -5,6 +5,7 @@ mod access;
 mod alertmanager;
 mod cortex;
 mod loki;
+mod loki_stores;
 mod mimir;
 mod prometheus;
 mod tempo;
@@ -143,7 +144,10 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
     product.review().refuse_nulls(&mut translation.effects, safe);
     access::complete(file, &mut translation.effects);
     match product {
-        Product::Trefoil | Product::Loki => loki::complete(file, &mut translation.file),
+        Product::Trefoil | Product::Loki => {
+            loki::complete(file, &mut translation.file);
+            loki_stores::name_unread(file, &SCHEMA, &mut translation.effects);
+        }
         Product::Mimir => mimir::complete(file, &mut translation),
         Product::Tempo => tempo::complete(file, &mut translation.file),
         Product::Prometheus => prometheus::complete(file, &mut translation.file),

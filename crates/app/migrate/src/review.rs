@@ -8,7 +8,8 @@
 //! | it has nearly that key's name, which is common, and stands in a file where no product has such a key | `server.tls.cert_file` |
 //! | it has `firewall` in its path | `alertmanager.receivers_firewall.block.private_addresses` |
 //!
-//! A protective key without a value is refused, too, unless its default protects.
+//! A protective key without a value is refused, too, unless its default protects. So is a misspelling of a key that decides which data
+//! are kept, where, or for how long.
 
 use crate::effect::{Effects, KeyEffect, not_needed};
 use crate::protective::{self, ProtectiveKey};
@@ -27,6 +28,17 @@ const OWN_SECTION: &str = "trefoil.";
 /// Beginnings of top-level keys that by convention only hold YAML anchors. Their content is reviewed where it is used.
 const ANCHOR_PREFIXES: [&str; 2] = ["x-", "."];
 
+/// Parts of the names of the keys that decide which data are kept, where, and for how long.
+const KEEPING: [&str; 7] = [
+    "retention",
+    "relabel",
+    "sampling",
+    "bucketnames",
+    "common.path_prefix",
+    "chunks_directory",
+    "storage_prefix",
+];
+
 const FIREWALL: &str = "firewall";
 
 const MIMIR_KEY: &str = "this is a key of Mimir and Tempo, but the file is read as Trefoil's own, because it has `trefoil`, \
@@ -39,6 +51,8 @@ pub struct Review {
     protective: Vec<ProtectiveKey>,
     /// Paths of all keys and sections.
     known: Vec<(String, Spelling)>,
+    /// Paths of the keys that keep or select data.
+    keeping: Vec<(String, Spelling)>,
     /// Paths of the keys that must not be null, each with the advice for its refusal.
     need_values: Vec<(String, &'static str)>,
     /// Effect of keys that are in no table.
@@ -64,13 +78,16 @@ impl Review {
         known.sort();
         known.dedup();
         let known = known.into_iter().map(|path| (path.clone(), Spelling::of(&path))).collect();
+        let keeping = own.iter().filter(|own| KEEPING.iter().any(|part| own.contains(part)));
+        let keeping = keeping.flat_map(|own| walk::paths_for(table, own));
+        let keeping = keeping.map(|path| (path.clone(), Spelling::of(&path))).collect();
         let need_values = protective::keys_that_need_values()
             .into_iter()
             .flat_map(|(own, advice)| {
                 walk::paths_for(table, &own).into_iter().map(move |path| (path, advice))
             })
             .collect();
-        Self { protective: protective::keys(table, others), known, need_values, unknown }
+        Self { protective: protective::keys(table, others), known, keeping, need_values, unknown }
     }
 
     /// Refuses the protective keys in `effects` that have no value, except those in `safe`, for which the product has a default that
@@ -111,6 +128,16 @@ impl Review {
             let fault = if is_of_mimir { MIMIR_KEY } else { UNKNOWN_KEY };
             return Some((path, KeyEffect::Refused(format!("{fault}; {meant} {CONSEQUENCE}").into())));
         }
+        if !holds_anchors
+            && !matches!(effect, KeyEffect::Used)
+            && tree::at(flags, path).is_none()
+            && let Some((path, meant)) = self.find_keeping(path, value, is_unknown)
+        {
+            let reason = format!(
+                "{UNKNOWN_KEY}; did you mean `{meant}`? Data would not be kept as intended; correct or remove the key"
+            );
+            return Some((path, KeyEffect::Refused(reason.into())));
+        }
         let (KeyEffect::Ignored(reason) | KeyEffect::Refused(reason)) = effect else { return None };
         let reason = || match self.nearest(path) {
             Some(meant) => format!("{reason}; did you mean `{meant}`?").into(),
@@ -124,6 +151,22 @@ impl Review {
             (true, true) => (!tree::is_off(value)).then(|| (path.to_owned(), KeyEffect::Refused(reason()))),
             (true, false) => (!value.is_null()).then(|| (path.to_owned(), KeyEffect::Ignored(reason()))),
         }
+    }
+
+    /// The first key at or below `path` that stands for one that keeps or selects data, with that key. An unknown key may also be misplaced.
+    fn find_keeping(&self, path: &str, value: &Value, is_unknown: bool) -> Option<(String, &str)> {
+        if let Value::Object(keys) = value {
+            return keys
+                .iter()
+                .find_map(|(key, value)| self.find_keeping(&tree::joined(path, key), value, false));
+        }
+        let (written, misplaced) = (Spelling::of(path), is_unknown.then(|| self.nearest(path)).flatten());
+        let near = self
+            .keeping
+            .iter()
+            .filter(|(key, spelling)| key != path && (written.is_near(spelling) || misplaced == Some(key)));
+        let (meant, _) = near.min_by_key(|(_, spelling)| written.rank(spelling))?;
+        (!tree::is_empty(value)).then(|| (path.to_owned(), meant.as_str()))
     }
 
     /// The first key at or below `path` that stands for a protective one, with the question that names this. `depth` counts the sections

@@ -317,6 +317,11 @@ fn selector_text(selector: &Value) -> Option<String> {
     let labels = selector["matchLabels"].as_object().into_iter().flatten();
     let mut parts: Vec<String> = labels.map(|(name, value)| format!("{name}={}", text(value))).collect();
     for expression in selector["matchExpressions"].as_array().into_iter().flatten() {
+        expression
+            .as_object()?
+            .keys()
+            .all(|key| ["key", "operator", "values"].contains(&key.as_str()))
+            .then_some(())?;
         let values: Vec<String> = expression["values"].as_array().into_iter().flatten().map(text).collect();
         let (key, values) = (expression["key"].as_str()?, values.join(","));
         parts.push(match expression["operator"].as_str()? {
@@ -342,6 +347,14 @@ fn take_rules(file: &mut Value, own: &mut TranslatedValues) {
             _ => continue,
         };
         for (name, rules) in named {
+            let others = rules
+                .as_object()
+                .into_iter()
+                .flatten()
+                .filter(|(key, _)| !["groups", "name"].contains(&key.as_str()));
+            own.effects.extend(
+                others.map(|(key, _)| (format!("{path}.{name}.{key}"), ignored("only the groups are read"))),
+            );
             // JSON is YAML. Helm reads further objects as templates, and so must be told to leave those of alerts alone.
             let text = json!({"groups": rules["groups"]}).to_string().replace("{{", "{{`{{`}}");
             files.insert(format!("{name}.yaml"), text.into());
@@ -360,6 +373,23 @@ fn take_rules(file: &mut Value, own: &mut TranslatedValues) {
     tree::set(&mut own.values, "rules.fake", json!([NAME]));
 }
 
+/// Whether a value of k8s-monitoring, or one below it, has rules that choose or change data.
+fn selects_data(key: &str, value: &Value) -> bool {
+    const ENDS: [&str; 8] = [
+        "ProcessingRules",
+        "ProcessingStages",
+        "DiscoveryRules",
+        "includeMetrics",
+        "excludeMetrics",
+        "excludeNamespaces",
+        "namespaces",
+        "labelSelectors",
+    ];
+    let sections = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+    ENDS.iter().any(|end| key.ends_with(end))
+        || sections.iter().filter_map(Value::as_object).flatten().any(|(key, value)| selects_data(key, value))
+}
+
 /// Translates values for k8s-monitoring, from its version 2 on.
 pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     let mut file = file.clone();
@@ -370,7 +400,15 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     }
     tree::remove_empty(&mut file);
     let mut translated = walk(Chart::K8sMonitoring, K8S_MONITORING, &file);
-    for (path, _) in &mut translated.effects {
+    for (path, effect) in &mut translated.effects {
+        let feature = path.split('.').next().unwrap_or(path);
+        let is_off = at(&file, &format!("{feature}.enabled")).is_some_and(tree::is_off);
+        if !is_off
+            && matches!(effect, KeyEffect::Ignored(_))
+            && at(&file, path).is_some_and(|value| selects_data(path, value))
+        {
+            *effect = OWN_RULES;
+        }
         if let Some(rest) = path.strip_prefix("podLogs.") {
             *path = format!("{section}.{rest}");
         }

@@ -46,8 +46,12 @@ impl<'a> Translator<'a> {
                 self.binary(left, operator, right)
             }
             Math::Reference(name) => {
-                let model = &self.node(name)?["model"];
+                let node = self.node(name)?;
+                let model = &node["model"];
                 match text(model, "type") {
+                    _ if !is_expression(node) && !text(node, "datasourceUid").is_empty() => {
+                        self.binary(math, "!=", &Math::Number(0.0))
+                    }
                     "math" | "threshold" => {
                         let math = self.math(model)?;
                         self.condition(&math)

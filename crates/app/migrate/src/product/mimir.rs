@@ -131,6 +131,11 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     }
     let backend = text("blocks_storage.backend").or_else(|| text("common.storage.backend"));
     keep_backend(file, backend.unwrap_or("filesystem"));
+    if backend != text("common.storage.backend")
+        && let Some((_, effect)) = effects.iter_mut().find(|(key, _)| key == "common.storage.backend")
+    {
+        *effect = not_needed("blocks_storage.backend chooses the store");
+    }
     // A file with all defaults has a section for each kind of store.
     for (key, effect) in effects.iter_mut().filter(|(_, effect)| *effect == UNSUPPORTED_STORE) {
         if backend.is_some_and(|backend| !key.ends_with(backend)) {
