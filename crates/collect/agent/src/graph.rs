@@ -17,16 +17,18 @@ mod otlp_lines;
 mod pod_labels;
 mod senders;
 mod series;
+mod stages;
 mod traces;
 
 pub use input::GraphInput;
 pub use series::{SERIES_MAX, SeriesRow, compressed, of_batch as rows_of_batch};
+pub use stages::{HELD_KIND, Turn};
 
 use crate::entry::Entry;
 use crate::outbox::{Delivery, Protocol, SignalRequest};
 use crate::route::{Route, Servers, server_name};
 use crate::sampling::Sampling;
-use crate::stage::{Flush, Pipeline, StageContext};
+use crate::stage::{Pipeline, StageContext};
 use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, ProcessorConfig, SendTo};
 use base::{Error, Result};
 use model::{PerSignal, Signal, Tenant};
@@ -36,8 +38,8 @@ use processor::steps::grouped;
 use processor::steps::hosts::Hosts;
 use processor::steps::pods::{PodNeeds, PodTable};
 use processor::{Processor, Telemetry};
-use scrape::operator::MonitorKind;
 use series::{SeriesOptions, SeriesRules};
+use stages::SharedStages;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -54,13 +56,13 @@ pub struct Graph {
     settings: GraphSettings,
     pods: PodTable,
     senders: senders::NewSenders,
+    turn: tokio::sync::Mutex<()>,
 }
 
 /// Everything that a graph is made of. Sources with the same settings go on when this stays the same.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GraphSettings {
     processors: Vec<ProcessorConfig>,
-    /// Empty if all data go to all servers: then sources go on whatever clients there are.
     clients: Vec<Server>,
     /// Labels of the series that the agent scrapes or measures.
     external_labels: BTreeMap<String, String>,
@@ -86,7 +88,7 @@ struct Node {
 #[derive(Debug)]
 enum Step {
     /// Stages of lines. Sources of lines have copies of their own.
-    Stages(Mutex<Pipeline>),
+    Stages(SharedStages),
     /// Rules for series.
     Relabel(SeriesRules),
     /// Gives series the labels of their pods.
@@ -112,6 +114,8 @@ pub struct Output {
     pub requests: Vec<(SignalRequest, Servers)>,
     /// Spans that wait at a step, by its place.
     undecided: Vec<(usize, SignalRequest)>,
+    /// Changes of the lines that stages hold, for [`Delivery::positions`].
+    positions: Vec<(String, String)>,
     /// Reason for which a processor has let nothing through.
     failure: Option<String>,
 }
@@ -149,7 +153,7 @@ impl Graph {
         for (at, config) in processors.iter().enumerate() {
             if config.r#type == "stages" {
                 let pipeline = graph.pipeline(at, context, 0)?;
-                graph.nodes[at].step = Step::Stages(Mutex::new(pipeline));
+                graph.nodes[at].step = Step::Stages(SharedStages::new(&config.name, pipeline));
             }
         }
         Ok(graph)
@@ -163,6 +167,11 @@ impl Graph {
     /// Everything that the graph is made of.
     pub fn settings(&self) -> &GraphSettings {
         &self.settings
+    }
+
+    /// Whether a source without `send_to` can keep this graph when `new` replaces it.
+    pub fn is_same_without_routes(&self, new: &Self) -> bool {
+        self.is_empty() && self.settings.external_labels == new.settings.external_labels
     }
 
     /// The pods that steps know. Somebody has to fill the table if [`Graph::needs_pods`].
@@ -187,7 +196,7 @@ impl Graph {
     fn step(&self, config: &ProcessorConfig) -> Result<Step> {
         Ok(match config.r#type.as_str() {
             // They are made when all steps are known.
-            "stages" => Step::Stages(Mutex::default()),
+            "stages" => Step::Stages(SharedStages::default()),
             "relabel" => Step::Relabel(SeriesRules::new(&config.settings)?),
             "pod_labels" => Step::PodLabels(PodLabels::new(&config.settings, self.pods.clone())?),
             "loki" => Step::Lines,
@@ -365,6 +374,7 @@ impl Graph {
         }
         delivery.entries = output.entries;
         delivery.requests.append(&mut output.requests);
+        delivery.positions.append(&mut output.positions);
     }
 
     /// Sends lines on.
@@ -374,12 +384,8 @@ impl Graph {
         }
         for at in &route.nodes {
             let node = &self.nodes[*at];
-            if let Step::Stages(pipeline) = &node.step {
-                let mut pipeline = pipeline.lock();
-                let mut processed = Vec::new();
-                entries.iter().for_each(|entry| pipeline.process(entry.clone(), &mut processed));
-                drop(pipeline);
-                self.pass_on(processed, now_ns, out);
+            if let Step::Stages(stages) = &node.step {
+                self.pass_on(stages.process(&entries), now_ns, out);
             } else {
                 for entries in entries.chunk_by(|one, next| one.tenant == next.tenant) {
                     let logs = otlp_lines::of_entries(entries, now_ns);
@@ -397,24 +403,11 @@ impl Graph {
     }
 
     /// Sends lines on whose stages have chosen their ways.
-    fn pass_on(&self, entries: Vec<Entry>, now_ns: i64, out: &mut Output) {
-        let mut delivery = Delivery { entries, ..Delivery::default() };
+    fn pass_on(&self, mut delivery: Delivery, now_ns: i64, out: &mut Output) {
         self.pass(&mut delivery, now_ns);
         out.entries.append(&mut delivery.entries);
         out.requests.append(&mut delivery.requests);
-    }
-
-    /// Gives back lines that stages have kept and that are complete now.
-    pub fn flush(&self, which: Flush, now_ns: i64) -> Delivery {
-        let mut output = Output::default();
-        for node in &self.nodes {
-            if let Step::Stages(pipeline) = &node.step {
-                let mut kept = Vec::new();
-                pipeline.lock().flush(which, &mut kept);
-                self.pass_on(kept, now_ns, &mut output);
-            }
-        }
-        output.into()
+        out.positions.append(&mut delivery.positions);
     }
 
     /// Sends a request of OTLP on.
@@ -630,6 +623,7 @@ impl From<Output> for Delivery {
             entries: output.entries,
             requests: output.requests,
             undecided: output.undecided,
+            positions: output.positions,
             ..Self::default()
         }
     }
@@ -662,7 +656,7 @@ impl GraphSettings {
             has_otlp_logs: config.takes_otlp_logs(),
             protocols: crate::client::protocols(std::iter::once(config)),
         };
-        let clients = config.clients.iter().chain(&config.client).filter(|_| has_routes(config));
+        let clients = config.clients.iter().chain(&config.client);
         let mut external_labels = config.prometheus.global.external_labels.clone();
         external_labels.retain(|_, value| !value.is_empty());
         Self {
@@ -671,20 +665,6 @@ impl GraphSettings {
             external_labels,
         }
     }
-}
-
-/// Whether some data have another route than the one to all servers.
-fn has_routes(config: &AgentConfig) -> bool {
-    let mut hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
-    let mut receivers = std::iter::once(&config.otlp).chain(&config.receivers);
-    !config.processors.is_empty()
-        || !config.prometheus.send_to.is_empty()
-        || config.scrape_configs.iter().any(|job| job.send_to.is_some())
-        || config.measured_ways().any(|to| to.is_some())
-        || hosts.any(|host| host.send_to.is_some())
-        || receivers.any(|receiver| receiver.send_to.is_some())
-        || config.kubernetes_state.send_to.is_some()
-        || MonitorKind::enabled(&config.prometheus_operator).any(|(_, own)| own.send_to.is_some())
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ pub mod client;
 pub mod dry_run;
 pub mod entry;
 pub mod graph;
+mod held;
 pub mod hostname;
 pub mod import;
 pub mod metrics;

@@ -1,42 +1,32 @@
 //! Runs the parts of an agent, and changes them when the configuration changes: parts with the same settings go on.
 
 mod group;
-mod jobs;
-mod kubernetes_state;
-mod measurements;
-mod operator;
-mod scrapers;
+mod reload;
 mod upkeep;
 
 use crate::client::{AgentFacts, Client, OutboxPart, client_name, former_client_name};
 use crate::entry::Entry;
-use crate::graph::{Graph, GraphInput};
+use crate::graph::Graph;
 use crate::import;
 use crate::outbox::detail::{self, Detail};
-use crate::outbox::{Delivery, Importance, Intake, Outbox, OutboxOptions};
+use crate::outbox::{Delivery, Intake, Outbox, OutboxOptions};
 use crate::program::Configuration;
 use crate::sampling::Sampling;
-use crate::source::file::{FileTimes, OldPositions};
-use crate::source::job::{Job, JobContext};
-use crate::source::kubernetes_state::StateSettings;
-use crate::source::limits::LineLimits;
-use crate::source::push::memory::{PushLimits, PushMemory};
-use crate::source::stop::Stop;
-use crate::source::{host, otlp, probes};
+use crate::source::driver::RunningSource;
+use crate::source::file::OldPositions;
+use crate::source::plan::repeated;
+use crate::source::probes;
+use crate::source::push::memory::PushMemory;
 use crate::stage::{LineMetrics, StageContext};
 use crate::status::{self, AgentStatus, ClientStatus};
-use agent_config::{AgentConfig, ClientConfig, DetailConfig, HostMetricsConfig, OtlpReceiverConfig};
+use agent_config::{AgentConfig, ClientConfig, DetailConfig};
 use base::metrics::Registry;
 use base::{Clock, Error, Result};
 use config::kubernetes::KubernetesGroupConfig;
-use jobs::{JobSettings, RunningJob};
-use kubernetes::{Group, Membership};
-use measurements::Measurements;
+use kubernetes::Group;
 use model::BoxFuture;
-use model::{Labels, Signal};
+use model::Labels;
 use parking_lot::Mutex;
-use scrape::Scraper;
-use scrape::operator::{MonitorKind, Monitors};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -47,10 +37,6 @@ use tokio::task::JoinHandle;
 
 /// Time in which sources can end. They would wait for ever for a full disk, and for an outbox that no server empties.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause before a source is started again that could not start.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Name of the metrics of this machine in the status.
-const HOST_SOURCE: &str = "host metrics";
 /// Kind of the positions of files.
 const FILE_KIND: &str = "file|";
 
@@ -88,19 +74,11 @@ pub struct Agent {
 struct State {
     config: AgentConfig,
     clients: BTreeMap<String, RunningClient>,
-    jobs: BTreeMap<String, RunningJob>,
+    sources: Vec<RunningSource>,
     membership: Option<RunningTask<KubernetesGroupConfig>>,
     graph: Arc<Graph>,
     /// Looks after what steps have kept and made.
     graph_task: Option<RunningTask<()>>,
-    host_metrics: Vec<RunningTask<HostMetricsConfig>>,
-    kubernetes_state: Option<RunningTask<StateSettings>>,
-    measurements: Measurements,
-    /// Receivers by name.
-    receivers: BTreeMap<String, RunningTask<OtlpReceiverConfig>>,
-    scrapers: Vec<(scrapers::ScraperKey, Arc<Scraper>)>,
-    /// Follows the objects of the Prometheus operator.
-    operator: Option<RunningTask<operator::OperatorSettings>>,
 }
 
 /// A task with the settings with which it was started.
@@ -174,6 +152,7 @@ impl Agent {
             });
             Sampling::report_abandoned(&agent.outbox, &config).await;
             agent.apply(Configuration { config, programs }).await?;
+            agent.report_abandoned_lines(&*agent.state.lock().await);
             Ok(agent)
         })
     }
@@ -194,153 +173,16 @@ impl Agent {
         })
     }
 
-    async fn try_apply(&self, Configuration { config, programs }: Configuration) -> Result<()> {
+    async fn try_apply(&self, config: Configuration) -> Result<()> {
         let mut state = self.state.lock().await;
-        programs.check(&config)?;
-        let push_limits = PushLimits::new(&config.limits_config, base::memory::available_bytes())?;
-        crate::client::check_metrics(&config)?;
-        self.check_detail(&config)?;
-        let clients = clients_by_part(&config)?;
-        let names = client_names(&clients)?;
-        let graph = self.graph(&config, &state)?;
-        let has_same_graph = Arc::ptr_eq(&graph, &state.graph);
-        let jobs = JobSettings::all(&config, &graph)?;
-        let job_names = job_names(&jobs)?;
-        let new_clients = clients.iter().map(|(config, part)| {
-            Client::new(config, *part, self.outbox.clone(), self.facts.clone(), &self.options.registry)
-        });
-        let new_clients = new_clients.collect::<Result<Vec<_>>>()?;
-        let context = JobContext {
-            clock: self.options.clock.clone(),
-            intake: self.intake.clone(),
-            outbox: self.outbox.clone(),
-            sources: self.facts.sources.clone(),
-            limits: Arc::new(LineLimits::new(&config.limits_config, &self.stages)?),
-            graph: graph.clone(),
-            imported: Arc::new(self.imported_positions(&config)),
-            job_names: Arc::new(job_names),
-            registry: self.options.registry.clone(),
-            group: self.group.clone(),
-            programs,
-            push_memory: self.push_memory.clone(),
-        };
-        Scraper::check(&config.prometheus.global, &config.prometheus.scrape_configs)?;
-        check_receivers(&config)?;
-        kubernetes_state::check(&config, &graph)?;
-        let probers = measurements::prepare(&config)?;
-        let membership = group::membership(&config.kubernetes_group)?;
-        let monitors = operator::kinds(&config, &graph)?;
-        // From here on nothing fails.
-        self.push_memory.set_limits(push_limits);
-        self.change_group(&mut state, &config.kubernetes_group, membership).await;
-        self.change_clients(&mut state, clients, new_clients, &names).await;
-        let times = FileTimes::new(&config.global.file_watch_config, &config.target_config);
-        let has_same_surroundings = has_same_graph && state.config.limits_config == config.limits_config;
-        let mut old = std::mem::take(&mut state.jobs);
-        for job in jobs {
-            let running = match old.remove(&job.name) {
-                Some(running) if has_same_surroundings && running.is_same(&job, times) => running,
-                running => {
-                    // The new job begins where the old one has ended.
-                    if let Some(running) = running {
-                        self.stop_job(running).await;
-                    }
-                    RunningJob::start(job, times, &context, &self.stages)?
-                }
-            };
-            state.jobs.insert(running.name().to_owned(), running);
-        }
-        for (_, running) in old {
-            self.stop_job(running).await;
-        }
-        if !has_same_graph {
-            self.change_graph(&mut state, graph).await;
-        }
-        self.change_signals(&mut state, &config, &context).await;
-        state.measurements.change(self, &context.graph, &config, probers).await;
-        self.change_scrapers(&mut state, &config).await?;
-        self.change_kubernetes_state(&mut state, &config).await?;
-        self.change_operator(&mut state, &config, monitors).await?;
-        state.config = config;
+        let reload = self.prepare(&state, config)?;
+        self.commit(&mut state, reload).await;
         Ok(())
     }
 
-    fn check_detail(&self, config: &AgentConfig) -> Result<()> {
-        if config.detail != self.detail {
-            return Err(Error::invalid("the section detail has changed; restart the agent to apply it"));
-        }
-        detail::check(config)
-    }
-
-    /// The graph of a configuration: the running one if it stays the same, because its steps know what has passed them.
-    fn graph(&self, config: &AgentConfig, state: &State) -> Result<Arc<Graph>> {
-        let graph = Arc::new(Graph::new(config, &self.stages)?);
-        let graph = if graph.settings() == state.graph.settings() { state.graph.clone() } else { graph };
-        check_routes(config, &graph)?;
-        Ok(graph)
-    }
-
-    /// Replaces the graph. Sources of signals end with the old one, and are started again.
-    async fn change_graph(&self, state: &mut State, graph: Arc<Graph>) {
-        stop_hosts(state).await;
-        state.measurements.stop().await;
-        for (_, receiver) in std::mem::take(&mut state.receivers) {
-            stop_task(Some(receiver)).await;
-        }
-        for (_, scraper) in std::mem::take(&mut state.scrapers) {
-            scraper.shutdown().await;
-        }
-        stop_task(state.kubernetes_state.take()).await;
-        stop_task(state.operator.take()).await;
-        stop_task(state.graph_task.take()).await;
-        state.graph = graph.clone();
-        if graph.is_empty() {
-            return;
-        }
-        let (stop, stopped) = Stop::new();
-        let task = task::spawn(
-            "agent_graph",
-            upkeep::run(graph, self.intake.clone(), self.outbox.clone(), self.options.clock.clone(), stopped),
-        );
-        state.graph_task = Some(RunningTask { config: (), stop, task });
-    }
-
-    /// Starts and stops the sources of metrics and traces.
-    async fn change_signals(&self, state: &mut State, config: &AgentConfig, context: &JobContext) {
-        let graph = state.graph.clone();
-        let hosts: Vec<&HostMetricsConfig> = hosts(config).collect();
-        if !state.host_metrics.iter().map(|running| &running.config).eq(hosts.iter().copied()) {
-            stop_hosts(state).await;
-            for (at, config) in hosts.into_iter().enumerate() {
-                let mut running = None;
-                change_task(&mut running, Some(config), |config, stop| {
-                    let output = self.sample_output(HOST_SOURCE, at, &graph, config.send_to.as_ref());
-                    task::spawn_restarting("host_metrics", move || {
-                        host::run(config.clone(), output.clone(), stop.clone())
-                    })
-                })
-                .await;
-                state.host_metrics.extend(running);
-            }
-        }
-        let receivers: Vec<&OtlpReceiverConfig> = receivers(config).collect();
-        for (name, running) in std::mem::take(&mut state.receivers) {
-            if receivers.iter().any(|config| **config == running.config) {
-                state.receivers.insert(name, running);
-            } else {
-                stop_task(Some(running)).await;
-            }
-        }
-        for config in receivers {
-            let mut running = state.receivers.remove(&config.name);
-            change_task(&mut running, Some(config), |config, stop| {
-                let pipeline = otlp::pipeline(&config, &graph, &self.stages).unwrap_or_default();
-                let job = Arc::new(Job::new(&config.name, pipeline, Importance::Normal, context));
-                task::spawn("otlp_source", receive_otlp(config, job, stop))
-            })
-            .await;
-            state.receivers.extend(running.map(|running| (config.name.clone(), running)));
-        }
+    /// The modules of `/probe`; `None` unless it is turned on.
+    pub fn served_prober(&self) -> Option<Arc<probe::Prober>> {
+        self.served_prober.lock().clone()
     }
 
     async fn change_clients(
@@ -380,14 +222,6 @@ impl Agent {
             running.stop().await;
         }
         *self.clients.lock() = statuses;
-    }
-
-    /// Ends a job, and waits until its last lines and positions are in the outbox.
-    async fn stop_job(&self, job: RunningJob) {
-        let name = job.name().to_owned();
-        job.stop().await;
-        self.facts.sources.remove_job(&name);
-        self.intake.store(Delivery::default()).await;
     }
 
     /// Positions that other agents have left, for files that this one has never read.
@@ -435,11 +269,17 @@ impl Agent {
     /// Tells whether the agent works. It exists only after its start has succeeded.
     ///
     /// # Errors
-    /// The error of [`task::check`], and [`base::ErrorKind::Unavailable`] from the beginning of [`Agent::stop`] on.
+    /// The error of [`task::check`], and [`base::ErrorKind::Unavailable`] while a port of a source cannot be opened, and
+    /// from the beginning of [`Agent::stop`] on.
     pub fn check_ready(&self) -> Result<()> {
         task::check()?;
         if self.is_stopping.load(Ordering::Relaxed) {
             return Err(Error::unavailable("the agent is shutting down"));
+        }
+        if let Some(address) = self.facts.sources.closed_port() {
+            return Err(Error::unavailable(format!(
+                "cannot listen on {address}; `trefoil agent status` shows why"
+            )));
         }
         Ok(())
     }
@@ -495,19 +335,7 @@ impl Agent {
 
     /// Stops all sources, and waits until their last lines are in the outbox.
     async fn stop_sources(&self, state: &mut State) {
-        for (_, job) in std::mem::take(&mut state.jobs) {
-            self.stop_job(job).await;
-        }
-        stop_hosts(state).await;
-        state.measurements.stop().await;
-        for (_, receiver) in std::mem::take(&mut state.receivers) {
-            stop_task(Some(receiver)).await;
-        }
-        for (_, scraper) in std::mem::take(&mut state.scrapers) {
-            scraper.shutdown().await;
-        }
-        stop_task(state.kubernetes_state.take()).await;
-        stop_task(state.operator.take()).await;
+        RunningSource::stop_all(std::mem::take(&mut state.sources)).await;
         stop_task(state.graph_task.take()).await;
         self.intake.store(Delivery::default()).await;
     }
@@ -516,57 +344,19 @@ impl Agent {
     pub fn has_ended(&self) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let state = self.state.lock().await;
-            let has_others = !state.host_metrics.is_empty()
-                || !state.receivers.is_empty()
-                || !state.scrapers.is_empty()
-                || state.operator.is_some();
-            let has_others = has_others || state.kubernetes_state.is_some();
-            // An agent without any supported source keeps running, because a reload may add one.
-            let has_sources = state.jobs.values().any(RunningJob::has_sources);
-            let has_others = has_others || !state.measurements.is_empty();
-            // The task of a source also ends with a panic, which must not look like success.
-            !has_others
-                && has_sources
-                && state.jobs.values().all(RunningJob::has_ended)
+            // An agent without sources keeps running, because a reload may add one. A panic must not look like success.
+            !state.sources.is_empty()
+                && state.sources.iter().all(RunningSource::is_finished)
                 && task::check().is_ok()
         })
     }
-}
-
-/// Receives OTLP until `stop` is set. The disk may be full at the start alone.
-async fn receive_otlp(config: OtlpReceiverConfig, job: Arc<Job>, mut stop: Stop) {
-    while let Err(error) = otlp::run(config.clone(), job.clone(), stop.clone()).await {
-        tracing::error!(%error, "cannot receive OTLP; trying again");
-        job.note_error(&job.name, &error.to_string());
-        stop.sleep(RETRY_PAUSE).await;
-        job.sources.remove_job(&job.name);
-        if stop.is_set() {
-            return;
-        }
-    }
-}
-
-/// Replaces a task whose settings have changed.
-async fn change_task<T: Clone + PartialEq>(
-    running: &mut Option<RunningTask<T>>,
-    config: Option<&T>,
-    start: impl FnOnce(T, Stop) -> JoinHandle<()>,
-) {
-    if running.as_ref().map(|running| &running.config) == config {
-        return;
-    }
-    stop_task(running.take()).await;
-    *running = config.map(|config| {
-        let (stopping, stop) = Stop::new();
-        RunningTask { config: config.clone(), stop: stopping, task: start(config.clone(), stop) }
-    });
 }
 
 async fn stop_task<T>(running: Option<RunningTask<T>>) {
     if let Some(running) = running {
         running.stop.send_replace(true);
         if let Err(error) = running.task.await {
-            tracing::error!(%error, "a source panicked");
+            tracing::error!(%error, "a task of the agent panicked");
         }
     }
 }
@@ -585,106 +375,30 @@ impl RunningClient {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
 pub fn check(config: &AgentConfig) -> Result<()> {
-    let clients = config.clients.iter().chain(&config.client);
-    clients.map(crate::client::check).collect::<Result<Vec<_>>>()?;
-    crate::client::check_metrics(config)?;
-    detail::check(config)?;
-    LineLimits::new(&config.limits_config, &StageContext::default())?;
-    PushLimits::new(&config.limits_config, 0)?;
-    check_receivers(config)?;
-    Monitors::check(&config.prometheus_operator)?;
-    Membership::check(&config.kubernetes_group)?;
-    measurements::prepare(config)?;
-    Scraper::check(&config.prometheus.global, &config.prometheus.scrape_configs)?;
-    let graph = Arc::new(Graph::new(config, &StageContext::default())?);
-    check_routes(config, &graph)?;
-    kubernetes_state::check(config, &graph)?;
-    JobSettings::all(config, &graph).map(drop)
+    reload::Checked::new(config, &StageContext::default()).map(drop)
 }
 
 /// Each client with each part of the outbox that it sends.
-fn clients_by_part(config: &AgentConfig) -> Result<Vec<(ClientConfig, OutboxPart)>> {
-    let has_signals = has_signals(config);
+fn clients_by_part(config: &AgentConfig, has_only_lines: bool) -> Result<Vec<(ClientConfig, OutboxPart)>> {
     let mut clients: Vec<(ClientConfig, OutboxPart)> = Vec::new();
     for client in config.clients.iter().chain(&config.client) {
         crate::client::check(client)?;
         let parts = OutboxPart::wanted_by(client);
-        let parts = parts.filter(|part| has_signals || *part == OutboxPart::Lines);
+        let parts = parts.filter(|part| !has_only_lines || *part == OutboxPart::Lines);
         clients.extend(parts.map(|part| (client.clone(), part)));
     }
     Ok(clients)
 }
 
-/// Names of the jobs, which must differ.
-fn job_names(jobs: &[JobSettings]) -> Result<Vec<String>> {
-    let names: Vec<String> = jobs.iter().map(|job| job.name.clone()).collect();
-    if let Some(name) = repeated(&names) {
-        return Err(Error::invalid(format!("two scrape_configs have the job_name {name:?}")));
-    }
-    Ok(names)
-}
-
 /// Names of the clients, which must differ.
 fn client_names(clients: &[(ClientConfig, OutboxPart)]) -> Result<Vec<String>> {
     let names: Vec<String> = clients.iter().map(|(config, part)| client_name(config, *part)).collect();
-    if let Some(name) = repeated(&names) {
+    if let Some(name) = repeated(names.iter().map(String::as_str)) {
         return Err(Error::invalid(format!(
             "two clients are called {name:?}; give one of them another name"
         )));
     }
     Ok(names)
-}
-
-/// Metrics of this machine that are sent.
-fn hosts(config: &AgentConfig) -> impl Iterator<Item = &HostMetricsConfig> {
-    std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs).filter(|host| host.enabled)
-}
-
-async fn stop_hosts(state: &mut State) {
-    for running in std::mem::take(&mut state.host_metrics) {
-        stop_task(Some(running)).await;
-    }
-}
-
-/// Receivers with open ports.
-fn receivers(config: &AgentConfig) -> impl Iterator<Item = &OtlpReceiverConfig> {
-    std::iter::once(&config.otlp).chain(&config.receivers).filter(|receiver| receiver.is_enabled())
-}
-
-fn check_receivers(config: &AgentConfig) -> Result<()> {
-    receivers(config).try_for_each(otlp::check)?;
-    let names: Vec<String> = receivers(config).map(|receiver| receiver.name.clone()).collect();
-    match repeated(&names) {
-        Some(name) => {
-            Err(Error::invalid(format!("two receivers are called {name:?}; give one of them another name")))
-        }
-        None => Ok(()),
-    }
-}
-
-/// Checks the names in `send_to` of all sources that have no stages.
-fn check_routes(config: &AgentConfig, graph: &Arc<Graph>) -> Result<()> {
-    let of_receivers = receivers(config).map(|receiver| receiver.send_to.as_ref());
-    let of_metrics =
-        config.prometheus.send_to.values().map(Some).chain(hosts(config).map(|host| host.send_to.as_ref()));
-    let of_metrics = of_metrics.chain(config.measured_ways());
-    of_receivers.chain(of_metrics).try_for_each(|to| GraphInput::new(graph, to).map(drop))?;
-    let of_series =
-        config.prometheus.send_to.values().chain(hosts(config).filter_map(|host| host.send_to.as_ref()));
-    for to in of_series.chain(config.measured_ways().flatten()) {
-        graph.check_series(&graph.route(to, Signal::Sample)?)?;
-    }
-    for to in MonitorKind::enabled(&config.prometheus_operator).filter_map(|(_, own)| own.send_to.as_ref()) {
-        graph.check_series(&graph.route(to, Signal::Sample)?)?;
-    }
-    let is_job = |name: &String| config.prometheus.scrape_configs.iter().any(|job| job.job_name == *name);
-    if let Some(name) = config.prometheus.divided_jobs.iter().find(|name| !is_job(name)) {
-        return Err(Error::invalid(format!("prometheus.divided_jobs: there is no job {name:?}")));
-    }
-    match config.prometheus.send_to.keys().find(|name| !is_job(name)) {
-        Some(name) => Err(Error::invalid(format!("prometheus.send_to: there is no job {name:?}"))),
-        None => Ok(()),
-    }
 }
 
 /// Directory of the outbox: the configured one, or one beside the positions file of Promtail, which is on a disk that stays.
@@ -697,23 +411,6 @@ fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
         Some(parent) if !positions.as_os_str().is_empty() => parent.join("trefoil-agent"),
         _ => default.join("outbox"),
     }
-}
-
-/// Whether the agent collects metrics or traces.
-fn has_signals(config: &AgentConfig) -> bool {
-    hosts(config).next().is_some()
-        || config.kubernetes_state.enabled
-        || config.measured_ways().next().is_some()
-        || receivers(config).next().is_some()
-        || !config.prometheus.scrape_configs.is_empty()
-        || config.prometheus_operator.enabled
-}
-
-/// A name that stands twice in `names`.
-fn repeated(names: &[String]) -> Option<&String> {
-    let mut sorted: Vec<&String> = names.iter().collect();
-    sorted.sort_unstable();
-    sorted.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0])
 }
 
 #[cfg(test)]

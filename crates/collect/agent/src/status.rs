@@ -37,6 +37,9 @@ pub struct SourceStatus {
     pub last_ns: i64,
     /// Last failure, if it still lasts.
     pub error: Option<String>,
+    /// Whether it is a port that could not be opened.
+    #[serde(skip)]
+    pub is_closed_port: bool,
 }
 
 /// State of a server that gets lines.
@@ -85,6 +88,11 @@ impl SourceRegistry {
 
     pub fn remove_job(&self, job: &str) {
         self.0.lock().retain(|(other, _), _| other != job);
+    }
+
+    /// The address of a port that could not be opened.
+    pub fn closed_port(&self) -> Option<String> {
+        self.0.lock().values().find(|source| source.is_closed_port).map(|source| source.name.clone())
     }
 
     pub fn all(&self) -> Vec<SourceStatus> {

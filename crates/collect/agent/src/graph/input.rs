@@ -143,7 +143,10 @@ impl GraphInput {
         }
         match out.failure.take() {
             Some(failure)
-                if out.entries.is_empty() && out.requests.is_empty() && out.undecided.is_empty() =>
+                if out.entries.is_empty()
+                    && out.requests.is_empty()
+                    && out.undecided.is_empty()
+                    && out.positions.is_empty() =>
             {
                 Err(WireError::invalid(failure))
             }

@@ -45,7 +45,7 @@ pub async fn run(graph: Arc<Graph>, intake: Intake, outbox: Arc<Outbox>, clock: 
         let is_last = stop.is_set();
         graph.release_traces(&intake, &outbox, clock.now_ns(), is_last).await;
         let which = if is_last { Flush::All } else { Flush::Idle(clock.now_ns()) };
-        submit(&intake, graph.flush(which, clock.now_ns())).await;
+        graph.flush(which, &intake, clock.now_ns()).await;
         if is_last || looks % SAMPLE_LOOKS == 0 {
             submit(&intake, graph.take_made(clock.now_ns())).await;
         }

@@ -2,10 +2,10 @@
 
 use super::job::Job;
 use super::stop::Stop;
+use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
-use crate::outbox::Delivery;
-use crate::stage::Flush;
-use agent_config::{CommandConfig, TextMap};
+use agent_config::{AgentConfig, CommandConfig, LogSourceConfig, TextMap};
+use base::{Error, Result};
 use model::{Labels, LabelsBuilder};
 use std::process::Stdio;
 use std::sync::Arc;
@@ -15,8 +15,6 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 /// Longer lines of programs are split.
 const LINE_BYTES_MAX: usize = 192 << 10;
 const READ_BYTES: usize = 64 << 10;
-/// Time after which lines that stages have kept are looked at.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Splits a stream into lines. Reading can be given up at any time without losing text.
 pub struct Lines<R> {
@@ -65,8 +63,32 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     }
 }
 
+struct CommandOutput(CommandConfig);
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.command.clone() else { return Ok(None) };
+    if config.run.is_empty() {
+        return Err(Error::invalid("command.run: name the program"));
+    }
+    Ok(Some(Box::new(CommandOutput(config))))
+}
+
+#[async_trait::async_trait]
+impl Source for CommandOutput {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        // A command that fails waits for its interval like one that succeeds, so the driver gets no error.
+        run(&self.0, job, stop).await;
+        Ok(())
+    }
+
+    /// There is no position at which reading could continue.
+    fn can_restart(&self) -> bool {
+        false
+    }
+}
+
 /// Runs the command again and again until `stop` is set.
-pub async fn run(config: CommandConfig, job: Arc<Job>, mut stop: Stop) {
+async fn run(config: &CommandConfig, job: Arc<Job>, mut stop: Stop) {
     let Some((program, arguments)) = config.run.split_first() else { return };
     job.note_start(program);
     while !stop.is_set() {
@@ -100,9 +122,24 @@ pub async fn run(config: CommandConfig, job: Arc<Job>, mut stop: Stop) {
     }
 }
 
-/// Reads standard input to its end, or until `stop` is set.
-pub async fn read_stdin(labels: TextMap, job: Arc<Job>, stop: Stop) {
-    read(tokio::io::stdin(), 1, "stdin", labels_of(&labels, &[]), &job, stop).await;
+struct Stdin(Labels);
+
+pub(super) fn stdin_source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.stdin.clone() else { return Ok(None) };
+    Ok(Some(Box::new(Stdin(labels_of(&config, &[])))))
+}
+
+#[async_trait::async_trait]
+impl Source for Stdin {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        read(tokio::io::stdin(), 1, "stdin", self.0.clone(), &job, stop).await;
+        Ok(())
+    }
+
+    /// There is no position at which reading could continue.
+    fn can_restart(&self) -> bool {
+        false
+    }
 }
 
 fn labels_of(own: &TextMap, more: &[(&str, &str)]) -> Labels {
@@ -139,44 +176,21 @@ async fn read(
     let mut last_ns = 0;
     loop {
         let next = tokio::select! {
-            next = tokio::time::timeout(FLUSH_INTERVAL, lines.next_lines()) => next,
+            next = lines.next_lines() => next,
             // Without a rest, this is the end.
-            () = stop.wait() => Ok(Ok(lines.take_rest())),
+            () = stop.wait() => Ok(lines.take_rest()),
         };
-        let texts = match next {
-            Ok(Ok(texts)) if texts.is_empty() => break,
-            Ok(Ok(texts)) => texts,
-            Ok(Err(error)) => {
-                job.note_error(name, &error.to_string());
-                break;
-            }
-            Err(_) => Vec::new(),
-        };
-        let now_ns = job.clock.now_ns();
-        let (count, bytes) = (texts.len() as u64, texts.iter().map(|text| text.len() as u64).sum());
-        let mut entries = Vec::new();
-        let pause = {
-            let mut pipeline = job.pipeline.lock();
-            pipeline.learn(source, &texts.iter().map(String::as_str).collect::<Vec<_>>(), false);
-            for text in texts {
-                last_ns = now_ns.max(last_ns + 1);
-                let mut entry = Entry::new(last_ns, text, &labels);
-                entry.source = source;
-                pipeline.process(entry, &mut entries);
-            }
-            pipeline.flush(Flush::Idle(now_ns), &mut entries);
-            pipeline.take_pause()
-        };
-        if count > 0 {
-            job.note_lines(name, count, bytes, now_ns, None);
+        let texts = next.inspect_err(|error| job.note_error(name, &error.to_string())).unwrap_or_default();
+        if texts.is_empty() {
+            break;
         }
-        if !entries.is_empty() {
-            job.deliver(Delivery { entries, ..Delivery::default() }).await;
+        job.learn(source, &labels, &texts.iter().map(String::as_str).collect::<Vec<_>>());
+        let (now_ns, mut entries) = (job.clock.now_ns(), Vec::with_capacity(texts.len()));
+        for text in texts {
+            last_ns = now_ns.max(last_ns + 1);
+            entries.push(Entry { source, ..Entry::new(last_ns, text, &labels) });
         }
-        tokio::time::sleep(pause).await;
+        job.send(name, entries, None).await;
     }
-    let mut entries = Vec::new();
-    job.pipeline.lock().flush(Flush::Source(source), &mut entries);
-    job.deliver(Delivery { entries, ..Delivery::default() }).await;
-    job.end_source(source);
+    job.end_input(source).await;
 }

@@ -6,11 +6,14 @@ mod network;
 mod owners;
 mod usage;
 
+use super::Source;
+use super::job::Job;
 use super::kernel::{KernelPaths, NamePattern, field, numbered, text, word};
+use super::plan::{Emits, SourcePlan, numbered_name};
 use super::series_writer::{SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
 use crate::hostname::hostname;
-use agent_config::ContainerMetricsConfig;
+use agent_config::{AgentConfig, ContainerMetricsConfig};
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
 use hierarchy::{Cgroup, CgroupKind, Hierarchy};
@@ -168,11 +171,27 @@ pub fn check(config: &ContainerMetricsConfig) -> Result<()> {
     ContainerSampler::new(config).map(drop)
 }
 
-/// Samples the containers until `stop` is set.
-pub async fn run(config: ContainerMetricsConfig, output: SampleOutput, stop: Stop) {
-    if let Err(error) = sample_until_stopped(&config, &output, stop).await {
-        tracing::error!(%error, "containers are not measured");
-        output.sources.update(&output.name, "cgroups", |source| source.error = Some(error.to_string()));
+struct ContainerMetrics(ContainerMetricsConfig);
+
+pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
+    let sections = config.container_sections();
+    let plans = sections.enumerate().map(|(at, own)| {
+        check(own)?;
+        let (name, source) =
+            (numbered_name("container metrics", at), Box::new(ContainerMetrics(own.clone())));
+        Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), source).depending_on(own.clone()))
+    });
+    plans.collect()
+}
+
+#[async_trait::async_trait]
+impl Source for ContainerMetrics {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        sample_until_stopped(&self.0, &job.sample_output(), stop).await
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some("cgroups")
     }
 }
 
@@ -200,7 +219,6 @@ async fn sample_until_stopped(
         writer.write(round.groups, pods.as_ref().and_then(ObjectWatcher::error).or(round.problem)).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;
     }
-    output.sources.remove_job(&output.name);
     Ok(())
 }
 

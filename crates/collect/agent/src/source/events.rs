@@ -3,10 +3,9 @@
 use super::job::Job;
 use super::labels::MessageLabels;
 use super::stop::Stop;
+use super::{JobSource, Source};
 use crate::entry::Entry;
-use crate::outbox::Delivery;
-use crate::stage::Flush;
-use agent_config::KubernetesEventsConfig;
+use agent_config::{AgentConfig, KubernetesEventsConfig, LogSourceConfig};
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use config::kubernetes::with_credentials;
@@ -19,10 +18,8 @@ use std::time::Duration;
 
 /// Name of the source in the status, and id of its position.
 const NAME: &str = "kubernetes_events";
-/// Pause before the API server is asked again.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
-/// Time after which lines that stages have kept are looked at.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// Time between two checks whether this agent is still the elected one.
+const ELECTION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks the settings.
 ///
@@ -37,9 +34,36 @@ pub fn check(config: &KubernetesEventsConfig) -> Result<()> {
     }
 }
 
+struct Events {
+    config: KubernetesEventsConfig,
+    labels: MessageLabels,
+}
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.kubernetes_events.clone() else { return Ok(None) };
+    check(&config)?;
+    Ok(Some(Box::new(Events { config, labels: MessageLabels::new(&job.relabel_configs)? })))
+}
+
+#[async_trait::async_trait]
+impl Source for Events {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        run(&self.config, &self.labels, &job, stop).await
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some(NAME)
+    }
+}
+
 /// Reads events until `stop` is set, while this agent is the elected one. It begins with those that the API server still has;
 /// the lines that another agent has sent are equal, so that servers keep them once.
-pub async fn run(config: KubernetesEventsConfig, labels: MessageLabels, job: Arc<Job>, mut stop: Stop) {
+async fn run(
+    config: &KubernetesEventsConfig,
+    labels: &MessageLabels,
+    job: &Job,
+    mut stop: Stop,
+) -> Result<()> {
     let mut cluster = KubernetesDiscoveryConfig {
         api_server: config.api_server.clone(),
         kubeconfig_file: config.kubeconfig_file.clone(),
@@ -49,20 +73,13 @@ pub async fn run(config: KubernetesEventsConfig, labels: MessageLabels, job: Arc
     while !stop.is_set() {
         let started = tokio::select! {
             started = job.group().while_elected(|| ClusterEvents::start(&cluster)) => started,
-            () = stop.wait() => return,
+            () = stop.wait() => break,
         };
-        match started {
-            Ok(events) => {
-                job.note_start(NAME);
-                follow(&events, &config, &labels, &job, &mut stop).await;
-            }
-            Err(error) => {
-                job.note_error(NAME, &error.to_string());
-                tracing::warn!(%error, "cannot read the events of Kubernetes; trying again");
-                stop.sleep(RETRY_PAUSE).await;
-            }
-        }
+        let events = started?;
+        job.note_start(NAME);
+        follow(&events, config, labels, job, &mut stop).await;
     }
+    Ok(())
 }
 
 async fn follow(
@@ -77,7 +94,6 @@ async fn follow(
     if events.all().iter().all(|event| event.version < last) {
         last = 0;
     }
-    let mut stored = last;
     // Each namespace has a watch of its own, so an event can come after one with a higher version.
     let mut sent: HashSet<u64> =
         events.all().iter().map(|event| event.version).filter(|version| *version <= last).collect();
@@ -88,39 +104,17 @@ async fn follow(
         if let Some(newest) = new.last() {
             last = last.max(newest.version);
             sent = all.iter().map(|event| event.version).collect();
+            let entries = new
+                .iter()
+                .filter_map(|event| entry(&event.unpack(), config, labels, job.clock.now_ns()))
+                .collect();
+            job.send(NAME, entries, Some((job.key(NAME, NAME), last.to_string()))).await;
         }
-        let mut entries = Vec::new();
-        let (pause, kept_from) = {
-            let mut pipeline = job.pipeline.lock();
-            for event in &new {
-                if let Some(entry) = entry(&event.unpack(), config, labels, job.clock.now_ns()) {
-                    pipeline.process(entry, &mut entries);
-                }
-            }
-            pipeline.flush(Flush::Idle(job.clock.now_ns()), &mut entries);
-            (pipeline.take_pause(), pipeline.kept_from(0))
-        };
-        if !new.is_empty() {
-            let bytes = entries.iter().map(|entry| entry.line.len() as u64).sum();
-            job.note_lines(NAME, new.len() as u64, bytes, job.clock.now_ns(), None);
-        }
-        let position = kept_from.map_or(last, |first| first.saturating_sub(1));
-        if !entries.is_empty() || position != stored {
-            let positions = vec![(job.key(NAME, NAME), position.to_string())];
-            job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
-            stored = position;
-        }
-        tokio::time::sleep(pause).await;
         tokio::select! {
-            _ = tokio::time::timeout(FLUSH_INTERVAL, events.changed()) => {}
+            _ = tokio::time::timeout(ELECTION_INTERVAL, events.changed()) => {}
             () = stop.wait() => {}
         }
     }
-}
-
-/// Version of an event, which rises with each change in the cluster.
-fn version(event: &Value) -> u64 {
-    event["metadata"]["resourceVersion"].as_str().and_then(|version| version.parse().ok()).unwrap_or(0)
 }
 
 /// The line of an event; `None` if a rule of relabelling drops it.
@@ -142,7 +136,7 @@ fn entry(
         }
         _ => logfmt(&fields),
     };
-    Some(Entry { offset: version(event), ..Entry::new(time.unwrap_or(now_ns), line, &labels) })
+    Some(Entry::new(time.unwrap_or(now_ns), line, &labels))
 }
 
 /// Facts about an event, under the names that Alloy gives it.
@@ -184,7 +178,7 @@ fn logfmt(fields: &[(&str, &Value)]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outbox::{Content, Importance};
+    use crate::outbox::{Content, Delivery, Importance};
     use crate::source::job::JobContext;
     use crate::stage::Pipeline;
     use axum::Json;
@@ -223,7 +217,9 @@ mod tests {
         let config = KubernetesEventsConfig { api_server, ..KubernetesEventsConfig::default() };
         for _ in 0..2 {
             let (stopping, stop) = Stop::new();
-            let run = tokio::spawn(run(config.clone(), MessageLabels::new(&[]).unwrap(), job.clone(), stop));
+            let (source, own) =
+                (Events { config: config.clone(), labels: MessageLabels::new(&[]).unwrap() }, job.clone());
+            let run = tokio::spawn(async move { source.run(own, stop).await.unwrap() });
             while !job.positions(NAME).contains_key(NAME) {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }

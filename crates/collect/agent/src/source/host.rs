@@ -9,11 +9,14 @@ mod proc;
 mod system;
 mod textfile;
 
+use super::Source;
+use super::job::Job;
 use super::kernel::{KernelPaths, NamePattern};
+use super::plan::{Emits, SourcePlan, numbered_name};
 use super::series_writer::{Pairs, SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
 use crate::hostname::hostname;
-use agent_config::HostMetricsConfig;
+use agent_config::{AgentConfig, HostMetricsConfig};
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
 use model::LabelsBuilder;
@@ -162,14 +165,37 @@ fn common_labels(config: &HostMetricsConfig) -> Result<Option<Pairs>> {
     Ok(final_labels(&Relabeling::parse_all(&config.relabel_configs)?, labels))
 }
 
-/// Samples the machine until `stop` is set.
-pub async fn run(config: HostMetricsConfig, output: SampleOutput, mut stop: Stop) {
-    // The settings were checked.
-    let (Ok(host), Ok(Some(labels))) = (Host::new(&config), common_labels(&config)) else {
+struct HostMetrics(HostMetricsConfig);
+
+pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
+    let sections =
+        std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs).filter(|own| own.enabled);
+    let plans = sections.enumerate().map(|(at, own)| {
+        check(own)?;
+        let (name, source) = (numbered_name("host metrics", at), Box::new(HostMetrics(own.clone())));
+        Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), source).depending_on(own.clone()))
+    });
+    plans.collect()
+}
+
+#[async_trait::async_trait]
+impl Source for HostMetrics {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        sample_until_stopped(&self.0, job.sample_output(), stop).await
+    }
+}
+
+async fn sample_until_stopped(
+    config: &HostMetricsConfig,
+    output: SampleOutput,
+    mut stop: Stop,
+) -> Result<()> {
+    let (host, Some(labels)) = (Host::new(config)?, common_labels(config)?) else {
         tracing::warn!("the rules for labels of {} drop all of its metrics", output.name);
-        return;
+        stop.wait().await;
+        return Ok(());
     };
-    let mut writer = SeriesWriter::new(output.clone(), &host.paths.proc.to_string_lossy());
+    let mut writer = SeriesWriter::new(output, &host.paths.proc.to_string_lossy());
     let interval = config.interval.duration().max(Duration::from_secs(1));
     let host = Arc::new(host);
     while !stop.is_set() {
@@ -179,7 +205,7 @@ pub async fn run(config: HostMetricsConfig, output: SampleOutput, mut stop: Stop
         writer.write(vec![SampleGroup { labels: labels.clone(), samples }], host.problem()).await;
         stop.sleep(interval.saturating_sub(start.elapsed())).await;
     }
-    output.sources.remove_job(&output.name);
+    Ok(())
 }
 
 #[cfg(test)]

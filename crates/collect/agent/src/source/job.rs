@@ -1,10 +1,15 @@
 //! A job: the sources of one entry of `scrape_configs`, with their stages and the way to the outbox.
 
+mod send;
+
 use super::file::OldPositions;
 use super::limits::LineLimits;
+use super::probes::OwnProber;
 use super::push::memory::PushMemory;
+use super::series_writer::SampleOutput;
 use crate::entry::{Entry, SourceId};
-use crate::graph::Graph;
+use crate::graph::{Graph, GraphInput, Turn};
+use crate::held::{self, HeldLines};
 use crate::outbox::{Delivery, Importance, Intake, Outbox};
 use crate::program::Programs;
 use crate::stage::Pipeline;
@@ -16,6 +21,9 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use tokio::sync::oneshot;
 
 /// Separates the parts of keys.
 const SEPARATOR: char = '|';
@@ -47,6 +55,8 @@ pub struct JobContext {
     pub programs: Programs,
     /// Budget of all push ports.
     pub push_memory: PushMemory,
+    /// Modules for Probe objects.
+    pub own_prober: OwnProber,
 }
 
 #[cfg(test)]
@@ -74,6 +84,7 @@ impl JobContext {
             group: Group::default(),
             programs: Programs::Any,
             push_memory: PushMemory::default(),
+            own_prober: OwnProber::default(),
             job_names: Arc::new(vec!["test".to_owned()]),
             registry: base::metrics::Registry::default(),
         }
@@ -94,6 +105,10 @@ pub struct Job {
     importance: Importance,
     context: JobContext,
     spacers: Mutex<Spacers>,
+    input: GraphInput,
+    /// Locked until a delivery is on its way to the outbox.
+    held: tokio::sync::Mutex<HeldLines>,
+    is_closed: AtomicBool,
 }
 
 /// Moves equal lines apart, by source and way. Copies of a line on several ways are no duplicates.
@@ -111,6 +126,13 @@ fn way_of(entry: &Entry) -> usize {
     entry.route.as_ref().map_or(0, |route| Arc::as_ptr(route).addr())
 }
 
+/// Even a timer of zero waits for the next millisecond.
+async fn sleep_unless_zero(pause: Duration) {
+    if !pause.is_zero() {
+        tokio::time::sleep(pause).await;
+    }
+}
+
 impl Job {
     /// A job without sources.
     pub fn new(name: &str, pipeline: Pipeline, importance: Importance, context: &JobContext) -> Self {
@@ -122,7 +144,36 @@ impl Job {
             importance,
             context: context.clone(),
             spacers: Mutex::default(),
+            input: GraphInput::default(),
+            held: HeldLines::new(held::prefix("", name)).into(),
+            is_closed: AtomicBool::new(false),
         }
+    }
+
+    /// The job for a source of this `kind`, whose metrics and OTLP data enter the graph at `input`.
+    pub(super) fn of_source(self, kind: &str, input: GraphInput) -> Self {
+        Self { held: HeldLines::new(held::prefix(kind, &self.name)).into(), input, ..self }
+    }
+
+    /// The routes of `send_to` for metrics and OTLP data.
+    pub fn input(&self) -> &GraphInput {
+        &self.input
+    }
+
+    /// The destination of measured series.
+    pub fn sample_output(&self) -> SampleOutput {
+        SampleOutput {
+            name: self.name.clone(),
+            intake: self.context.intake.clone(),
+            graph_input: self.input.clone(),
+            sources: self.sources.clone(),
+            clock: self.clock.clone(),
+        }
+    }
+
+    /// Modules for Probe objects.
+    pub fn own_prober(&self) -> &OwnProber {
+        &self.context.own_prober
     }
 
     /// Steps between stages and servers.
@@ -186,21 +237,36 @@ impl Job {
 
     /// Passes a delivery on to the outbox. Waits while that is behind.
     pub async fn deliver(&self, delivery: Delivery) -> bool {
+        let _turn = self.turn_for(&delivery).await;
         let (delivery, pause) = self.prepare(delivery);
-        tokio::time::sleep(pause).await;
+        sleep_unless_zero(pause).await;
         self.context.intake.submit(delivery).await
     }
 
     /// Passes a delivery on and waits until it is in the outbox. Returns `false` when that is not certain.
     pub async fn store(&self, delivery: Delivery) -> bool {
-        let (mut delivery, pause) = self.prepare(delivery);
-        tokio::time::sleep(pause).await;
-        self.graph().keep_undecided(&mut delivery, self.outbox(), self.clock.now_ns()).await
-            && self.context.intake.store(delivery).await
+        let turn = self.turn_for(&delivery).await;
+        self.store_in_turn(delivery, turn).await
+    }
+
+    async fn store_in_turn(&self, delivery: Delivery, turn: Turn<'_>) -> bool {
+        let (notify, stored) = oneshot::channel();
+        let (mut delivery, pause) = self.prepare(Delivery { stored: Some(notify), ..delivery });
+        sleep_unless_zero(pause).await;
+        let is_taken = self.graph().keep_undecided(&mut delivery, self.outbox(), self.clock.now_ns()).await
+            && self.context.intake.submit(delivery).await;
+        drop(turn);
+        is_taken && stored.await.is_ok()
+    }
+
+    async fn turn_for(&self, delivery: &Delivery) -> Turn<'_> {
+        let has_steps =
+            delivery.entries.iter().any(|entry| entry.route.as_ref().is_some_and(|route| route.has_steps()));
+        if has_steps { self.graph().turn().await } else { None }
     }
 
     /// Applies the limits on all jobs, and moves equal lines apart: servers keep one of several lines with equal time and text.
-    fn prepare(&self, mut delivery: Delivery) -> (Delivery, std::time::Duration) {
+    fn prepare(&self, mut delivery: Delivery) -> (Delivery, Duration) {
         delivery.importance = self.importance;
         let pause = self.context.limits.apply(&mut delivery.entries);
         let mut spacers = self.spacers.lock();
@@ -224,6 +290,18 @@ impl Job {
     /// Notes for the status that the source `name` is read.
     pub fn note_start(&self, name: &str) {
         self.sources.update(&self.name, name, |source| source.error = None);
+    }
+
+    /// Notes whether the port at `address` was opened. The agent is not ready while a port is closed.
+    ///
+    /// # Errors
+    /// The error of `bound`.
+    pub fn note_port<T>(&self, address: &str, bound: std::io::Result<T>) -> std::io::Result<T> {
+        let error = bound.as_ref().err().map(ToString::to_string);
+        self.sources.update(&self.name, address, |source| {
+            (source.is_closed_port, source.error) = (error.is_some(), error)
+        });
+        bound
     }
 
     /// Notes lines of the source `name` for the status.

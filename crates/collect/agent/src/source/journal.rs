@@ -1,52 +1,91 @@
 //! Reads the journal of systemd through `journalctl`, which knows its formats on every distribution.
 
+mod diagnosis;
+
 use super::command::Lines;
 use super::job::Job;
 use super::labels::MessageLabels;
 use super::stop::Stop;
-use crate::entry::Entry;
-use crate::outbox::Delivery;
-use crate::stage::Flush;
-use agent_config::JournalConfig;
+use super::{JobSource, Source};
+use crate::entry::{Entry, start_of};
+use agent_config::{AgentConfig, JournalConfig, LogSourceConfig};
+use base::{Error, Result};
 use serde_json::{Map, Value};
-use std::collections::VecDeque;
 use std::process::Stdio;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::process::Child;
+use tokio::process::{Child, ChildStderr};
 
-/// Pause before `journalctl` is started again.
-const RESTART_PAUSE: Duration = Duration::from_secs(5);
-/// Time after which lines that stages have kept are looked at.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest entry in JSON. That of a crashed program has its memory map, and bytes that are no text take four characters each.
 const ENTRY_BYTES_MAX: usize = 16 << 20;
+/// Most text of the error output of `journalctl` that is shown.
+const ERROR_BYTES_MAX: usize = 1024;
 /// Name of the source in the status, and id of its position.
 const NAME: &str = "journal";
 /// Names of priorities.
 const PRIORITIES: [&str; 8] = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug"];
 
-/// Reads entries until `stop` is set.
-pub async fn run(config: JournalConfig, labels: MessageLabels, job: Arc<Job>, mut stop: Stop) {
-    while !stop.is_set() {
-        match start(&config, &job) {
-            Ok(mut child) => {
-                job.note_start(NAME);
-                read(&mut child, &config, &labels, &job, &mut stop).await;
-                if stop.is_set() {
-                    return;
-                }
-                let status =
-                    child.wait().await.map_or_else(|error| error.to_string(), |status| status.to_string());
-                job.note_error(NAME, &format!("journalctl has ended: {status}"));
-                tracing::warn!(%status, "journalctl has ended; starting it again");
+struct Journal {
+    config: JournalConfig,
+    labels: MessageLabels,
+}
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.journal.clone() else { return Ok(None) };
+    Ok(Some(Box::new(Journal { config, labels: MessageLabels::new(&job.relabel_configs)? })))
+}
+
+#[async_trait::async_trait]
+impl Source for Journal {
+    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
+        let mut child = start(&self.config, &job).map_err(diagnosis::start_error)?;
+        job.note_start(NAME);
+        let (errors, stopped) = (child.stderr.take(), stop.clone());
+        let reading = async {
+            let result = read(&mut child, &self.config, &self.labels, &job, &mut stop).await;
+            if result.is_err() {
+                // This closes its error output. It fails only if the process has already ended.
+                let _ = child.start_kill();
             }
-            Err(error) => {
-                job.note_error(NAME, &format!("cannot start journalctl: {error}"));
-                tracing::warn!(%error, "cannot start journalctl, which reads the journal");
-            }
+            result
+        };
+        let (result, message) =
+            tokio::join!(reading, report_errors(errors, &self.config.path, &job, stopped));
+        result
+            .map_err(|error| Error::unavailable("cannot read the output of journalctl").with_source(error))?;
+        let status = tokio::select! {
+            biased;
+            () = stop.wait() => return Ok(()),
+            status = child.wait() => status.map_or_else(|error| error.to_string(), |status| status.to_string()),
+        };
+        Err(Error::unavailable(format!("journalctl has ended: {status}. {message}").trim_end().to_owned()))
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some(NAME)
+    }
+}
+
+/// Shows the error output of `journalctl` in the log and the status until it ends, and returns the last message.
+async fn report_errors(errors: Option<ChildStderr>, path: &str, job: &Job, mut stop: Stop) -> String {
+    let report = |problem: &str| {
+        tracing::warn!(job = %job.name, problem, "journalctl cannot read all of the journal");
+        job.note_error(NAME, problem);
+    };
+    if let Some(problem) = diagnosis::missing_files(path) {
+        report(&problem);
+    }
+    let mut message = String::new();
+    let Some(mut lines) = errors.map(|errors| Lines::new(errors, ERROR_BYTES_MAX)) else { return message };
+    loop {
+        let texts = tokio::select! {
+            texts = lines.next_lines() => texts.unwrap_or_default(),
+            () = stop.wait() => Vec::new(),
+        };
+        if texts.is_empty() {
+            return message;
         }
-        stop.sleep(RESTART_PAUSE).await;
+        message = start_of(&texts.join(" "), ERROR_BYTES_MAX).to_owned();
+        report(&message);
     }
 }
 
@@ -61,64 +100,39 @@ fn start(config: &JournalConfig, job: &Job) -> std::io::Result<Child> {
         command.arg(format!("--directory={}", config.path));
     }
     command.args(config.matches.split_whitespace());
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true).spawn()
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()
 }
 
-async fn read(child: &mut Child, config: &JournalConfig, labels: &MessageLabels, job: &Job, stop: &mut Stop) {
-    let Some(output) = child.stdout.take() else { return };
+async fn read(
+    child: &mut Child,
+    config: &JournalConfig,
+    labels: &MessageLabels,
+    job: &Job,
+    stop: &mut Stop,
+) -> std::io::Result<()> {
+    let Some(output) = child.stdout.take() else { return Ok(()) };
     let mut lines = Lines::new(output, ENTRY_BYTES_MAX);
-    // Cursors of entries that are not in the outbox yet, by their number.
-    let mut cursors = VecDeque::new();
-    let mut number = 0;
     loop {
-        let next = tokio::select! {
-            next = tokio::time::timeout(FLUSH_INTERVAL, lines.next_lines()) => next,
-            () = stop.wait() => return,
+        let texts = tokio::select! {
+            texts = lines.next_lines() => texts?,
+            () = stop.wait() => return Ok(()),
         };
-        let texts = match next {
-            Ok(Ok(texts)) if texts.is_empty() => return,
-            Ok(Ok(texts)) => texts,
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "cannot read the output of journalctl");
-                return;
-            }
-            Err(_) => Vec::new(),
-        };
-        let (count, bytes) = (texts.len() as u64, texts.iter().map(|text| text.len() as u64).sum());
-        let mut entries = Vec::new();
-        let pause = {
-            let mut pipeline = job.pipeline.lock();
-            for text in texts {
-                let fields: Map<String, Value> = match serde_json::from_str(&text) {
-                    Ok(fields) => fields,
-                    Err(error) => {
-                        tracing::warn!(%error, bytes = text.len(), "an entry of the journal cannot be read");
-                        continue;
-                    }
-                };
-                cursors.push_back((number, field(&fields, "__CURSOR")));
-                if let Some(mut entry) = entry(&fields, text, config, labels) {
-                    entry.offset = number;
-                    pipeline.process(entry, &mut entries);
+        if texts.is_empty() {
+            return Ok(());
+        }
+        let (mut entries, mut cursor) = (Vec::with_capacity(texts.len()), None);
+        for text in texts {
+            match serde_json::from_str::<Map<String, Value>>(&text) {
+                Ok(fields) => {
+                    cursor = Some(field(&fields, "__CURSOR"));
+                    entries.extend(entry(&fields, text, config, labels));
                 }
-                number += 1;
+                Err(error) => {
+                    tracing::warn!(%error, bytes = text.len(), "an entry of the journal cannot be read")
+                }
             }
-            pipeline.flush(Flush::Idle(job.clock.now_ns()), &mut entries);
-            pipeline.take_pause()
-        };
-        let first_kept = job.pipeline.lock().kept_from(0).unwrap_or(number);
-        let mut stored = None;
-        while cursors.front().is_some_and(|(number, _)| *number < first_kept) {
-            stored = cursors.pop_front().map(|(_, cursor)| cursor);
         }
-        if count > 0 {
-            job.note_lines(NAME, count, bytes, job.clock.now_ns(), None);
-        }
-        let positions: Vec<_> = stored.map(|cursor| (job.key(NAME, NAME), cursor)).into_iter().collect();
-        if !entries.is_empty() || !positions.is_empty() {
-            job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
-        }
-        tokio::time::sleep(pause).await;
+        job.send(NAME, entries, cursor.map(|cursor| (job.key(NAME, NAME), cursor))).await;
     }
 }
 
@@ -164,7 +178,7 @@ fn text(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outbox::{Content, Importance};
+    use crate::outbox::{Content, Delivery, Importance};
     use crate::source::job::JobContext;
     use crate::stage::Pipeline;
 
@@ -182,7 +196,7 @@ mod tests {
         let mut child = tokio::process::Command::new("cat").arg(file).stdout(Stdio::piped()).spawn().unwrap();
         let (_stopping, mut stop) = Stop::new();
         let labels = MessageLabels::new(&[]).unwrap();
-        read(&mut child, &JournalConfig::default(), &labels, &job, &mut stop).await;
+        read(&mut child, &JournalConfig::default(), &labels, &job, &mut stop).await.unwrap();
         context.intake.store(Delivery::default()).await;
         assert_eq!(job.positions(NAME)[NAME], "c");
         let record = context.outbox.reader("test").next_record().unwrap().unwrap();

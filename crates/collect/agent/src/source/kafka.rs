@@ -7,7 +7,9 @@ use super::job::Job;
 use super::labels::MessageLabels;
 use super::push::lines::LineReceiver;
 use super::stop::Stop;
+use super::{JobSource, Source};
 use crate::entry::Entry;
+use agent_config::{AgentConfig, LogSourceConfig};
 use base::Result;
 use config::kafka::KafkaLinesConfig;
 use kafka::{Consumer, Delivery, Handler};
@@ -19,39 +21,40 @@ const KIND: &str = "kafka";
 
 struct TopicLines {
     config: KafkaLinesConfig,
-    labels: MessageLabels,
+    labels: Arc<MessageLabels>,
     lines: Arc<LineReceiver>,
     job: Arc<Job>,
 }
 
-/// Checks the settings.
-///
-/// # Errors
-/// [`base::ErrorKind::Invalid`] for settings that cannot be used.
-pub fn check(config: &KafkaLinesConfig) -> Result<()> {
+struct Topics {
+    config: KafkaLinesConfig,
+    labels: Arc<MessageLabels>,
+}
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.kafka.clone() else { return Ok(None) };
     if config.topics.is_empty() {
         return Err(base::Error::invalid("kafka.topics: name at least one"));
     }
-    Consumer::check(&config.consumer())
+    Consumer::check(&config.consumer())?;
+    Ok(Some(Box::new(Topics { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
 }
 
-/// Returns the task that reads the topics until `stop` is set.
-///
-/// # Errors
-/// The errors of [`check`].
-pub fn start(
-    config: KafkaLinesConfig,
-    labels: MessageLabels,
-    job: Arc<Job>,
-    mut stop: Stop,
-) -> Result<impl Future<Output = ()>> {
-    let consumer = Consumer::new(&config.consumer(), job.outbox().directory().to_owned(), job.registry())?;
-    let lines = Arc::new(LineReceiver::new(KIND, job.clone())?);
-    let handler = TopicLines { config, labels, lines: lines.clone(), job };
-    Ok(async move {
-        handler.job.note_start(KIND);
-        lines.flush_beside(stop.clone(), consumer.run(&handler, stop.wait())).await;
-    })
+#[async_trait::async_trait]
+impl Source for Topics {
+    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
+        let consumer =
+            Consumer::new(&self.config.consumer(), job.outbox().directory().to_owned(), job.registry())?;
+        let lines = Arc::new(LineReceiver::new(KIND, job.clone())?);
+        job.note_start(KIND);
+        let handler = TopicLines { config: self.config.clone(), labels: self.labels.clone(), lines, job };
+        consumer.run(&handler, stop.wait()).await;
+        Ok(())
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some(KIND)
+    }
 }
 
 impl TopicLines {

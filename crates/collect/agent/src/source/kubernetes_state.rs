@@ -10,12 +10,16 @@ mod quantity;
 mod special;
 mod workloads;
 
+use super::Source;
+use super::job::Job;
+use super::plan::{Emits, SourcePlan};
 use super::samples;
+use super::series_writer::SampleOutput;
 use super::stop::Stop;
 use crate::graph::{GraphInput, SERIES_MAX};
 use crate::outbox::Intake;
 use crate::status::SourceRegistry;
-use agent_config::KubernetesStateConfig;
+use agent_config::{AgentConfig, KubernetesStateConfig};
 use base::{Clock, Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use exporter::Exporter;
@@ -86,6 +90,45 @@ pub struct StateSettings {
     pub cluster: KubernetesDiscoveryConfig,
     /// The objects of the kind `ServiceMonitor` that the agents follow.
     pub monitors: Option<ObjectQuery>,
+}
+
+struct ClusterState {
+    settings: StateSettings,
+    prepared: Option<StateSource>,
+}
+
+pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
+    let own = &config.kubernetes_state;
+    check(own)?;
+    if !own.enabled {
+        return Ok(Vec::new());
+    }
+    let monitors = &config.prometheus_operator.service_monitors;
+    let monitors = (config.prometheus_operator.enabled && monitors.enabled).then(|| ObjectQuery {
+        namespaces: monitors.namespaces.clone(),
+        label_selector: monitors.selector.clone(),
+        ..ObjectQuery::new("monitoring.coreos.com/v1", "servicemonitors")
+    });
+    let settings =
+        StateSettings { config: own.clone(), cluster: config.kubernetes_group.cluster(), monitors };
+    let source = Box::new(ClusterState { settings: settings.clone(), prepared: None });
+    Ok(vec![SourcePlan::new(NAME, Emits::Series, own.send_to.clone(), source).depending_on(settings)])
+}
+
+#[async_trait::async_trait]
+impl Source for ClusterState {
+    async fn run(&self, _: Arc<Job>, stop: Stop) -> Result<()> {
+        self.prepared.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?.run(stop).await;
+        Ok(())
+    }
+
+    fn prepare(&mut self, job: &Job) -> Result<()> {
+        let SampleOutput { intake, graph_input, sources, clock, .. } = job.sample_output();
+        let (settings, group, scraper) =
+            (self.settings.clone(), job.group().clone(), super::scrape::scraper(job, false)?);
+        self.prepared = Some(StateSource { settings, group, scraper, intake, graph_input, sources, clock });
+        Ok(())
+    }
 }
 
 /// The source with the parts of the agent that it uses.

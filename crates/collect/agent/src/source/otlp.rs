@@ -11,10 +11,9 @@ use super::push::lines::LineReceiver;
 use super::push::memory::PushMemory;
 use super::push::{Push, Receiver, endpoints, serve, unavailable};
 use super::stop::Stop;
-use crate::graph::{Graph, GraphInput};
+use crate::graph::GraphInput;
 use crate::outbox::SignalRequest;
 use crate::sampling::Sampling;
-use crate::stage::{Pipeline, StageContext};
 use ::kafka::Consumer;
 use agent_config::OtlpReceiverConfig;
 use axum::http::StatusCode;
@@ -113,16 +112,6 @@ pub fn check(config: &OtlpReceiverConfig) -> Result<()> {
     group(config).map(drop)
 }
 
-/// The way of lines that do not come in OTLP.
-///
-/// # Errors
-/// [`base::ErrorKind::Invalid`] for names that stand for nothing.
-pub fn pipeline(config: &OtlpReceiverConfig, graph: &Graph, context: &StageContext) -> Result<Pipeline> {
-    let mut pipeline = Pipeline::default();
-    pipeline.lead_to(graph.lines_to(config.send_to.as_ref(), context)?);
-    Ok(pipeline)
-}
-
 fn group(config: &OtlpReceiverConfig) -> Result<Option<AgentGroup>> {
     let names = &config.sampling.group;
     if !names.is_empty() && config.http_port == 0 {
@@ -215,7 +204,7 @@ impl OtlpReceiver {
                 }
                 Ok(())
             }
-            _ => match self.job.store(self.graph_input.requests(requests, peer, now_ns)?).await {
+            _ => match self.job.store_requests(requests, peer).await? {
                 true => Ok(()),
                 false => Err(unavailable(NOT_STORED)),
             },

@@ -9,17 +9,18 @@ mod reader;
 use super::job::Job;
 use super::labels::MessageLabels;
 use super::stop::Stop;
+use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
 use crate::outbox::Delivery;
-use crate::stage::{Flush, Pipeline};
-use agent_config::{LogSourceConfig, PodLogsConfig};
+use agent_config::{AgentConfig, LogSourceConfig, PodLogsConfig};
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
 use config::kubernetes::with_credentials;
 use kubernetes::{LoggingContainer, PodLogs};
 use model::Labels;
+use model::stream::fingerprint;
 use position::{Line, Position};
 use reader::{Reader, ReaderEvent, WAITING_BYTES_MAX};
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
@@ -28,33 +29,40 @@ use tokio::time::Instant;
 
 /// Kind of the positions, and name in the status while there are no containers.
 const KIND: &str = "kubernetes_logs";
-/// Pause before the API server is asked again.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Time in which lines are collected for one record of the outbox.
 const ROUND: Duration = Duration::from_millis(250);
 /// Time in which the log of a container is still read after its pod is gone, or no longer chosen.
 const GONE_GRACE: Duration = Duration::from_secs(30);
 
-/// Reads the logs that `config.kubernetes_logs` names until `stop` is set.
-pub async fn run(config: LogSourceConfig, labels: MessageLabels, job: Arc<Job>, mut stop: Stop) {
-    let Some(own) = &config.kubernetes_logs else { return };
-    let cluster = cluster_of(own);
-    while !stop.is_set() {
-        let started = tokio::select! {
-            started = PodLogs::start(&cluster) => started,
-            () = stop.wait() => return,
+struct PodLogSource {
+    cluster: KubernetesDiscoveryConfig,
+    config: LogSourceConfig,
+    labels: MessageLabels,
+}
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> base::Result<JobSource> {
+    let Some(config) = job.kubernetes_logs.clone() else { return Ok(None) };
+    Ok(Some(Box::new(PodLogSource {
+        cluster: cluster_of(&config),
+        config: job.clone(),
+        labels: MessageLabels::new(&job.relabel_configs)?,
+    })))
+}
+
+#[async_trait::async_trait]
+impl Source for PodLogSource {
+    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> base::Result<()> {
+        let pods = tokio::select! {
+            started = PodLogs::start(&self.cluster) => started?,
+            () = stop.wait() => return Ok(()),
         };
-        match started {
-            Ok(pods) => {
-                job.sources.remove(&job.name, KIND);
-                return Follower::new(Arc::new(pods), &config, &labels, &job).run(&mut stop).await;
-            }
-            Err(error) => {
-                job.note_error(KIND, &error.to_string());
-                tracing::warn!(%error, "cannot list the pods of Kubernetes; trying again");
-                stop.sleep(RETRY_PAUSE).await;
-            }
-        }
+        job.sources.remove(&job.name, KIND);
+        Follower::new(Arc::new(pods), &self.config, &self.labels, &job).run(&mut stop).await;
+        Ok(())
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some(KIND)
     }
 }
 
@@ -86,33 +94,22 @@ struct Log {
     /// Tells the reader of changes; the time at which the container was gone, once it is.
     container: Result<watch::Sender<LoggingContainer>, Instant>,
     reader: AbortHandle,
-    /// Lines so far. The number of a line is its offset.
-    count: u64,
     /// Place behind the last line.
     position: Position,
-    /// Places before the last lines, from the first one on that a stage still keeps.
-    before: VecDeque<Position>,
     stored: Position,
     has_failed: bool,
     has_ended: bool,
 }
 
 impl Log {
-    fn process(&mut self, source: SourceId, lines: Vec<Line>, pipeline: &mut Pipeline, out: &mut Vec<Entry>) {
+    async fn send(&mut self, source: SourceId, lines: Vec<Line>, job: &Job) {
+        let mut entries = Vec::with_capacity(lines.len());
         for Line { ts_ns, text } in lines {
-            self.before.push_back(self.position);
             self.position.advance(ts_ns);
-            pipeline
-                .process(Entry { source, offset: self.count, ..Entry::new(ts_ns, text, &self.labels) }, out);
-            self.count += 1;
+            entries.push(Entry { source, ..Entry::new(ts_ns, text, &self.labels) });
         }
-    }
-
-    /// The place from which the log must be read again, while stages keep the lines from `kept_from` on.
-    fn safe_position(&mut self, kept_from: Option<u64>) -> Position {
-        let kept = kept_from.map_or(0, |first| self.count.saturating_sub(first)) as usize;
-        self.before.drain(..self.before.len().saturating_sub(kept));
-        self.before.front().copied().unwrap_or(self.position)
+        self.stored = self.position;
+        job.send(&self.name, entries, Some((job.key(KIND, &self.id), self.position.to_string()))).await;
     }
 }
 
@@ -123,7 +120,6 @@ struct Follower<'a> {
     labels: &'a MessageLabels,
     job: &'a Job,
     logs: HashMap<SourceId, Log>,
-    last_source: SourceId,
     readers: task::Group,
     /// Lines are bounded by `room`, and a reader pauses after each failure.
     sender: mpsc::UnboundedSender<(SourceId, ReaderEvent)>,
@@ -136,7 +132,7 @@ impl<'a> Follower<'a> {
         let (sender, events) = mpsc::unbounded_channel();
         let room = Arc::new(Semaphore::new(WAITING_BYTES_MAX));
         let (logs, readers) = (HashMap::new(), task::Group::new());
-        Self { pods, config, labels, job, logs, last_source: 0, readers, sender, events, room }
+        Self { pods, config, labels, job, logs, readers, sender, events, room }
     }
 
     async fn run(mut self, stop: &mut Stop) {
@@ -158,7 +154,7 @@ impl<'a> Follower<'a> {
                 changes.mark_unchanged();
                 self.update(&mut BTreeMap::new(), Position::default());
             }
-            self.store(stop.is_set()).await;
+            self.store().await;
             while let Some(ended) = self.readers.try_join_next() {
                 // The position of a reader is lost with it, so the whole source starts again from the stored positions.
                 if let Some(panic) = ended.err().and_then(|error| error.try_into_panic().ok()) {
@@ -209,82 +205,61 @@ impl<'a> Follower<'a> {
     }
 
     fn begin(&mut self, id: String, container: LoggingContainer, labels: Labels, position: Position) {
-        self.last_source += 1;
+        // The number is the same after a restart, so that held lines are joined with those that follow.
+        let source = fingerprint(id.as_bytes());
         let name = format!("{}/{}/{}", container.namespace, container.pod, container.name);
         self.job.note_start(&name);
         let (sender, container) = watch::channel(container);
         let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
-        let reader = Reader { pods, source: self.last_source, container, position, events, room };
+        let reader = Reader { pods, source, container, position, events, room };
         let log = Log {
             id,
             name,
             labels,
             container: Ok(sender),
             reader: self.readers.spawn_job("pod_log_reader", reader.run()),
-            count: 0,
             position,
-            before: VecDeque::new(),
             stored: Position::default(),
             has_failed: false,
             has_ended: false,
         };
-        self.logs.insert(self.last_source, log);
+        self.logs.insert(source, log);
     }
 
     /// Passes what readers have handed over through the stages, and on to the outbox.
-    async fn store(&mut self, is_last: bool) {
-        let (job, now_ns) = (self.job, self.job.clock.now_ns());
-        let (mut delivery, mut shares) = (Delivery::default(), Vec::new());
-        let pause = {
-            let mut pipeline = job.pipeline.lock();
-            while let Ok((source, event)) = self.events.try_recv() {
-                let Some(log) = self.logs.get_mut(&source) else { continue };
-                match event {
-                    ReaderEvent::Lines(lines, share) => {
-                        let bytes = lines.iter().map(|line| line.text.len() as u64).sum();
-                        job.note_lines(&log.name, lines.len() as u64, bytes, now_ns, None);
-                        log.process(source, lines, &mut pipeline, &mut delivery.entries);
-                        log.has_failed = false;
-                        shares.push(share);
-                    }
-                    ReaderEvent::Failure(error) => {
-                        job.note_error(&log.name, &error.to_string());
-                        if !std::mem::replace(&mut log.has_failed, true) {
-                            tracing::warn!(container = %log.name, %error, "cannot read a log; trying again");
-                        }
-                    }
-                    ReaderEvent::End => log.has_ended = true,
+    async fn store(&mut self) {
+        let job = self.job;
+        // Later events wait for the next round, so that busy containers cannot delay a stop.
+        for _ in 0..self.events.len() {
+            let Ok((source, event)) = self.events.try_recv() else { break };
+            let Some(log) = self.logs.get_mut(&source) else { continue };
+            match event {
+                ReaderEvent::Lines(lines, _share) => {
+                    log.send(source, lines, job).await;
+                    log.has_failed = false;
                 }
+                ReaderEvent::Failure(error) => {
+                    job.note_error(&log.name, &error.to_string());
+                    if !std::mem::replace(&mut log.has_failed, true) {
+                        tracing::warn!(container = %log.name, %error, "cannot read a log; trying again");
+                    }
+                }
+                ReaderEvent::End => log.has_ended = true,
             }
-            // Positions may not outlive the agent here, so nothing is left for the next start.
-            pipeline.flush(if is_last { Flush::All } else { Flush::Idle(now_ns) }, &mut delivery.entries);
-            self.add_positions(&mut pipeline, &mut delivery);
-            pipeline.take_pause()
-        };
-        if !delivery.entries.is_empty() || !delivery.positions.is_empty() {
-            job.deliver(delivery).await;
         }
-        for (source, log) in self.logs.extract_if(|_, log| log.has_ended) {
-            log.reader.abort();
-            job.end_source(source);
-            job.sources.remove(&job.name, &log.name);
-        }
-        tokio::time::sleep(pause).await;
-    }
-
-    fn add_positions(&mut self, pipeline: &mut Pipeline, delivery: &mut Delivery) {
         for (source, log) in &mut self.logs {
             log.has_ended |= log.container.as_ref().is_err_and(|gone| gone.elapsed() > GONE_GRACE);
             if log.has_ended {
-                pipeline.flush(Flush::Source(*source), &mut delivery.entries);
-                delivery.positions.push((self.job.key(KIND, &log.id), String::new()));
-                continue;
-            }
-            let position = log.safe_position(pipeline.kept_from(*source));
-            if std::mem::replace(&mut log.stored, position) != position {
-                delivery.positions.push((self.job.key(KIND, &log.id), position.to_string()));
+                log.reader.abort();
+                job.end_input(*source).await;
+                job.send(&log.name, Vec::new(), Some((job.key(KIND, &log.id), String::new()))).await;
+                job.sources.remove(&job.name, &log.name);
+            } else if log.stored != log.position {
+                // With `start_at_end`, a log has a position before it has lines.
+                log.send(*source, Vec::new(), job).await;
             }
         }
+        self.logs.retain(|_, log| !log.has_ended);
     }
 }
 

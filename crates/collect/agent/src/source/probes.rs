@@ -1,8 +1,11 @@
 //! Probes of the targets in the configuration, at regular times.
 
+use super::Source;
+use super::job::Job;
+use super::plan::{Emits, SourcePlan, numbered_name};
 use super::series_writer::{Pairs, SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
-use agent_config::{ProbeTargetConfig, ProbesConfig};
+use agent_config::{AgentConfig, ProbeTargetConfig, ProbesConfig};
 use base::{Error, Result, masked};
 use discovery::relabel::Relabeling;
 use model::LabelsBuilder;
@@ -30,6 +33,12 @@ pub async fn answer(prober: &Prober, module: &str, target: &str, timeout: Durati
 /// The modules for Probe objects without a prober. Clones share them, so that a reload reaches the running jobs.
 #[derive(Clone, Default)]
 pub struct OwnProber(Arc<parking_lot::Mutex<Option<Arc<Prober>>>>);
+
+impl std::fmt::Debug for OwnProber {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("OwnProber")
+    }
+}
 
 impl OwnProber {
     /// Uses these modules from now on.
@@ -87,12 +96,48 @@ pub fn targets(config: &ProbesConfig) -> Result<Vec<Target>> {
     Ok(targets)
 }
 
+struct Probes {
+    config: ProbesConfig,
+    prober: Arc<Prober>,
+}
+
+/// Every reload restarts these sources, because the file with their modules may have changed.
+pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
+    if config.probes_jobs.iter().any(|section| section.serve) {
+        return Err(Error::invalid(
+            "probes_jobs: only the section probes can serve /probe; move serve and its modules there",
+        ));
+    }
+    if config.probes.serve && config.server.disable {
+        return Err(Error::invalid("probes.serve needs the port of the agent; remove server.disable"));
+    }
+    let plans = config.probe_sections().enumerate().map(|(at, own)| {
+        targets(own)?;
+        let source = Box::new(Probes { config: own.clone(), prober: Arc::new(Prober::new(own)?) });
+        let (emits, send_to) = if own.targets.is_empty() {
+            (Emits::Nothing, None)
+        } else {
+            (Emits::Series, own.send_to.clone())
+        };
+        Ok(SourcePlan::new(&numbered_name("probes", at), emits, send_to, source))
+    });
+    plans.collect()
+}
+
+#[async_trait::async_trait]
+impl Source for Probes {
+    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
+        run(&self.config, self.prober.clone(), job.sample_output(), stop).await;
+        Ok(())
+    }
+}
+
 /// Probes the targets until `stop` is set.
-pub async fn run(config: ProbesConfig, prober: Arc<Prober>, output: SampleOutput, mut stop: Stop) {
+async fn run(config: &ProbesConfig, prober: Arc<Prober>, output: SampleOutput, mut stop: Stop) {
     let interval = config.interval.duration().max(Duration::from_secs(1));
     let timeout = config.timeout.duration().min(interval);
     // The settings were checked.
-    let targets = targets(&config).unwrap_or_default();
+    let targets = targets(config).unwrap_or_default();
     let (mut tasks, count) = (task::Group::new(), targets.len() as f64);
     for (at, target) in targets.into_iter().enumerate() {
         let (prober, output, target) = (prober.clone(), output.clone(), Arc::new(target));
@@ -115,7 +160,6 @@ pub async fn run(config: ProbesConfig, prober: Arc<Prober>, output: SampleOutput
     }
     stop.wait().await;
     tasks.shutdown().await;
-    output.sources.remove_job(&output.name);
 }
 
 /// The samples of one probe, and why it has failed.

@@ -1,6 +1,5 @@
 //! Ports for pushes. They understand what the ports of a server do, because [`wire::port`] decides and decodes for both.
 
-mod kept;
 pub mod lines;
 pub mod memory;
 
@@ -147,9 +146,8 @@ async fn refuse_other_sites(State(allowed): State<AllowedOrigins>, request: Requ
 pub async fn serve(address: &str, router: Router, allowed: AllowedOrigins, job: &Job, stop: &mut Stop) {
     let router = router.layer(from_fn_with_state(allowed, refuse_other_sites));
     while !stop.is_set() {
-        let served = match TcpListener::bind(address).await {
+        let served = match job.note_port(address, TcpListener::bind(address).await) {
             Ok(listener) => {
-                job.note_start(address);
                 let mut stopped = stop.clone();
                 let mut late = stop.clone();
                 let stopped = async move { stopped.wait().await };

@@ -16,7 +16,8 @@ impl Stop {
 
     /// Whether the source must end.
     pub fn is_set(&self) -> bool {
-        *self.0.borrow()
+        // A sender that is gone means the same, as in `wait`.
+        *self.0.borrow() || self.0.has_changed().is_err()
     }
 
     /// Waits until the source must end.

@@ -1,18 +1,19 @@
 //! Receives messages of syslog over UDP, TCP and TLS.
 
+mod framing;
 mod message;
 
 use super::job::Job;
 use super::labels::MessageLabels;
 use super::stop::Stop;
+use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
-use crate::outbox::Delivery;
-use crate::stage::Flush;
-use agent_config::SyslogConfig;
+use agent_config::{AgentConfig, LogSourceConfig, SyslogConfig};
 use axum::serve::Listener;
 use base::{Error, Result};
 use config::tls::TlsConfig;
 use connect::PortTls;
+pub use framing::Framing;
 use logfile::TimeSettings;
 use logfile::time::parse_single;
 pub use message::{Message, parse};
@@ -24,19 +25,15 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::Semaphore;
 
-/// Pause before a port is tried again.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Connections at the same time. Further ones wait.
 const CONNECTIONS_MAX: usize = 4096;
 /// Text that is read at once.
 const READ_BYTES: usize = 64 << 10;
-/// Time after which lines that stages have kept are looked at.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Everything that receivers of a job share.
 struct Receiver {
     config: SyslogConfig,
-    labels: MessageLabels,
+    labels: Arc<MessageLabels>,
     job: Arc<Job>,
     last_source: AtomicU64,
 }
@@ -66,27 +63,41 @@ fn tls(config: &SyslogConfig) -> Result<Option<PortTls>> {
     PortTls::open("syslog.tls_config", &TlsConfig { client_auth_type, ..tls.clone() }, &[])
 }
 
-/// Receives messages until `stop` is set.
-pub async fn run(config: SyslogConfig, labels: MessageLabels, job: Arc<Job>, mut stop: Stop) {
-    let receiver = Arc::new(Receiver { config, labels, job, last_source: AtomicU64::new(0) });
-    while !stop.is_set() {
-        let received = match receiver.config.listen_protocol.as_str() {
-            "udp" => receiver.clone().receive_datagrams(&mut stop).await,
-            _ => receiver.clone().accept_connections(&mut stop).await,
+struct Syslog {
+    config: SyslogConfig,
+    labels: Arc<MessageLabels>,
+}
+
+pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
+    let Some(config) = job.syslog.clone() else { return Ok(None) };
+    check(&config)?;
+    Ok(Some(Box::new(Syslog { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
+}
+
+#[async_trait::async_trait]
+impl Source for Syslog {
+    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
+        let (config, labels) = (self.config.clone(), self.labels.clone());
+        let receiver = Arc::new(Receiver { config, labels, job, last_source: AtomicU64::new(0) });
+        let received = match self.config.listen_protocol.as_str() {
+            "udp" => receiver.receive_datagrams(&mut stop).await,
+            _ => receiver.accept_connections(&mut stop).await,
         };
-        if let Err(error) = received {
-            let address = &receiver.config.listen_address;
-            tracing::warn!(%address, %error, "cannot receive syslog messages; trying again");
-            receiver.job.note_error(address, &error.to_string());
-            stop.sleep(RETRY_PAUSE).await;
-        }
+        let address = &self.config.listen_address;
+        received.map_err(|error| {
+            Error::unavailable(format!("cannot receive syslog messages at {address}")).with_source(error)
+        })
+    }
+
+    fn status_name(&self) -> Option<&str> {
+        Some(&self.config.listen_address)
     }
 }
 
 impl Receiver {
     async fn receive_datagrams(self: Arc<Self>, stop: &mut Stop) -> std::io::Result<()> {
-        let socket = UdpSocket::bind(&self.config.listen_address).await?;
-        self.job.note_start(&self.config.listen_address);
+        let address = &self.config.listen_address;
+        let socket = self.job.note_port(address, UdpSocket::bind(address).await)?;
         let mut buffer = vec![0; 64 << 10];
         loop {
             let (length, peer) = tokio::select! {
@@ -100,8 +111,8 @@ impl Receiver {
 
     async fn accept_connections(self: Arc<Self>, stop: &mut Stop) -> std::io::Result<()> {
         let tls = tls(&self.config).map_err(std::io::Error::other)?;
-        let mut listener = TcpListener::bind(&self.config.listen_address).await?;
-        self.job.note_start(&self.config.listen_address);
+        let address = &self.config.listen_address;
+        let mut listener = self.job.note_port(address, TcpListener::bind(address).await)?;
         let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         let mut connections = task::Group::new();
         loop {
@@ -141,60 +152,34 @@ impl Receiver {
         let message_bytes_max =
             usize::try_from(self.config.max_message_length.0).unwrap_or(usize::MAX).max(512);
         let idle_timeout = self.config.idle_timeout.duration().max(Duration::from_secs(1));
-        let (mut buffer, mut last_read) = (Vec::new(), tokio::time::Instant::now());
+        let (mut buffer, mut framing) = (Vec::new(), Framing::new(message_bytes_max));
         let result = loop {
             buffer.reserve(READ_BYTES);
             let read = tokio::select! {
-                read = tokio::time::timeout(FLUSH_INTERVAL, stream.read_buf(&mut buffer)) => read,
+                read = tokio::time::timeout(idle_timeout, stream.read_buf(&mut buffer)) => read,
                 () = stop.wait() => break Ok(()),
             };
             match read {
-                Ok(Ok(0)) => break Ok(()),
-                Ok(Ok(_)) => last_read = tokio::time::Instant::now(),
+                Ok(Ok(0)) | Err(_) => break Ok(()),
+                Ok(Ok(_)) => self.deliver(framing.take_messages(&mut buffer), source, peer).await,
                 Ok(Err(error)) => break Err(error),
-                Err(_) if last_read.elapsed() > idle_timeout => break Ok(()),
-                Err(_) => {
-                    self.deliver(Vec::new(), source, peer).await;
-                    continue;
-                }
             }
-            let messages = take_messages(&mut buffer, message_bytes_max);
-            self.deliver(messages, source, peer).await;
         };
         // The last message may have no end.
         let rest = String::from_utf8_lossy(&buffer).trim().to_owned();
         self.deliver(Some(rest).filter(|text| !text.is_empty()).into_iter().collect(), source, peer).await;
-        let mut entries = Vec::new();
-        self.job.pipeline.lock().flush(Flush::Source(source), &mut entries);
-        self.job.deliver(Delivery { entries, ..Delivery::default() }).await;
-        self.job.end_source(source);
+        self.job.end_input(source).await;
         result
     }
 
     /// Passes messages through the stages and to the outbox.
     async fn deliver(&self, messages: Vec<String>, source: SourceId, peer: SocketAddr) {
-        let job = &self.job;
-        let now_ns = job.clock.now_ns();
-        let (count, bytes) = (messages.len() as u64, messages.iter().map(|text| text.len() as u64).sum());
-        let mut entries = Vec::new();
-        let pause = {
-            let mut pipeline = job.pipeline.lock();
-            for text in &messages {
-                if let Some(mut entry) = self.entry(text, peer, now_ns) {
-                    entry.source = source;
-                    pipeline.process(entry, &mut entries);
-                }
-            }
-            pipeline.flush(Flush::Idle(now_ns), &mut entries);
-            pipeline.take_pause()
-        };
-        if count > 0 {
-            job.note_lines(&self.config.listen_address, count, bytes, now_ns, None);
-        }
-        if !entries.is_empty() {
-            job.deliver(Delivery { entries, ..Delivery::default() }).await;
-        }
-        tokio::time::sleep(pause).await;
+        let now_ns = self.job.clock.now_ns();
+        let entries = messages
+            .iter()
+            .filter_map(|text| Some(Entry { source, ..self.entry(text, peer, now_ns)? }))
+            .collect();
+        self.job.send(&self.config.listen_address, entries, None).await;
     }
 
     /// The line of a message; `None` if it has no text or a rule of relabelling drops it.
@@ -235,57 +220,4 @@ fn facts<'m>(message: &Message<'m>, address: &'m str) -> Vec<(String, &'m str)> 
     ];
     let present = facts.into_iter().filter(|(_, value)| !value.is_empty());
     present.map(|(name, value)| (format!("__syslog_{name}"), value)).collect()
-}
-
-/// Takes complete messages from the front of `buffer`: `12 <34>1 - …` with their length before them, or one in each line. Longer
-/// ones than `bytes_max` are cut.
-fn take_messages(buffer: &mut Vec<u8>, bytes_max: usize) -> Vec<String> {
-    let (mut messages, mut start) = (Vec::new(), 0);
-    while let Some(rest) = buffer.get(start..).filter(|rest| !rest.is_empty()) {
-        let digits = rest.iter().take(6).take_while(|byte| byte.is_ascii_digit()).count();
-        let counted = digits > 0 && rest.get(digits) == Some(&b' ') && rest.get(digits + 1) == Some(&b'<');
-        // The mark that tells both forms apart is not there yet.
-        if digits == rest.len() || (digits > 0 && rest.len() == digits + 1 && rest[digits] == b' ') {
-            break;
-        }
-        let (text_start, end, next) = if counted {
-            let length =
-                std::str::from_utf8(&rest[..digits]).ok().and_then(|text| text.parse::<usize>().ok());
-            let end = digits + 1 + length.unwrap_or(0);
-            (digits + 1, end, end)
-        } else {
-            match memchr::memchr2(b'\n', 0, rest) {
-                Some(end) => (0, end, end + 1),
-                None if rest.len() >= bytes_max => (0, bytes_max, rest.len()),
-                None => break,
-            }
-        };
-        if end > rest.len() {
-            break;
-        }
-        let text = &rest[text_start..end.min(text_start + bytes_max)];
-        let text = String::from_utf8_lossy(text).trim_end().to_owned();
-        messages.extend(Some(text).filter(|text| !text.is_empty()));
-        start += next;
-    }
-    buffer.drain(..start);
-    messages
-}
-
-#[cfg(test)]
-mod tests {
-    use super::take_messages;
-
-    #[test]
-    fn messages_end_by_length_or_line() {
-        let mut buffer = b"5 <1>ab7 <2>c\nde<3>one\n<4>two\r\n12".to_vec();
-        assert_eq!(take_messages(&mut buffer, 100), ["<1>ab", "<2>c\nde", "<3>one", "<4>two"]);
-        assert_eq!(buffer, b"12");
-        buffer.extend_from_slice(b" <5>");
-        assert!(take_messages(&mut buffer, 100).is_empty(), "the rest is on its way");
-        buffer.extend_from_slice(b"123456789x\n");
-        assert_eq!(take_messages(&mut buffer, 100), ["<5>123456789", "x"]);
-        let mut long = vec![b'a'; 1000];
-        assert_eq!(take_messages(&mut long, 100), ["a".repeat(100)]);
-    }
 }

@@ -29,8 +29,7 @@ pub async fn receive(receiver: Arc<OtlpReceiver>, address: String, mut stop: Sto
 }
 
 async fn receive_all(receiver: &Arc<OtlpReceiver>, address: &str) -> std::io::Result<()> {
-    let socket = UdpSocket::bind(address).await?;
-    receiver.job.note_start(address);
+    let socket = receiver.job.note_port(address, UdpSocket::bind(address).await)?;
     let handle = |message| {
         let (protocol, format, headers) = (Protocol::Jaeger, BodyFormat::PACKET.message, HeaderMap::new());
         let memory = receiver.memory().reservation();

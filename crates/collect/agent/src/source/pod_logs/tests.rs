@@ -3,6 +3,7 @@ use super::position::Resumption;
 use super::*;
 use crate::outbox::{Content, Importance};
 use crate::source::job::JobContext;
+use crate::stage::Pipeline;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
@@ -125,7 +126,8 @@ async fn each_line_comes_once_although_agent_and_container_restart() {
     let job = Arc::new(Job::new("test", Pipeline::default(), Importance::Normal, &context));
     let read_until = async |second: i64, lines: u64| {
         let (stopping, stop) = Stop::new();
-        let task = tokio::spawn(run(config.clone(), MessageLabels::new(&[]).unwrap(), job.clone(), stop));
+        let (source, own) = (source(&config, &AgentConfig::default()).unwrap().unwrap(), job.clone());
+        let task = tokio::spawn(async move { source.run(own, stop).await.unwrap() });
         let expected =
             BTreeMap::from([("u1/app".to_owned(), format!("{}+{lines}", START_NS + second * SECOND_NS))]);
         let started = Instant::now();

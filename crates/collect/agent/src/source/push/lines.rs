@@ -1,15 +1,13 @@
 //! Lines that other agents and programs push: in the formats of Loki, as OTLP, and as plain text.
 
-use super::kept::KeptLines;
 use super::memory::PushMemory;
 use super::{Push, Receiver, endpoints, response, run_to_end, serve, unavailable};
 use crate::entry::Entry;
-use crate::outbox::Delivery;
 use crate::source::job::Job;
 use crate::source::labels::MessageLabels;
 use crate::source::stop::Stop;
-use crate::stage::Flush;
-use agent_config::{LokiPushConfig, TextMap};
+use crate::source::{JobSource, Source};
+use agent_config::{AgentConfig, LogSourceConfig, LokiPushConfig, TextMap};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
@@ -19,8 +17,6 @@ use axum::routing::{get, post};
 use model::Tenant;
 use model::limits::OtlpConfig;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Mutex, oneshot};
 use wire::otlp::rules::AttributeRules;
 use wire::otlp::translate::to_push;
 use wire::port::cors::AllowedOrigins;
@@ -28,8 +24,6 @@ use wire::port::paths::{self, Paths};
 use wire::port::{AnswerFormat, Protocol, PushError, PushOutcome};
 use wire::push::{MISSING_TS_NS, MetadataPair};
 
-/// Time after which lines that stages have kept are looked at.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Lines in a push. Short ones take hundreds of times their length in memory.
 const LINES_MAX: usize = 1_000_000;
 /// Path of pushes without the name of the product, as Alloy has it.
@@ -39,40 +33,52 @@ const TEXT_PATHS: [&str; 3] = ["/promtail/api/v1/raw", "/loki/api/v1/raw", "/api
 
 /// Everything that requests share.
 pub struct LineReceiver {
-    labels: MessageLabels,
+    labels: Arc<MessageLabels>,
     own_labels: TextMap,
     keeps_times: bool,
     name: String,
     rules: AttributeRules,
     job: Arc<Job>,
-    /// Held until a delivery is on its way to the outbox.
-    kept: Mutex<KeptLines>,
 }
 
-/// Receives pushes until `stop` is set.
-pub async fn run(config: LokiPushConfig, labels: MessageLabels, job: Arc<Job>, mut stop: Stop) {
-    let host = match config.server.http_listen_address.as_str() {
-        "" => "0.0.0.0",
-        host => host,
-    };
-    let address = format!("{host}:{}", config.server.http_listen_port);
-    let receiver = match LineReceiver::new(&address, job.clone()) {
-        Ok(receiver) => Arc::new(LineReceiver {
-            labels,
+struct PushPort {
+    config: LokiPushConfig,
+    labels: Arc<MessageLabels>,
+}
+
+pub(in crate::source) fn source(job: &LogSourceConfig, _: &AgentConfig) -> base::Result<JobSource> {
+    let Some(config) = job.loki_push_api.clone() else { return Ok(None) };
+    Ok(Some(Box::new(PushPort { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
+}
+
+#[async_trait::async_trait]
+impl Source for PushPort {
+    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> base::Result<()> {
+        let config = &self.config;
+        let host = match config.server.http_listen_address.as_str() {
+            "" => "0.0.0.0",
+            host => host,
+        };
+        let address = format!("{host}:{}", config.server.http_listen_port);
+        let receiver = Arc::new(LineReceiver {
+            labels: self.labels.clone(),
             own_labels: config.labels.clone(),
             keeps_times: config.use_incoming_timestamp,
-            ..receiver
-        }),
-        Err(error) => return tracing::error!(%error, "cannot receive pushes"),
-    };
-    let text = TEXT_PATHS.iter().fold(Router::new(), |router, path| router.route(path, post(text)));
-    let router = endpoints(&[paths::LOKI, SHORT_PATH, paths::GRPC])
-        .merge(text)
-        .route("/ready", get(|| async { "ready" }))
-        .with_state(receiver.clone());
-    receiver
-        .flush_beside(stop.clone(), serve(&address, router, AllowedOrigins::default(), &job, &mut stop))
-        .await;
+            ..LineReceiver::new(&address, job.clone())?
+        });
+        let text = TEXT_PATHS.iter().fold(Router::new(), |router, path| router.route(path, post(text)));
+        let router = endpoints(&[paths::LOKI, SHORT_PATH, paths::GRPC])
+            .merge(text)
+            .route("/ready", get(|| async { "ready" }))
+            .with_state(receiver);
+        serve(&address, router, AllowedOrigins::default(), &job, &mut stop).await;
+        Ok(())
+    }
+
+    /// Open connections would keep using the old stages.
+    fn can_restart(&self) -> bool {
+        false
+    }
 }
 
 /// Takes one line of any text per line of the body.
@@ -163,13 +169,12 @@ impl LineReceiver {
     /// [`base::ErrorKind::Bug`] only.
     pub fn new(name: &str, job: Arc<Job>) -> base::Result<Self> {
         Ok(Self {
-            labels: MessageLabels::new(&[])?,
+            labels: Arc::new(MessageLabels::new(&[])?),
             own_labels: TextMap::default(),
             keeps_times: true,
             name: name.to_owned(),
             rules: AttributeRules::new(&OtlpConfig::default())?,
             job,
-            kept: Mutex::default(),
         })
     }
 
@@ -191,20 +196,6 @@ impl LineReceiver {
         entries
     }
 
-    /// Runs `source`, which ends when `stop` is set. Before, beside and after it, lines that stages have kept are given out.
-    pub async fn flush_beside(&self, mut stop: Stop, source: impl Future<Output = ()>) {
-        self.restore().await;
-        // It runs to its end: given up half way, it would lose the lines that the stages have just given out.
-        let flushing = async {
-            while !stop.is_set() {
-                stop.sleep(FLUSH_INTERVAL).await;
-                self.flush(Flush::Idle(self.job.clock.now_ns())).await;
-            }
-        };
-        tokio::join!(source, flushing);
-        self.flush(Flush::All).await;
-    }
-
     async fn deliver(&self, entries: Vec<Entry>) -> Result<PushOutcome, PushError> {
         self.deliver_at(entries, None).await
     }
@@ -218,39 +209,11 @@ impl LineReceiver {
         entries: Vec<Entry>,
         position: Option<(String, String)>,
     ) -> Result<PushOutcome, PushError> {
-        let (count, bytes) =
-            (entries.len() as u64, entries.iter().map(|entry| entry.line.len() as u64).sum());
-        let (sender, stored) = oneshot::channel();
-        let is_taken = {
-            let mut kept = self.kept.lock().await;
-            let mut delivery = kept.process(&self.job, entries);
-            delivery.positions.extend(position);
-            self.job.deliver(Delivery { stored: Some(sender), ..delivery }).await
-        };
-        self.job.note_lines(&self.name, count, bytes, self.job.clock.now_ns(), None);
-        let pause = self.job.pipeline.lock().take_pause();
-        tokio::time::sleep(pause).await;
-        match is_taken && stored.await.is_ok() {
-            true => Ok(PushOutcome { stored: count, ..PushOutcome::default() }),
-            false => Err(unavailable("the agent is ending")),
+        let stored = entries.len() as u64;
+        if !self.job.send_durably(&self.name, entries, position).await {
+            return Err(unavailable("the agent is ending"));
         }
-    }
-
-    async fn flush(&self, which: Flush) {
-        let mut kept = self.kept.lock().await;
-        let delivery = kept.flush(&self.job, which);
-        if !delivery.entries.is_empty() || !delivery.positions.is_empty() {
-            self.job.deliver(delivery).await;
-        }
-    }
-
-    /// Goes on with the lines that stages have kept when an earlier process was killed.
-    async fn restore(&self) {
-        let mut kept = self.kept.lock().await;
-        let delivery = kept.restore(&self.job);
-        if !delivery.positions.is_empty() {
-            self.job.deliver(delivery).await;
-        }
+        Ok(PushOutcome { stored, ..PushOutcome::default() })
     }
 }
 
@@ -259,7 +222,7 @@ mod tests {
     use super::*;
     use crate::outbox::{Content, Importance, Outbox};
     use crate::source::job::JobContext;
-    use crate::stage::{Pipeline, StageContext};
+    use crate::stage::{Flush, Pipeline, StageContext};
     use serde_json::json;
 
     #[tokio::test(flavor = "multi_thread")]
@@ -311,12 +274,26 @@ mod tests {
         drop((context, receiver));
 
         let (context, receiver) = start();
-        receiver.restore().await;
+        receiver.job.restore().await;
         push(&receiver, " and more\nthree\n").await;
         assert_eq!(stored(&context.outbox), ["one", "two\n more\n and more"]);
-        receiver.flush(Flush::All).await;
+        receiver.job.flush(Flush::All).await;
         push(&receiver, "four\nfive\n").await;
         assert_eq!(stored(&context.outbox)[2..], ["three", "four"]);
-        assert_eq!(context.outbox.positions("push|").len(), 1, "the others are given out");
+        assert_eq!(context.outbox.positions("held|").len(), 1, "the others are given out");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn held_lines_of_older_versions_are_sent() {
+        let dir = tempfile::tempdir().unwrap();
+        let context = JobContext::for_test(dir.path());
+        let job = Job::new("test", Pipeline::default(), Importance::Normal, &context);
+        let old = json!([{"ts_ns": 1, "line": "old", "labels": model::Labels::from_pairs([("a", "b")])}]);
+        job.send_durably("", Vec::new(), Some(("push|test|0000000000000000".to_owned(), old.to_string())))
+            .await;
+        job.restore().await;
+        job.wait_until_stored().await;
+        assert_eq!(stored(&context.outbox), ["old"]);
+        assert!(context.outbox.positions("").is_empty());
     }
 }

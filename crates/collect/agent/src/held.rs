@@ -1,0 +1,246 @@
+//! Lines that stages hold in order to join them with later lines.
+//!
+//! Their sender does not send them again. So they are stored in the outbox as positions, and each position is removed by the record that
+//! has the joined line (`docs/format/outbox.md`).
+
+use crate::entry::{Entry, SourceId};
+use crate::outbox::{Delivery, Outbox};
+use crate::stage::{Flush, Pipeline};
+use model::stream::fingerprint;
+use model::{Labels, Tenant};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// Kind of the positions with held lines.
+pub const KIND: &str = "held";
+/// Most text that the stages of one source or processor hold. Beyond it, they release everything.
+const HELD_BYTES_MAX: usize = 32 << 20;
+/// Most streams that are flushed when their input ends. Further streams wait for the timers of their stages.
+const STREAMS_MAX: usize = 100_000;
+
+/// A line as it entered the stages.
+#[derive(Serialize, Deserialize)]
+struct StoredLine {
+    ts_ns: i64,
+    line: String,
+    labels: Labels,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    metadata: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tenant: Option<Tenant>,
+    #[serde(default)]
+    input: SourceId,
+}
+
+/// The lines of one stream in one position.
+#[derive(Debug)]
+struct StoredPart {
+    /// Number of the last line, which is also the key.
+    last: u64,
+    bytes: usize,
+}
+
+/// Tracks the lines that one pipeline holds. Its deliveries must reach the outbox in the order in which they were made.
+#[derive(Debug, Default)]
+pub struct HeldLines {
+    /// Start of the keys of its positions.
+    prefix: String,
+    /// Number of the next line.
+    next: u64,
+    /// Positions by stream, oldest first.
+    parts: BTreeMap<SourceId, VecDeque<StoredPart>>,
+    bytes: usize,
+    /// Open inputs, such as connections, with each of their streams.
+    streams: BTreeSet<(SourceId, SourceId)>,
+}
+
+impl HeldLines {
+    /// Stores lines under keys that begin with `prefix`.
+    pub fn new(prefix: String) -> Self {
+        Self { prefix, ..Self::default() }
+    }
+
+    pub fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
+    /// Whether no line is held.
+    pub fn is_empty(&self) -> bool {
+        self.parts.is_empty()
+    }
+
+    /// Passes lines through the stages. The delivery has the lines that come out, and positions with those that are held.
+    pub fn process(&mut self, pipeline: &mut Pipeline, entries: Vec<Entry>) -> Delivery {
+        let mut out = Delivery { entries: Vec::with_capacity(entries.len()), ..Delivery::default() };
+        if !pipeline.can_keep() {
+            entries.into_iter().for_each(|entry| pipeline.process(entry, &mut out.entries));
+            return out;
+        }
+        let mut copies: BTreeMap<SourceId, Vec<(u64, StoredLine)>> = BTreeMap::new();
+        for mut entry in entries {
+            let copy = StoredLine::of(&mut entry);
+            let stream = stream_id(copy.input, &copy.labels, copy.tenant.as_ref());
+            if copy.input != 0 && self.streams.len() < STREAMS_MAX {
+                self.streams.insert((copy.input, stream));
+            }
+            copies.entry(stream).or_default().push((self.next, copy));
+            (entry.source, entry.offset) = (stream, self.next);
+            self.next += 1;
+            pipeline.process(entry, &mut out.entries);
+        }
+        for (stream, lines) in copies {
+            let held_from = self.remove_released(pipeline, stream, &mut out);
+            self.store(stream, &lines[lines.partition_point(|(number, _)| *number < held_from)..], &mut out);
+        }
+        if self.bytes > HELD_BYTES_MAX {
+            tracing::warn!(
+                bytes = self.bytes,
+                limit = HELD_BYTES_MAX,
+                "stages hold too much text; it is sent without waiting for further lines"
+            );
+            self.flush(pipeline, Flush::All, &mut out);
+        }
+        forget_streams(&mut out);
+        out
+    }
+
+    /// Adds the lines that the stages release to `out`. [`Flush::Source`] names an input.
+    pub fn flush(&mut self, pipeline: &mut Pipeline, which: Flush, out: &mut Delivery) {
+        pipeline.flush(which, &mut out.entries);
+        if let Flush::Source(input) = which {
+            for (_, stream) in self.streams.extract_if((input, 0)..=(input, SourceId::MAX), |_| true) {
+                pipeline.flush(Flush::Source(stream), &mut out.entries);
+            }
+        }
+        for stream in self.parts.keys().copied().collect::<Vec<_>>() {
+            self.remove_released(pipeline, stream, out);
+        }
+        forget_streams(out);
+    }
+
+    /// Passes the lines through the stages again that an earlier process has stored under `prefix`.
+    pub fn restore(&mut self, pipeline: &mut Pipeline, outbox: &Outbox, prefix: &str) -> Delivery {
+        let old = outbox.positions(prefix);
+        let mut out = self.process(pipeline, old.values().flat_map(|text| decode(text)).collect());
+        // The removals come first, because new positions may have the same keys.
+        out.positions.splice(..0, old.into_keys().map(|key| (key, String::new())));
+        out
+    }
+
+    fn store(&mut self, stream: SourceId, lines: &[(u64, StoredLine)], out: &mut Delivery) {
+        let Some((last, _)) = lines.last() else { return };
+        // Texts and numbers can always be written.
+        let text = serde_json::to_string(&lines.iter().map(|(_, line)| line).collect::<Vec<_>>())
+            .unwrap_or_default();
+        self.bytes += text.len();
+        self.parts.entry(stream).or_default().push_back(StoredPart { last: *last, bytes: text.len() });
+        out.positions.push((key(&self.prefix, *last), text));
+    }
+
+    /// Removes the positions of `stream` whose lines have all left the stages. Returns the number from which on lines are held.
+    fn remove_released(&mut self, pipeline: &Pipeline, stream: SourceId, out: &mut Delivery) -> u64 {
+        let held_from = pipeline.kept_from(stream).unwrap_or(u64::MAX);
+        let Some(parts) = self.parts.get_mut(&stream) else { return held_from };
+        let released = parts.partition_point(|part| part.last < held_from);
+        for part in parts.drain(..released) {
+            self.bytes -= part.bytes;
+            out.positions.push((key(&self.prefix, part.last), String::new()));
+        }
+        if parts.is_empty() {
+            self.parts.remove(&stream);
+        }
+        held_from
+    }
+}
+
+/// Start of the keys for the source or processor `name` of this `kind`.
+pub fn prefix(kind: &str, name: &str) -> String {
+    format!("{KIND}|{}|{kind}|", name.replace('|', "_"))
+}
+
+/// The number by which stages know a stream. Lines of different inputs, streams and tenants are never joined.
+pub fn stream_id(input: SourceId, labels: &Labels, tenant: Option<&Tenant>) -> SourceId {
+    fingerprint(labels.bytes()) ^ tenant.map_or(0, |tenant| fingerprint(tenant.as_str().as_bytes())) ^ input
+}
+
+/// A job keeps state for each source number, and streams never end.
+fn forget_streams(out: &mut Delivery) {
+    out.entries.iter_mut().for_each(|entry| entry.source = 0);
+}
+
+fn key(prefix: &str, number: u64) -> String {
+    format!("{prefix}{number:016x}")
+}
+
+impl StoredLine {
+    fn of(entry: &mut Entry) -> Self {
+        Self {
+            ts_ns: entry.ts_ns,
+            labels: entry.labels.build(),
+            line: entry.line.clone(),
+            metadata: entry.metadata.clone(),
+            tenant: entry.tenant.clone(),
+            input: entry.source,
+        }
+    }
+
+    fn into_entry(self) -> Entry {
+        let new = Entry::new(self.ts_ns, self.line, &self.labels);
+        Entry { metadata: self.metadata, tenant: self.tenant, source: self.input, ..new }
+    }
+}
+
+fn decode(text: &str) -> Vec<Entry> {
+    let lines: Vec<StoredLine> = serde_json::from_str(text).unwrap_or_else(|error| {
+        tracing::warn!(%error, "stored lines that were waiting to be joined are damaged");
+        Vec::new()
+    });
+    lines.into_iter().map(StoredLine::into_entry).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stage::StageContext;
+
+    fn multiline() -> Pipeline {
+        let stages = [serde_json::json!({"multiline": {"firstline": r"^\S", "max_wait_time": "1h"}})];
+        Pipeline::parse(&stages, &StageContext::default()).unwrap()
+    }
+
+    fn entry(input: SourceId, app: &str, line: &str) -> Entry {
+        Entry { source: input, ..Entry::new(1, line.to_owned(), &Labels::from_pairs([("app", app)])) }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn each_line_is_either_released_or_stored(pushes in proptest::collection::vec(proptest::collection::vec((0..3u64, "[ab]", " ?"), 0..5), 0..20)) {
+            let (mut held, mut pipeline) = (HeldLines::default(), multiline());
+            let (mut sent, mut released, mut stored) = (0, Vec::new(), BTreeMap::new());
+            for push in pushes {
+                let entries = (sent..).zip(&push).map(|(number, (input, app, indent))| entry(*input, app, &format!("{indent}{number}")));
+                let mut out = held.process(&mut pipeline, entries.collect());
+                sent += push.len();
+                if push.is_empty() {
+                    held.flush(&mut pipeline, Flush::Source(1), &mut out);
+                }
+                released.extend(out.entries);
+                stored.extend(out.positions);
+                stored.retain(|_, text: &mut String| !text.is_empty());
+                let waiting: Vec<Entry> = stored.values().flat_map(|text| decode(text)).collect();
+                assert!(!push.is_empty() || waiting.iter().all(|entry| entry.source != 1));
+                let lines = released.iter().chain(&waiting).flat_map(|entry: &Entry| entry.line.split_whitespace());
+                let mut numbers: Vec<usize> = lines.map(|line| line.parse().unwrap()).collect();
+                numbers.sort_unstable();
+                assert_eq!(numbers, (0..sent).collect::<Vec<_>>());
+            }
+        }
+    }
+
+    #[test]
+    fn held_text_is_bounded() {
+        let (mut held, line) = (HeldLines::default(), "x".repeat(HELD_BYTES_MAX / 2));
+        let out = held.process(&mut multiline(), vec![entry(0, "a", &line), entry(0, "b", &line)]);
+        assert!(out.entries.len() == 2 && held.is_empty() && held.bytes == 0);
+    }
+}

@@ -1,0 +1,146 @@
+//! How sources hand over their data. Every function waits while the outbox is behind, and must not be cancelled.
+
+use super::Job;
+use crate::entry::{Entry, SourceId};
+use crate::held;
+use crate::outbox::{Delivery, Protocol, SignalRequest};
+use crate::stage::Flush;
+use base::{Error, Result};
+use bytes::Bytes;
+use model::{Labels, Signal};
+use std::net::IpAddr;
+use std::sync::atomic::Ordering;
+use tokio::sync::oneshot;
+use wire::WireError;
+
+/// Key of a source in the outbox, and its position after the lines that are sent. An empty position removes the key.
+pub type SourcePosition = (String, String);
+
+impl Job {
+    /// Passes lines through the stages and on to the outbox. `name` is their origin in the status. `Entry::source` numbers their input,
+    /// such as a connection, or is 0. Lines that stages hold are stored together with `position`.
+    pub async fn send(&self, name: &str, entries: Vec<Entry>, position: Option<SourcePosition>) {
+        self.send_and_notify(name, entries, position, None).await;
+    }
+
+    /// Like [`Job::send`], but waits for the disk. The source may acknowledge the lines if it returns `true`.
+    pub async fn send_durably(
+        &self,
+        name: &str,
+        entries: Vec<Entry>,
+        position: Option<SourcePosition>,
+    ) -> bool {
+        let (notify, stored) = oneshot::channel();
+        self.send_and_notify(name, entries, position, Some(notify)).await;
+        stored.await.is_ok()
+    }
+
+    async fn send_and_notify(
+        &self,
+        name: &str,
+        entries: Vec<Entry>,
+        position: Option<SourcePosition>,
+        stored: Option<oneshot::Sender<()>>,
+    ) {
+        if !entries.is_empty() {
+            let bytes = entries.iter().map(|entry| entry.line.len() as u64).sum();
+            self.note_lines(name, entries.len() as u64, bytes, self.clock.now_ns(), None);
+        }
+        let mut held = self.held.lock().await;
+        let (mut delivery, pause) = {
+            let mut pipeline = self.pipeline.lock();
+            if self.is_closed.load(Ordering::Relaxed) {
+                // A slow request can outlive its port. No timer runs then, and the keys belong to the next job.
+                let mut delivery = held.process(&mut pipeline, entries);
+                held.flush(&mut pipeline, Flush::All, &mut delivery);
+                (Delivery { entries: delivery.entries, ..Delivery::default() }, pipeline.take_pause())
+            } else {
+                (held.process(&mut pipeline, entries), pipeline.take_pause())
+            }
+        };
+        delivery.positions.extend(position);
+        self.deliver_unless_empty(Delivery { stored, ..delivery }).await;
+        drop(held);
+        super::sleep_unless_zero(pause).await;
+    }
+
+    /// Lets stages learn the format of times from lines that `input` is about to send.
+    pub fn learn(&self, input: SourceId, labels: &Labels, lines: &[&str]) {
+        self.pipeline.lock().learn(held::stream_id(input, labels, None), lines, false);
+    }
+
+    /// Sends the held lines of an input that has ended, and forgets the input.
+    pub async fn end_input(&self, input: SourceId) {
+        self.flush(Flush::Source(input)).await;
+        self.end_source(input);
+    }
+
+    /// Sends a request in OTLP protobuf along `send_to`, and waits for the disk.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if a processor rejects it; [`base::ErrorKind::Unavailable`] if it cannot be stored.
+    pub async fn emit(&self, signal: Signal, body: Bytes) -> Result<()> {
+        let protocol = match signal {
+            Signal::Line => Protocol::OtlpLogs,
+            Signal::Sample => Protocol::OtlpMetrics,
+            Signal::Span => Protocol::OtlpTraces,
+        };
+        self.note_lines(&self.name, 1, body.len() as u64, self.clock.now_ns(), None);
+        match self.store_requests(vec![SignalRequest { protocol, tenant: None, body }], None).await {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(Error::unavailable("the agent is shutting down, or its disk is full")),
+            Err(error) => Err(Error::invalid(error.to_string())),
+        }
+    }
+
+    /// Sends requests along `send_to`. The source may acknowledge them if it returns `true`.
+    ///
+    /// # Errors
+    /// The errors of [`crate::graph::GraphInput::requests`].
+    pub async fn store_requests(
+        &self,
+        requests: Vec<SignalRequest>,
+        peer: Option<IpAddr>,
+    ) -> std::result::Result<bool, WireError> {
+        let has_logs = requests.iter().any(|request| request.protocol.signal() == Signal::Line);
+        let turn = if has_logs { self.graph().turn().await } else { None };
+        let delivery = self.input.requests(requests, peer, self.clock.now_ns())?;
+        Ok(self.store_in_turn(delivery, turn).await)
+    }
+
+    /// Waits until everything that was sent so far is in the outbox.
+    pub async fn wait_until_stored(&self) {
+        self.context.intake.store(Delivery::default()).await;
+    }
+
+    /// Sends the lines that stages release.
+    pub(in crate::source) async fn flush(&self, which: Flush) {
+        let (mut held, mut delivery) = (self.held.lock().await, Delivery::default());
+        held.flush(&mut self.pipeline.lock(), which, &mut delivery);
+        self.deliver_unless_empty(delivery).await;
+    }
+
+    /// Sends all held lines, and holds none from now on.
+    pub(in crate::source) async fn close(&self) {
+        let (mut held, mut delivery) = (self.held.lock().await, Delivery::default());
+        self.is_closed.store(true, Ordering::Relaxed);
+        held.flush(&mut self.pipeline.lock(), Flush::All, &mut delivery);
+        self.deliver_unless_empty(delivery).await;
+    }
+
+    /// Continues with the lines that stages held when an earlier process was killed.
+    pub(in crate::source) async fn restore(&self) {
+        let mut held = self.held.lock().await;
+        // Outboxes of older versions have held lines under the kind `push`.
+        for prefix in [held.prefix().to_owned(), self.key("push", "")] {
+            let delivery = held.restore(&mut self.pipeline.lock(), self.outbox(), &prefix);
+            self.deliver_unless_empty(delivery).await;
+        }
+    }
+
+    async fn deliver_unless_empty(&self, delivery: Delivery) {
+        if !delivery.entries.is_empty() || !delivery.positions.is_empty() || delivery.stored.is_some() {
+            self.deliver(delivery).await;
+        }
+    }
+}

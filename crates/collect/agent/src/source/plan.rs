@@ -1,0 +1,213 @@
+//! Turns a configuration into the list of its sources, without starting any.
+
+use super::job::{Job, JobContext};
+use super::labels::MessageLabels;
+use super::{KINDS, Kind, Source};
+use crate::graph::{Graph, GraphInput};
+use crate::outbox::Importance;
+use crate::route::server_name;
+use crate::stage::{Pipeline, StageContext};
+use agent_config::{AgentConfig, LogSourceConfig, SendTo, SourceConfig};
+use base::{Error, Result};
+use config::keys::Keys;
+use model::Signal;
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The form of the data of a source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Emits {
+    /// No data: the source only answers requests.
+    Nothing,
+    /// Log lines.
+    Lines,
+    /// Series, which clients get by remote write.
+    Series,
+    /// Any signal in OTLP.
+    Otlp,
+}
+
+/// Settings of any type that can be compared.
+pub trait Settings: Any + Send + Sync {
+    fn equals(&self, other: &dyn Any) -> bool;
+}
+
+impl<T: Any + PartialEq + Send + Sync> Settings for T {
+    fn equals(&self, other: &dyn Any) -> bool {
+        other.downcast_ref::<T>() == Some(self)
+    }
+}
+
+/// A source with checked settings.
+pub struct SourcePlan {
+    /// Name of its row in the table of kinds.
+    pub kind: &'static str,
+    /// Name of its job in the status and in positions.
+    pub name: String,
+    pub emits: Emits,
+    /// `None`: all clients.
+    pub send_to: Option<SendTo>,
+    pub source: Box<dyn Source>,
+    /// The entry of `scrape_configs` with its stages.
+    job: Option<LogSourceConfig>,
+    settings: Option<Box<dyn Settings>>,
+}
+
+impl SourcePlan {
+    /// A source that every reload restarts.
+    pub fn new(name: &str, emits: Emits, send_to: Option<SendTo>, source: Box<dyn Source>) -> Self {
+        Self { kind: "", name: name.to_owned(), emits, send_to, source, job: None, settings: None }
+    }
+
+    /// Lets the source run on through reloads that leave `settings` equal.
+    pub fn depending_on(self, settings: impl Settings) -> Self {
+        Self { settings: Some(Box::new(settings)), ..self }
+    }
+
+    /// Whether both plans describe the same source.
+    pub fn is_same(&self, other: &Self) -> bool {
+        let settings = self.settings.as_deref().zip(other.settings.as_deref());
+        (self.kind, &self.name, &self.send_to, &self.job)
+            == (other.kind, &other.name, &other.send_to, &other.job)
+            && settings.is_some_and(|(own, other)| own.equals(other))
+    }
+
+    /// Checks that the clients and processors in `send_to` exist and take the data.
+    fn check_route(&self, graph: &Arc<Graph>) -> Result<()> {
+        GraphInput::new(graph, self.send_to.as_ref())?;
+        match &self.send_to {
+            Some(to) if self.emits == Emits::Series => graph.check_series(&graph.route(to, Signal::Sample)?),
+            _ => Ok(()),
+        }
+    }
+
+    /// A job with new stages for the source.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if a file that the stages name has changed since the check.
+    pub fn new_job(&self, context: &JobContext, stages: &StageContext) -> Result<Job> {
+        let (graph, to) = (&context.graph, self.send_to.as_ref());
+        if let Some(job) = &self.job {
+            let (pipeline, importance) =
+                (graph.pipeline_of(job, stages)?, Importance::parse(&job.importance)?);
+            return Ok(Job::new(&self.name, pipeline, importance, context)
+                .of_source(self.kind, GraphInput::default()));
+        }
+        let mut pipeline = Pipeline::default();
+        pipeline.lead_to(graph.lines_to(to, stages)?);
+        Ok(Job::new(&self.name, pipeline, Importance::Normal, context)
+            .of_source(self.kind, GraphInput::new(graph, to)?))
+    }
+}
+
+/// All sources of `config`.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] with the reasons of all sources whose settings cannot be used.
+pub fn all(config: &AgentConfig, graph: &Arc<Graph>) -> Result<Vec<SourcePlan>> {
+    let names = job_names(config);
+    if let Some(name) = repeated(names.iter().map(String::as_str)) {
+        return Err(Error::invalid(format!("two scrape_configs have the job_name {name:?}")));
+    }
+    if let Some(name) = repeated(config.sources.iter().map(typed_name)) {
+        return Err(Error::invalid(format!(
+            "two sources are called {name:?}; give one of them another name"
+        )));
+    }
+    let jobs = names.iter().zip(&config.scrape_configs).map(|(name, job)| {
+        of_job(name, job, config, graph).map_err(|error| Error::invalid(format!("job {name:?}: {error}")))
+    });
+    let others = outside_jobs(config).map(|plans| {
+        let plans = plans?;
+        plans.iter().try_for_each(|plan| plan.check_route(graph))?;
+        Ok(plans)
+    });
+    let (mut plans, mut reasons) = (Vec::new(), Vec::new());
+    for result in jobs.chain(others) {
+        match result {
+            Ok(more) => plans.extend(more),
+            Err(error) => reasons.push(error.to_string()),
+        }
+    }
+    if reasons.is_empty() { Ok(plans) } else { Err(Error::invalid(reasons.join("\n"))) }
+}
+
+/// Whether `config` asks for no source at all, not even one with wrong settings.
+pub fn is_empty(config: &AgentConfig) -> bool {
+    config.scrape_configs.is_empty()
+        && outside_jobs(config).all(|plans| plans.is_ok_and(|plans| plans.is_empty()))
+}
+
+/// Names of the entries of `scrape_configs`.
+pub fn job_names(config: &AgentConfig) -> Vec<String> {
+    let name = |(at, job): (usize, &LogSourceConfig)| match job.job_name.as_str() {
+        "" => format!("job-{}", at + 1),
+        name => name.to_owned(),
+    };
+    config.scrape_configs.iter().enumerate().map(name).collect()
+}
+
+/// Name of the section at index `at` among those that are called `name`.
+pub fn numbered_name(name: &str, at: usize) -> String {
+    if at == 0 { name.to_owned() } else { format!("{name} {}", at + 1) }
+}
+
+/// A name that occurs twice.
+pub fn repeated<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
+    let mut seen = BTreeSet::new();
+    names.find(|name| !seen.insert(*name))
+}
+
+fn of_job(name: &str, job: &LogSourceConfig, config: &AgentConfig, graph: &Graph) -> Result<Vec<SourcePlan>> {
+    Importance::parse(&job.importance)?;
+    graph.pipeline_of(job, &StageContext::default())?;
+    MessageLabels::new(&job.relabel_configs)?;
+    let mut plans = Vec::new();
+    for kind in KINDS {
+        let Kind::Job(kind, read) = *kind else { continue };
+        let Some(source) = read(job, config)? else { continue };
+        let plan = SourcePlan::new(name, Emits::Lines, job.send_to.clone(), source);
+        let plan = SourcePlan { kind, job: Some(job.clone()), ..plan };
+        plans.push(plan.depending_on((config.global.clone(), config.target_config.clone())));
+    }
+    if plans.is_empty() {
+        tracing::warn!(job = %name, "a job has no source that the agent can read");
+    }
+    Ok(plans)
+}
+
+fn outside_jobs(config: &AgentConfig) -> impl Iterator<Item = Result<Vec<SourcePlan>>> {
+    let sections = KINDS.iter().filter_map(move |kind| {
+        let Kind::Section(kind, read) = *kind else { return None };
+        Some(read(config).map(|plans| plans.into_iter().map(|plan| SourcePlan { kind, ..plan }).collect()))
+    });
+    sections.chain(config.sources.iter().map(move |source| match of_type(source, config) {
+        Ok(plan) => Ok(vec![plan]),
+        Err(error) => Err(Error::invalid(format!("source {:?}: {error}", typed_name(source)))),
+    }))
+}
+
+fn typed_name(source: &SourceConfig) -> &str {
+    if source.name.is_empty() { &source.r#type } else { &source.name }
+}
+
+fn of_type(own: &SourceConfig, config: &AgentConfig) -> Result<SourcePlan> {
+    let types = KINDS
+        .iter()
+        .filter_map(|kind| if let Kind::Typed(name, read) = *kind { Some((name, read)) } else { None });
+    let Some((kind, read)) = types.clone().find(|(name, _)| *name == own.r#type) else {
+        let known = types.map(|(name, _)| name).collect::<Vec<_>>().join(", ");
+        return Err(Error::invalid(format!("there is no type {:?}; there are {known}", own.r#type)));
+    };
+    let keys = Keys::new("settings", &own.settings);
+    let source = read(&keys)?;
+    keys.finish()?;
+    // Only an explicit route converts logs to the form that each client takes.
+    let send_to = own.send_to.clone().unwrap_or_else(|| {
+        let all: Vec<String> = config.clients.iter().chain(&config.client).map(server_name).collect();
+        SendTo { logs: all.clone(), metrics: all.clone(), traces: all }
+    });
+    let plan = SourcePlan::new(typed_name(own), Emits::Otlp, Some(send_to), source);
+    Ok(SourcePlan { kind, ..plan }.depending_on(own.settings.clone()))
+}
