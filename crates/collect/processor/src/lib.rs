@@ -3,6 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `data` | requests as records that can be changed |
+//! | `formats`, `time_layout` | CSV, key-value pairs and times, which the crate `operators` reads, too |
 //! | `ottl` | the language of `transform` and `filter` |
 //! | `steps` | the processors, with the keys of the Collector |
 //!
@@ -10,8 +11,10 @@
 
 pub mod connectors;
 pub mod data;
+pub mod formats;
 pub mod ottl;
 pub mod steps;
+pub mod time_layout;
 
 pub use data::Telemetry;
 pub use steps::{Processor, parse};

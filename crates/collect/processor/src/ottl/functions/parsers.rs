@@ -2,6 +2,7 @@
 
 use super::function;
 use crate::data::{Attributes, UniquePairs, attribute, set_attribute};
+use crate::formats::{Quotes, csv_fields, key_value_pairs};
 use crate::ottl::call::{Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{Value, lossy};
@@ -46,49 +47,10 @@ fn of_json(value: serde_json::Value) -> AnyValue<'static> {
     }
 }
 
-/// Parts of `text` between delimiters that are not in quotes.
-fn split_outside_quotes<'t>(text: &'t str, delimiter: &str) -> Vec<&'t str> {
-    let (mut parts, mut start, mut quote, mut at) = (Vec::new(), 0, None, 0);
-    while at < text.len() {
-        let rest = &text[at..];
-        let letter = rest.chars().next().unwrap_or_default();
-        if quote.is_none() && rest.starts_with(delimiter) {
-            parts.push(&text[start..at]);
-            at += delimiter.len();
-            start = at;
-            continue;
-        }
-        match quote {
-            Some(open) if open == letter => quote = None,
-            None if letter == '"' || letter == '\'' => quote = Some(letter),
-            _ => {}
-        }
-        at += letter.len_utf8();
-    }
-    parts.push(&text[start..]);
-    parts
-}
-
-fn unquoted(text: &str) -> &str {
-    let inner = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
-    inner('"').or_else(|| inner('\'')).unwrap_or(text)
-}
-
 fn parse_pairs<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let input = call.text(0, ctx)?;
     let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
-    if input.is_empty() || delimiter.is_empty() || between.is_empty() || delimiter == between {
-        return Err(Error::invalid("ParseKeyValue: a text and two different delimiters are needed"));
-    }
-    let mut map = UniquePairs::default();
-    for pair in split_outside_quotes(&input, &between).into_iter().filter(|pair| !pair.trim().is_empty()) {
-        let (key, value) = pair
-            .split_once(&*delimiter)
-            .ok_or_else(|| Error::invalid(format!("ParseKeyValue: {pair:?} has no {delimiter:?}")))?;
-        let key = unquoted(key.trim()).as_bytes().to_vec();
-        map.set(key.into(), text(unquoted(value.trim())));
-    }
-    Ok(Value::Any(AnyValue::Map(map.build())))
+    Ok(Value::Any(AnyValue::Map(key_value_pairs(&input, &delimiter, &between)?)))
 }
 
 fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
@@ -108,50 +70,20 @@ fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Va
     Ok(Value::text(map.into_iter().map(pair).collect::<Vec<_>>().join(&between)))
 }
 
-/// Fields of a row. A field in quotes can contain the delimiter, and two quotes for one.
-fn csv_fields(row: &str, delimiter: char, mode: &str) -> Result<Vec<String>> {
-    if mode == "ignoreQuotes" {
-        return Ok(row.split(delimiter).map(str::to_owned).collect());
-    }
-    let (mut fields, mut letters) = (Vec::new(), row.chars().peekable());
-    loop {
-        let mut field = String::new();
-        if letters.next_if_eq(&'"').is_some() {
-            loop {
-                match letters.next() {
-                    Some('"') if letters.next_if_eq(&'"').is_some() => field.push('"'),
-                    Some('"') => break,
-                    Some(letter) => field.push(letter),
-                    None => return Err(Error::invalid("ParseCSV: a quoted field has no end")),
-                }
-            }
-            if letters.peek().is_some_and(|next| *next != delimiter) {
-                return Err(Error::invalid("ParseCSV: text stands behind a quoted field"));
-            }
-        }
-        while let Some(letter) = letters.next_if(|letter| *letter != delimiter) {
-            if letter == '"' && mode != "lazyQuotes" {
-                return Err(Error::invalid("ParseCSV: a quote stands in an unquoted field"));
-            }
-            field.push(letter);
-        }
-        fields.push(field);
-        if letters.next().is_none() {
-            return Ok(fields);
-        }
-    }
-}
-
 fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (row, headers) = (call.text(0, ctx)?, call.text(1, ctx)?);
     let delimiter = call.text_or(2, ",", ctx)?;
     let header_delimiter = if call.has(3) { call.text(3, ctx)? } else { delimiter.clone() };
-    let mode = call.text_or(4, "strict", ctx)?;
-    if !["strict", "lazyQuotes", "ignoreQuotes"].contains(&&*mode) {
-        return Err(Error::invalid(format!(
-            "ParseCSV: the mode is strict, lazyQuotes or ignoreQuotes, not {mode:?}"
-        )));
-    }
+    let quotes = match &*call.text_or(4, "strict", ctx)? {
+        "strict" => Quotes::Strict,
+        "lazyQuotes" => Quotes::Lazy,
+        "ignoreQuotes" => Quotes::Ignored,
+        mode => {
+            return Err(Error::invalid(format!(
+                "ParseCSV: the mode is strict, lazyQuotes or ignoreQuotes, not {mode:?}"
+            )));
+        }
+    };
     let single = |text: &str| {
         let mut letters = text.chars();
         letters
@@ -159,7 +91,7 @@ fn parse_csv<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<
             .filter(|_| letters.next().is_none())
             .ok_or_else(|| Error::invalid("ParseCSV: a delimiter is one character"))
     };
-    let fields = csv_fields(row.trim_matches(['\r', '\n']), single(&delimiter)?, &mode)?;
+    let fields = csv_fields(row.trim_matches(['\r', '\n']), single(&delimiter)?, quotes)?;
     let names: Vec<&str> = headers.split(single(&header_delimiter)?).collect();
     if names.len() != fields.len() {
         return Err(Error::invalid(format!(

@@ -4,6 +4,7 @@ use super::function;
 use crate::ottl::call::{Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use crate::time_layout::{TimeLayout, go_layout, unix_ns};
 use base::{Error, Result};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
@@ -11,56 +12,12 @@ use template::go;
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// Directives of a layout, as Go writes them. Fractions of a second stand behind a point there, too.
-const DIRECTIVES: &[(char, &str)] = &[
-    ('Y', "2006"),
-    ('y', "06"),
-    ('m', "01"),
-    ('o', "_1"),
-    ('q', "1"),
-    ('b', "Jan"),
-    ('h', "Jan"),
-    ('B', "January"),
-    ('d', "02"),
-    ('e', "_2"),
-    ('g', "2"),
-    ('a', "Mon"),
-    ('A', "Monday"),
-    ('H', "15"),
-    ('I', "03"),
-    ('l', "3"),
-    ('p', "PM"),
-    ('P', "pm"),
-    ('M', "04"),
-    ('S', "05"),
-    ('L', "000"),
-    ('f', "000000"),
-    ('s', "000000000"),
-    ('z', "-0700"),
-    ('Z', "MST"),
-    ('i', "-07"),
-    ('j', "-07:00"),
-    ('k', "-07:00:00"),
-    ('w', "-070000"),
-    ('D', "01/02/06"),
-    ('x', "01/02/06"),
-    ('F', "2006-01-02"),
-    ('T', "15:04:05"),
-    ('X', "15:04:05"),
-    ('r', "03:04:05 pm"),
-    ('R', "15:04"),
-    ('n', "\n"),
-    ('t', "\t"),
-    ('%', "%"),
-    ('c', "Mon Jan 02 15:04:05 2006"),
-];
-
 pub const FUNCTIONS: &[Function] = &[
     function("Now", "", |_, ctx| Ok(Value::Time(ctx.now_ns))),
     function("Time", "target format location? locale?", parse_time),
     function("FormatTime", "time format", |call, ctx| {
         let time = zoned(call, ctx)?;
-        Ok(Value::text(template::format_time(&time, &layout(&call.text(1, ctx)?)?)))
+        Ok(Value::text(template::format_time(&time, &go_layout(&call.text(1, ctx)?)?)))
     }),
     function("TruncateTime", "time duration", |call, ctx| {
         let (time, unit) = (time(call, ctx)?, call.value(1, ctx)?);
@@ -128,21 +85,6 @@ fn duration<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<i64> {
     }
 }
 
-/// The layout of Go for one with directives such as `%Y`.
-fn layout(format: &str) -> Result<String> {
-    let (mut out, mut letters) = (String::new(), format.chars());
-    while let Some(letter) = letters.next() {
-        if letter != '%' {
-            out.push(letter);
-            continue;
-        }
-        let directive = letters.next().unwrap_or('%');
-        let known = DIRECTIVES.iter().find(|(name, _)| *name == directive);
-        out.push_str(known.ok_or_else(|| Error::invalid(format!("there is no directive %{directive}")))?.1);
-    }
-    Ok(out)
-}
-
 fn parse_time<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (text, format) = (call.text(0, ctx)?, call.text(1, ctx)?);
     let zone = match &*call.text_or(2, "", ctx)? {
@@ -155,9 +97,9 @@ fn parse_time<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value
             "Time: the agent reads only English names of months and days, not {locale:?}"
         )));
     }
-    let time = template::parse_time(&layout(&format)?, &text, &zone);
+    let time = TimeLayout::strptime(&format)?.parse(&text, &zone);
     let time = time.ok_or_else(|| Error::invalid(format!("Time: {text:?} has not the form {format:?}")))?;
-    i64::try_from(time.timestamp().as_nanosecond())
+    unix_ns(&time, ctx.now_ns)
         .map(Value::Time)
-        .map_err(|error| Error::invalid(error.to_string()))
+        .ok_or_else(|| Error::invalid("Time: the year is not between 1678 and 2261"))
 }

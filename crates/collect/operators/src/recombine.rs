@@ -1,0 +1,188 @@
+//! `recombine`: joins consecutive records of a source.
+
+use crate::container::FILE_PATH;
+use crate::field::{Field, Root};
+use crate::record::LogRecord;
+use crate::settings::{choice, is_set, optional, required};
+use crate::value::{Value, text};
+use config::keys::Keys;
+use std::collections::BTreeMap;
+use template::go::{parse_duration, parse_size};
+
+/// Memory at which a batch is passed on, whatever the settings say.
+const BATCH_BYTES_MAX: usize = 16 << 20;
+
+/// Memory of all batches at which all of them are passed on.
+const HELD_BYTES_MAX: usize = 64 << 20;
+
+/// The settings and open batches of one operator. A limit of 0 is no limit.
+pub struct Recombine<T> {
+    /// Whether a matching record begins a batch. Otherwise it ends one.
+    matches_first: bool,
+    field: Field,
+    separator: String,
+    source: Field,
+    keeps_newest: bool,
+    wait_ns: i64,
+    records_max: usize,
+    unmatched_max: usize,
+    sources_max: usize,
+    text_bytes_max: usize,
+    batches: BTreeMap<Vec<u8>, Batch<T>>,
+    held_bytes: usize,
+}
+
+struct Batch<T> {
+    record: LogRecord,
+    token: T,
+    /// Tokens of the later parts. They count as held, too, because several files can have the same source identifier.
+    later: Vec<T>,
+    joined: Vec<u8>,
+    has_match: bool,
+    started_ns: i64,
+    counted_bytes: usize,
+}
+
+impl<T> Recombine<T> {
+    /// Joins the parts into which a container runtime has split a long line.
+    pub fn for_container(keys: &Keys) -> Self {
+        Self {
+            matches_first: false,
+            field: Field::BODY,
+            separator: String::new(),
+            source: Field::new(Root::Attributes, FILE_PATH),
+            keeps_newest: false,
+            wait_ns: 5_000_000_000,
+            records_max: 0,
+            unmatched_max: 0,
+            sources_max: 1000,
+            text_bytes_max: optional(keys, "max_log_size", parse_size).unwrap_or(1 << 20) as usize,
+            batches: BTreeMap::new(),
+            held_bytes: 0,
+        }
+    }
+
+    pub fn new(keys: &Keys) -> Self {
+        let default = Self::for_container(keys);
+        Self {
+            matches_first: is_set(keys, "is_first_entry"),
+            field: required(keys, "combine_field", Field::parse).unwrap_or(default.field),
+            separator: keys.text("combine_with").unwrap_or_else(|| "\n".to_owned()),
+            source: optional(keys, "source_identifier", Field::parse).unwrap_or(default.source),
+            keeps_newest: choice(keys, "overwrite_with", &[("oldest", false), ("newest", true)])
+                .unwrap_or(false),
+            wait_ns: optional(keys, "force_flush_period", parse_duration).unwrap_or(default.wait_ns),
+            records_max: keys.read("max_batch_size").unwrap_or(1000),
+            unmatched_max: keys.read("max_unmatched_batch_size").unwrap_or(100),
+            sources_max: keys.read("max_sources").unwrap_or(default.sources_max),
+            text_bytes_max: optional(keys, "max_log_size", parse_size).unwrap_or(0) as usize,
+            ..default
+        }
+    }
+
+    /// Whether `record` is complete by itself, and need not be added.
+    pub fn passes(&self, record: &LogRecord, matches: bool) -> bool {
+        matches
+            && !self.matches_first
+            && string(&self.field, record).is_some()
+            && (self.batches.is_empty()
+                || !self.batches.contains_key(string(&self.source, record).unwrap_or_default()))
+    }
+
+    pub fn add(
+        &mut self,
+        record: LogRecord,
+        token: T,
+        matches: bool,
+        now_ns: i64,
+        out: &mut Vec<(LogRecord, T)>,
+    ) {
+        let source = string(&self.source, &record).unwrap_or_default();
+        let (source, mut open) = match self.batches.remove_entry(source) {
+            Some((source, batch)) => (source, Some(batch)),
+            None => (source.to_vec(), None),
+        };
+        self.held_bytes -= open.as_ref().map_or(0, |batch| batch.counted_bytes);
+        out.extend(open.take_if(|_| matches && self.matches_first).map(|batch| batch.finish(&self.field)));
+        if self.batches.len() >= self.sources_max || self.held_bytes > HELD_BYTES_MAX {
+            self.flush(&|_| true, None, out);
+        }
+        let part = string(&self.field, &record);
+        let mut batch = if let Some(mut batch) = open {
+            if part.is_some() && !batch.joined.is_empty() {
+                batch.joined.extend_from_slice(self.separator.as_bytes());
+            }
+            batch.joined.extend_from_slice(part.unwrap_or_default());
+            batch.later.push(token);
+            if self.keeps_newest {
+                batch.record = record;
+            }
+            batch
+        } else {
+            let joined = part.unwrap_or_default().to_vec();
+            Batch {
+                record,
+                token,
+                later: Vec::new(),
+                joined,
+                has_match: matches,
+                started_ns: now_ns,
+                counted_bytes: 0,
+            }
+        };
+        batch.counted_bytes = batch.record.bytes() + batch.joined.len() + size_of_val(&*batch.later);
+        if (matches && !self.matches_first) || self.is_full(&batch) {
+            out.push(batch.finish(&self.field));
+        } else {
+            self.held_bytes += batch.counted_bytes;
+            self.batches.insert(source, batch);
+        }
+    }
+
+    fn is_full(&self, batch: &Batch<T>) -> bool {
+        let has_records = |limit: usize| limit > 0 && batch.later.len() + 1 >= limit;
+        batch.counted_bytes > BATCH_BYTES_MAX
+            || (self.text_bytes_max > 0 && batch.joined.len() > self.text_bytes_max)
+            || has_records(self.records_max)
+            || (!batch.has_match && has_records(self.unmatched_max))
+    }
+
+    /// Passes on the batches with a token that `which` selects, and those that have waited long enough at `idle_at_ns`.
+    pub fn flush(
+        &mut self,
+        which: &dyn Fn(&T) -> bool,
+        idle_at_ns: Option<i64>,
+        out: &mut Vec<(LogRecord, T)>,
+    ) {
+        let is_due = |batch: &Batch<T>| {
+            idle_at_ns.is_some_and(|now_ns| now_ns.saturating_sub(batch.started_ns) >= self.wait_ns)
+        };
+        for (_, batch) in self.batches.extract_if(.., |_, batch| is_due(batch) || batch.tokens().any(which)) {
+            self.held_bytes -= batch.counted_bytes;
+            out.push(batch.finish(&self.field));
+        }
+    }
+
+    pub fn held(&self) -> impl Iterator<Item = &T> {
+        self.batches.values().flat_map(Batch::tokens)
+    }
+}
+
+impl<T> Batch<T> {
+    fn tokens(&self) -> impl Iterator<Item = &T> {
+        std::iter::once(&self.token).chain(&self.later)
+    }
+
+    fn finish(mut self, field: &Field) -> (LogRecord, T) {
+        // Only a field that names all attributes refuses a string, and `Field::parse` returns none of those.
+        let _ = field.set(&mut self.record, text(self.joined));
+        (self.record, self.token)
+    }
+}
+
+fn string<'r>(field: &Field, record: &'r LogRecord) -> Option<&'r [u8]> {
+    match field.get(record)? {
+        Value::String(text) => Some(text),
+        _ => None,
+    }
+}
