@@ -1,21 +1,27 @@
 //! Configuration files of Alloy, translated into the keys of the agent.
 
+mod client;
 mod components;
 mod exporters;
 mod functions;
+mod harmless;
 mod modules;
 mod operator;
+mod otel_exporters;
 mod placeholder;
 mod processors;
 mod routes;
+mod scrape;
+mod servers;
 mod sources;
 mod stages;
 mod syntax;
+mod targets;
 mod values;
 
 use super::network::{Network, UNUSED};
 use super::translation::Translation;
-use crate::effect::{not_needed, refused, used_as};
+use crate::effect::{KeyEffect, not_needed, refused, used_as};
 use anyhow::Result;
 use modules::Modules;
 use std::collections::HashMap;
@@ -34,6 +40,9 @@ const HELPERS: &[&str] = &[
     "prometheus.exporter.",
     "remote.kubernetes.",
 ];
+
+/// The reason for a key of which the agent supports only one value.
+const NO_SETTING: &str = "the agent does not support this value; remove the key";
 
 /// Facts outside of the files that these can refer to.
 #[derive(Clone, Copy, Debug)]
@@ -66,32 +75,59 @@ pub fn translate(
     let mut translation = Translation { effects, modules: remote, ..Translation::default() };
     let mut network = Network::default();
     let is_helper = |block: &Block| HELPERS.iter().any(|helper| block.name.starts_with(helper));
-    let mut others = Vec::new();
+    let (mut others, mut translated) = (Vec::new(), Vec::new());
     for block in &blocks {
-        if OWN_BLOCKS.contains(&block.name.as_str()) {
-            translation.note(id(block), not_needed("it is about Alloy itself"));
+        let effect = if !std::ptr::eq(components[&id(block)], block) {
+            refused("two components have this name; rename one")
+        } else if block.name == "http" && !block.blocks.is_empty() {
+            refused(
+                "the agent's status port has no TLS or password; remove the block, and set server.http_listen_address",
+            )
+        } else if OWN_BLOCKS.contains(&block.name.as_str()) {
+            not_needed("it is about Alloy itself")
         } else if block.name == "remotecfg" {
-            let reason =
-                "the agent gets no components from a server; write them into the file and remove the block";
-            translation.note(id(block), refused(reason));
+            refused(
+                "the agent gets no components from a server; write them into the file and remove the block",
+            )
         } else if !is_helper(block) && reached.contains(&id(block)) {
-            let effect = components::component(block, &values, &mut network);
-            translation.note(id(block), effect);
+            components::component(block, &values, &mut network)
         } else {
             others.push(block);
+            continue;
+        };
+        if matches!(effect, KeyEffect::Refused(_)) {
+            // The keys of a component that is refused as a whole would only hide the reason.
+            values.keys(block).take_all();
         }
+        translation.note(id(block), effect);
+        translated.push(block);
     }
-    for block in others {
+    for block in others.into_iter().filter(|block| !values.is_refused(&id(block))) {
         let effect = match values.is_used(&id(block)) {
-            true => used_as("part of the components that name it"),
+            true => {
+                take_evaluated(block, &values);
+                translated.push(block);
+                used_as("part of the components that name it")
+            }
             false if is_helper(block) => not_needed("nothing names it"),
             false => components::unreached(block).unwrap_or(UNUSED),
         };
         translation.note(id(block), effect);
     }
-    translation.effects.extend(values.problems());
     network.write(&mut translation);
+    values.write(&mut translation.settings);
+    translation.effects.extend(translated.into_iter().flat_map(|block| values.findings(block)));
+    translation.effects.extend(values.problems());
     Ok(translation)
+}
+
+/// Takes the keys of a helper that were read while an expression was evaluated.
+fn take_evaluated(block: &Block, values: &Values<'_>) {
+    values.keys(block).renamed(match block.name.as_str() {
+        "local.file" => &["filename"],
+        "remote.kubernetes.secret" | "remote.kubernetes.configmap" => &["name", "namespace"],
+        _ => &[],
+    });
 }
 
 /// Whether a file has the syntax of Alloy.

@@ -1,117 +1,189 @@
 //! The exporters within Alloy as the sections of the agent that measure the same.
 
 use super::functions::without_nulls;
-use super::id;
 use super::syntax::Block;
 use super::values::Values;
-use crate::effect::refused;
+use super::{NO_SETTING, placeholder, targets};
+use config::keys::Keys;
 use serde_json::{Map, Value, json};
 
-/// Settings of `prometheus.exporter.unix`, also in its blocks, and their keys in `host_metrics`.
-const HOST_KEYS: &[(&str, &str)] = &[
-    ("set_collectors", "collectors"),
-    ("enable_collectors", "enable_collectors"),
-    ("disable_collectors", "disable_collectors"),
-    ("rootfs_path", "root_path"),
-    ("procfs_path", "proc_path"),
-    ("sysfs_path", "sys_path"),
-    ("textfile.directory", "textfile_directory"),
-    ("filesystem.mount_points_exclude", "mount_points_exclude"),
-    ("filesystem.fs_types_exclude", "fs_types_exclude"),
-    ("disk.device_exclude", "disk_devices_exclude"),
-    ("netclass.ignored_devices", "network_devices_exclude"),
-    ("netdev.device_exclude", "network_devices_exclude"),
+/// Attributes of `prometheus.exporter.unix`, and their keys in `host_metrics`.
+const HOST_KEYS: &[&str] = &[
+    "set_collectors=collectors",
+    "enable_collectors",
+    "disable_collectors",
+    "rootfs_path=root_path",
+    "procfs_path=proc_path",
+    "sysfs_path=sys_path",
 ];
 
-/// The key and the settings of the section that does the work of `block`; `None` if the agent has no such exporter.
-pub fn section(block: &Block, values: &Values<'_>) -> Option<(&'static str, Value)> {
-    let kind = block
-        .name
-        .strip_prefix("prometheus.exporter.")
-        .filter(|kind| ["unix", "cadvisor", "blackbox"].contains(kind))?;
-    let (name, mut settings) = (id(block), without_nulls(values.object(block)));
-    let section = match kind {
-        "unix" => ("host_metrics", host(&mut settings)),
-        "cadvisor" => ("container_metrics", containers(&mut settings)),
-        _ => ("probes", probes(block, &mut settings, values)),
+/// Names of the metrics of the collector `netdev`.
+const NETDEV: &str = "node_network_(receive|transmit)_.*_total";
+/// Names of the metrics of the collector `netclass`.
+const NETCLASS: &str = "node_network_([^rt].*|transmit_queue_length)";
+
+/// Attributes that choose devices: the block, the attribute, the names of the metrics, and the label with the device.
+const DEVICE_FILTERS: &[[&str; 4]] = &[
+    ["arp", "device_exclude", "node_arp_entries", "device"],
+    ["arp", "device_include", "node_arp_entries", "device"],
+    ["disk", "device_include", "node_disk_.*", "device"],
+    ["hwmon", "chip_exclude", "node_hwmon_.*", "chip"],
+    ["hwmon", "chip_include", "node_hwmon_.*", "chip"],
+    ["netclass", "ignored_devices", NETCLASS, "device"],
+    ["netdev", "device_exclude", NETDEV, "device"],
+    ["netdev", "device_include", NETDEV, "device"],
+    ["powersupply", "ignored_supplies", "node_power_supply_.*", "power_supply"],
+];
+
+/// Switches for further host metrics, by their blocks.
+const HOST_EXTRAS: &[(&str, &str)] = &[
+    ("bcache", "priority_stats"),
+    ("cpu", "info"),
+    ("netclass", "ignore_invalid_speed_device"),
+    ("netdev", "address_info"),
+];
+
+/// The groups of cAdvisor's metrics that the agent has, with the names of their metrics after `container_`.
+const CONTAINER_GROUPS: &[(&str, &str)] = &[
+    ("cpu", "cpu_.*"),
+    ("diskIO", "fs_(reads|writes)_.*"),
+    ("memory", "memory_.*"),
+    ("network", "network_.*"),
+    ("oom_event", "oom_events_total"),
+    ("pressure", "pressure_.*"),
+    ("process", "threads.*|processes"),
+];
+
+/// The section of the agent that does the work of an exporter.
+pub struct Exporter {
+    /// Key of the section.
+    pub key: &'static str,
+    /// Its settings.
+    pub section: Value,
+    /// Relabel rules that drop the series which the exporter would leave out.
+    pub filters: Vec<Value>,
+}
+
+/// Translates an exporter; `None` if the agent has no such exporter.
+pub fn section(block: &Block, values: &Values<'_>) -> Option<Exporter> {
+    let keys = values.keys(block);
+    let (key, section, filters) = match block.name.strip_prefix("prometheus.exporter.")? {
+        "unix" => ("host_metrics", host(&keys), host_filters(&keys)),
+        "cadvisor" => ("container_metrics", containers(&keys), container_filters(&keys)),
+        "blackbox" => ("probes", probes(block, values), Vec::new()),
+        _ => return None,
     };
-    settings.keys().for_each(|key| values.note_problem(&format!("{name}.{key}")));
-    Some(section)
+    Some(Exporter { key, section, filters })
 }
 
-/// Takes the keys of `host_metrics` from `settings`.
-fn host(settings: &mut Map<String, Value>) -> Value {
-    for (name, value) in std::mem::take(settings) {
-        match value {
-            Value::Object(inner) => {
-                settings.extend(inner.into_iter().map(|(key, value)| (format!("{name}.{key}"), value)))
-            }
-            value => drop(settings.insert(name, value)),
-        }
+fn host(keys: &Keys) -> Value {
+    let mut host = keys.renamed(HOST_KEYS);
+    host.extend(keys.section("textfile").renamed(&["directory=textfile_directory"]));
+    host.extend(keys.section("filesystem").renamed(&["mount_points_exclude", "fs_types_exclude"]));
+    host.extend(keys.section("disk").renamed(&["device_exclude=disk_devices_exclude"]));
+    if keys.section("disk").take("device_include").is_some_and(|devices| devices != "") {
+        host.entry("disk_devices_exclude").or_insert_with(|| "".into());
     }
-    let mut host = json!({"enabled": true, "labels": {"job": "integrations/unix"}});
-    for (theirs, ours) in HOST_KEYS {
-        if let Some(value) = settings.remove(*theirs).filter(|value| !value.is_null()) {
-            host[ours] = value;
-        }
+    if has_one_network_filter(keys) {
+        host.extend(keys.section("netdev").renamed(&["device_exclude=network_devices_exclude"]));
     }
-    host
+    HOST_EXTRAS.iter().for_each(|(block, key)| keys.section(block).only(key, &false.into(), NO_SETTING));
+    host.insert("enabled".to_owned(), true.into());
+    host.insert("labels".to_owned(), json!({"job": "integrations/unix"}));
+    host.into()
 }
 
-/// Takes the keys of `container_metrics` from `settings`.
-fn containers(settings: &mut Map<String, Value>) -> Value {
+/// Whether both network collectors exclude the same devices, which the agent then need not read at all.
+fn has_one_network_filter(keys: &Keys) -> bool {
+    keys.peek()["netdev"]["device_exclude"] == keys.peek()["netclass"]["ignored_devices"]
+}
+
+fn host_filters(keys: &Keys) -> Vec<Value> {
+    const MARK: &str = "__tmp_excluded";
+    let mut rules = Vec::new();
+    for [block, key, metrics, label] in DEVICE_FILTERS.iter().copied() {
+        let Some(devices) = keys.section(block).text(key).filter(|devices| !devices.is_empty()) else {
+            continue;
+        };
+        let includes = key.ends_with("include");
+        if !includes && block.starts_with("net") && has_one_network_filter(keys) {
+            continue;
+        }
+        // The expression may have anchors, so it has to see the device alone.
+        let devices = placeholder::join([".*(?:", devices.as_str(), ").*"]);
+        let dropped = format!("(?:{metrics});{}", if includes { "" } else { "1" });
+        rules.extend([
+            json!({"source_labels": [label], "regex": devices, "target_label": MARK, "replacement": "1"}),
+            json!({"source_labels": ["__name__", MARK], "regex": dropped, "action": "drop"}),
+            json!({"regex": MARK, "action": "labeldrop"}),
+        ]);
+    }
+    if keys.section("cpu").flag("guest") == Some(false) {
+        rules.push(drop_metrics("node_cpu_guest_seconds_total"));
+    }
+    rules
+}
+
+fn drop_metrics(names: &str) -> Value {
+    json!({"source_labels": ["__name__"], "regex": names, "action": "drop"})
+}
+
+fn containers(keys: &Keys) -> Value {
     let labels = json!({"job": "integrations/cadvisor", "metrics_path": "", "node": ""});
-    let mut list = |key: &str| -> Vec<String> {
-        let items = settings.remove(key).and_then(|list| list.as_array().cloned()).unwrap_or_default();
-        items.iter().filter_map(Value::as_str).map(regex::escape).collect()
+    let list =
+        |key: &str| -> Vec<String> { keys.texts(key).iter().map(|text| regex::escape(text)).collect() };
+    let docker_labels = match keys.flag("store_container_labels") {
+        Some(false) => list("allowlisted_container_labels").join("|"),
+        _ => ".*".to_owned(),
     };
-    let (chosen_labels, prefixes) =
-        (list("allowlisted_container_labels"), list("raw_cgroup_prefix_allowlist"));
-    let mut is_set =
-        |key: &str, default| settings.remove(key).and_then(|value| value.as_bool()).unwrap_or(default);
-    let docker_labels =
-        if is_set("store_container_labels", true) { ".*".to_owned() } else { chosen_labels.join("|") };
-    let mut others: Vec<String> = prefixes.iter().map(|prefix| format!("{prefix}.*")).collect();
-    if !is_set("docker_only", false) && others.is_empty() {
+    let mut others: Vec<String> =
+        list("raw_cgroup_prefix_allowlist").iter().map(|prefix| format!("{prefix}.*")).collect();
+    if keys.flag("docker_only") != Some(true) && others.is_empty() {
         others.push("/.+".to_owned());
     }
-    others.extend((!is_set("disable_root_cgroup_stats", false)).then(|| "/".to_owned()));
+    others.extend((keys.flag("disable_root_cgroup_stats") != Some(true)).then(|| "/".to_owned()));
+    keys.only("env_metadata_allowlist", &json!([]), NO_SETTING);
     json!({"enabled": true, "labels": labels, "docker_labels": docker_labels, "other_cgroups": others.join("|")})
 }
 
-/// Takes the keys of `probes` from `settings`.
-fn probes(block: &Block, settings: &mut Map<String, Value>, values: &Values<'_>) -> Value {
-    let (name, mut probes) = (id(block), json!({}));
-    if let Some(file) = settings.remove("config_file") {
-        probes["config_file"] = file;
-    }
-    if let Some(text) = settings.remove("config") {
-        match text.as_str().and_then(|text| config::yaml::parse(text).ok()?.get("modules").cloned()) {
+fn container_filters(keys: &Keys) -> Vec<Value> {
+    let enabled = keys.texts("enabled_metrics");
+    let includes = !enabled.is_empty();
+    let named = if includes { enabled } else { keys.texts("disabled_metrics") };
+    let dropped =
+        CONTAINER_GROUPS.iter().filter(|(group, _)| named.iter().any(|name| name == group) != includes);
+    dropped.map(|(_, names)| drop_metrics(&format!("container_(?:{names})"))).collect()
+}
+
+fn probes(block: &Block, values: &Values<'_>) -> Value {
+    let keys = values.keys(block);
+    let mut probes = Value::from(keys.renamed(&["config_file"]));
+    if let Some(text) = keys.text("config") {
+        match config::yaml::parse(&text).ok().and_then(|file| file.get("modules").cloned()) {
             Some(modules) => probes["modules"] = modules,
-            None => values.refuse(
-                &format!("{name}.config"),
-                refused("this is no YAML with modules; name a file in config_file"),
-            ),
+            None => keys.refuse("config", "this is no YAML with modules; name a file in config_file"),
         }
     }
-    settings.remove("target");
-    let mut listed: Vec<Value> = block.inner("target").map(|target| values.object(target).into()).collect();
-    for targets in values.targets(block.attribute("targets")) {
+    let target = |target: &Keys| target.renamed(&["(label)=name", "name", "address", "module", "labels"]);
+    let mut listed: Vec<_> = keys.items("target").iter().map(target).collect();
+    for targets in targets::of(block, values) {
         if !targets.found.is_empty() || !targets.exporters.is_empty() || !targets.rules.is_empty() {
-            let effect = refused(
-                "the agent probes only fixed targets by itself; set probes.serve, and scrape its /probe",
-            );
-            values.refuse(&format!("{name}.targets"), effect);
+            let reason =
+                "the agent probes only fixed targets by itself; set probes.serve, and scrape its /probe";
+            keys.refuse("targets", reason);
         }
-        listed.extend(targets.fixed);
+        listed.extend(targets.fixed.iter().map(|target| target.as_object().cloned().unwrap_or_default()));
     }
-    probes["targets"] = listed.iter().filter_map(|target| probe_target(target, values.hostname())).collect();
+    match listed.into_iter().map(|target| probe_target(target, values.hostname())).collect() {
+        Some(targets) => probes["targets"] = targets,
+        None => keys.refuse("targets", "each target needs an address"),
+    }
     probes
 }
 
 /// A block `target` or an item of `targets`, whose further keys are labels.
-fn probe_target(target: &Value, hostname: &str) -> Option<Value> {
-    let mut labels = without_nulls(target.as_object()?.clone());
+fn probe_target(target: Map<String, Value>, hostname: &str) -> Option<Value> {
+    let mut labels = without_nulls(target);
     let address = labels.remove("address").or_else(|| labels.remove("__address__"))?;
     let module = labels.remove("module").unwrap_or_else(|| "http_2xx".into());
     let name = labels.remove("name").unwrap_or_default();

@@ -3,6 +3,8 @@
 //! Each use of such a component becomes its parts, whose names begin with those of the use: the part `loki.process "x"` of `logs "a"` is
 //! `loki.process.logs/a/x`. After that, a file has only components that Alloy has itself.
 
+mod keys;
+
 use super::super::remote::RemoteModule;
 use super::syntax::{self, ACCESS, Block, Expression};
 use super::values::Values;
@@ -10,7 +12,7 @@ use super::{AlloyEnvironment, id};
 use crate::effect::{Effects, KeyEffect, not_needed, refused, used_as};
 use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
-use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -56,6 +58,8 @@ pub struct Modules<'v> {
     pub blocks: Vec<Block>,
     /// Effects of the blocks for modules.
     pub effects: Effects,
+    /// Harmless and unknown keys of these blocks, once for all uses of a module.
+    findings: BTreeMap<String, KeyEffect>,
     used: BTreeSet<String>,
     parts: usize,
     steps: usize,
@@ -75,6 +79,7 @@ impl<'v> Modules<'v> {
             remote: Vec::new(),
             blocks: Vec::new(),
             effects: Effects::new(),
+            findings: BTreeMap::new(),
             used: BTreeSet::new(),
             parts: 0,
             steps: 0,
@@ -90,6 +95,7 @@ impl<'v> Modules<'v> {
             };
             modules.effects.push((id(block), effect));
         }
+        modules.effects.extend(std::mem::take(&mut modules.findings));
         Ok(modules)
     }
 
@@ -163,11 +169,21 @@ impl<'v> Modules<'v> {
     fn define(&mut self, blocks: &[Block], scope: &mut Scope, depth: usize) -> Result<()> {
         self.expanded_blocks += 1 + blocks.len();
         self.spend(scope.definitions.len() + scope.values.len() + scope.components.len())?;
+        self.findings.extend(blocks.iter().flat_map(keys::findings));
         for block in blocks.iter().filter(|block| block.name.starts_with("import.")) {
             let Some((imported, folder)) = self.imported(block, scope)? else { continue };
             let mut inner = Scope { folder: folder.clone(), ..Scope::default() };
             if depth > DEPTH_MAX {
                 bail!("more than {DEPTH_MAX} modules import each other");
+            }
+            if let Some(other) =
+                imported.iter().find(|inner| inner.name != "declare" && !inner.name.starts_with("import."))
+            {
+                bail!(
+                    "{}: a module can only have declare and import blocks, but it has {}",
+                    id(block),
+                    id(other)
+                );
             }
             let was_remote = self.is_remote;
             self.is_remote |= matches!(block.name.as_str(), "import.git" | "import.http");
@@ -229,8 +245,8 @@ impl<'v> Modules<'v> {
             }
             "import.git" | "import.http" => {
                 let block = self.rewritten(block, scope)?;
-                let settings = Values::new(&HashMap::new(), self.alloy_environment.hostname).object(&block);
-                let settings = super::placeholder::replaced(&settings.into());
+                let (settings, findings) = keys::remote(&block, self.alloy_environment.hostname);
+                self.findings.extend(findings);
                 let module = RemoteModule::new(
                     block.name == "import.git",
                     settings,
@@ -288,6 +304,9 @@ impl<'v> Modules<'v> {
             |(name, _): &&(String, _)| !inner.values.contains_key(&format!("argument.{name}.value"));
         if let Some((unknown, _)) = block.attributes.iter().find(is_unknown) {
             bail!("{name} has no argument {unknown:?}");
+        }
+        if let Some(unknown) = block.blocks.first() {
+            bail!("{name} has no block {:?}; arguments are attributes", unknown.name);
         }
         let exports = self.body(&definition.body.blocks, inner, &inner_prefix, depth + 1)?;
         scope.values.extend(exports.into_iter().map(|(export, value)| (format!("{name}.{export}"), value)));
@@ -422,8 +441,7 @@ fn read(path: &Path) -> Result<Vec<Block>> {
     }
     let mut blocks = Vec::new();
     for file in files {
-        let text =
-            std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+        let text = base::text_file::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
         blocks.extend(syntax::parse(&text).with_context(|| format!("{} is not valid", file.display()))?);
     }
     Ok(blocks)

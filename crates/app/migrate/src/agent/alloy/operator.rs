@@ -1,13 +1,13 @@
 //! The components `prometheus.operator.KIND` of Alloy as sections of `prometheus_operator`.
 
 use super::super::network::{Kind, Network, missing};
-use super::components::{client, renamed};
-use super::id;
 use super::syntax::Block;
 use super::values::Values;
+use super::{NO_SETTING, client, targets};
 use crate::effect::{KeyEffect, refused, used_as};
+use config::keys::Keys;
 use model::PerSignal;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// Keys of the block `scrape`, as `theirs=ours` or the name that both have.
 const DEFAULTS: &[&str] = &[
@@ -15,6 +15,14 @@ const DEFAULTS: &[&str] = &[
     "default_scrape_timeout=scrape_timeout",
     "default_sample_limit=sample_limit",
     "scrape_native_histograms",
+];
+
+/// Keys of the block `scrape` that the agent supports only when they are off.
+const SWITCHES: &[&str] = &[
+    "convert_classic_histograms_to_nhcb",
+    "enable_type_and_unit_labels",
+    "scrape_classic_histograms",
+    "start_timestamp_zero_ingestion",
 ];
 
 /// Adds a component `prometheus.operator.KIND`.
@@ -31,32 +39,22 @@ pub fn monitors(
         Some("scrapeconfigs") => "scrape_configs",
         _ => return missing("component"),
     };
-    let (name, settings) = (id(block), values.object(block));
-    let inner = |name: &str| block.inner(name).next().map(|inner| values.object(inner)).unwrap_or_default();
-    let Some(selector) =
-        block.inner("selector").next().map_or(Some(String::new()), |own| selector(own, values))
-    else {
-        return refused("the operator of a match_expression must be In, NotIn, Exists or DoesNotExist");
-    };
-    let defaults = inner("scrape");
-    for key in
-        defaults.keys().filter(|key| !DEFAULTS.iter().any(|known| known.split('=').next() == Some(key)))
-    {
-        values.note_problem(&format!("{name}.scrape.{key}"));
+    let keys = values.keys(block);
+    let defaults = keys.section("scrape");
+    SWITCHES.iter().for_each(|key| defaults.only(key, &false.into(), NO_SETTING));
+    for key in ["native_histogram_bucket_limit", "native_histogram_min_bucket_factor"] {
+        defaults.only(key, &0.into(), NO_SETTING);
     }
-    let mut section = renamed(&defaults, DEFAULTS);
+    let mut section = Value::from(defaults.renamed(DEFAULTS));
     section["enabled"] = true.into();
-    section["divided"] = inner("clustering").get("enabled").is_some_and(|enabled| enabled == true).into();
-    section["selector"] = selector.into();
-    section["namespaces"] =
-        settings.get("namespaces").filter(|names| names.is_array()).cloned().unwrap_or(json!([]));
-    section["relabel_configs"] = values.rules(block).into();
-    let cluster = inner("client");
-    let mut common = client(&cluster).1;
-    common.extend(object(renamed(&cluster, &["api_server", "kubeconfig_file"])));
+    section["divided"] = keys.section("clustering").flag("enabled").unwrap_or(false).into();
+    section["selector"] = selector(&keys.section("selector")).into();
+    section["namespaces"] = keys.texts("namespaces").into();
+    section["relabel_configs"] = targets::rules(&keys, "rule").into();
+    let mut common = client::kubernetes(&keys);
     if key == "service_monitors" {
-        common.extend(object(renamed(&settings, &["kubernetes_role=service_discovery_role"])));
-        if settings.get("allow_arbitrary_file_access").is_some_and(|allow| allow == true) {
+        common.extend(keys.renamed(&["kubernetes_role=service_discovery_role"]));
+        if keys.flag("allow_arbitrary_file_access") == Some(true) {
             common.insert("allowed_files".to_owned(), json!(["/"]));
         }
     }
@@ -72,30 +70,24 @@ pub fn monitors(
             "the agent follows each kind once, and all in one cluster; join the components, or run another agent",
         );
     }
-    network.add(name, Kind::Monitors { key, section, common }, next);
+    network.add(keys.path(), Kind::Monitors { key, section, common }, next);
     used_as("prometheus_operator")
 }
 
-fn object(value: Value) -> Map<String, Value> {
-    if let Value::Object(object) = value { object } else { Map::new() }
-}
-
-/// A block `selector` as `kubectl -l` takes it; `None` for an unknown operator.
-fn selector(block: &Block, values: &Values<'_>) -> Option<String> {
-    let labels = object(values.object(block).remove("match_labels").unwrap_or_default());
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let mut parts: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={}", text(value))).collect();
-    for expression in block.inner("match_expression") {
-        let expression = Value::Object(values.object(expression));
-        let key = text(&expression["key"]);
-        let list: Vec<String> = expression["values"].as_array().into_iter().flatten().map(text).collect();
-        parts.push(match expression["operator"].as_str()? {
-            "In" => format!("{key} in ({})", list.join(",")),
-            "NotIn" => format!("{key} notin ({})", list.join(",")),
-            "Exists" => key,
-            "DoesNotExist" => format!("!{key}"),
-            _ => return None,
-        });
+/// Takes a block `selector`, and returns it in the syntax of `kubectl -l`.
+fn selector(keys: &Keys) -> String {
+    let labels: config::TextMap = keys.read("match_labels").unwrap_or_default();
+    let mut parts: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    for expression in keys.items("match_expression") {
+        let (key, list) = (expression.text("key").unwrap_or_default(), expression.texts("values").join(","));
+        match expression.text("operator").as_deref() {
+            Some("In") => parts.push(format!("{key} in ({list})")),
+            Some("NotIn") => parts.push(format!("{key} notin ({list})")),
+            Some("Exists") if list.is_empty() => parts.push(key),
+            Some("DoesNotExist") if list.is_empty() => parts.push(format!("!{key}")),
+            _ => expression
+                .refuse("operator", "it must be In or NotIn, or Exists or DoesNotExist without values"),
+        }
     }
-    Some(parts.join(","))
+    parts.join(",")
 }

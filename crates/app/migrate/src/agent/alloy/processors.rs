@@ -1,12 +1,12 @@
 //! Alloy's names for the settings of processors. Most are those of the Collector; lists there are blocks here, with names in the singular.
 
-use super::syntax::Block;
-use super::values::Values;
-use serde_json::{Map, Value};
+use config::keys::Keys;
+use serde_json::{Map, Value, json};
 
 /// Processors of the agent, whose settings are those of the Collector.
 const PROCESSORS: &[&str] = &[
     "attributes",
+    "deltatocumulative",
     "filter",
     "groupbyattrs",
     "k8sattributes",
@@ -24,6 +24,9 @@ const ITEMS: &[(&str, &[(&str, &str)])] = &[
     ("attributes.include", MATCH_ITEMS),
     ("attributes.exclude", MATCH_ITEMS),
     ("resource", &[("action", "attributes")]),
+    ("spanmetrics", &[("dimension", "dimensions"), ("calls_dimension", "calls_dimensions")]),
+    ("spanmetrics.events", &[("dimension", "dimensions")]),
+    ("spanmetrics.histogram", &[("dimension", "dimensions")]),
     ("tail_sampling", &[("policy", "policies")]),
     ("k8sattributes", &[("pod_association", "pod_association")]),
     ("k8sattributes.pod_association", &[("source", "sources")]),
@@ -54,28 +57,48 @@ const MATCH_ITEMS: &[(&str, &str)] = &[
     ("log_severity", "log_severity_number"),
 ];
 
-/// The type of the processor `otelcol.processor.NAME` in the agent.
+/// The type of the processor or connector `name` in the agent.
 pub fn known(name: &str) -> Option<&'static str> {
-    let name = name.strip_prefix("otelcol.processor.")?;
-    PROCESSORS.iter().find(|known| **known == name).copied()
+    let (name, known) = match name.strip_prefix("otelcol.connector.") {
+        Some(name) => (name, &["servicegraph", "spanmetrics"][..]),
+        None => (name.strip_prefix("otelcol.processor.")?, PROCESSORS),
+    };
+    known.iter().find(|known| **known == name).copied()
 }
 
-/// The settings of a processor with the keys of the Collector.
-pub fn settings(kind: &str, block: &Block, values: &Values<'_>) -> Value {
-    let mut settings = values.object(block);
-    for key in ["output", "debug_metrics"] {
-        settings.remove(key);
-    }
-    // Statements by signal, whose context is found in them.
-    if let Some(Value::Object(statements)) = settings.remove("statements").filter(|_| kind == "transform") {
-        for (signal, texts) in statements {
-            settings.insert(format!("{signal}_statements"), texts);
+/// Takes the settings of a processor, with the keys of the Collector. The processor refuses those that it does not have.
+pub fn settings(kind: &str, keys: &Keys) -> Value {
+    let statements = (kind == "transform").then(|| keys.section("statements"));
+    let mut settings = with_lists(kind, keys.take_rest());
+    // Statements by signal, whose context is found in them. They run after those with a context.
+    for (signal, texts) in statements.iter().flat_map(|block| block.renamed(&["log", "metric", "trace"])) {
+        match &mut settings[format!("{signal}_statements")] {
+            Value::Array(groups) => groups.push(json!({"statements": texts})),
+            other => *other = texts,
         }
     }
-    if kind == "filter" {
-        settings.entry("error_mode").or_insert_with(|| "ignore".into());
+    match (kind, settings.as_object_mut()) {
+        ("filter", Some(settings)) => _ = settings.entry("error_mode").or_insert_with(|| "ignore".into()),
+        ("spanmetrics", Some(settings)) => span_metrics(settings),
+        ("servicegraph", Some(settings)) => {
+            if let Some(name) = settings.remove("database_name_attribute") {
+                settings.entry("database_name_attributes").or_insert_with(|| json!([name]));
+            }
+        }
+        _ => {}
     }
-    with_lists(kind, settings)
+    settings
+}
+
+fn span_metrics(settings: &mut Map<String, Value>) {
+    if let Some(Value::String(temporality)) = settings.get_mut("aggregation_temporality") {
+        temporality.insert_str(0, "AGGREGATION_TEMPORALITY_");
+    }
+    if settings.remove("include_collector_instance_id").is_none_or(|include| include != true)
+        && let Value::Array(names) = settings.entry("exclude_dimensions").or_insert_with(|| json!([]))
+    {
+        names.push("collector.instance.id".into());
+    }
 }
 
 /// The keys in a section with the names of the Collector.

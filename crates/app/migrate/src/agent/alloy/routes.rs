@@ -7,8 +7,14 @@ use super::{HELPERS, components};
 use model::{PerSignal, Signal};
 use std::collections::BTreeSet;
 
-/// Names of the components that get data of `block`.
+/// Takes the names of the components that get data of `block`.
 pub fn next(block: &Block, values: &Values<'_>) -> PerSignal<Vec<String>> {
+    let (keys, name) = (values.keys(block), block.name.as_str());
+    if name.starts_with("otelcol.") && !name.starts_with("otelcol.exporter.") {
+        keys.section("output").renamed(&Signal::ALL.map(|signal| signal.name()));
+    } else if !components::is_server(name) && !name.ends_with(".echo") && !name.ends_with(".debug") {
+        keys.take("forward_to");
+    }
     PerSignal::new(|signal| {
         let receivers = links(block, signal).flat_map(|receivers| values.receivers(receivers));
         receivers.map(|(id, _)| id).collect()

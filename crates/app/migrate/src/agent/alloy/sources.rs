@@ -1,28 +1,31 @@
-//! Sources of Alloy as jobs of the agent.
+//! Alloy's sources of logs as jobs of the agent.
 
-use super::super::network::{DIVIDED, Kind, Network, missing};
-use super::components::{TLS_KEYS, renamed};
-use super::id;
+use super::super::network::{Kind, Network, missing};
+use super::super::translation::push;
 use super::syntax::Block;
-use super::values::{Targets, Values};
-use crate::effect::{KeyEffect, refused, used_as};
-use config::scrape::ScrapeConfig;
+use super::targets::{self, Targets};
+use super::values::Values;
+use super::{NO_SETTING, client, harmless};
+use crate::effect::{KeyEffect, used_as};
+use agent_config::DecompressionConfig;
+use config::keys::Keys;
 use model::PerSignal;
 use serde_json::{Map, Value, json};
 
-type Next = PerSignal<Vec<String>>;
-
-/// Places where files of this machine are found.
+/// Kinds of discovery that find files of this host.
 const FOUND_FILES: &[&str] = &["kubernetes_sd_configs", "docker_sd_configs", "file_sd_configs"];
 
 /// Keys for TLS of a listener.
 const SERVER_TLS_KEYS: &[&str] = &[
     "cert_file",
     "cert_pem=cert",
+    "cert_pem_file=cert_file",
     "key_file",
     "key_pem=key",
+    "key_pem_file=key_file",
     "ca_file=client_ca_file",
     "ca_pem=client_ca",
+    "ca_pem_file=client_ca_file",
     "client_auth_type",
 ];
 
@@ -40,216 +43,193 @@ const SYSLOG_KEYS: &[&str] = &[
 ];
 
 /// Adds a component `loki.source.KIND`.
-pub fn lines(block: &Block, values: &Values<'_>, next: Next, network: &mut Network) -> KeyEffect {
-    let kind = block.name.strip_prefix("loki.source.").unwrap_or_default();
-    let settings = values.object(block);
-    let rules = values.referenced_rules(block.attribute("relabel_rules"));
-    let (key, mut jobs) = match kind {
-        "file" | "docker" | "kubernetes" => ("scrape_configs", files(kind, block, &settings, values)),
-        "journal" => {
-            let journal =
-                renamed(&settings, &["max_age", "path", "matches", "labels", "format_as_json=json"]);
-            ("journal", vec![json!({"journal": journal})])
-        }
-        "syslog" => {
-            let listeners = block.inner("listener").map(|listener| {
-                let listener = values.object(listener);
-                let mut syslog = renamed(&listener, SYSLOG_KEYS);
-                if let Some(Value::Object(tls)) = listener.get("tls_config") {
-                    syslog["tls_config"] = renamed(tls, SERVER_TLS_KEYS);
-                }
-                json!({"syslog": syslog})
-            });
-            ("syslog", listeners.collect())
-        }
-        "api" => {
-            let http = block.inner("http").next().map(|http| values.object(http)).unwrap_or_default();
-            if http.contains_key("tls") {
-                return refused(
-                    "the agent's port has no TLS, and would be open to everybody; remove the block",
-                );
-            }
-            let mut push = renamed(&settings, &["labels", "use_incoming_timestamp"]);
-            let keys = ["listen_address=http_listen_address", "listen_port=http_listen_port"];
-            push["server"] = renamed(&http, &keys);
-            ("loki_push_api", vec![json!({"loki_push_api": push})])
-        }
-        "kafka" => match kafka(&settings) {
-            Some(kafka) => ("kafka", vec![json!({"kafka": kafka})]),
-            None => {
-                return refused(
-                    "the agent has no oauth_config; give it sasl_config.oauth2 in its own keys, or a password",
-                );
-            }
-        },
-        "kubernetes_events" => {
-            ("kubernetes_events", vec![json!({"kubernetes_events": events(&id(block), &settings)})])
+pub fn add(
+    block: &Block,
+    values: &Values<'_>,
+    next: PerSignal<Vec<String>>,
+    network: &mut Network,
+) -> KeyEffect {
+    let keys = values.keys(block);
+    let jobs = |key: &'static str, sections: Vec<Value>| {
+        let rules = targets::referenced_rules(block, values);
+        (key, sections.iter().map(|section| json!({key: section, "relabel_configs": rules})).collect())
+    };
+    let (key, jobs) = match block.name.strip_prefix("loki.source.").unwrap_or_default() {
+        "file" => ("scrape_configs", files(block, values)),
+        "kubernetes" => ("scrape_configs", pods(block, values)),
+        "docker" => jobs("docker_source", vec![docker(block, values)]),
+        "journal" => jobs("journal", vec![journal(&keys)]),
+        "syslog" => jobs("syslog", keys.items("listener").iter().map(syslog).collect()),
+        "api" => jobs("loki_push_api", vec![push_api(&keys)]),
+        "kafka" => jobs("kafka", vec![kafka(&keys)]),
+        "kubernetes_events" => jobs("kubernetes_events", vec![events(&keys, values)]),
+        "podlogs" => {
+            let reason = "the agent does not read PodLogs objects; use loki.source.kubernetes with a selector in discovery.kubernetes";
+            return KeyEffect::Refused(reason.into());
         }
         _ => return missing("source"),
     };
-    for job in &mut jobs {
-        let own = job.get("relabel_configs").and_then(Value::as_array).cloned().unwrap_or_default();
-        job["relabel_configs"] = own.into_iter().chain(rules.iter().cloned()).collect();
-    }
-    network.add(id(block), Kind::Lines(jobs), next);
+    network.add(keys.path(), Kind::Lines(jobs), next);
     used_as(key)
 }
 
-/// The settings of `kafka`; `None` if tokens come from Azure.
-fn kafka(settings: &Map<String, Value>) -> Option<Value> {
-    let mut kafka =
-        renamed(settings, &["brokers", "topics", "group_id", "assignor", "labels", "use_incoming_timestamp"]);
-    if kafka["group_id"].is_null() {
-        kafka["group_id"] = "loki.source.kafka".into();
+fn journal(keys: &Keys) -> Value {
+    let mut journal = keys.renamed(&["max_age", "path", "matches", "labels", "format_as_json=json"]);
+    if let Value::Object(labels) = journal.entry("labels").or_insert_with(|| json!({})) {
+        labels.entry("job").or_insert_with(|| keys.path().into());
     }
-    let Some(Value::Object(theirs)) = settings.get("authentication") else { return Some(kafka) };
-    let mut authentication = renamed(theirs, &["type"]);
-    let mut tls = theirs.get("tls_config");
-    if let Some(Value::Object(sasl)) = theirs.get("sasl_config") {
-        if sasl.contains_key("oauth_config") {
-            return None;
+    if keys.has("legacy_position") {
+        keys.refuse(
+            "legacy_position",
+            "the agent cannot take over this cursor, and starts at max_age; remove the block",
+        );
+    }
+    journal.into()
+}
+
+fn syslog(listener: &Keys) -> Value {
+    let mut syslog = Value::from(listener.renamed(SYSLOG_KEYS));
+    if listener.has("tls_config") {
+        syslog["tls_config"] = listener.section("tls_config").renamed(SERVER_TLS_KEYS).into();
+    }
+    listener.only("rfc5424_allow_empty_msg", &false.into(), NO_SETTING);
+    listener.section("raw_format_options").only("use_null_terminator_delimiter", &false.into(), NO_SETTING);
+    listener.allow(harmless::SYSLOG_LISTENER);
+    syslog
+}
+
+fn push_api(keys: &Keys) -> Value {
+    let http = keys.section("http");
+    if http.has("tls") {
+        http.refuse("tls", "the agent's port has no TLS, and would be open to everybody; remove the block");
+    }
+    let mut server = http.renamed(&["listen_address=http_listen_address", "listen_port=http_listen_port"]);
+    server.entry("http_listen_port").or_insert_with(|| 8080.into());
+    let mut push = Value::from(keys.renamed(&["labels", "use_incoming_timestamp"]));
+    push["server"] = server.into();
+    push
+}
+
+fn kafka(keys: &Keys) -> Value {
+    let mut kafka =
+        keys.renamed(&["brokers", "topics", "group_id", "assignor", "labels", "use_incoming_timestamp"]);
+    kafka.entry("group_id").or_insert_with(|| "loki.source.kafka".into());
+    if !keys.has("authentication") {
+        return kafka.into();
+    }
+    let theirs = keys.section("authentication");
+    let (mut authentication, sasl) = (Value::from(theirs.renamed(&["type"])), theirs.section("sasl_config"));
+    let mut with_tls = Some(&theirs);
+    if theirs.has("sasl_config") {
+        if sasl.has("oauth_config") {
+            let reason =
+                "the agent has no oauth_config; give it sasl_config.oauth2 in its own keys, or a password";
+            sasl.refuse("oauth_config", reason);
         }
         authentication["sasl_config"] =
-            renamed(sasl, &["mechanism", "user", "password", "password_file", "use_tls"]);
+            sasl.renamed(&["mechanism", "user", "password", "password_file", "use_tls"]).into();
         if authentication["type"] != "ssl" {
-            tls = sasl.get("tls_config").filter(|_| sasl.get("use_tls") == Some(&Value::Bool(true)));
+            with_tls = (sasl.flag("use_tls") == Some(true)).then_some(&sasl);
         }
     }
-    if let Some(Value::Object(tls)) = tls {
-        authentication["tls_config"] = renamed(tls, TLS_KEYS);
+    if let Some((key, tls)) = with_tls.and_then(|block| client::entry(block, "tls_config")) {
+        authentication[key] = tls;
     }
-    kafka["authentication"] = authentication;
-    Some(kafka)
+    for block in [&theirs, &sasl] {
+        block.allow(&[("tls_config", "Alloy does not use this block with this type of authentication")]);
+    }
+    kafka.insert("authentication".to_owned(), authentication);
+    kafka.into()
 }
 
-/// The settings of `kubernetes_events`.
-fn events(name: &str, settings: &Map<String, Value>) -> Value {
-    let mut events = renamed(settings, &["log_format=format", "namespaces"]);
-    if let (Some(events), Some(client)) =
-        (events.as_object_mut(), settings.get("client").and_then(Value::as_object))
-    {
-        events.extend(super::functions::without_nulls(client.clone()));
+fn events(keys: &Keys, values: &Values<'_>) -> Value {
+    let mut events = keys.renamed(&["log_format=format", "namespaces"]);
+    events.extend(client::kubernetes(keys));
+    let job = keys.take("job_name").unwrap_or_else(|| "loki.source.kubernetes_events".into());
+    events.insert("labels".to_owned(), json!({"job": job, "instance": keys.path()}));
+    if keys.section("clustering").flag("enabled") == Some(true) {
+        values.elect_for(keys.path());
     }
-    let job = settings.get("job_name").filter(|job| !job.is_null());
-    events["labels"] = json!({"job": job.cloned().unwrap_or_else(|| "loki.source.kubernetes_events".into()), "instance": name});
-    events
+    events.into()
 }
 
-/// Jobs that follow the files of all targets.
-fn files(kind: &str, block: &Block, settings: &Map<String, Value>, values: &Values<'_>) -> Vec<Value> {
-    let jobs = values.targets(block.attribute("targets")).into_iter().map(|targets| {
-        let mut job = of_targets(kind, &targets, values);
-        // The API server gives lines without the format of their files.
-        if kind == "kubernetes" {
-            job["pipeline_stages"] = json!([{"cri": {}}]);
-        }
-        for (key, own) in
-            [("encoding", "encoding"), ("decompression", "decompression"), ("tail_from_end", "start_at_end")]
-        {
-            if let Some(value) = settings.get(key).filter(|value| !value.is_null()) {
-                job[own] = value.clone();
+fn docker(block: &Block, values: &Values<'_>) -> Value {
+    const OTHER_TARGETS: &str =
+        "the agent finds containers by discovery.docker, discovery.dockerswarm or a fixed list";
+    let keys = values.keys(block);
+    let mut docker = keys.renamed(&["host", "labels"]);
+    docker.extend(client::http(&keys.section("http_client_config")));
+    for Targets { fixed, found, exporters, rules, .. } in targets::of(block, values) {
+        let mut group = Map::from_iter([("relabel_configs".to_owned(), rules.into())]);
+        fixed.into_iter().for_each(|labels| push(&mut group, "static_targets", labels));
+        for (list, settings) in found {
+            match list.as_str() {
+                "docker_sd_configs" => push(&mut group, "docker_discovery", settings),
+                "dockerswarm_sd_configs" => push(&mut group, "swarm_discovery", settings),
+                _ => keys.refuse("targets", OTHER_TARGETS),
             }
         }
-        job["relabel_configs"] = targets.rules.into();
-        job
-    });
-    jobs.collect()
+        if !exporters.is_empty() {
+            keys.refuse("targets", OTHER_TARGETS);
+        }
+        push(&mut docker, "container_groups", group.into());
+    }
+    docker.into()
 }
 
-/// A job that follows the files of `targets`.
-fn of_targets(kind: &str, targets: &Targets, values: &Values<'_>) -> Value {
-    let fixed: Vec<Value> = targets.fixed.iter().map(|labels| json!({"labels": labels})).collect();
-    let mut job = json!({"static_configs": fixed});
-    for (place, settings) in &targets.found {
-        if FOUND_FILES.contains(&place.as_str()) {
-            let others = job.get(place).and_then(Value::as_array).cloned().unwrap_or_default();
-            job[place] = others.into_iter().chain([settings.clone()]).collect();
-        } else {
-            values.refuse(place, refused("the agent finds files only on this machine"));
-        }
+fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
+    let keys = values.keys(block);
+    let mut common = keys.renamed(&["encoding", "tail_from_end=start_at_end"]);
+    if keys.has("decompression") {
+        let settings = client::declared(&keys.section("decompression"), DecompressionConfig::SETTINGS);
+        common.insert("decompression".to_owned(), settings.into());
     }
-    let own = match kind {
-        "docker" => "docker_sd_configs",
-        "kubernetes" => "kubernetes_sd_configs",
-        _ => return job,
+    values.take_over(keys.take("legacy_positions_file"));
+    keys.section("file_watch");
+    let (mut groups, own_match) = (targets::of_files(block, values), keys.section("file_match"));
+    if own_match.flag("enabled") == Some(true) {
+        targets::match_files(&mut groups, &own_match);
+    }
+    groups.into_iter().map(|targets| file_job(common.clone(), targets, &keys)).collect()
+}
+
+fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
+    let keys = values.keys(block);
+    let cluster = client::kubernetes(&keys);
+    // The API server gives lines without the format of their files.
+    let common = Map::from_iter([("pipeline_stages".to_owned(), json!([{"cri": {}}]))]);
+    let job = |targets: Targets| {
+        if !targets.fixed.is_empty() || targets.found.iter().any(|(list, _)| list != "kubernetes_sd_configs")
+        {
+            keys.refuse("targets", "the agent finds pods only by discovery.kubernetes");
+        }
+        if targets.found.iter().any(|(_, found)| cluster.iter().any(|(key, value)| found[key] != *value)) {
+            let reason = "the agent reads the log files of its node; remove the block, or use kubernetes_logs in its own keys";
+            keys.refuse("client", reason);
+        }
+        file_job(common.clone(), targets, &keys)
     };
-    if job.get(own).is_none() {
-        job[own] = json!([{}]);
+    targets::of(block, values).into_iter().map(job).collect()
+}
+
+/// Completes a job that follows the files of `targets`.
+fn file_job(mut job: Map<String, Value>, targets: Targets, keys: &Keys) -> Value {
+    let Targets { fixed, found, exporters, rules, file_match } = targets;
+    if !exporters.is_empty() || found.iter().any(|(list, _)| !FOUND_FILES.contains(&list.as_str())) {
+        let reason =
+            "the agent finds files by a fixed list, discovery.file, discovery.docker or discovery.kubernetes";
+        keys.refuse("targets", reason);
+    }
+    found.into_iter().for_each(|(list, settings)| push(&mut job, &list, settings));
+    let mut job = Value::from(job);
+    job["static_configs"] = fixed.iter().map(|labels| json!({"labels": labels})).collect();
+    job["relabel_configs"] = rules.into();
+    let files = file_match.unwrap_or_default();
+    if !files.rules.is_empty() {
+        job["file_relabel_configs"] = files.rules.into();
+    }
+    if let Some(age) = files.ignore_older_than {
+        job["ignore_older_than"] = age;
     }
     job
-}
-
-/// Adds `prometheus.scrape`: jobs of other programs, and metrics that the agent has itself.
-pub fn samples(block: &Block, values: &Values<'_>, next: Next, network: &mut Network) -> KeyEffect {
-    let name = id(block);
-    let mut settings = super::functions::without_nulls(values.object(block));
-    let is_divided = settings.remove("clustering").is_some_and(|clustering| clustering["enabled"] == true);
-    settings.retain(|key, _| {
-        let is_known = ScrapeConfig::SETTINGS.iter().any(|setting| setting.name == key);
-        if !is_known {
-            values.note_problem(&format!("{name}.{key}"));
-        }
-        is_known
-    });
-    settings.entry("job_name").or_insert_with(|| name.clone().into());
-    let (mut jobs, mut own_key) = (Vec::new(), "host_metrics");
-    for (at, targets) in values.targets(block.attribute("targets")).into_iter().enumerate() {
-        let Targets { fixed, found, exporters, rules } = targets;
-        let mut is_divided = is_divided;
-        let mut static_configs: Vec<Value> = fixed.iter().filter_map(target_group).collect();
-        for exporter in exporters {
-            let component = values.find(&exporter).map(|(_, block)| block);
-            if component.is_some_and(|block| block.name == "prometheus.exporter.self") {
-                static_configs.push(json!({"targets": ["127.0.0.1:9080"]}));
-                // The address means another agent for each member.
-                is_divided = false;
-                continue;
-            }
-            let Some((key, mut section)) =
-                component.and_then(|block| super::exporters::section(block, values))
-            else {
-                values.refuse(&exporter, missing("exporter"));
-                continue;
-            };
-            section["interval"] = settings.get("scrape_interval").cloned().unwrap_or_else(|| "1m".into());
-            if let Some(timeout) = settings.get("scrape_timeout").filter(|_| key == "probes") {
-                section["timeout"] = timeout.clone();
-            }
-            if !rules.is_empty() {
-                section["relabel_configs"] = rules.clone().into();
-            }
-            network.add(format!("{name} {} {exporter}", at + 1), Kind::Exporter(key, section), next.clone());
-            own_key = key;
-        }
-        if static_configs.is_empty() && found.is_empty() {
-            continue;
-        }
-        let mut job = settings.clone();
-        job.insert("static_configs".to_owned(), static_configs.into());
-        for (place, settings) in found {
-            if ScrapeConfig::SETTINGS.iter().any(|setting| setting.name == place) {
-                let others = job.get(&place).and_then(Value::as_array).cloned().unwrap_or_default();
-                job.insert(place, others.into_iter().chain([settings]).collect());
-            } else {
-                values.refuse(&place, missing("discovery"));
-            }
-        }
-        job.insert("relabel_configs".to_owned(), rules.into());
-        if is_divided {
-            job.insert(DIVIDED.to_owned(), true.into());
-        }
-        jobs.push(Value::Object(job));
-    }
-    if jobs.is_empty() {
-        return used_as(own_key);
-    }
-    network.add(name, Kind::Samples(jobs), next);
-    used_as("prometheus.scrape_configs")
-}
-
-/// A target as a group of `static_configs`.
-fn target_group(target: &Value) -> Option<Value> {
-    let mut labels = target.as_object()?.clone();
-    let address = labels.remove("__address__")?;
-    Some(json!({"targets": [address], "labels": labels}))
 }

@@ -1,108 +1,83 @@
 //! The stages of `loki.process` as those of the agent.
 
+use super::NO_SETTING;
+use super::client::declared;
 use super::syntax::Block;
-use super::values::Values;
-use crate::effect::{KeyEffect, refused};
-use agent_config::STAGES;
+use agent_config::{MetricActionConfig, STAGES, TruncateRuleConfig};
+use config::keys::Keys;
 use serde_json::{Map, Value, json};
+use std::collections::HashMap;
 
-/// Stages with another name in Promtail, whose only attribute is their value.
-const RENAMED: &[(&str, &str)] = &[
-    ("label_drop", "labeldrop"),
-    ("label_keep", "labelallow"),
-    ("labels", "labels"),
-    ("static_labels", "static_labels"),
-    ("structured_metadata", "structured_metadata"),
-    ("structured_metadata_drop", "structured_metadata_drop"),
-];
-/// Stages without attributes.
-const PLAIN: &[&str] = &["docker", "decolorize"];
-
-/// Stages that choose lines or change them for good, so that none of their attributes may be left out.
-const CHOOSING: &[&str] = &["drop", "limit", "luhn", "match", "replace", "sampling", "tenant"];
-const NO_CHOICE: KeyEffect =
-    refused("the agent does not have this, and would send something else than the file says");
-
-/// The stages in a block.
-pub fn of_block(values: &Values<'_>, block: &Block) -> Vec<Value> {
-    let stages = |stage: &Block| {
+/// Takes the stages in `keys`. Only `block` knows their order.
+pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
+    let (mut stages, mut by_name) = (Vec::new(), HashMap::new());
+    for inner in &block.blocks {
+        let Some(name) = inner.name.strip_prefix("stage.") else { continue };
+        let same = by_name.entry(name).or_insert_with(|| keys.items(&inner.name).into_iter());
+        let Some(keys) = same.next() else { continue };
+        stages.extend(of_stage(name, inner, &keys));
         // The agent has a stage of its own for this attribute.
-        let regex = stage.attribute("regex").filter(|_| stage.name == "stage.structured_metadata");
-        let regex = regex.map(|regex| values.value(regex)).filter(|regex| regex != "");
-        of_stage(values, stage)
-            .into_iter()
-            .chain(regex.map(|regex| json!({"structured_metadata_regex": regex})))
-    };
-    block.blocks.iter().flat_map(stages).collect()
+        if name == "structured_metadata" {
+            let regex = keys.take("regex").filter(|regex| regex != "");
+            stages.extend(regex.map(|regex| json!({"structured_metadata_regex": regex})));
+        }
+    }
+    stages
 }
 
-fn of_stage(values: &Values<'_>, block: &Block) -> Option<Value> {
-    let name = block.name.strip_prefix("stage.")?;
-    if let Some((_, renamed)) = RENAMED.iter().find(|(alloy, _)| *alloy == name) {
-        let value = block.attribute("values").map(|value| values.value(value));
-        let source = block.attribute("source_type").map(|source| values.value(source));
-        let renamed = if source.is_some_and(|source| source == "structured_metadata") {
-            "labels_from_metadata"
-        } else {
-            renamed
-        };
-        let empty = if renamed.ends_with("drop") || renamed == "labelallow" { json!([]) } else { json!({}) };
-        return Some(json!({renamed: value.filter(|value| !value.is_null()).unwrap_or(empty)}));
-    }
-    if PLAIN.contains(&name) {
-        return Some(json!({name: {}}));
-    }
-    let Some((_, settings)) = STAGES.iter().find(|(other, _)| *other == name) else {
-        let is_empty = block.attributes.is_empty() && block.blocks.is_empty();
-        match is_empty {
-            true => values.note_problem(&block.name),
-            false => values.refuse(&block.name, NO_CHOICE),
+fn of_stage(name: &str, block: &Block, keys: &Keys) -> Option<Value> {
+    let values = |empty: Value| keys.take("values").unwrap_or(empty);
+    Some(match name {
+        "label_drop" => json!({"labeldrop": values(json!([]))}),
+        "label_keep" => json!({"labelallow": values(json!([]))}),
+        "structured_metadata_drop" => json!({name: values(json!([]))}),
+        "static_labels" | "structured_metadata" => json!({name: values(json!({}))}),
+        "labels" if keys.take("source_type").is_some_and(|source| source == "structured_metadata") => {
+            json!({"labels_from_metadata": values(json!({}))})
         }
-        return None;
-    };
-    if name == "metrics" {
-        return Some(json!({"metrics": metrics(values, block)}));
-    }
-    if name == "truncate" {
-        return Some(
-            json!({"truncate": {"rules": block.inner("rule").map(|rule| values.object(rule)).collect::<Vec<_>>()}}),
-        );
-    }
-    let mut keys = values.object(block);
-    keys.retain(|key, _| {
-        let is_known = settings.iter().any(|setting| setting.name == key);
-        if !is_known && !key.starts_with("stage.") {
-            let part = format!("{}.{key}", block.name);
-            if CHOOSING.contains(&name) {
-                values.refuse(&part, NO_CHOICE)
-            } else {
-                values.note_problem(&part)
+        "labels" => {
+            keys.only("source_type", &"extracted".into(), "it must be extracted or structured_metadata");
+            json!({name: values(json!({}))})
+        }
+        "docker" | "decolorize" => {
+            // An opened block is known, and each key in it is not.
+            keys.entries();
+            json!({name: {}})
+        }
+        "metrics" => json!({name: metrics(keys)}),
+        "truncate" => {
+            let rule = |rule: &Keys| declared(rule, TruncateRuleConfig::SETTINGS);
+            json!({name: {"rules": keys.items("rule").iter().map(rule).collect::<Value>()}})
+        }
+        _ => {
+            let Some((_, settings)) = STAGES.iter().find(|(other, _)| *other == name) else {
+                keys.refuse("", "the agent has no such stage; check its spelling, or remove it");
+                return None;
+            };
+            let mut settings = declared(keys, settings);
+            match name {
+                "match" => drop(settings.insert("stages".to_owned(), of_block(block, keys).into())),
+                "multiline" => keys.only("trim_newlines", &true.into(), NO_SETTING),
+                "timestamp" => keys.only("action_on_duplicate_timestamp", &"keep".into(), NO_SETTING),
+                _ => {}
             }
+            json!({name: settings})
         }
-        is_known
-    });
-    if name == "match" {
-        keys.insert("stages".to_owned(), of_block(values, block).into());
-    }
-    Some(json!({name: keys}))
+    })
 }
 
 /// Metrics by name, each with its settings.
-fn metrics(values: &Values<'_>, block: &Block) -> Map<String, Value> {
-    const OWN: &[&str] = &["description", "prefix", "source", "max_idle_duration"];
-    let metric = |metric: &Block| {
-        let kind = metric.name.strip_prefix("metric.")?;
-        let mut keys = values.object(metric);
-        let name = keys.remove("name")?.as_str()?.to_owned();
-        let mut own = Map::new();
-        let mut letters = kind.chars();
-        let first = letters.next()?.to_uppercase();
-        own.insert("type".to_owned(), format!("{first}{}", letters.as_str()).into());
-        for key in OWN {
-            own.extend(keys.remove(*key).map(|value| ((*key).to_owned(), value)));
+fn metrics(stage: &Keys) -> Map<String, Value> {
+    let mut metrics = Map::new();
+    for kind in ["Counter", "Gauge", "Histogram"] {
+        for keys in stage.items(&format!("metric.{}", kind.to_lowercase())) {
+            let mut metric = keys.renamed(&["description", "prefix", "source", "max_idle_duration"]);
+            metric.insert("type".to_owned(), kind.into());
+            metric.insert("config".to_owned(), declared(&keys, MetricActionConfig::SETTINGS).into());
+            if keys.text("name").is_none_or(|name| metrics.insert(name, metric.into()).is_some()) {
+                keys.refuse("name", "each metric of a stage needs a name of its own");
+            }
         }
-        own.insert("config".to_owned(), keys.into());
-        Some((name, own.into()))
-    };
-    block.blocks.iter().filter_map(metric).collect()
+    }
+    metrics
 }

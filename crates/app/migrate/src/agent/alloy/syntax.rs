@@ -86,7 +86,7 @@ impl Expression {
 /// # Errors
 /// The line and what is expected there.
 pub fn parse(text: &str) -> Result<Vec<Block>> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0 };
+    let mut parser = Parser { tokens: tokens(base::text_file::without_mark(text))?, at: 0 };
     let body = parser.body(0)?;
     match parser.peek() {
         Token::End if body.attributes.is_empty() => Ok(body.blocks),

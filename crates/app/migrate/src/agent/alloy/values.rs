@@ -1,25 +1,17 @@
 //! Evaluates the expressions of a file, as far as they do not depend on running components.
 
 use super::syntax::{ACCESS, Block, Expression, prefixes};
-use super::{functions, placeholder};
-use crate::effect::{Effects, KeyEffect, ignored, refused};
+use super::{functions, harmless, id, placeholder};
+use crate::effect::{Effects, KeyEffect, of_agent_keys, refused};
+use config::keys::Keys;
 use serde_json::{Map, Value, json};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// Attributes that lead to other components. They are followed where they are needed.
-const LINKS: &[&str] = &[
-    "auth",
-    "forward_to",
-    "handler",
-    "logs",
-    "metrics",
-    "path_targets",
-    "relabel_rules",
-    "storage",
-    "targets",
-    "traces",
-];
+/// Attributes of a component that lead to other components, as all in a block `output` do. They are followed instead of evaluated.
+const LINKS: &[&str] = &["forward_to", "path_targets", "relabel_rules", "targets", "write_to"];
+/// Attributes at any level that name one component. Their value is the reference as a text.
+const HANDLERS: &[&str] = &["auth", "storage"];
 /// Attributes that the agent reads from a file itself, as `password_file`.
 const READ_FROM_FILES: &[&str] = &[
     "bearer_token",
@@ -32,12 +24,8 @@ const READ_FROM_FILES: &[&str] = &[
     "token",
     "username",
 ];
-/// Blocks that may stand several times, with the names of their lists in Prometheus.
-const LISTS: &[(&str, &str)] = &[("selectors", "selectors"), ("filter", "filters")];
-/// Components through which a list of targets passes, at most.
-const DEPTH_MAX: usize = 32;
-/// Parts of a list of targets. Components that name each other several times would have far more.
-const PARTS_MAX: usize = 10_000;
+/// Most files that are read to find the name of another file. The limit also ends circles.
+const NESTED_FILES_MAX: usize = 32;
 
 /// All components of a file.
 pub struct Values<'f> {
@@ -45,25 +33,27 @@ pub struct Values<'f> {
     hostname: &'f str,
     used: RefCell<BTreeSet<String>>,
     problems: RefCell<BTreeMap<String, KeyEffect>>,
-}
-
-/// Targets that the same rules change.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Targets {
-    /// Labels of targets that stand in the file.
-    pub fixed: Vec<Value>,
-    /// Sections such as `kubernetes_sd_configs`, each with its settings.
-    pub found: Vec<(String, Value)>,
-    /// Components `prometheus.exporter.…`, by their names.
-    pub exporters: Vec<String>,
-    /// Entries of `relabel_configs`.
-    pub rules: Vec<Value>,
+    /// The keys of the components, by their ids.
+    trees: RefCell<HashMap<String, Keys>>,
+    nested_files: Cell<usize>,
+    positions_files: RefCell<Vec<Value>>,
+    /// Components that only one agent of a group runs.
+    elected: RefCell<Vec<String>>,
 }
 
 impl<'f> Values<'f> {
     /// Values that refer to `components`, on the machine with the name `machine`.
     pub fn new(components: &'f HashMap<String, &'f Block>, hostname: &'f str) -> Self {
-        Self { components, hostname, used: RefCell::default(), problems: RefCell::default() }
+        Self {
+            components,
+            hostname,
+            used: RefCell::default(),
+            problems: RefCell::default(),
+            trees: RefCell::default(),
+            nested_files: Cell::new(0),
+            positions_files: RefCell::default(),
+            elected: RefCell::default(),
+        }
     }
 
     /// Whether a translated component refers to the component `id`.
@@ -88,20 +78,82 @@ impl<'f> Values<'f> {
         prefixes(path).find_map(|(id, _)| self.components.get(id).map(|block| (id.to_owned(), *block)))
     }
 
+    /// The attributes and blocks of a component. This is the only way to its values, so [`Values::findings`] knows what was left.
+    pub fn keys(&self, block: &Block) -> Keys {
+        let id = id(block);
+        if let Some(keys) = self.trees.borrow().get(&id) {
+            return keys.clone();
+        }
+        let keys = Keys::new(&id, &self.object(block, &id, LINKS).into());
+        self.trees.borrow_mut().insert(id, keys.clone());
+        keys
+    }
+
+    /// Takes an attribute that leads to other components.
+    pub fn link<'b>(&self, block: &'b Block, name: &str) -> Option<&'b Expression> {
+        self.keys(block).take(name).and(block.attribute(name))
+    }
+
+    /// The keys of a component that are harmless, refused, or not taken by its translation.
+    pub fn findings(&self, block: &Block) -> Effects {
+        let keys = self.keys(block);
+        harmless::allow(&block.name, &keys);
+        of_agent_keys(&keys)
+    }
+
+    /// Whether [`Values::refuse`] has named the component `id`.
+    pub fn is_refused(&self, id: &str) -> bool {
+        self.problems.borrow().contains_key(id)
+    }
+
+    /// Notes a file or folder whose positions the agent takes over at its first start.
+    pub fn take_over(&self, path: Option<Value>) {
+        self.positions_files.borrow_mut().extend(path.filter(|path| path != ""));
+    }
+
+    /// Notes that only one of the agents with the component `id` may run it.
+    pub fn elect_for(&self, id: &str) {
+        self.elected.borrow_mut().push(id.to_owned());
+    }
+
+    /// Adds the settings of the whole agent that components have asked for.
+    pub fn write(&self, settings: &mut Map<String, Value>) {
+        let (files, elected) = (self.positions_files.take(), self.elected.take());
+        if !files.is_empty() {
+            settings.entry("positions").or_insert(Value::Null)["take_over"] = files.into();
+        }
+        if !elected.is_empty() {
+            let name = format!(
+                "trefoil-agent-{:08x}",
+                model::stream::fingerprint(elected.concat().as_bytes()) >> 32
+            );
+            settings
+                .entry("kubernetes_group")
+                .or_insert(json!({"enabled": true, "optional": true, "name": name}));
+        }
+    }
+
     /// All attributes and blocks of `block` as an object. Blocks that stand several times become a list.
-    pub fn object(&self, block: &Block) -> Map<String, Value> {
+    fn object(&self, block: &Block, path: &str, links: &[&str]) -> Map<String, Value> {
         let mut object = Map::new();
-        for (name, expression) in block.attributes.iter().filter(|(name, _)| !LINKS.contains(&name.as_str()))
-        {
-            let is_read = READ_FROM_FILES.contains(&name.as_str());
-            match is_read.then(|| self.file_of(expression)).flatten() {
-                // Secrets are usually read from files.
-                Some(file) => object.insert(format!("{name}_file"), file),
-                None => object.insert(name.clone(), self.value(expression)),
+        for (name, expression) in &block.attributes {
+            // Secrets are usually read from files.
+            let file = READ_FROM_FILES.contains(&name.as_str()).then(|| self.file_of(expression)).flatten();
+            let key = if file.is_some() { format!("{name}_file") } else { name.clone() };
+            let value = match expression {
+                _ if block.name == "output" || links.contains(&name.as_str()) => true.into(),
+                Expression::Reference(path) if HANDLERS.contains(&name.as_str()) => path.as_str().into(),
+                _ => file.unwrap_or_else(|| self.value(expression)),
             };
+            if !value.is_null() && object.insert(key, value).is_some() {
+                self.refuse(&format!("{path}.{name}"), refused("the attribute is set twice; remove one"));
+            }
         }
         for inner in &block.blocks {
-            let value = Value::Object(self.object(inner));
+            let mut value = Value::Object(self.object(inner, &format!("{path}.{}", inner.name), &[]));
+            if !inner.label.is_empty() {
+                value["(label)"] = inner.label.as_str().into();
+            }
             match object.get_mut(&inner.name) {
                 Some(Value::Array(list)) => list.push(value),
                 Some(first) => *first = json!([first.take(), value]),
@@ -147,9 +199,14 @@ impl<'f> Values<'f> {
         if !path.starts_with("local.file.") {
             return None;
         }
-        let name = self.value(self.component(path)?.1.attribute("filename")?);
-        let name = placeholder::replaced(&name);
-        let content = std::fs::read_to_string(name.as_str()?).ok()?;
+        let (_, block) = self.component(path)?;
+        let nested = self.nested_files.replace(self.nested_files.get() + 1);
+        let name = block.attribute("filename").filter(|_| nested < NESTED_FILES_MAX);
+        let name = name.map(|name| placeholder::replaced(&self.value(name)));
+        if nested == 0 {
+            self.nested_files.set(0);
+        }
+        let content = base::text_file::read(name?.as_str()?).ok()?;
         Some(placeholder::literal(content.into()))
     }
 
@@ -174,16 +231,6 @@ impl<'f> Values<'f> {
     /// Name of this machine.
     pub fn hostname(&self) -> &str {
         self.hostname
-    }
-
-    /// Notes a part that has no effect.
-    pub fn note_problem(&self, part: &str) {
-        self.note(part, ignored("the agent does not have this"));
-    }
-
-    /// Notes what becomes of a part.
-    pub fn note(&self, part: &str, effect: KeyEffect) {
-        self.problems.borrow_mut().entry(part.to_owned()).or_insert(effect);
     }
 
     /// Notes a part without which data would be lost, or be seen by others.
@@ -228,115 +275,6 @@ impl<'f> Values<'f> {
                 self.unknown("a list of receivers");
                 Vec::new()
             }
-        }
-    }
-
-    /// The targets that an expression stands for.
-    pub fn targets(&self, expression: Option<&Expression>) -> Vec<Targets> {
-        let parts = &Cell::new(0);
-        expression.map(|expression| self.groups(expression, parts, 0)).unwrap_or_default()
-    }
-
-    /// Groups of targets, each with its rules. `parts` counts the expressions that were looked at.
-    fn groups(&self, expression: &Expression, parts: &Cell<usize>, depth: usize) -> Vec<Targets> {
-        parts.set(parts.get() + 1);
-        if depth > DEPTH_MAX || parts.get() > PARTS_MAX {
-            self.note_problem("a list of targets with too many parts");
-            return Vec::new();
-        }
-        let all = |expressions: &[Expression]| {
-            let mut groups: Vec<Targets> = Vec::new();
-            for new in expressions.iter().flat_map(|expression| self.groups(expression, parts, depth + 1)) {
-                match groups.iter_mut().find(|group| group.rules == new.rules) {
-                    Some(group) => {
-                        group.fixed.extend(new.fixed);
-                        group.found.extend(new.found);
-                        group.exporters.extend(new.exporters);
-                    }
-                    None => groups.push(new),
-                }
-            }
-            groups
-        };
-        match expression {
-            Expression::List(items) => all(items),
-            Expression::Call(name, lists) if name.ends_with("concat") => all(lists),
-            Expression::Call(name, lists) if name == "coalesce" => {
-                let mut found = lists.iter().map(|list| self.groups(list, parts, depth + 1));
-                found.find(|groups| !groups.is_empty()).unwrap_or_default()
-            }
-            Expression::Reference(path) => {
-                let Some((id, block)) = self.component(path) else {
-                    self.unknown(path);
-                    return Vec::new();
-                };
-                self.groups_of(&id, block, parts, depth)
-            }
-            Expression::Literal(Value::Null) => Vec::new(),
-            _ => match self.value(expression) {
-                Value::Array(fixed) => vec![Targets { fixed, ..Targets::default() }],
-                Value::Null => Vec::new(),
-                target => vec![Targets { fixed: vec![target], ..Targets::default() }],
-            },
-        }
-    }
-
-    /// The targets of a component.
-    fn groups_of(&self, id: &str, block: &Block, parts: &Cell<usize>, depth: usize) -> Vec<Targets> {
-        let inner = |attribute: &str| {
-            let inner = block.attribute(attribute).map(|inner| self.groups(inner, parts, depth + 1));
-            inner.unwrap_or_default()
-        };
-        match block.name.as_str() {
-            "local.file_match" => inner("path_targets"),
-            "discovery.relabel" => {
-                let (mut groups, rules) = (inner("targets"), self.rules(block));
-                groups.iter_mut().for_each(|group| group.rules.extend(rules.clone()));
-                groups
-            }
-            name => match name.strip_prefix("discovery.") {
-                Some(kind) => {
-                    let mut settings = self.object(block);
-                    for (block, list) in LISTS {
-                        if let Some(value) = settings.remove(*block) {
-                            let value = if value.is_array() { value } else { json!([value]) };
-                            settings.insert((*list).to_owned(), value);
-                        }
-                    }
-                    if kind == "azure" {
-                        flatten_credentials(&mut settings);
-                    }
-                    let found = vec![(format!("{kind}_sd_configs"), settings.into())];
-                    vec![Targets { found, ..Targets::default() }]
-                }
-                None => vec![Targets { exporters: vec![id.to_owned()], ..Targets::default() }],
-            },
-        }
-    }
-
-    /// The rules in `block` as entries of `relabel_configs`.
-    pub fn rules(&self, block: &Block) -> Vec<Value> {
-        block.inner("rule").map(|rule| self.rule(rule)).collect()
-    }
-
-    /// A rule as an entry of `relabel_configs`.
-    pub fn rule(&self, block: &Block) -> Value {
-        Value::Object(functions::without_nulls(self.object(block)))
-    }
-
-    /// The rules of the component to which an attribute refers, as in `loki.relabel.syslog.rules`.
-    pub fn referenced_rules(&self, expression: Option<&Expression>) -> Vec<Value> {
-        let Some(Expression::Reference(path)) = expression else { return Vec::new() };
-        self.component(path).map(|(_, block)| self.rules(block)).unwrap_or_default()
-    }
-}
-
-/// Moves Azure's credentials from blocks of their own to the other settings.
-fn flatten_credentials(settings: &mut Map<String, Value>) {
-    for (block, method) in [("oauth", "OAuth"), ("managed_identity", "ManagedIdentity")] {
-        if let Some(Value::Object(keys)) = settings.remove(block) {
-            settings.extend(keys);
-            settings.insert("authentication_method".to_owned(), method.into());
         }
     }
 }
