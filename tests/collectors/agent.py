@@ -32,10 +32,11 @@ ENVIRONMENT = {
     "KUBERNETES_SERVICE_PORT": str(HTTPS),
     "KUBE_FEATURE_WatchListClient": "false",
 }
+OWN_PORTS = {"alloy": 12345, "collector": 8888, "trefoil": 9080}
 ARGUMENTS = {
     "alloy": ["run", "--disable-reporting", "--stability.level=experimental", "--storage.path=/tmp/data"],
     "collector": ["--config"],
-    "trefoil": ["agent", "--data=/tmp/data", "--set=server.http_listen_port=12345", "--config.file"],
+    "trefoil": ["agent", "--data=/tmp/data", "--set=server.http_listen_port=9080", "--config.file"],
 }
 
 
@@ -54,7 +55,7 @@ def start(program: str, case: Case) -> subprocess.Popen[bytes]:
         )
     deadline = time.monotonic() + 60
     while process.poll() is None and time.monotonic() < deadline:
-        if is_listening(12345) or is_listening(8888) or b"Everything is ready" in LOG.read_bytes():
+        if is_listening(OWN_PORTS[program]) or b"Everything is ready" in LOG.read_bytes():
             break
         time.sleep(0.1)
     return process

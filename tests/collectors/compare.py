@@ -4,6 +4,7 @@ import json
 import re
 from collections import Counter
 from dataclasses import dataclass
+from functools import reduce
 
 import yaml
 
@@ -28,6 +29,13 @@ def line(record: Record) -> str:
     return json.dumps(record, sort_keys=True, ensure_ascii=False)
 
 
+def apply(record: Record, rule: Rule) -> Record:
+    selected = set(filter(re.compile(rule["fields"]).fullmatch, record))
+    if "text" in rule:
+        return record | {key: re.sub(rule["text"], "", record[key]) for key in selected if isinstance(record[key], str)}
+    return {key: value for key, value in record.items() if key not in selected}
+
+
 def without(rules: list[Rule], records: list[Record]) -> Counter[str]:
     """Counts the records, less what the rules select. Metrics count once, because agents repeat them at intervals."""
     counts: Counter[str] = Counter()
@@ -37,8 +45,7 @@ def without(rules: list[Rule], records: list[Record]) -> Counter[str]:
         if any("fields" not in rule for rule in matching):
             continue
         if matching:
-            fields = re.compile("|".join(rule["fields"] for rule in matching))
-            text = line({key: value for key, value in record.items() if not fields.fullmatch(key)})
+            text = line(reduce(apply, matching, record))
         counts[text] = 1 if record["signal"] == "metrics" else counts[text] + 1
     return counts
 

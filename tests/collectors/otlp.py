@@ -42,7 +42,8 @@ def signal_of(request: dict[str, Any]) -> str:
 
 def encode(request: dict[str, Any]) -> bytes:
     """Takes the JSON form of OTLP, in which attributes may be plain maps, and times may be `now` or `now+SECONDS`."""
-    message = json_format.ParseDict(expand("", request, time.time_ns()), REQUESTS[signal_of(request)]())
+    expanded: Any = expand("", request, time.time_ns())
+    message = json_format.ParseDict(expanded, REQUESTS[signal_of(request)]())
     return bytes(message.SerializeToString())
 
 
@@ -92,6 +93,9 @@ def flatten(prefix: str, message: dict[str, Any]) -> Record:
             record |= flatten(f"{prefix}{key}.", {str(index): item for index, item in enumerate(value)})
         else:
             record[prefix + key] = value
+    # Alloy lists these names in random order.
+    if isinstance(hint := record.get("attributes.loki.attribute.labels"), str):
+        record["attributes.loki.attribute.labels"] = ",".join(sorted(hint.split(",")))
     return record
 
 

@@ -30,8 +30,6 @@ def docker(path: str) -> object:
 
 
 def kubernetes(path: str, query: str) -> object:
-    if path == "/version":
-        return {"major": "1", "minor": "33", "gitVersion": "v1.33.0"}
     route = re.fullmatch(r"/(?:api/(v1)|apis/([^/]+/v\w+))(?:/namespaces/([^/]+))?/(\w+)(?:/([^/]+))?(/log)?", path)
     if not route:
         return None

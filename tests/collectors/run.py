@@ -2,11 +2,14 @@
 
 import argparse
 import json
+import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import bench
 import compare
+import corpus
 import programs
 from case import HERE, load
 
@@ -36,12 +39,18 @@ def replay(folder: Path, patience: float) -> bool:
 
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", choices=["record", "replay"])
+    parser.add_argument("command", choices=["record", "replay", "corpus", "bench"])
     parser.add_argument("names", nargs="*", help="beginnings of the names of cases or files (default: all)")
     parser.add_argument("--jobs", type=int, default=4, help="agents that run at the same time")
     parser.add_argument("--patience", type=float, default=40, help="seconds to wait for missing records")
+    parser.add_argument("--rounds", type=int, default=3, help="measurements of each pipeline")
     options = parser.parse_intermixed_args()
     names = tuple(options.names or [""])
+    if options.command == "bench":
+        return bench.run(names, options.rounds)
+    if options.command == "corpus":
+        folder = os.environ.get("COLLECTORS_CORPUS") or parser.error("set COLLECTORS_CORPUS to the folder of public files")
+        return corpus.run(Path(folder), names, options.jobs, options.patience)
     folders = [folder for folder in sorted((HERE / "cases").iterdir()) if folder.name.startswith(names)]
     if not folders:
         parser.error(f"no case begins with {' or '.join(names)}")

@@ -1,6 +1,7 @@
 docker:
   /_ping: OK
-  /version: {ApiVersion: "1.47", Version: 27.5.0}
+  # Kubernetes asks for the same path.
+  /version: {ApiVersion: "1.47", Version: 27.5.0, major: "1", minor: "33", gitVersion: v1.33.0}
   /networks: [{Id: n1, Name: shop_default, Scope: local}]
   /containers/json:
     - Id: &id c0ffee0123456789c0ffee0123456789c0ffee0123456789c0ffee0123456789

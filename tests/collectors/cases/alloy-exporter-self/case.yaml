@@ -1,0 +1,2 @@
+varies: [{records: '"name": "(?!up")'}]
+wait: 22

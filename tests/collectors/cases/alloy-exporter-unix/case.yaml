@@ -1,0 +1,3 @@
+files: {/text/shop.prom: "@page.txt"}
+varies: [{records: node_load|duration|mtime, fields: value}]
+wait: 22

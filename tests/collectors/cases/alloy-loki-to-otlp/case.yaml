@@ -1,0 +1,1 @@
+files: {/logs/app.log: "@app.log"}

@@ -1,0 +1,1 @@
+send: [{sleep: 1}, {otlp: 4318}]
