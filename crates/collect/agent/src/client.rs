@@ -4,8 +4,13 @@
 //! server keeps one.
 
 mod detail;
+mod file;
+mod grpc;
 mod http;
 mod kafka;
+pub mod naming;
+mod otlp;
+mod prometheus;
 mod report;
 mod request;
 
@@ -18,13 +23,17 @@ use crate::route::{known_name, server_name};
 use crate::status::ClientStatus;
 use ::kafka::Producer;
 use ::outbox::{Answer, Attempt, Portion, Verdict, retry};
-use agent_config::{AgentConfig, ClientConfig, HostMetricsConfig};
+use agent_config::ClientConfig;
 use base::metrics::Registry;
 use base::{Backoff, Clock, Error, Result, masked};
 use connect::{HttpClient, IdentityOptions};
 use detail::DetailWork;
+use file::FileExporter;
+use grpc::Channel;
 use http::Addresses;
+use otlp::{OtlpFormat, Transport};
 use parking_lot::Mutex;
+use prometheus::PrometheusExporter;
 use request::{Request, requests};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
@@ -65,6 +74,13 @@ pub struct Client {
     http: HttpClient,
     /// Takes the place of `http` for a client of Kafka.
     producer: Option<Producer>,
+    /// Takes the place of `http` for a client that writes a file.
+    file: Option<FileExporter>,
+    /// Takes the place of `http` for a client that is scraped.
+    prometheus: Option<PrometheusExporter>,
+    format: OtlpFormat,
+    /// Carries the requests in OTLP if the server has gRPC.
+    channel: Option<Channel>,
     outbox: Arc<Outbox>,
     metrics: ClientMetrics,
     status: Arc<Mutex<ClientStatus>>,
@@ -96,7 +112,8 @@ impl OutboxPart {
         let wants = |signals: &[&str]| {
             config.signals.is_empty() || config.signals.iter().any(|name| signals.contains(&name.as_str()))
         };
-        let parts = [(Self::Lines, wants(&[LOGS])), (Self::Signals, wants(&[METRICS, TRACES]))];
+        let has_lines = wants(&[LOGS]) && config.prometheus_exporter.is_none();
+        let parts = [(Self::Lines, has_lines), (Self::Signals, wants(&[METRICS, TRACES]))];
         parts.into_iter().filter_map(|(part, is_wanted)| is_wanted.then_some(part))
     }
 
@@ -119,9 +136,12 @@ pub fn client_name(config: &ClientConfig, part: OutboxPart) -> String {
     part.name_of(&server_name(config))
 }
 
-/// The name that earlier versions have given to a client in the outbox, with the password in its URL.
+/// The name that a client had in the outbox: its `former_name`, or the one with the password in its URL that earlier versions used.
 pub fn former_client_name(config: &ClientConfig, part: OutboxPart) -> String {
-    part.name_of(known_name(config))
+    match config.former_name.as_str() {
+        "" => part.name_of(known_name(config)),
+        name => part.name_of(&::outbox::server_name(name)),
+    }
 }
 
 /// Checks the settings of a client.
@@ -135,6 +155,9 @@ pub fn check(config: &ClientConfig) -> Result<()> {
         )));
     }
     producer(config)?;
+    OtlpFormat::new(config)?;
+    config.file_exporter.as_ref().map(FileExporter::new).transpose()?;
+    config.prometheus_exporter.as_ref().map(PrometheusExporter::new).transpose()?;
     Addresses::new(config)?;
     http_client(config).map(drop)
 }
@@ -143,29 +166,6 @@ pub fn check(config: &ClientConfig) -> Result<()> {
 pub fn protocols<'c>(configs: impl Iterator<Item = &'c ClientConfig> + Clone) -> Vec<Protocol> {
     let is_sent = |protocol: &Protocol| configs.clone().any(|config| request::is_wanted(*protocol, config));
     Protocol::ALL.into_iter().filter(is_sent).collect()
-}
-
-/// Checks that a server gets the metrics that the agent collects for all of them.
-///
-/// # Errors
-/// [`base::ErrorKind::Invalid`] if none does.
-pub fn check_metrics(config: &AgentConfig) -> Result<()> {
-    let of_host = |host: &HostMetricsConfig| host.enabled && host.send_to.is_none();
-    let sources = &config.prometheus;
-    let collects = of_host(&config.host_metrics)
-        || config.host_metrics_jobs.iter().any(of_host)
-        || (config.kubernetes_state.enabled && config.kubernetes_state.send_to.is_none())
-        || config.measured_ways().any(|to| to.is_none())
-        || sources.scrape_configs.iter().any(|job| !sources.send_to.contains_key(&job.job_name));
-    let clients = config.clients.iter().chain(&config.client);
-    let has_clients = clients.clone().next().is_some();
-    if collects && has_clients && !protocols(clients).contains(&Protocol::RemoteWrite) {
-        return Err(Error::invalid(
-            "no client gets the metrics of host_metrics and prometheus.scrape_configs; set metrics_url beside otlp_url, add metrics \
-             to signals, or do without these metrics",
-        ));
-    }
-    Ok(())
 }
 
 fn producer(config: &ClientConfig) -> Result<Option<Producer>> {
@@ -207,13 +207,16 @@ impl Client {
         let (producer, addresses) = (producer(config)?, Addresses::new(config)?);
         let host = addresses.lines.host_str().unwrap_or_default();
         let host = addresses.lines.port().map_or(host.to_owned(), |port| format!("{host}:{port}"));
+        let host = config.local_target().map_or(host, str::to_owned);
+        let format = OtlpFormat::new(config)?;
         let url = match part {
             OutboxPart::Lines => &addresses.lines,
+            OutboxPart::Signals if !config.otlp_url.is_empty() => &addresses.otlp_metrics,
             OutboxPart::Signals => &addresses.metrics,
         };
         let status = ClientStatus {
             name: if config.name.is_empty() { host.clone() } else { config.name.clone() },
-            url: masked::url(url.as_str()),
+            url: config.local_target().map_or_else(|| masked::url(url.as_str()), str::to_owned),
             ..ClientStatus::default()
         };
         Ok(Self {
@@ -223,6 +226,10 @@ impl Client {
             part,
             http: http_client(config)?,
             producer,
+            file: config.file_exporter.as_ref().map(FileExporter::new).transpose()?,
+            prometheus: config.prometheus_exporter.as_ref().map(PrometheusExporter::new).transpose()?,
+            format,
+            channel: (format.transport == Transport::Grpc).then(|| Channel::new(config)),
             addresses,
             outbox,
             metrics: ClientMetrics::new(registry, &host),
@@ -245,22 +252,22 @@ impl Client {
         tokio::select! {
             () = self.send_all(reader) => {}
             () = self.report() => {}
+            () = self.serve_metrics() => {}
             () = self.send_detail() => {}
             _ = stop.wait_for(|stop| *stop) => {}
         }
     }
 
     async fn send_all(&self, mut reader: OutboxReader) {
+        if let Some(file) = &self.file {
+            // A path that cannot be written shows at the start.
+            self.write_file(file, Vec::new()).await;
+        }
         loop {
             let bytes = self.batch_bytes.load(Ordering::Relaxed) as u64;
             let portion = Portion { enough: bytes, max: bytes, wait: self.config.batchwait.duration() };
             let records = reader.next(portion).await;
-            for request in requests(&records, &self.config, self.part, &self.server) {
-                match &self.producer {
-                    Some(producer) => self.produce(producer, &request).await,
-                    None => self.deliver(request).await,
-                }
-            }
+            self.send_requests(requests(&records, &self.config, self.part, &self.server)).await;
             reader.confirm();
             let waiting_bytes = self.outbox.waiting_bytes(&self.name);
             let mut status = self.status.lock();
@@ -271,6 +278,26 @@ impl Client {
         }
     }
 
+    async fn send_requests(&self, requests: Vec<Request<'_>>) {
+        if let Some(file) = self.file.as_ref().filter(|_| !requests.is_empty()) {
+            return self.write_file(file, requests).await;
+        }
+        for request in requests {
+            match (&self.producer, &self.prometheus) {
+                (Some(producer), _) => self.produce(producer, &request).await,
+                (_, Some(exporter)) => self.expose(exporter, &request),
+                _ => self.deliver(request).await,
+            }
+        }
+    }
+
+    fn note_sent(&self, request: &Request<'_>) {
+        self.metrics.sent_lines.add(request.lines() as f64);
+        let mut status = self.status.lock();
+        status.sent_lines += request.lines();
+        status.sent_requests += 1;
+    }
+
     /// Sends a request until it is accepted or refused for good. Of a refused request, only the smallest part that the server does not
     /// take is lost.
     async fn deliver(&self, mut request: Request<'_>) {
@@ -278,14 +305,20 @@ impl Client {
             request.is_backfill = true;
         }
         let mut open = vec![request];
-        while let Some(request) = open.pop() {
+        while let Some(mut request) = open.pop() {
+            if self.channel.is_some() && request.encoded_bytes() > grpc::MESSAGE_BYTES_MAX {
+                match request.split() {
+                    Ok((first, second)) => {
+                        open.extend([second, first]);
+                        continue;
+                    }
+                    // The server may have a higher limit.
+                    Err(whole) => request = whole,
+                }
+            }
             match self.send(&request).await {
                 Outcome::Complete => {
-                    self.metrics.sent_lines.add(request.lines() as f64);
-                    let mut status = self.status.lock();
-                    status.sent_lines += request.lines();
-                    status.sent_requests += 1;
-                    drop(status);
+                    self.note_sent(&request);
                     self.takes_old_lines.fetch_or(request.is_backfill, Ordering::Relaxed);
                     self.resize_batches(|bytes| bytes.saturating_mul(2));
                 }
@@ -318,7 +351,10 @@ impl Client {
             self.note_rejection(&request, refused, status, text);
             return Vec::new();
         }
-        match request.split() {
+        // A server may have stored a part of an encoded request, unless it was too large to be read.
+        let is_too_large = status == 413 || text.contains("request body too large");
+        let parts = if request.lines() > 0 || is_too_large { request.split() } else { Err(request) };
+        match parts {
             Ok((first, second)) => vec![second, first],
             Err(request) => {
                 self.note_rejection(&request, request.lines(), status, text);
@@ -350,7 +386,10 @@ impl Client {
 
     /// Sends a request until the server accepts or refuses it, or is too slow for its size.
     async fn send(&self, request: &Request<'_>) -> Outcome {
-        let body = &request.encode(self.addresses.line_protocol);
+        let body = &match request.encode(self.addresses.line_protocol, self.format) {
+            Ok(body) => body,
+            Err(error) => return Outcome::Unwanted { status: 400, text: error.to_string() },
+        };
         let pauses = &self.config.backoff_config;
         let backoff = Backoff::new(pauses.min_period.duration(), pauses.max_period.duration());
         let timeout = self.config.timeout.duration();
@@ -392,7 +431,7 @@ impl Client {
         match answer.verdict() {
             Verdict::Accepted => {
                 let is_otlp = request.is_otlp(self.addresses.line_protocol);
-                let rejected = wire::otlp::rejected_rows(&answer.body).filter(|_| is_otlp);
+                let rejected = self.format.rejected_rows(&answer.body).filter(|_| is_otlp);
                 Attempt::Last(
                     rejected.map_or(Outcome::Complete, |(refused, text)| Outcome::Partial { refused, text }),
                 )
@@ -421,20 +460,23 @@ impl Client {
     }
 
     async fn post(&self, request: &Request<'_>, body: bytes::Bytes, timeout: Duration) -> Result<Answer> {
-        let (url, content_type) = request.target(&self.addresses);
-        let post = self.http.push(url.as_str())?.header("content-type", content_type);
-        let own = self.config.headers.iter();
+        let url = request.target(&self.addresses);
+        let channel = self.channel.as_ref().filter(|_| request.is_otlp(self.addresses.line_protocol));
+        let post = channel.map_or_else(|| self.http.push(url.as_str()), |channel| channel.request(url))?;
+        let protocol = request.headers(self.addresses.line_protocol, self.format);
+        let is_free = |name: &str| !protocol.iter().any(|(taken, _)| name.eq_ignore_ascii_case(taken));
+        let own = self.config.headers.iter().filter(|(name, _)| is_free(name));
         let tenant = Some(("x-scope-orgid", request.tenant())).filter(|(_, tenant)| !tenant.is_empty());
-        let protocol = request.headers(self.addresses.line_protocol).iter().copied();
         let backfill = request.is_backfill.then_some(("x-trefoil-backfill", "true"));
-        let headers = own.chain(tenant).chain(protocol).chain(backfill);
+        let headers = own.chain(tenant).chain(protocol.iter().copied()).chain(backfill);
         let post = headers.fold(post, |post, (name, value)| post.header(name, value));
         let (started, bytes) = (Instant::now(), body.len() as f64);
         self.metrics.encoded_bytes.add(bytes);
         let response = self.http.send(post.timeout(timeout).body(body)).await;
-        let answer = match response {
-            Ok(response) => Ok(Answer::read(response).await),
-            Err(error) => Err(error),
+        let answer = match (channel, response) {
+            (Some(channel), response) => channel.answer(response).await,
+            (None, Ok(response)) => Ok(Answer::read(response).await),
+            (None, Err(error)) => Err(error),
         };
         let status = answer.as_ref().map_or(0, |answer| answer.status);
         self.metrics.request_seconds(&status.to_string()).observe(started.elapsed().as_secs_f64());

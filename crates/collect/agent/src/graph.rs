@@ -99,7 +99,7 @@ enum Step {
     Lines,
     Series(SeriesOptions),
     /// Passes everything on in OTLP.
-    Otlp,
+    Otlp(metrics::MetricOptions),
     Hosts(Mutex<Hosts>),
     /// Chooses whole traces, whose spans wait for it.
     Sampling(Box<Sampling>),
@@ -201,7 +201,7 @@ impl Graph {
             "pod_labels" => Step::PodLabels(PodLabels::new(&config.settings, self.pods.clone())?),
             "loki" => Step::Lines,
             "prometheus" => Step::Series(SeriesOptions::new(&config.settings)?),
-            "otlp" => Step::Otlp,
+            "otlp" => Step::Otlp(metrics::MetricOptions::new(&config.settings)?),
             "host_info" => Step::Hosts(Mutex::new(hosts::new(&config.settings)?)),
             "tail_sampling" => {
                 Step::Sampling(Box::new(Sampling::of_processor(&config.name, &config.settings)?))
@@ -528,7 +528,7 @@ impl Graph {
                     out.failure = Some(format!("processor {:?}: {error}", node.name));
                 }
             },
-            Step::Otlp => self.telemetry(next, data, tenant, now_ns, out),
+            Step::Otlp(_) => self.telemetry(next, data, tenant, now_ns, out),
             Step::Hosts(hosts) => hosts.lock().note(&mut data),
             Step::Lines if data.signal == Signal::Line => {
                 let entries = lines::as_exporter_writes(data, tenant, now_ns);
@@ -590,7 +590,10 @@ impl Graph {
                     self.series(&node.next.metrics, step.apply(rows.clone()), tenant, now_ns, out);
                 }
                 Step::Series(_) => self.series(&node.next.metrics, rows.clone(), tenant, now_ns, out),
-                _ => self.enter(node, metrics::of_series(&rows), tenant, now_ns, out),
+                Step::Otlp(options) => {
+                    self.enter(node, metrics::of_series(&rows, *options), tenant, now_ns, out)
+                }
+                _ => self.enter(node, metrics::of_series(&rows, Default::default()), tenant, now_ns, out),
             }
         }
         if route.servers.as_ref().is_none_or(|servers| !servers.is_empty()) {
@@ -634,7 +637,7 @@ impl Step {
     fn protocol_behind(&self, protocol: Protocol) -> Option<Protocol> {
         let signal = protocol.signal();
         match self {
-            Self::Processor(_) | Self::Otlp => Some(match signal {
+            Self::Processor(_) | Self::Otlp(_) => Some(match signal {
                 Signal::Line => Protocol::OtlpLogs,
                 Signal::Sample => Protocol::OtlpMetrics,
                 Signal::Span => Protocol::OtlpTraces,

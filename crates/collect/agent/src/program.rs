@@ -86,6 +86,13 @@ impl Programs {
                 self.journalctl(&journal.matches).map_err(of_job)?;
             }
         }
+        let mut files = config.clients.iter().chain(&config.client).flat_map(|client| &client.file_exporter);
+        if let Some(file) = files.find(|_| *self != Self::Any) {
+            return Err(Error::invalid(format!(
+                "a remote configuration may not write the file {:?}; remove the file exporter, or keep the whole configuration on this host",
+                file.path
+            )));
+        }
         // The file has names of other files, which a shell would run if it were a profile, a crontab or an allowed script.
         let file = &config.positions.filename;
         let is_data =

@@ -28,8 +28,8 @@ pub use settings::JobSettings;
 pub use status::{DroppedTarget, Health, JobStatus, TargetStatus};
 
 use base::Result;
-use model::Batch;
 use model::select::BoxFuture;
+use model::{Batch, Labels};
 use std::time::Duration;
 pub use wire::series::MetricDescription;
 
@@ -59,6 +59,19 @@ pub trait Receiver: Send + Sync + 'static {
     /// # Errors
     /// The samples are lost. The scraper counts and logs this.
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<()>>;
+
+    /// Like [`Receiver::append`], for receivers that need the discovered labels of the target and its descriptions of metrics.
+    ///
+    /// # Errors
+    /// The errors of [`Receiver::append`].
+    fn append_of_target<'a>(
+        &'a self,
+        batch: Batch,
+        _discovered: &'a Labels,
+        _descriptions: &'a (dyn Fn() -> Vec<MetricDescription> + Sync),
+    ) -> BoxFuture<'a, Result<()>> {
+        self.append(batch)
+    }
 
     /// Learns about metrics that a target has described for the first time, or in another way than before.
     fn describe(&self, metrics: Vec<MetricDescription>);

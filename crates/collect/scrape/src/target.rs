@@ -238,7 +238,7 @@ async fn scrape(
     if !descriptions.is_empty() {
         shared.receiver.describe(descriptions);
     }
-    pass_on(shared, batch.build()).await;
+    pass_on(shared, state, settings, batch.build()).await;
 }
 
 /// The part of `batch` that is written if the job is adaptive. After a failure, the target begins again at its usual pace.
@@ -286,9 +286,12 @@ async fn decode(
     if is_large { shared.pool.run(job).await } else { Ok(job()) }
 }
 
-async fn pass_on(shared: &ScrapeContext, batch: Batch) {
+async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetSettings, batch: Batch) {
+    let descriptions = || state.cache.lock().descriptions();
     let rows = batch.row_count();
-    if let Err(error) = shared.receiver.append(batch).await {
+    if let Err(error) =
+        shared.receiver.append_of_target(batch, &settings.endpoint.discovered, &descriptions).await
+    {
         shared.metrics.lost.add(rows as f64);
         tracing::warn!(%error, samples = rows, "samples of a scrape are lost");
     }
@@ -302,5 +305,5 @@ async fn end(shared: &ScrapeContext, state: &TargetState, settings: Option<&Targ
     let mut batch = answer::without_answer(&mut state.cache.lock(), &time, None).batch;
     let series = ReportSeries::new(&settings.endpoint.labels);
     series.end(&mut batch, time.ts_ms, settings.job.has_extra_metrics);
-    pass_on(shared, batch.build()).await;
+    pass_on(shared, state, settings, batch.build()).await;
 }

@@ -7,12 +7,19 @@ use reqwest::Url;
 /// Path of Loki's push API.
 const PUSH_PATH: &str = "/loki/api/v1/push";
 
+/// Methods of gRPC for logs, metrics and traces.
+const GRPC_PATHS: [&str; 3] = [
+    "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
+    "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+    "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
+];
+
 /// How a server gets lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LineProtocol {
     /// Push API of Loki.
     Loki,
-    /// OTLP, compressed with gzip.
+    /// OTLP.
     Otlp,
 }
 
@@ -41,6 +48,13 @@ impl Addresses {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a text that is no URL.
     pub fn new(config: &ClientConfig) -> Result<Self> {
+        check_keys(config)?;
+        if config.local_target().is_some() {
+            // No request goes to this address.
+            let nowhere =
+                Url::parse("local:").map_err(|error| Error::bug("invalid URL").with_source(error))?;
+            return Ok(Self::all(nowhere, LineProtocol::Otlp));
+        }
         if config.kafka_producer.is_some() {
             return Self::of_kafka(config);
         }
@@ -77,19 +91,26 @@ impl Addresses {
         let broker = Url::parse(&format!("kafka://{first}")).map_err(|error| {
             Error::invalid(format!("{first:?} is no address of a broker")).with_source(error)
         })?;
-        Ok(Self {
-            lines: broker.clone(),
-            line_protocol: LineProtocol::Loki,
-            metrics: broker.clone(),
-            traces: broker.clone(),
-            otlp_metrics: broker.clone(),
-            otlp_logs: broker,
+        Ok(Self::all(broker, LineProtocol::Loki))
+    }
+
+    fn all(url: Url, line_protocol: LineProtocol) -> Self {
+        Self {
+            lines: url.clone(),
+            line_protocol,
+            metrics: url.clone(),
+            traces: url.clone(),
+            otlp_metrics: url.clone(),
+            otlp_logs: url,
             reports: None,
-        })
+        }
     }
 
     fn of_otlp_server(config: &ClientConfig) -> Result<Self> {
-        let server = parse_url(&config.otlp_url)?;
+        let (server, [logs, metrics, traces]) = match config.otlp_protocol.as_str() {
+            "grpc" => (parse_grpc_url(&config.otlp_url)?, GRPC_PATHS),
+            _ => (parse_url(&config.otlp_url)?, ["/v1/logs", "/v1/metrics", "/v1/traces"]),
+        };
         let prefix = server.path().trim_end_matches('/').to_owned();
         let below = |path: &str| {
             let mut url = server.clone();
@@ -98,14 +119,46 @@ impl Addresses {
         };
         let or = |text: &str, other: Url| if text.is_empty() { Ok(other) } else { parse_url(text) };
         Ok(Self {
-            lines: below("/v1/logs"),
+            lines: or(&config.otlp_logs_url, below(logs))?,
             line_protocol: LineProtocol::Otlp,
-            metrics: or(&config.metrics_url, below("/v1/metrics"))?,
-            traces: or(&config.traces_url, below("/v1/traces"))?,
-            otlp_metrics: below("/v1/metrics"),
-            otlp_logs: below("/v1/logs"),
+            metrics: or(&config.metrics_url, below(metrics))?,
+            traces: or(&config.traces_url, below(traces))?,
+            otlp_metrics: or(&config.otlp_metrics_url, below(metrics))?,
+            otlp_logs: or(&config.otlp_logs_url, below(logs))?,
             reports: None,
         })
+    }
+}
+
+/// Rejects combinations of keys in which one would have no effect.
+fn check_keys(config: &ClientConfig) -> Result<()> {
+    let any = |urls: &[&String]| urls.iter().any(|url| !url.is_empty());
+    let (is_grpc, has_exact) =
+        (config.otlp_protocol == "grpc", any(&[&config.otlp_logs_url, &config.otlp_metrics_url]));
+    let has_server = config.kafka_producer.is_some()
+        || any(&[&config.url, &config.otlp_url, &config.metrics_url, &config.traces_url]);
+    let targets = [has_server, config.file_exporter.is_some(), config.prometheus_exporter.is_some()];
+    let reason = if targets.into_iter().filter(|is_set| *is_set).count() > 1 {
+        "file_exporter and prometheus_exporter each need a client of their own, without URLs"
+    } else if config.local_target().is_some()
+        && config.client_options() != ClientConfig::default().client_options()
+    {
+        "file_exporter and prometheus_exporter have no TLS, credentials or other options of HTTP; remove them"
+    } else if (is_grpc || has_exact) && config.otlp_url.is_empty() {
+        "otlp_protocol grpc, otlp_logs_url and otlp_metrics_url need an otlp_url"
+    } else if is_grpc && (has_exact || !config.traces_url.is_empty()) {
+        "with otlp_protocol grpc all signals go to otlp_url; use a further client for another server"
+    } else {
+        return Ok(());
+    };
+    Err(Error::invalid(reason))
+}
+
+/// Reads the URL of a gRPC server. A variable behind the scheme may have brought its own scheme, or that of a resolver.
+fn parse_grpc_url(text: &str) -> Result<Url> {
+    match text.split_once("://") {
+        Some((_, inner)) if inner.starts_with("http://") || inner.starts_with("https://") => parse_url(inner),
+        _ => parse_url(&text.replacen("://dns:///", "://", 1)),
     }
 }
 

@@ -41,9 +41,6 @@ impl Client {
             let text = "a row is larger than the topic allows; raise its max.message.bytes";
             return self.note_rejection(request, written.too_large, 413, text);
         }
-        self.metrics.sent_lines.add(request.lines() as f64);
-        let mut status = self.status.lock();
-        status.sent_lines += request.lines();
-        status.sent_requests += 1;
+        self.note_sent(request);
     }
 }

@@ -1,6 +1,7 @@
 //! Requests made of records, and the meaning of their answers.
 
 use super::http::{Addresses, LineProtocol};
+use super::otlp::{self, OtlpFormat};
 use super::{LOGS, METRICS, OutboxPart, TRACES};
 use crate::outbox::{CLIENT_TENANT, Content, Protocol, Record, SignalRequest};
 use agent_config::{ClientConfig, TextMap};
@@ -8,7 +9,7 @@ use base::unit::HOUR_NS;
 use bytes::Bytes;
 use indexmap::IndexMap;
 use kafka::Outgoing;
-use model::{Labels, LabelsBuilder, LabelsRef, RowRef};
+use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal};
 use reqwest::Url;
 
 /// Lines of this age may be too old for a server. Lines that are followed as they are written are younger.
@@ -28,7 +29,7 @@ pub struct Request<'r> {
 #[derive(Debug)]
 enum Body<'r> {
     Lines(Vec<(Labels, Vec<RowRef<'r>>)>),
-    Signal(&'r SignalRequest),
+    Signal(Box<SignalRequest>),
 }
 
 /// The requests for a part of `records`: one with the lines of each tenant, or the others as they came. Content for other servers than
@@ -41,12 +42,17 @@ pub fn requests<'r>(
 ) -> Vec<Request<'r>> {
     let mut tenants: IndexMap<String, (i64, IndexMap<Labels, Vec<RowRef<'r>>>)> = IndexMap::new();
     let mut others = Vec::new();
-    let own = records.iter().flat_map(|record| &record.parts).filter(|part| part.is_for(server));
+    let former = (!config.former_name.is_empty()).then(|| ::outbox::server_name(&config.former_name));
+    let own = records
+        .iter()
+        .flat_map(|record| &record.parts)
+        .filter(|part| part.is_for(server) || former.as_ref().is_some_and(|name| part.is_for(name)));
     for content in own.map(|part| &part.content) {
         match content {
             Content::Lines(batch) if part == OutboxPart::Lines => {
                 let tenant = match batch.tenant().as_str() {
                     CLIENT_TENANT => &config.tenant_id,
+                    _ if !config.forward_tenant && config.takes_otlp_logs() => &config.tenant_id,
                     tenant => tenant,
                 };
                 let (_, streams) = tenants
@@ -60,13 +66,16 @@ pub fn requests<'r>(
             Content::Request(request)
                 if part == OutboxPart::of(request.protocol) && is_wanted(request.protocol, config) =>
             {
-                let tenant =
-                    request.tenant.as_ref().map_or(config.tenant_id.as_str(), |tenant| tenant.as_str());
+                let tenant = request
+                    .tenant
+                    .as_ref()
+                    .filter(|_| config.forward_tenant)
+                    .map_or(config.tenant_id.as_str(), |tenant| tenant.as_str());
                 others.push(Request {
                     tenant: tenant.to_owned(),
                     received_ns: 0,
                     is_backfill: false,
-                    body: Body::Signal(request),
+                    body: Body::Signal(Box::new(request.clone())),
                 });
             }
             Content::Lines(_) | Content::Request(_) => {}
@@ -86,6 +95,9 @@ pub fn requests<'r>(
 pub fn is_wanted(protocol: Protocol, config: &ClientConfig) -> bool {
     // A server for OTLP alone has no remote write.
     if protocol == Protocol::RemoteWrite && !config.takes_remote_write() {
+        return false;
+    }
+    if config.prometheus_exporter.is_some() && protocol != Protocol::OtlpMetrics {
         return false;
     }
     let signal = match protocol {
@@ -180,34 +192,52 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// The body as bytes. Lines are encoded for `protocol`.
-    pub fn encode(&self, protocol: LineProtocol) -> Bytes {
+    /// Signal of the content.
+    pub fn signal(&self) -> Signal {
         match &self.body {
-            Body::Lines(_) => {
-                let streams = self.streams();
-                match protocol {
-                    LineProtocol::Loki => wire::loki::encode::push_body(&streams).into(),
-                    LineProtocol::Otlp => wire::otlp::gzip(&wire::otlp::encode_logs::logs(&streams)).into(),
-                }
-            }
-            Body::Signal(request) => match request.protocol {
-                // Compressed already.
-                Protocol::RemoteWrite => request.body.clone(),
-                _ => wire::otlp::gzip(&request.body).into(),
-            },
+            Body::Lines(_) => Signal::Line,
+            Body::Signal(request) => request.protocol.signal(),
         }
     }
 
-    /// Address and content type.
-    pub fn target<'a>(&self, addresses: &'a Addresses) -> (&'a Url, &'static str) {
-        const PROTOBUF: &str = "application/x-protobuf";
+    /// Size of a request that is encoded already; 0 for lines, which `batchsize` limits.
+    pub fn encoded_bytes(&self) -> usize {
         match &self.body {
-            Body::Lines(_) => (&addresses.lines, PROTOBUF),
+            Body::Lines(_) => 0,
+            Body::Signal(request) => request.body.len(),
+        }
+    }
+
+    /// The content as protobuf, for a request that [`Request::is_otlp`].
+    pub fn otlp(&self) -> Bytes {
+        match &self.body {
+            Body::Lines(_) => wire::otlp::encode_logs::logs(&self.streams()).into(),
+            Body::Signal(request) => request.body.clone(),
+        }
+    }
+
+    /// The body as bytes. Lines are encoded for `protocol`.
+    ///
+    /// # Errors
+    /// The errors of [`OtlpFormat::encode`].
+    pub fn encode(&self, protocol: LineProtocol, format: OtlpFormat) -> base::Result<Bytes> {
+        match &self.body {
+            _ if self.is_otlp(protocol) => format.encode(self.signal(), self.otlp()),
+            Body::Lines(_) => Ok(wire::loki::encode::push_body(&self.streams()).into()),
+            // Remote write is compressed already.
+            Body::Signal(request) => Ok(request.body.clone()),
+        }
+    }
+
+    /// Address to which the request goes.
+    pub fn target<'a>(&self, addresses: &'a Addresses) -> &'a Url {
+        match &self.body {
+            Body::Lines(_) => &addresses.lines,
             Body::Signal(request) => match request.protocol {
-                Protocol::RemoteWrite => (&addresses.metrics, PROTOBUF),
-                Protocol::OtlpTraces => (&addresses.traces, PROTOBUF),
-                Protocol::OtlpMetrics => (&addresses.otlp_metrics, PROTOBUF),
-                Protocol::OtlpLogs => (&addresses.otlp_logs, PROTOBUF),
+                Protocol::RemoteWrite => &addresses.metrics,
+                Protocol::OtlpTraces => &addresses.traces,
+                Protocol::OtlpMetrics => &addresses.otlp_metrics,
+                Protocol::OtlpLogs => &addresses.otlp_logs,
             },
         }
     }
@@ -221,22 +251,34 @@ impl<'r> Request<'r> {
     }
 
     /// Headers that the protocol needs.
-    pub fn headers(&self, protocol: LineProtocol) -> &'static [(&'static str, &'static str)] {
+    pub fn headers(&self, protocol: LineProtocol, format: OtlpFormat) -> Vec<(&'static str, &'static str)> {
+        const PROTOBUF: (&str, &str) = ("content-type", "application/x-protobuf");
         match &self.body {
+            _ if self.is_otlp(protocol) => format.headers(),
             // The push API of Loki has snappy without a header.
-            Body::Lines(_) if protocol == LineProtocol::Loki => &[],
-            Body::Signal(request) if request.protocol == Protocol::RemoteWrite => {
-                &[("content-encoding", "snappy"), ("x-prometheus-remote-write-version", "0.1.0")]
+            Body::Lines(_) => vec![PROTOBUF],
+            Body::Signal(_) => {
+                vec![PROTOBUF, ("content-encoding", "snappy"), ("x-prometheus-remote-write-version", "0.1.0")]
             }
-            Body::Lines(_) | Body::Signal(_) => &[("content-encoding", "gzip")],
         }
     }
 
-    /// Two halves of the request: by streams, or by lines of the only stream.
+    /// Two halves of the request: by streams, by lines of the only stream, or by the rows of an encoded request.
     ///
     /// # Errors
     /// The request itself if it cannot be split.
     pub fn split(self) -> Result<(Self, Self), Self> {
+        if let Body::Signal(request) = &self.body {
+            let halves = match request.protocol {
+                Protocol::RemoteWrite => otlp::series_halves(&request.body),
+                protocol => otlp::halves(protocol.signal(), &request.body),
+            };
+            let part = |half: Vec<u8>| {
+                let body = Body::Signal(Box::new(SignalRequest { body: half.into(), ..(**request).clone() }));
+                Self { tenant: self.tenant.clone(), body, ..self }
+            };
+            return halves.map(|[first, second]| (part(first), part(second))).ok_or(self);
+        }
         let Self { tenant, received_ns, is_backfill, body } = self;
         let part =
             |streams| Self { tenant: tenant.clone(), received_ns, is_backfill, body: Body::Lines(streams) };

@@ -1,22 +1,28 @@
 //! Series on their way: samples of other programs, and of metrics in OTLP.
 
+mod exporter;
+
+use crate::client::naming::{self, Conventions, Naming};
 use crate::outbox::{Protocol, SignalRequest};
 use base::{Error, Result};
 use bytes::Bytes;
 use config::alerting::RelabelConfig;
+use config::keys::Keys;
 use discovery::relabel::Relabeling;
+use exporter::SeriesExporter;
 use model::sample::{Histogram, Sample};
 use model::{Batch, Labels, LabelsBuilder, Tenant};
 use parking_lot::Mutex;
 use serde_json::Value;
 use std::collections::HashMap;
+use std::sync::Arc;
 use wire::WireError;
 use wire::otlp::metrics::proto;
 use wire::otlp::metrics::translate::{TranslationOptions, to_series};
 use wire::otlp::value::KeyValue;
 use wire::prometheus::encode::write_request;
 use wire::prometheus::write_v1;
-use wire::series::{Exemplar, MetricMetadata, MetricType, Series, SeriesVisitor};
+use wire::series::{Exemplar, MetricDescription, MetricMetadata, Series, SeriesVisitor};
 
 /// Results of rules that are remembered.
 const RESULTS_MAX: usize = 100_000;
@@ -37,17 +43,25 @@ pub struct SeriesRow {
     pub histograms: Vec<(i64, Histogram)>,
     /// Unix milliseconds, values, and labels.
     pub exemplars: Vec<(i64, f64, Labels)>,
-    /// Type of the metric, if it is known.
-    pub kind: MetricType,
+    /// Type, help text and unit of the metric, if they are known.
+    pub description: Option<Arc<MetricDescription>>,
+    /// Discovered labels of the target, if the series was scraped.
+    pub target: Option<Arc<Labels>>,
 }
 
-/// The series of a scrape. `kind` gives the type of a metric.
-pub fn of_batch(batch: &Batch, kind: impl Fn(&str) -> MetricType) -> Vec<SeriesRow> {
+/// The series of a scrape of `target`.
+pub fn of_batch(batch: &Batch, target: Labels, descriptions: Vec<MetricDescription>) -> Vec<SeriesRow> {
+    const SUFFIXES: [&str; 7] = ["", "_bucket", "_count", "_sum", "_total", "_info", "_created"];
+    let descriptions: Vec<_> = descriptions.into_iter().map(Arc::new).collect();
+    let by_name: HashMap<&str, _> = descriptions.iter().map(|known| (known.name.as_str(), known)).collect();
+    let target = Some(Arc::new(target));
     let mut rows = Vec::new();
     for stream in batch.streams() {
         let labels = stream.labels.to_owned();
-        let kind = kind(labels.get("__name__").unwrap_or_default());
-        let mut row = SeriesRow { labels, kind, ..SeriesRow::default() };
+        let name = labels.get("__name__").unwrap_or_default();
+        let description =
+            SUFFIXES.iter().find_map(|suffix| by_name.get(name.strip_suffix(suffix)?).copied()).cloned();
+        let mut row = SeriesRow { labels, description, target: target.clone(), ..SeriesRow::default() };
         for sample in stream.rows() {
             let ts_ms = sample.ts_ns / 1_000_000;
             match Sample::decode(sample.body) {
@@ -87,7 +101,11 @@ pub fn of_request(body: &[u8]) -> std::result::Result<Vec<SeriesRow>, WireError>
 pub fn requests(rows: &[SeriesRow], tenant: Option<&Tenant>) -> Result<Vec<SignalRequest>> {
     let request = |rows: &[SeriesRow]| {
         let series: Vec<Series<'_>> = rows.iter().map(SeriesRow::as_series).collect();
-        let body = compressed(&write_request(&series, &[]))?;
+        // The descriptions of scraped series serve only to make OTLP of them.
+        let described = rows.iter().filter(|row| row.target.is_none()).flat_map(|row| &row.description);
+        let mut metadata: Vec<_> = described.map(|description| description.as_metadata()).collect();
+        metadata.dedup_by_key(|metadata| metadata.name);
+        let body = compressed(&write_request(&series, &metadata))?;
         Ok(SignalRequest { protocol: Protocol::RemoteWrite, tenant: tenant.cloned(), body })
     };
     rows.chunks(SERIES_MAX).map(request).collect()
@@ -107,6 +125,11 @@ impl SeriesRow {
     pub fn new(series: &Series<'_>) -> Self {
         let (floats, histograms) = (series.floats.clone(), series.histograms.clone());
         Self { labels: labels(&series.labels), floats, histograms, ..Self::default() }
+    }
+
+    /// Name of the series.
+    pub fn name(&self) -> &str {
+        self.labels.get("__name__").unwrap_or_default()
     }
 
     fn as_series(&self) -> Series<'_> {
@@ -140,22 +163,29 @@ fn labels(pairs: &[(&[u8], &[u8])]) -> Labels {
     builder.build()
 }
 
-impl SeriesVisitor for Rows {
-    fn visit_series(&mut self, series: &Series<'_>) -> std::result::Result<(), WireError> {
+impl Rows {
+    fn add(&mut self, series: &Series<'_>, own: Labels, description: Option<Arc<MetricDescription>>) {
         if series.is_delta {
             self.deltas += series.floats.len() + series.histograms.len();
-            return Ok(());
+            return;
         }
         let exemplars = series.exemplars.iter();
         self.rows.push(SeriesRow {
-            labels: labels(&series.labels),
+            labels: own,
             floats: series.floats.clone(),
             histograms: series.histograms.clone(),
             exemplars: exemplars
                 .map(|exemplar| (exemplar.ts_ms, exemplar.value, labels(&exemplar.labels)))
                 .collect(),
-            kind: MetricType::Unknown,
+            description,
+            target: None,
         });
+    }
+}
+
+impl SeriesVisitor for Rows {
+    fn visit_series(&mut self, series: &Series<'_>) -> std::result::Result<(), WireError> {
+        self.add(series, labels(&series.labels), None);
         Ok(())
     }
 
@@ -169,49 +199,80 @@ pub struct SeriesOptions {
     /// All attributes of resources become labels.
     promotes_all: bool,
     leaves_out_targets: bool,
+    /// Takes the place of the rules of Prometheus.
+    exporter: Option<Box<SeriesExporter>>,
 }
 
 impl SeriesOptions {
-    /// Reads the settings, whose keys are those of Alloy's `otelcol.exporter.prometheus`.
+    /// Reads the settings, whose keys are those of Alloy's `otelcol.exporter.prometheus`. With `conventions`, the rules of Alloy or of
+    /// the Collector apply instead of those of Prometheus.
     ///
     /// # Errors
     /// A setting that the agent does not have.
     pub fn new(settings: &Value) -> Result<Self> {
-        const KNOWN: [&str; 8] = [
-            "add_metric_suffixes",
-            "gc_frequency",
-            "honor_metadata",
-            "include_scope_info",
-            "include_scope_labels",
-            "include_target_info",
-            "keep_identifying_resource_attributes",
-            "resource_to_telemetry_conversion",
-        ];
-        let is_on =
-            |name: &str, default: bool| settings.get(name).and_then(Value::as_bool).unwrap_or(default);
-        let mut keys = settings.as_object().into_iter().flatten();
-        if let Some((key, _)) = keys.find(|(key, value)| !KNOWN.contains(&key.as_str()) && **value != false) {
-            return Err(Error::invalid(format!("the agent does not have the key {key:?}")));
-        }
-        if is_on("include_scope_info", false) {
-            return Err(Error::invalid("the agent makes no otel_scope_info; remove include_scope_info"));
-        }
-        Ok(Self {
-            options: TranslationOptions {
-                has_suffixes: is_on("add_metric_suffixes", true),
-                promoted_attributes: Vec::new(),
-                has_identifying_attributes: is_on("keep_identifying_resource_attributes", false),
-                has_scope_labels: is_on("include_scope_labels", true),
+        let keys = Keys::new("", settings);
+        keys.allow(&[("gc_frequency", "the step keeps no series")]);
+        let is_on = |name: &str, default: bool| keys.flag(name).unwrap_or(default);
+        let strategy = keys.text("translation_strategy").unwrap_or_default();
+        let options = TranslationOptions {
+            has_suffixes: naming::has_suffixes(&strategy, is_on("add_metric_suffixes", true))?,
+            promoted_attributes: Vec::new(),
+            has_identifying_attributes: is_on("keep_identifying_resource_attributes", false),
+            has_scope_labels: is_on("include_scope_labels", true),
+        };
+        let promotes_all = is_on("resource_to_telemetry_conversion", false);
+        let (has_target_info, honors_metadata) =
+            (is_on("include_target_info", true), is_on("honor_metadata", false));
+        let conventions = match keys.text("conventions").as_deref() {
+            None => None,
+            Some("alloy") => Some(Conventions::Alloy),
+            Some("collector") => Some(Conventions::RemoteWrite),
+            Some(other) => {
+                return Err(Error::invalid(format!("conventions must be alloy or collector, not {other:?}")));
+            }
+        };
+        let exporter = conventions.map(|conventions| SeriesExporter {
+            naming: Naming {
+                conventions,
+                namespace: keys.text("namespace").unwrap_or_default(),
+                has_suffixes: options.has_suffixes,
+                has_scope_labels: options.has_scope_labels,
+                promotes_resource: promotes_all,
+                excludes_service: is_on("exclude_service_attributes", false),
+                constant_labels: keys.read("external_labels").unwrap_or_default(),
             },
-            promotes_all: is_on("resource_to_telemetry_conversion", false),
-            leaves_out_targets: !is_on("include_target_info", true),
+            has_target_info,
+            has_scope_info: is_on("include_scope_info", false),
+            keeps_identifying: options.has_identifying_attributes,
+            sends_metadata: is_on("send_metadata", honors_metadata),
+        });
+        if exporter.is_none() {
+            keys.only("include_scope_info", &false.into(), "otel_scope_info needs `conventions: alloy`");
+        }
+        for key in ["convert_classic_histograms_to_nhcb", "start_timestamp_zero_ingestion"] {
+            keys.only(key, &false.into(), "the agent does not have this conversion; remove the key");
+        }
+        keys.finish()?;
+        Ok(Self {
+            options,
+            promotes_all,
+            leaves_out_targets: !has_target_info,
+            exporter: exporter.map(Box::new),
         })
     }
 
     /// The series of an encoded request.
     pub fn rows(&self, body: &[u8]) -> Vec<SeriesRow> {
         let mut rows = Rows::default();
-        let translated = proto::metrics(body).and_then(|metrics| {
+        let translated = proto::metrics(body).and_then(|mut metrics| {
+            if let Some(exporter) = &self.exporter {
+                return exporter.translate(metrics, &mut rows);
+            }
+            // Scraped series that have passed a processor keep their labels.
+            let scopes = metrics.resources.iter_mut().flat_map(|resource| &mut resource.scopes);
+            for own in scopes.filter(|own| own.scope.name == super::metrics::SCRAPE_SCOPE.as_bytes()) {
+                own.scope = Default::default();
+            }
             let mut options = self.options.clone();
             if self.promotes_all {
                 let attributes = metrics.resources.iter().flat_map(|resource| &resource.attributes);
@@ -230,8 +291,7 @@ impl SeriesOptions {
         if rows.deltas > 0 {
             tracing::warn!(
                 samples = rows.deltas,
-                "samples that count since the one before are lost on the way to remote write; let programs send cumulative ones, or \
-                 send these metrics in OTLP"
+                "remote write has no delta temporality, so these samples are lost; add the processor deltatocumulative"
             );
         }
         if self.leaves_out_targets {

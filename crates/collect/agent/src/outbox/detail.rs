@@ -85,7 +85,10 @@ pub fn check(config: &AgentConfig) -> Result<()> {
     } else if retention.is_zero() {
         "detail.retention is 0; set a time such as 24h".to_owned()
     } else if !clients.any(|client| {
-        client.otlp_url.is_empty() && client.kafka_producer.is_none() && !client.report_interval.is_zero()
+        client.otlp_url.is_empty()
+            && client.local_target().is_none()
+            && client.kafka_producer.is_none()
+            && !client.report_interval.is_zero()
     }) {
         "detail.enabled needs a client with a url and a report_interval above 0, whose server can ask for it"
             .to_owned()

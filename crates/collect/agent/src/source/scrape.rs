@@ -14,17 +14,12 @@ use base::{Clock, Error, Pool, Result};
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use model::sample::Sample;
 use model::select::BoxFuture;
-use model::{Batch, LabelsRef, Tenant};
-use parking_lot::RwLock;
+use model::{Batch, Labels, LabelsRef, Tenant};
 use scrape::{MetricDescription, Receiver, Scraper};
 use std::any::Any;
-use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::sync::watch;
-use wire::series::{Exemplar, Label, MetricType, Series};
-
-/// Names whose types are remembered.
-const TYPES_MAX: usize = 100_000;
+use wire::series::{Exemplar, Label, Series};
 
 /// The jobs of `prometheus.scrape_configs` that have the same route, and are all divided in the group or all not.
 struct ScrapeJobs {
@@ -121,23 +116,26 @@ pub struct ScrapedSamples {
     intake: Intake,
     graph_input: GraphInput,
     clock: Clock,
-    /// Types by the names of metrics.
-    types: RwLock<HashMap<String, MetricType>>,
 }
 
 impl ScrapedSamples {
     /// Passes samples to `intake` by this way.
     pub fn new(intake: Intake, graph_input: GraphInput, clock: Clock) -> Self {
-        Self { intake, graph_input, clock, types: RwLock::default() }
-    }
-
-    fn type_of(&self, name: &str) -> MetricType {
-        self.types.read().get(name).copied().unwrap_or_default()
+        Self { intake, graph_input, clock }
     }
 }
 
 impl Receiver for ScrapedSamples {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { self.append_of_target(batch, &Labels::default(), &Vec::new).await })
+    }
+
+    fn append_of_target<'a>(
+        &'a self,
+        batch: Batch,
+        discovered: &'a Labels,
+        descriptions: &'a (dyn Fn() -> Vec<MetricDescription> + Sync),
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let requests = || {
                 let mut series: Vec<Series<'_>> = batch
@@ -167,8 +165,13 @@ impl Receiver for ScrapedSamples {
                 self.graph_input.add_external_labels(&mut series);
                 encode(&series)
             };
-            let rows =
-                || self.graph_input.with_external_labels(rows_of_batch(&batch, |name| self.type_of(name)));
+            let rows = || {
+                self.graph_input.with_external_labels(rows_of_batch(
+                    &batch,
+                    discovered.clone(),
+                    descriptions(),
+                ))
+            };
             let delivery = self.graph_input.series(requests, rows, self.clock.now_ns())?;
             match self.intake.submit(delivery).await {
                 true => Ok(()),
@@ -177,12 +180,7 @@ impl Receiver for ScrapedSamples {
         })
     }
 
-    fn describe(&self, metrics: Vec<MetricDescription>) {
-        let mut types = self.types.write();
-        if types.len() < TYPES_MAX {
-            types.extend(metrics.into_iter().map(|metric| (metric.name, metric.kind)));
-        }
-    }
+    fn describe(&self, _: Vec<MetricDescription>) {}
 }
 
 fn labels(labels: LabelsRef<'_>) -> Vec<Label<'_>> {

@@ -1,6 +1,8 @@
 //! Native histograms of Prometheus as exponential histograms of OTLP, and those with buckets of their own as plain ones.
 
-use super::{CUMULATIVE, HISTOGRAM, NO_VALUE, SeriesRow, fixed, own_labels, packed, point};
+use super::{
+    CUMULATIVE, HISTOGRAM, MetricOptions, NO_VALUE, SeriesRow, exemplars, fixed, own_labels, packed, point,
+};
 use model::sample::{Buckets, Histogram, STALE_BITS};
 use model::varint::{self, zigzag};
 use processor::data::{FieldContent, METRIC, Record};
@@ -15,7 +17,7 @@ const CUSTOM_SCHEMA: i32 = -53;
 const BUCKETS_MAX: i64 = 100_000;
 
 /// The metrics with native histograms among `rows`.
-pub fn metrics(rows: &[&SeriesRow]) -> Vec<Record<'static>> {
+pub fn metrics(rows: &[&SeriesRow], options: MetricOptions) -> Vec<Record<'static>> {
     let mut points: BTreeMap<(&str, u32), Vec<Record<'static>>> = BTreeMap::new();
     let mut lost = 0;
     for row in rows {
@@ -24,6 +26,7 @@ pub fn metrics(rows: &[&SeriesRow]) -> Vec<Record<'static>> {
             let is_custom = histogram.schema == CUSTOM_SCHEMA;
             let (number, form) = if is_custom { (HISTOGRAM, 1) } else { (EXPONENTIAL, 2) };
             let mut point = point(form, own_labels(&row.labels), *ts_ms);
+            exemplars(row).for_each(|exemplar| point.add_field(if is_custom { 8 } else { 11 }, exemplar));
             let is_complete = match (histogram.sum.to_bits() == STALE_BITS, is_custom) {
                 (true, _) => {
                     point.set_field(10, Some(FieldContent::Varint(NO_VALUE)));
@@ -43,6 +46,9 @@ pub fn metrics(rows: &[&SeriesRow]) -> Vec<Record<'static>> {
     }
     let metric = |((name, number), points): ((&str, u32), Vec<Record<'static>>)| {
         let mut metric = Record::new(&METRIC);
+        if let Some(row) = rows.iter().find(|row| !row.histograms.is_empty() && row.name() == name) {
+            options.describe(&mut metric, row);
+        }
         metric.set_field(1, Some(FieldContent::Bytes(name.as_bytes().to_vec().into())));
         metric.set_inner_number(number);
         metric.set_inner_field(2, CUMULATIVE);
@@ -116,7 +122,7 @@ mod tests {
     fn there_and_back(histogram: &Histogram) -> Vec<Histogram> {
         let labels = Labels::from_pairs([("__name__", "h"), ("job", "a"), ("le_x", "1")]);
         let row = SeriesRow { labels, histograms: vec![(5, histogram.clone())], ..SeriesRow::default() };
-        let rows = SeriesOptions::default().rows(&of_series(&[row]).encode());
+        let rows = SeriesOptions::default().rows(&of_series(&[row], MetricOptions::default()).encode());
         rows.into_iter().flat_map(|row| row.histograms).map(|(_, histogram)| histogram).collect()
     }
 

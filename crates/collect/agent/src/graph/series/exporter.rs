@@ -1,0 +1,160 @@
+//! Series of OTLP metrics as the Collector's exporter for remote write and Alloy make them.
+
+use super::{Rows, SeriesRow};
+use crate::client::naming::{self, Conventions, LabelMap, Naming};
+use base::Clock;
+use model::Labels;
+use std::sync::Arc;
+use wire::WireError;
+use wire::otlp::metrics::translate::{RejectedPoints, TranslationOptions, to_series};
+use wire::otlp::metrics::{Metric, MetricData, MetricsData, PointHeader, ResourceMetrics};
+use wire::otlp::value::{AnyValue, KeyValue};
+use wire::series::{METRIC_NAME, MetricDescription, MetricMetadata, Series, SeriesVisitor};
+
+/// Stands for the name of a metric and for the attributes of its points while the shared translation makes their samples.
+const PLACEHOLDER: &[u8] = b"p";
+
+/// Settings of one of these exporters.
+#[derive(Debug)]
+pub struct SeriesExporter {
+    pub naming: Naming,
+    pub has_target_info: bool,
+    pub has_scope_info: bool,
+    pub keeps_identifying: bool,
+    pub sends_metadata: bool,
+}
+
+/// Replaces the placeholders in the series of one metric.
+struct Renamer<'r> {
+    name: &'r str,
+    /// Labels of the points, by their numbers.
+    labels: Vec<LabelMap<'r>>,
+    sends_metadata: bool,
+    description: Option<Arc<MetricDescription>>,
+    rows: &'r mut Rows,
+}
+
+impl SeriesExporter {
+    /// Adds the series of `data` to `rows`.
+    pub(super) fn translate(
+        &self,
+        data: MetricsData<'_>,
+        rows: &mut Rows,
+    ) -> Result<RejectedPoints, WireError> {
+        let mut rejected = RejectedPoints::default();
+        for mut resource in data.resources {
+            self.add_info(&resource, rows);
+            for scope in &mut resource.scopes {
+                let metrics = std::mem::take(&mut scope.metrics);
+                let common = self.naming.common_labels(&resource.attributes, scope);
+                for mut metric in metrics {
+                    let Some(name) = self.naming.metric_name(&metric) else {
+                        rejected.count += metric.data.point_count() as u64;
+                        rejected.reasons = vec!["the name of a metric has no letter or digit".to_owned()];
+                        continue;
+                    };
+                    let attributes = number_points(&mut metric.data);
+                    let labels =
+                        attributes.iter().map(|own| self.naming.point_labels(&common, own)).collect();
+                    let sends_metadata = self.sends_metadata;
+                    let mut renamer =
+                        Renamer { name: &name, labels, sends_metadata, description: None, rows };
+                    let request = naming::alone(Metric { name: PLACEHOLDER.into(), ..metric });
+                    let own = to_series(&request, &TranslationOptions::default(), &mut renamer)?;
+                    rejected.count += own.count;
+                    if let Some((_, reason)) = own.reasons.first().and_then(|reason| reason.split_once(':')) {
+                        rejected.reasons = vec![format!("metric {name:?}:{reason}")];
+                    }
+                }
+            }
+        }
+        Ok(rejected)
+    }
+
+    /// Adds `target_info` and `otel_scope_info`.
+    fn add_info(&self, resource: &ResourceMetrics<'_>, rows: &mut Rows) {
+        let is_alloy = self.naming.conventions == Conventions::Alloy;
+        let metrics = resource.scopes.iter().flat_map(|scope| &scope.metrics);
+        let ts_ms = match is_alloy {
+            true => Clock::System.now_ns() / 1_000_000,
+            false => {
+                metrics.flat_map(|metric| metric.data.headers()).map(PointHeader::ts_ms).max().unwrap_or(0)
+            }
+        };
+        let mut add = |name: &str, labels: &LabelMap<'_>| {
+            let labels = with(labels, &[("__name__", &self.naming.in_namespace(name))]);
+            rows.rows.push(SeriesRow { labels, floats: vec![(ts_ms, 1.0)], ..SeriesRow::default() });
+        };
+        let target = self.naming.target_labels(&resource.attributes, self.keeps_identifying);
+        let is_identified = target.contains_key("job") || target.contains_key("instance");
+        if self.has_target_info
+            && ts_ms > 0
+            && (is_alloy || (is_identified && naming::is_described(&resource.attributes)))
+        {
+            add("target_info", &target);
+        }
+        for scope in resource.scopes.iter().map(|scope| &scope.scope).filter(|_| self.has_scope_info) {
+            let mut labels = naming::identity(&resource.attributes);
+            labels.insert("otel_scope_name".into(), String::from_utf8_lossy(&scope.name));
+            labels.insert("otel_scope_version".into(), String::from_utf8_lossy(&scope.version));
+            labels.extend(self.naming.labels(scope.attributes.iter()));
+            add("otel_scope_info", &labels);
+        }
+    }
+}
+
+/// Replaces the attributes of each point by its number, and returns them.
+fn number_points<'a>(data: &mut MetricData<'a>) -> Vec<Vec<KeyValue<'a>>> {
+    let mut all = Vec::new();
+    let mut take = |header: &mut PointHeader<'a>| {
+        let number = KeyValue { key: PLACEHOLDER.into(), value: AnyValue::Int(all.len() as i64) };
+        all.push(std::mem::replace(&mut header.attributes, vec![number]));
+    };
+    match data {
+        MetricData::None => {}
+        MetricData::Gauge(points) => points.iter_mut().for_each(|point| take(&mut point.header)),
+        MetricData::Sum(sum) => sum.points.points.iter_mut().for_each(|point| take(&mut point.header)),
+        MetricData::Histogram(own) => own.points.iter_mut().for_each(|point| take(&mut point.header)),
+        MetricData::ExponentialHistogram(own) => {
+            own.points.iter_mut().for_each(|point| take(&mut point.header))
+        }
+        MetricData::Summary(points) => points.iter_mut().for_each(|point| take(&mut point.header)),
+    }
+    all
+}
+
+/// Those of `labels` that have a value, with `more`.
+fn with(labels: &LabelMap<'_>, more: &[(&str, &str)]) -> Labels {
+    let pairs = labels.iter().map(|(name, value)| (&**name, &**value));
+    Labels::from_pairs(pairs.chain(more.iter().copied()).filter(|(_, value)| !value.is_empty()))
+}
+
+impl SeriesVisitor for Renamer<'_> {
+    fn visit_series(&mut self, series: &Series<'_>) -> Result<(), WireError> {
+        let get = |wanted: &[u8]| {
+            let found = series.labels.iter().find(|(name, _)| *name == wanted);
+            found.and_then(|(_, value)| std::str::from_utf8(value).ok()).unwrap_or_default()
+        };
+        let name = [self.name, get(METRIC_NAME).get(PLACEHOLDER.len()..).unwrap_or_default()].concat();
+        if let Some(labels) = get(PLACEHOLDER).parse().ok().and_then(|at: usize| self.labels.get(at)) {
+            let labels =
+                with(labels, &[("__name__", &name), ("le", get(b"le")), ("quantile", get(b"quantile"))]);
+            self.rows.add(series, labels, self.description.clone());
+        }
+        Ok(())
+    }
+
+    fn visit_metadata(&mut self, metadata: MetricMetadata<'_>) {
+        if self.sends_metadata {
+            let [help, unit] =
+                [metadata.help, metadata.unit].map(|text| String::from_utf8_lossy(text).into_owned());
+            let unit = crate::graph::metrics::unit_word(&unit).to_owned();
+            self.description = Some(Arc::new(MetricDescription {
+                name: self.name.to_owned(),
+                kind: metadata.kind,
+                help,
+                unit,
+            }));
+        }
+    }
+}
