@@ -34,6 +34,7 @@ use base::{Error, Result};
 use model::{PerSignal, Signal, Tenant};
 use parking_lot::Mutex;
 use pod_labels::PodLabels;
+use processor::connectors::{self, SpanConnector};
 use processor::steps::grouped;
 use processor::steps::hosts::Hosts;
 use processor::steps::pods::{PodNeeds, PodTable};
@@ -101,6 +102,8 @@ enum Step {
     /// Passes everything on in OTLP.
     Otlp(metrics::MetricOptions),
     Hosts(Mutex<Hosts>),
+    /// Makes metrics of spans.
+    Connector(Mutex<SpanConnector>),
     /// Chooses whole traces, whose spans wait for it.
     Sampling(Box<Sampling>),
 }
@@ -205,6 +208,9 @@ impl Graph {
             "host_info" => Step::Hosts(Mutex::new(hosts::new(&config.settings)?)),
             "tail_sampling" => {
                 Step::Sampling(Box::new(Sampling::of_processor(&config.name, &config.settings)?))
+            }
+            name if connectors::NAMES.contains(&name) => {
+                Step::Connector(Mutex::new(SpanConnector::new(name, &config.settings)?))
             }
             name => Step::Processor(processor::parse(name, &config.settings, &self.pods)?),
         })
@@ -521,7 +527,7 @@ impl Graph {
     ) {
         let next = &node.next[data.signal];
         match &node.step {
-            Step::Processor(processor) => match processor.process(data, now_ns) {
+            Step::Processor(processor) => match processor.process_for(tenant, data, now_ns) {
                 Ok(data) => self.telemetry(next, data, tenant, now_ns, out),
                 Err(error) => {
                     tracing::warn!(processor = %node.name, %error, "a rule has failed; the data go no further");
@@ -529,6 +535,7 @@ impl Graph {
                 }
             },
             Step::Otlp(_) => self.telemetry(next, data, tenant, now_ns, out),
+            Step::Connector(connector) => connector.lock().add(&mut data, tenant, now_ns),
             Step::Hosts(hosts) => hosts.lock().note(&mut data),
             Step::Lines if data.signal == Signal::Line => {
                 let entries = lines::as_exporter_writes(data, tenant, now_ns);
@@ -606,6 +613,22 @@ impl Graph {
         }
     }
 
+    /// Returns the metrics of the connectors whose interval has passed; with `is_last`, those of all connectors.
+    pub fn take_span_metrics(&self, now_ns: i64, is_last: bool) -> Delivery {
+        let mut out = Output::default();
+        for node in &self.nodes {
+            let Step::Connector(connector) = &node.step else { continue };
+            let due = connector.lock().take_due(now_ns, is_last);
+            for (tenant, body) in due {
+                let request = SignalRequest { protocol: Protocol::OtlpMetrics, tenant, body: body.into() };
+                if let Err(error) = self.request(&node.next.metrics, request, None, now_ns, &mut out) {
+                    tracing::error!(connector = %node.name, %error, "metrics of spans are lost");
+                }
+            }
+        }
+        out.into()
+    }
+
     /// Metrics that steps have made since the last call.
     pub fn take_made(&self, now_ns: i64) -> Delivery {
         let mut out = Output::default();
@@ -647,7 +670,7 @@ impl Step {
                 (signal == Signal::Sample).then_some(Protocol::RemoteWrite)
             }
             Self::Sampling(_) => (signal == Signal::Span).then_some(Protocol::OtlpTraces),
-            Self::Hosts(_) => (signal == Signal::Span).then_some(Protocol::OtlpMetrics),
+            Self::Hosts(_) | Self::Connector(_) => (signal == Signal::Span).then_some(Protocol::OtlpMetrics),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::outbox::{Outbox, SignalRequest};
 use crate::route::Servers;
 use agent_config::{AgentConfig, TraceSamplingConfig};
 use base::{Error, Result};
-use model::Signal;
+use model::{Signal, Tenant};
 use parking_lot::Mutex;
 use processor::Telemetry;
 use processor::steps::tail::TailSampler;
@@ -173,15 +173,20 @@ fn log_name(processor: &str) -> String {
 }
 
 impl TraceChoice for TailSampler {
-    fn note(&mut self, body: &[u8], now_ns: i64) -> std::result::Result<u64, WireError> {
+    fn note(
+        &mut self,
+        tenant: Option<&Tenant>,
+        body: &[u8],
+        now_ns: i64,
+    ) -> std::result::Result<u64, WireError> {
         let data = Telemetry::decode(Signal::Span, body)?;
         let spans = data.len() as u64;
-        self.note(data, now_ns);
+        self.note(tenant, data, now_ns);
         Ok(spans)
     }
 
-    fn keeps(&mut self, trace_id: &[u8], now_ns: i64) -> bool {
-        self.keeps(trace_id, now_ns)
+    fn keeps(&mut self, tenant: Option<&Tenant>, trace_id: &[u8], now_ns: i64) -> bool {
+        self.keeps(tenant, trace_id, now_ns)
     }
 
     fn traces(&self) -> usize {

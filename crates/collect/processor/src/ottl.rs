@@ -14,6 +14,7 @@ mod path;
 mod value;
 
 pub use eval_context::{EvalContext, body};
+pub(crate) use functions::{add_histogram, points};
 pub use functions::{md5, sha1, sha256};
 pub use parse::{Condition, Statement, named_contexts};
 pub use path::{Context, constant};

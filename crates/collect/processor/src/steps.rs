@@ -2,6 +2,7 @@
 //! let through what a file keeps back.
 
 mod attributes;
+mod cumulative;
 mod detection;
 mod filter;
 mod group;
@@ -9,6 +10,7 @@ pub mod hosts;
 mod matching;
 pub mod pods;
 mod redaction;
+mod routing;
 mod sampler;
 mod settings;
 pub mod tail;
@@ -18,6 +20,7 @@ mod walk;
 use crate::data::Telemetry;
 use base::{Error, Result};
 pub use group::grouped;
+use model::Tenant;
 use serde_json::Value;
 use settings::Settings;
 
@@ -28,11 +31,25 @@ pub trait Processor: Send + Sync + std::fmt::Debug {
     /// # Errors
     /// The reason for which all of it goes no further.
     fn process<'a>(&'a self, data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>>;
+
+    /// Processes the data of `tenant`. A processor that remembers data overrides this to keep tenants apart.
+    ///
+    /// # Errors
+    /// Those of [`Processor::process`].
+    fn process_for<'a>(
+        &'a self,
+        _tenant: Option<&Tenant>,
+        data: Telemetry<'a>,
+        now_ns: i64,
+    ) -> Result<Telemetry<'a>> {
+        self.process(data, now_ns)
+    }
 }
 
 /// Names of the processors that work on single requests. [`tail`] needs whole traces.
 pub const NAMES: &[&str] = &[
     "attributes",
+    "deltatocumulative",
     "filter",
     "groupbyattrs",
     "k8sattributes",
@@ -40,6 +57,7 @@ pub const NAMES: &[&str] = &[
     "redaction",
     "resource",
     "resourcedetection",
+    "routing",
     "transform",
 ];
 
@@ -48,10 +66,15 @@ pub const NAMES: &[&str] = &[
 /// # Errors
 /// An unknown name, and settings that it does not have.
 pub fn parse(name: &str, settings: &Value, pods: &pods::PodTable) -> Result<Box<dyn Processor>> {
-    let settings = &mut Settings::new(settings)?;
+    Settings::read(settings, |settings| build(name, settings, pods))
+}
+
+fn build(name: &str, settings: &Settings, pods: &pods::PodTable) -> Result<Box<dyn Processor>> {
     let processor: Box<dyn Processor> = match name {
         "attributes" => Box::new(attributes::Attributes::of_items(settings)?),
         "resource" => Box::new(attributes::Attributes::of_resources(settings)?),
+        "deltatocumulative" => Box::new(cumulative::DeltaToCumulative::new(settings)?),
+        "routing" => Box::new(routing::Routing::new(settings)?),
         "filter" => Box::new(filter::Filter::new(settings)?),
         "groupbyattrs" => Box::new(group::GroupByAttributes::new(settings)?),
         "k8sattributes" => Box::new(pods::PodAttributes::new(settings, pods.clone())?),
@@ -66,7 +89,6 @@ pub fn parse(name: &str, settings: &Value, pods: &pods::PodTable) -> Result<Box<
             )));
         }
     };
-    settings.finish()?;
     Ok(processor)
 }
 

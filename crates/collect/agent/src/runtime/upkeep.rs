@@ -21,7 +21,7 @@ const SAMPLE_LOOKS: u32 = 60;
 pub async fn run(graph: Arc<Graph>, intake: Intake, outbox: Arc<Outbox>, clock: Clock, mut stop: Stop) {
     let mut pods = None;
     if let Some(needs) = graph.needs_pods() {
-        match Discovery::of_pods(&every_pod(needs), needs.original_names) {
+        match Discovery::of_pods(&every_pod(&needs), needs.original_names) {
             Ok(found) => pods = Some(found),
             Err(error) => tracing::error!(%error, "k8sattributes knows no pods"),
         }
@@ -46,6 +46,7 @@ pub async fn run(graph: Arc<Graph>, intake: Intake, outbox: Arc<Outbox>, clock: 
         graph.release_traces(&intake, &outbox, clock.now_ns(), is_last).await;
         let which = if is_last { Flush::All } else { Flush::Idle(clock.now_ns()) };
         graph.flush(which, &intake, clock.now_ns()).await;
+        submit(&intake, graph.take_span_metrics(clock.now_ns(), is_last)).await;
         if is_last || looks % SAMPLE_LOOKS == 0 {
             submit(&intake, graph.take_made(clock.now_ns())).await;
         }
@@ -62,8 +63,9 @@ async fn submit(intake: &Intake, delivery: Delivery) {
 }
 
 /// The pods of this node, or of the whole cluster if nobody says which node it is.
-fn every_pod(needs: PodNeeds) -> KubernetesDiscoveryConfig {
-    let node = std::env::var("NODE_NAME").ok().filter(|name| !name.is_empty());
+fn every_pod(needs: &PodNeeds) -> KubernetesDiscoveryConfig {
+    let node =
+        needs.only_node.clone().or_else(|| std::env::var("NODE_NAME").ok()).filter(|name| !name.is_empty());
     let selector = |node: String| KubernetesSelectorConfig {
         role: "pod".to_owned(),
         field: format!("spec.nodeName={node}"),

@@ -4,6 +4,7 @@ use crate::outbox::{Protocol, SignalRequest};
 use crate::spans::filter;
 use base::unit::{ByteSize, Period};
 use bytes::Bytes;
+use model::Tenant;
 use std::collections::VecDeque;
 use wal::Position;
 use wire::WireError;
@@ -16,13 +17,13 @@ const ARRIVING_BYTES_MAX: u64 = 128 << 20;
 /// Rules by which traces are kept.
 pub trait TraceChoice: Send {
     /// Looks at the spans of an export request, and returns their number.
-    fn note(&mut self, body: &[u8], now_ns: i64) -> Result<u64, WireError>;
+    fn note(&mut self, tenant: Option<&Tenant>, body: &[u8], now_ns: i64) -> Result<u64, WireError>;
 
     /// Announces decisions on this many spans.
     fn begin_round(&mut self, _spans: u64, _now_ns: i64) {}
 
     /// Whether a span of this trace goes on.
-    fn keeps(&mut self, trace_id: &[u8], now_ns: i64) -> bool;
+    fn keeps(&mut self, tenant: Option<&Tenant>, trace_id: &[u8], now_ns: i64) -> bool;
 
     /// Says that these decisions are made.
     fn end_round(&mut self, _now_ns: i64) {}
@@ -74,7 +75,7 @@ impl TraceQueue {
 
     /// Takes an export request, which is at `position` on the disk.
     pub fn add(&mut self, request: SignalRequest, position: Position, received_ns: i64) {
-        match self.choice.note(&request.body, received_ns) {
+        match self.choice.note(request.tenant.as_ref(), &request.body, received_ns) {
             Ok(spans) => {
                 self.waiting_bytes += request.body.len() as u64;
                 self.waiting.push_back(WaitingRequest { request, spans, received_ns, position });
@@ -95,7 +96,7 @@ impl TraceQueue {
             // The spans were readable when they came.
             let mut choices = Vec::new();
             let body = filter(&request.body, &mut |span| {
-                let is_chosen = self.choice.keeps(span.trace_id, now_ns);
+                let is_chosen = self.choice.keeps(request.tenant.as_ref(), span.trace_id, now_ns);
                 choices.push(is_chosen);
                 is_chosen
             });
@@ -222,6 +223,22 @@ mod tests {
         assert_eq!(ids(&sampler.take(10 * SECOND_NS, false)), [2, 3], "an error in a later request counts");
         assert_eq!(ids(&sampler.take(15 * SECOND_NS, false)), [3]);
         assert_eq!(request(&[(1, 1, 0)]).body, filter(&request(&[(1, 1, 0)]).body, &mut |_| true).unwrap());
+    }
+
+    #[test]
+    fn tenants_do_not_share_decisions() {
+        let policy = serde_json::json!({"type": "status_code", "status_code": {"status_codes": ["ERROR"]}});
+        let tail =
+            processor::steps::tail::TailSampler::new(&serde_json::json!({"policies": [policy]})).unwrap();
+        let config = TraceSamplingConfig { percent: 0.0, ..TraceSamplingConfig::default() };
+        for mut sampler in
+            [queue(&config), TraceQueue::new(Box::new(tail), config.decision_wait, config.memory)]
+        {
+            let tenant = Some(Tenant::try_from("other".to_owned()).unwrap());
+            add(&mut sampler, request(&[(1, 1, 2), (2, 1, 0)]), 0);
+            add(&mut sampler, SignalRequest { tenant, ..request(&[(1, 1, 0), (2, 1, 2)]) }, 0);
+            assert_eq!(ids(&sampler.take(0, true)), [1, 2]);
+        }
     }
 
     #[test]

@@ -8,7 +8,9 @@ use super::queue::TraceChoice;
 use crate::spans::spans;
 use agent_config::TraceSamplingConfig;
 use base::unit::SECOND_NS;
+use model::Tenant;
 use model::stream::fingerprint;
+use processor::steps::tail::{TraceKey, trace_key};
 use std::collections::HashMap;
 use wire::WireError;
 
@@ -18,7 +20,7 @@ const SHARES: u64 = 10_000;
 /// Facts about recent traces, and the share of the ordinary ones that is kept.
 pub struct Shares {
     config: TraceSamplingConfig,
-    traces: HashMap<Vec<u8>, Trace>,
+    traces: HashMap<TraceKey, Trace>,
     /// From 0 to 1.
     share: f64,
     budget: Option<SpanBudget>,
@@ -51,18 +53,18 @@ impl Shares {
     }
 
     /// Whether a trace has an error or is slow.
-    fn is_notable(&self, trace_id: &[u8]) -> bool {
-        self.traces.get(trace_id).is_some_and(|trace| {
+    fn is_notable(&self, key: TraceKey) -> bool {
+        self.traces.get(&key).is_some_and(|trace| {
             let slower_ns = u64::try_from(self.config.slower_than.ns()).unwrap_or(0);
             trace.has_error || (slower_ns > 0 && trace.end_ns.saturating_sub(trace.start_ns) >= slower_ns)
         })
     }
 
     /// Whether an ordinary trace is kept.
-    fn is_chosen(&mut self, trace_id: &[u8]) -> bool {
+    fn is_chosen(&mut self, key: TraceKey, trace_id: &[u8]) -> bool {
         let shares = (self.share * SHARES as f64) as u64;
         let is_within_share = || fingerprint(trace_id) % SHARES < shares;
-        match self.traces.get_mut(trace_id) {
+        match self.traces.get_mut(&key) {
             Some(trace) => *trace.is_chosen.get_or_insert_with(is_within_share),
             None => is_within_share(),
         }
@@ -70,21 +72,16 @@ impl Shares {
 }
 
 impl TraceChoice for Shares {
-    fn note(&mut self, body: &[u8], now_ns: i64) -> Result<u64, WireError> {
+    fn note(&mut self, tenant: Option<&Tenant>, body: &[u8], now_ns: i64) -> Result<u64, WireError> {
         let mut count = 0;
         spans(body, &mut |span| {
             count += 1;
-            if !self.traces.contains_key(span.trace_id) {
-                let new =
-                    Trace { has_error: false, start_ns: u64::MAX, end_ns: 0, seen_ns: 0, is_chosen: None };
-                self.traces.insert(span.trace_id.to_vec(), new);
-            }
-            if let Some(trace) = self.traces.get_mut(span.trace_id) {
-                trace.has_error |= span.has_error;
-                trace.start_ns = trace.start_ns.min(span.start_ns);
-                trace.end_ns = trace.end_ns.max(span.end_ns);
-                trace.seen_ns = now_ns;
-            }
+            let new = Trace { has_error: false, start_ns: u64::MAX, end_ns: 0, seen_ns: 0, is_chosen: None };
+            let trace = self.traces.entry(trace_key(tenant, span.trace_id)).or_insert(new);
+            trace.has_error |= span.has_error;
+            trace.start_ns = trace.start_ns.min(span.start_ns);
+            trace.end_ns = trace.end_ns.max(span.end_ns);
+            trace.seen_ns = now_ns;
         })?;
         Ok(count)
     }
@@ -96,10 +93,11 @@ impl TraceChoice for Shares {
         }
     }
 
-    fn keeps(&mut self, trace_id: &[u8], _: i64) -> bool {
-        let is_notable = self.is_notable(trace_id);
+    fn keeps(&mut self, tenant: Option<&Tenant>, trace_id: &[u8], _: i64) -> bool {
+        let key = trace_key(tenant, trace_id);
+        let is_notable = self.is_notable(key);
         self.notable_spans += u64::from(is_notable);
-        is_notable || self.is_chosen(trace_id)
+        is_notable || self.is_chosen(key, trace_id)
     }
 
     fn end_round(&mut self, now_ns: i64) {

@@ -16,6 +16,7 @@ mod xml;
 
 pub use grok::{Grok, prepare};
 pub use hashes::{md5, of_text, sha1, sha256};
+pub use metrics::{add_histogram, points};
 pub use texts::glob_as_regex;
 
 use super::call::{Function, Run};

@@ -56,13 +56,18 @@ impl Statement {
     /// # Errors
     /// The statement and the reason for which it has no effect.
     pub fn run<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<()> {
+        self.run_if_chosen(ctx).map(drop)
+    }
+
+    /// Runs the statement, and returns whether its condition held.
+    pub(crate) fn run_if_chosen<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
         let mut run = || {
             if let Some(condition) = &self.condition
                 && !condition.is_true(ctx)?
             {
-                return Ok(());
+                return Ok(false);
             }
-            (self.call.function.run)(&self.call, ctx).map(drop)
+            (self.call.function.run)(&self.call, ctx).map(|_| true)
         };
         run().map_err(|error: Error| Error::invalid(format!("{:?}: {error}", self.text)))
     }

@@ -49,14 +49,14 @@ enum Type {
 
 impl Attributes {
     /// The processor `attributes`, which changes log records, spans, and points of metrics.
-    pub fn of_items(settings: &mut Settings) -> Result<Self> {
-        let actions = actions(settings.sections("actions")?)?;
+    pub fn of_items(settings: &Settings) -> Result<Self> {
+        let actions = settings.each("actions", Action::new);
         Ok(Self { actions, chosen: Match::read(settings, Properties::Items)?, is_of_resources: false })
     }
 
     /// The processor `resource`.
-    pub fn of_resources(settings: &mut Settings) -> Result<Self> {
-        let actions = actions(settings.sections("attributes")?)?;
+    pub fn of_resources(settings: &Settings) -> Result<Self> {
+        let actions = settings.each("attributes", Action::new);
         Ok(Self { actions, chosen: None, is_of_resources: true })
     }
 
@@ -65,20 +65,16 @@ impl Attributes {
     }
 }
 
-fn actions(sections: Vec<Settings>) -> Result<Vec<Action>> {
-    sections.into_iter().map(Action::new).collect()
-}
-
 impl Action {
-    fn new(mut keys: Settings) -> Result<Self> {
-        let (key, name): (String, String) = (keys.take("key")?, keys.take("action")?);
-        let pattern = keys.optional::<String>("pattern")?.filter(|pattern| !pattern.is_empty());
+    fn new(keys: &Settings) -> Result<Self> {
+        let (key, name): (String, String) = (keys.take("key"), keys.take("action"));
+        let pattern = keys.optional::<String>("pattern").filter(|pattern| !pattern.is_empty());
         let pattern = pattern.map(|pattern| GoRegex::new(&pattern)).transpose()?;
         let kind = match name.to_lowercase().as_str() {
             name @ ("insert" | "update" | "upsert") => {
-                let value: Option<Value> = keys.optional("value")?;
-                let from: String = keys.take("from_attribute")?;
-                let default: Option<Value> = keys.optional("default_value")?;
+                let value: Option<Value> = keys.optional("value");
+                let from: String = keys.take("from_attribute");
+                let default: Option<Value> = keys.optional("default_value");
                 Kind::Set {
                     inserts: name != "update",
                     updates: name != "insert",
@@ -95,7 +91,7 @@ impl Action {
             "extract" => Kind::Extract(
                 pattern.ok_or_else(|| Error::invalid(format!("the action for {key:?} has no pattern")))?,
             ),
-            "convert" => Kind::Convert(match keys.take::<String>("converted_type")?.as_str() {
+            "convert" => Kind::Convert(match keys.take::<String>("converted_type").as_str() {
                 "int" => Type::Int,
                 "double" => Type::Double,
                 "string" => Type::Text,
@@ -107,7 +103,6 @@ impl Action {
             }),
             other => return Err(Error::invalid(format!("the agent does not have the action {other:?}"))),
         };
-        keys.finish()?;
         Ok(Self { key, kind })
     }
 

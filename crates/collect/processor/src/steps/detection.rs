@@ -4,13 +4,20 @@ use super::Processor;
 use super::settings::Settings;
 use crate::data::{Telemetry, attribute, set_attribute};
 use base::{Error, Result};
-use serde_json::Value;
+use config::keys::Harmless;
 use std::borrow::Cow;
 use wire::otlp::value::AnyValue;
 
 /// Facts of the detector `system`, and whether they are added without being asked for.
 const SYSTEM: &[(&str, bool)] =
     &[("host.name", true), ("os.type", true), ("host.arch", false), ("host.id", false)];
+
+const HARMLESS: Harmless = &[
+    ("system", "it has no effect without the detector system"),
+    ("timeout", "the agent's detectors ask no server"),
+    ("fail_on_missing_metadata", "the agent's detectors ask no server"),
+    ("refresh_interval", "the environment and the identity of the host do not change while the agent runs"),
+];
 
 /// The processor `resourcedetection`.
 #[derive(Debug)]
@@ -21,15 +28,13 @@ pub struct Detection {
 }
 
 impl Detection {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        let detectors: Vec<String> =
-            settings.optional("detectors")?.unwrap_or_else(|| vec!["env".to_owned()]);
+    pub fn new(settings: &Settings) -> Result<Self> {
+        let detectors: Vec<String> = settings.optional("detectors").unwrap_or_else(|| vec!["env".to_owned()]);
         let mut facts: Vec<(String, String)> = Vec::new();
-        let mut system = settings.section("system")?;
         for detector in &detectors {
             let found = match detector.as_str() {
                 "env" => of_environment(&std::env::var("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default()),
-                "system" => of_system(&mut system)?,
+                "system" => of_system(&settings.section("system"))?,
                 other => {
                     return Err(Error::invalid(format!(
                         "the agent has the detectors env and system, not {other:?}; write what it finds to \
@@ -45,10 +50,10 @@ impl Detection {
                     .collect::<Vec<_>>(),
             );
         }
-        let wanted: Vec<String> = settings.take("attributes")?;
+        let wanted: Vec<String> = settings.take("attributes");
         facts.retain(|(name, _)| wanted.is_empty() || wanted.contains(name));
-        settings.skip(&["timeout", "refresh_interval", "fail_on_missing_metadata"]);
-        Ok(Self { facts, overrides: settings.optional("override")?.unwrap_or(true) })
+        settings.allow(HARMLESS);
+        Ok(Self { facts, overrides: settings.optional("override").unwrap_or(true) })
     }
 }
 
@@ -62,15 +67,21 @@ fn percent_decoded(text: &str) -> String {
     percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
-fn of_system(settings: &mut Settings) -> Result<Vec<(String, String)>> {
-    settings.skip(&["hostname_sources"]);
-    let mut toggles = settings.section("resource_attributes")?;
+fn of_system(settings: &Settings) -> Result<Vec<(String, String)>> {
+    let sources: Vec<String> = settings.take("hostname_sources");
+    if let Some(other) =
+        sources.iter().find(|source| !["dns", "os", "cname", "lookup"].contains(&source.as_str()))
+    {
+        return Err(Error::invalid(format!(
+            "hostname_sources can have dns, os, cname and lookup, not {other:?}"
+        )));
+    }
+    let toggles = settings.section("resource_attributes");
     let mut facts = Vec::new();
     for (name, default) in SYSTEM {
-        let toggle: Value = toggles.take(name)?;
-        let is_wanted = toggle.get("enabled").and_then(Value::as_bool).unwrap_or(*default);
+        let is_wanted = toggles.section(name).optional("enabled").unwrap_or(*default);
         let value = match *name {
-            "host.name" => std::fs::read_to_string("/proc/sys/kernel/hostname").ok(),
+            "host.name" => host_name(sources.first().is_none_or(|source| source != "os")),
             "host.id" => std::fs::read_to_string("/etc/machine-id").ok(),
             "os.type" => Some(std::env::consts::OS.to_owned()),
             _ => Some(match std::env::consts::ARCH {
@@ -83,9 +94,22 @@ fn of_system(settings: &mut Settings) -> Result<Vec<(String, String)>> {
             facts.push(((*name).to_owned(), value.trim().to_owned()));
         }
     }
-    toggles.finish()?;
-    settings.finish()?;
     Ok(facts)
+}
+
+/// Returns the name of the host. The fully qualified one is the first in its line of the hosts file.
+fn host_name(is_qualified: bool) -> Option<String> {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
+    let hosts =
+        is_qualified.then(|| std::fs::read_to_string("/etc/hosts").ok()).flatten().unwrap_or_default();
+    let qualified = hosts.lines().find_map(|line| {
+        let mut names = line.split('#').next()?.split_whitespace().skip(1);
+        names
+            .clone()
+            .next()
+            .filter(|first| !first.starts_with("localhost") && names.any(|other| other == name.trim()))
+    });
+    Some(qualified.unwrap_or(&name).to_owned())
 }
 
 impl Processor for Detection {

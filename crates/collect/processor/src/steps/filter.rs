@@ -3,16 +3,15 @@
 use super::Processor;
 use super::matching::{Match, Properties};
 use super::settings::Settings;
-use super::transform::{ErrorMode, context_of};
+use super::transform::{ErrorMode, all_or_errors, context_of};
 use super::walk;
 use crate::data::Telemetry;
 use crate::ottl::{Condition, Context};
 use base::Result;
 use model::Signal;
-use serde_json::Value;
 
 /// Conditions on records of a context, of which one must hold.
-type Conditions = (Signal, Context, Vec<Condition>);
+type Conditions = (Signal, Context, Vec<Condition>, ErrorMode);
 
 /// Name and signal of a section, and its lists with their contexts.
 type Section = (&'static str, Signal, &'static [(&'static str, &'static str)]);
@@ -22,7 +21,6 @@ type Section = (&'static str, Signal, &'static [(&'static str, &'static str)]);
 pub struct Filter {
     conditions: Vec<Conditions>,
     matches: Vec<(Signal, Match)>,
-    errors: ErrorMode,
 }
 
 /// Lists of conditions by section and key.
@@ -37,38 +35,38 @@ const SECTIONS: &[Section] = &[
 ];
 
 impl Filter {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        let errors = ErrorMode::read(settings, ErrorMode::Propagate)?;
+    pub fn new(settings: &Settings) -> Result<Self> {
+        let errors = ErrorMode::read(settings, ErrorMode::Ignore);
         let (mut conditions, mut matches) = (Vec::new(), Vec::new());
         for (section, signal, lists) in SECTIONS {
-            let mut keys = settings.section(section)?;
+            let keys = settings.section(section);
             for (key, context) in *lists {
-                add(&mut conditions, *signal, Some(context), keys.take(key)?)?;
+                keys.check(key, add(&mut conditions, *signal, Some(context), keys.take(key), errors));
             }
             let properties = if *signal == Signal::Sample { Properties::Metrics } else { Properties::Logs };
-            matches.extend(Match::read(&mut keys, properties)?.map(|found| (*signal, found)));
-            keys.finish()?;
+            matches.extend(Match::read(&keys, properties)?.map(|found| (*signal, found)));
         }
-        let mut spans = settings.section("spans")?;
-        matches.extend(Match::read(&mut spans, Properties::Items)?.map(|found| (Signal::Span, found)));
-        spans.finish()?;
+        let spans = settings.section("spans");
+        matches.extend(Match::read(&spans, Properties::Items)?.map(|found| (Signal::Span, found)));
         for (key, signal) in [
             ("trace_conditions", Signal::Span),
             ("metric_conditions", Signal::Sample),
             ("log_conditions", Signal::Line),
         ] {
-            for item in settings.take::<Vec<Value>>(key)? {
-                if let Value::String(text) = item {
-                    add(&mut conditions, signal, None, vec![text])?;
-                    continue;
-                }
-                let mut section = Settings::new(&item)?;
-                let context: String = section.take("context")?;
-                add(&mut conditions, signal, Some(&context), section.take("conditions")?)?;
-                section.finish()?;
+            let (texts, sections) = settings.texts_and_sections(key);
+            for text in texts {
+                settings.check(key, add(&mut conditions, signal, None, vec![text], errors));
+            }
+            for section in sections {
+                let (context, errors) =
+                    (section.take::<String>("context"), ErrorMode::read(&section, errors));
+                section.check(
+                    "conditions",
+                    add(&mut conditions, signal, Some(&context), section.take("conditions"), errors),
+                );
             }
         }
-        Ok(Self { conditions, matches, errors })
+        Ok(Self { conditions, matches })
     }
 }
 
@@ -77,23 +75,24 @@ fn add(
     signal: Signal,
     context: Option<&str>,
     texts: Vec<String>,
+    errors: ErrorMode,
 ) -> Result<()> {
     if texts.is_empty() {
         return Ok(());
     }
     let context = context_of(signal, context, &texts)?;
-    let parsed = texts.iter().map(|text| Condition::parse(text, context)).collect::<Result<_, _>>()?;
-    conditions.push((signal, context, parsed));
+    let parsed = all_or_errors(texts.iter().map(|text| Condition::parse(text, context)))?;
+    conditions.push((signal, context, parsed, errors));
     Ok(())
 }
 
 impl Processor for Filter {
     fn process<'a>(&'a self, mut data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>> {
         let own = data.signal;
-        for (_, context, conditions) in self.conditions.iter().filter(|(signal, ..)| *signal == own) {
+        for (_, context, conditions, errors) in self.conditions.iter().filter(|(signal, ..)| *signal == own) {
             walk::retain(&mut data, *context, now_ns, &mut |ctx| {
                 for condition in conditions {
-                    if self.errors.filter(condition.holds(ctx), false)? {
+                    if errors.filter(condition.holds(ctx), false)? {
                         return Ok(false);
                     }
                 }

@@ -17,8 +17,8 @@ pub struct GroupByAttributes {
 }
 
 impl GroupByAttributes {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        Ok(Self { keys: settings.take("keys")? })
+    pub fn new(settings: &Settings) -> Result<Self> {
+        Ok(Self { keys: settings.take("keys") })
     }
 
     /// Takes the attributes out of an item that go to its resource.

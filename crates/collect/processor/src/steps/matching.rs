@@ -47,6 +47,8 @@ struct Conditions {
     libraries: Vec<(Text, Option<Text>)>,
     resources: Vec<(String, Option<Text>)>,
     attributes: Vec<(String, Option<Text>)>,
+    /// The filter of metrics excludes by resource and by name independently.
+    resource_suffices: bool,
 }
 
 #[derive(Debug)]
@@ -73,15 +75,15 @@ impl Text {
 
 impl Match {
     /// Reads `include` and `exclude`; `None` if there are neither.
-    pub fn read(settings: &mut Settings, properties: Properties) -> Result<Option<Self>> {
-        let mut side = |key: &str| {
-            let mut section = settings.section(key)?;
+    pub fn read(settings: &Settings, properties: Properties) -> Result<Option<Self>> {
+        let side = |key: &str| {
+            let section = settings.section(key);
             if section.is_empty() {
                 return Ok(None);
             }
-            let conditions = Conditions::read(&mut section, properties)?;
-            section.finish()?;
-            Ok::<_, Error>(Some(conditions))
+            let conditions = Conditions::read(&section, properties)?;
+            let resource_suffices = properties == Properties::Metrics && key == "exclude";
+            Ok::<_, Error>(Some(Conditions { resource_suffices, ..conditions }))
         };
         let (include, exclude) = (side("include")?, side("exclude")?);
         Ok((include.is_some() || exclude.is_some()).then_some(Self { include, exclude }))
@@ -96,9 +98,10 @@ impl Match {
 }
 
 impl Conditions {
-    fn read(keys: &mut Settings, properties: Properties) -> Result<Self> {
-        let is_regex = match keys.take::<String>("match_type")?.as_str() {
-            "strict" => false,
+    fn read(keys: &Settings, properties: Properties) -> Result<Self> {
+        let match_type: String = keys.take("match_type");
+        let is_regex = match match_type.as_str() {
+            "" | "strict" => false,
             "regexp" => true,
             other => {
                 return Err(Error::invalid(format!(
@@ -106,56 +109,53 @@ impl Conditions {
                 )));
             }
         };
-        keys.skip(&["regexp"]);
-        let texts = |texts: Vec<String>| -> Result<Vec<Text>> {
-            texts.into_iter().map(|text| Text::new(text, is_regex)).collect()
+        keys.allow(&[("regexp", "it only sets the size of a cache")]);
+        let matcher = |text: String| match match_type.is_empty() {
+            true => Err(Error::invalid("match_type is missing; set it to strict or regexp")),
+            false => Text::new(text, is_regex),
         };
+        let texts = |texts: Vec<String>| -> Result<Vec<Text>> { texts.into_iter().map(matcher).collect() };
         let pairs = |sections: Vec<Settings>| -> Result<Vec<(String, Option<Text>)>> {
-            let pair = |mut section: Settings| {
-                let (key, upper): (String, String) = (section.take("key")?, section.take("Key")?);
-                let value: Option<Value> = section.optional("value")?.or(section.optional("Value")?);
-                section.finish()?;
+            let pair = |section: Settings| {
+                let (key, upper): (String, String) = (section.take("key"), section.take("Key"));
+                let value: Option<Value> = section.optional("value").or(section.optional("Value"));
                 let text = value.map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned));
-                let text = text.map(|text| Text::new(text, is_regex)).transpose()?;
+                let text = text.map(matcher).transpose()?;
                 Ok((if key.is_empty() { upper } else { key }, text))
             };
             sections.into_iter().map(pair).collect()
         };
         if properties == Properties::Metrics {
             return Ok(Self {
-                names: texts(keys.take("metric_names")?)?,
-                resources: pairs(keys.sections("resource_attributes")?)?,
+                names: texts(keys.take("metric_names"))?,
+                resources: pairs(keys.sections("resource_attributes"))?,
                 ..Self::default()
             });
         }
         let is_filter = properties == Properties::Logs;
         let name = |items: &'static str, logs: &'static str| if is_filter { logs } else { items };
-        let mut names: Vec<String> = keys.take("span_names")?;
-        names.extend(keys.take::<Vec<String>>("metric_names")?);
-        let libraries = keys.sections("libraries")?.into_iter().map(|mut library| {
-            let found = (
-                Text::new(library.take("name")?, is_regex)?,
-                library.optional("version")?.map(|version| Text::new(version, is_regex)).transpose()?,
-            );
-            library.finish()?;
+        let mut names: Vec<String> = keys.take("span_names");
+        names.extend(keys.take::<Vec<String>>("metric_names"));
+        let libraries = keys.sections("libraries").into_iter().map(|library| {
+            let found =
+                (matcher(library.take("name"))?, library.optional("version").map(matcher).transpose()?);
             Ok::<_, Error>(found)
         });
         let libraries = libraries.collect::<Result<_, _>>()?;
-        let mut severity = keys.section(name("log_severity_number", "severity_number"))?;
-        let severity_min = severity.optional("min")?.map(severity_number).transpose()?;
-        let severity_min = severity_min.map(|min| (min, severity.take("match_undefined")));
+        let severity = keys.section(name("log_severity_number", "severity_number"));
+        let severity_min = severity.optional("min").map(severity_number).transpose()?;
+        let severity_min = severity_min.zip(Some(severity.take("match_undefined")));
         Ok(Self {
-            services: texts(keys.take("services")?)?,
+            services: texts(keys.take("services"))?,
             names: texts(names)?,
-            kinds: texts(keys.take("span_kinds")?)?,
-            bodies: texts(keys.take(name("log_bodies", "bodies"))?)?,
-            severities: texts(keys.take(name("log_severity_texts", "severity_texts"))?)?,
-            severity_min: severity_min
-                .map(|(min, undefined)| undefined.map(|undefined| (min, undefined)))
-                .transpose()?,
+            kinds: texts(keys.take("span_kinds"))?,
+            bodies: texts(keys.take(name("log_bodies", "bodies")))?,
+            severities: texts(keys.take(name("log_severity_texts", "severity_texts")))?,
+            severity_min,
             libraries,
-            resources: pairs(keys.sections(name("resources", "resource_attributes"))?)?,
-            attributes: pairs(keys.sections(name("attributes", "record_attributes"))?)?,
+            resources: pairs(keys.sections(name("resources", "resource_attributes")))?,
+            attributes: pairs(keys.sections(name("attributes", "record_attributes")))?,
+            resource_suffices: false,
         })
     }
 
@@ -173,10 +173,14 @@ impl Conditions {
         {
             return false;
         }
-        if !self.resources.is_empty()
-            && !self.resources.iter().any(|wanted| has(resource.attributes(), wanted))
-        {
-            return false;
+        if !self.resources.is_empty() {
+            let has_all = self.resources.iter().all(|wanted| has(resource.attributes(), wanted));
+            if self.resource_suffices && (has_all || self.names.is_empty()) {
+                return has_all;
+            }
+            if !self.resource_suffices && !has_all {
+                return false;
+            }
         }
         let (library, version) = (scope.text(1), scope.text(2));
         let is_library = |(name, wanted): &(Text, Option<Text>)| {

@@ -1,9 +1,13 @@
 //! `k8sattributes`: adds facts about the pod that has sent something to its resource.
 
+mod filter;
+
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Attributes, Record, Telemetry, attribute, set_attribute};
 use base::{Error, Result};
+use config::keys::Harmless;
+use filter::PodFilter;
 use model::Labels;
 use model::go_regex::GoRegex;
 use parking_lot::RwLock;
@@ -36,8 +40,20 @@ const DEFAULT_FACTS: &[&str] = &[
 /// Regular expression for the keys of annotations that name attributes.
 const ANNOTATED: &str = "resource.opentelemetry.io/(.*)";
 
+const HARMLESS: Harmless = &[
+    ("extract.deployment_name_from_replicaset", "a ReplicaSet is always named after its Deployment"),
+    ("auth_type", "the agent uses its service account, and logs an error if it has none"),
+    ("wait_for_metadata", "the agent waits briefly for each pod that it does not know yet"),
+    ("wait_for_metadata_timeout", "the agent waits briefly for each pod that it does not know yet"),
+    ("watch_sync_period", "the agent watches for all changes of pods"),
+    (
+        "pod_delete_grace_period",
+        "it only tunes a cache, in which the agent keeps deleted pods for two minutes",
+    ),
+];
+
 /// Objects besides pods that settings ask for.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodNeeds {
     /// Labels or annotations of namespaces.
     pub namespaces: bool,
@@ -45,6 +61,8 @@ pub struct PodNeeds {
     pub nodes: bool,
     /// Names of labels and annotations as they are written, for `key_regex`.
     pub original_names: bool,
+    /// The only node whose pods are needed.
+    pub only_node: Option<String>,
 }
 
 impl PodNeeds {
@@ -57,7 +75,9 @@ impl PodNeeds {
             items.iter().any(|item| item["key_regex"].as_str().is_some_and(|text| !text.is_empty()));
         let facts = settings.pointer("/extract/metadata").and_then(Value::as_array);
         let has = |fact: &str| facts.is_some_and(|facts| facts.iter().any(|name| name == fact));
+        let filter = |key: &str| settings["filter"][key].as_str().unwrap_or_default();
         Self {
+            only_node: filter::node(filter("node"), filter("node_from_env_var")),
             namespaces: names("namespace") || has("k8s.cluster.uid"),
             nodes: names("node") || has("k8s.node.uid"),
             original_names,
@@ -67,6 +87,7 @@ impl PodNeeds {
     /// Everything that either asks for.
     pub fn and(self, other: Self) -> Self {
         Self {
+            only_node: self.only_node.filter(|node| Some(node) == other.only_node.as_ref()),
             namespaces: self.namespaces || other.namespaces,
             nodes: self.nodes || other.nodes,
             original_names: self.original_names || other.original_names,
@@ -142,6 +163,7 @@ fn fact<'l>(labels: &'l Labels, name: &str) -> Option<&'l str> {
 #[derive(Debug)]
 pub struct PodAttributes {
     pods: PodTable,
+    filter: PodFilter,
     /// Ways to find the pod, in this order. All sources of one must match.
     associations: Vec<Vec<Source>>,
     facts: Vec<String>,
@@ -194,20 +216,19 @@ enum Source {
 }
 
 impl PodAttributes {
-    pub fn new(settings: &mut Settings, pods: PodTable) -> Result<Self> {
-        let mut extract = settings.section("extract")?;
-        let facts: Option<Vec<String>> = extract.optional("metadata")?;
+    pub fn new(settings: &Settings, pods: PodTable) -> Result<Self> {
+        let extract = settings.section("extract");
+        let facts: Option<Vec<String>> = extract.optional("metadata");
         let facts = facts.unwrap_or_else(|| DEFAULT_FACTS.iter().map(|name| (*name).to_owned()).collect());
         if let Some(unknown) = facts.iter().find(|name| !is_known(name)) {
             return Err(Error::invalid(format!("extract.metadata: the agent does not know {unknown:?}")));
         }
         let mut patterns = Vec::new();
-        let (mut extracted, mut has_annotated) = (Vec::new(), extract.take("otel_annotations")?);
+        let (mut extracted, mut has_annotated) = (Vec::new(), extract.take("otel_annotations"));
         for (key, kind) in [("labels", "label"), ("annotations", "annotation")] {
-            for mut item in extract.sections(key)? {
-                let (name, tag): (String, String) = (item.take("key")?, item.take("tag_name")?);
-                let (from, pattern): (String, String) = (item.take("from")?, item.take("key_regex")?);
-                item.finish()?;
+            for item in extract.sections(key) {
+                let (name, tag): (String, String) = (item.take("key"), item.take("tag_name"));
+                let (from, pattern): (String, String) = (item.take("from"), item.take("key_regex"));
                 let from = if from.is_empty() { "pod" } else { from.as_str() };
                 if !["pod", "namespace", "node"].contains(&from) {
                     return Err(Error::invalid(format!(
@@ -234,21 +255,11 @@ impl PodAttributes {
                 extracted.push((format!("{META}{from}_{kind}_{}", label_name(&name)), tag));
             }
         }
-        extract.skip(&["deployment_name_from_replicaset"]);
-        extract.finish()?;
         let associations = associations(settings)?;
-        // These restrict what is asked of the API server, which the agent asks for the pods of its node, or for all.
-        settings.skip(&[
-            "auth_type",
-            "filter",
-            "wait_for_metadata",
-            "wait_for_metadata_timeout",
-            "watch_sync_period",
-            "pod_delete_grace_period",
-            "exclude",
-        ]);
-        let passes_through = settings.take("passthrough")?;
-        Ok(Self { pods, associations, facts, extracted, patterns, has_annotated, passes_through })
+        settings.allow(HARMLESS);
+        let filter = PodFilter::new(settings);
+        let passes_through = settings.take("passthrough");
+        Ok(Self { pods, filter, associations, facts, extracted, patterns, has_annotated, passes_through })
     }
 
     fn find(&self, resource: &mut Record<'_>, peer: Option<IpAddr>) -> Option<Arc<Vec<Labels>>> {
@@ -260,7 +271,8 @@ impl PodAttributes {
             let pods: Option<Vec<_>> =
                 sources.iter().map(|source| self.find_by(source, key(source)?, &mut key)).collect();
             let pods = pods?;
-            let first = pods.first()?;
+            let first =
+                pods.first().filter(|pod| pod.first().is_some_and(|labels| self.filter.accepts(labels)))?;
             pods.iter().all(|pod| Arc::ptr_eq(pod, first)).then(|| first.clone())
         })
     }
@@ -286,12 +298,11 @@ impl PodAttributes {
 }
 
 /// The ways to find a pod that the settings name, or the usual ones.
-fn associations(settings: &mut Settings) -> Result<Vec<Vec<Source>>> {
+fn associations(settings: &Settings) -> Result<Vec<Vec<Source>>> {
     let mut associations = Vec::new();
-    for mut association in settings.sections("pod_association")? {
-        let sources = association.sections("sources")?.into_iter().map(|mut source| {
-            let (from, name): (String, String) = (source.take("from")?, source.take("name")?);
-            source.finish()?;
+    for association in settings.sections("pod_association") {
+        let sources = association.sections("sources").into_iter().map(|source| {
+            let (from, name): (String, String) = (source.take("from"), source.take("name"));
             match from.as_str() {
                 "connection" => Ok(Source::Connection),
                 "resource_attribute" => Ok(Source::Attribute(name)),
@@ -301,7 +312,6 @@ fn associations(settings: &mut Settings) -> Result<Vec<Vec<Source>>> {
             }
         });
         associations.push(sources.collect::<Result<Vec<_>>>()?);
-        association.finish()?;
     }
     if associations.is_empty() {
         let attribute = |name: &str| vec![Source::Attribute(name.to_owned())];

@@ -76,24 +76,24 @@ fn is_of_summary(key: &[u8]) -> bool {
 }
 
 impl Redaction {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        let mut patterns = |key: &str| -> Result<Vec<GoRegex>> {
-            let texts: Vec<String> = settings.take(key)?;
+    pub fn new(settings: &Settings) -> Result<Self> {
+        let patterns = |key: &str| -> Result<Vec<GoRegex>> {
+            let texts: Vec<String> = settings.take(key);
             texts.iter().map(|text| GoRegex::new(text)).collect()
         };
         let ignored_patterns = patterns("ignored_key_patterns")?;
         let blocked_patterns = patterns("blocked_key_patterns")?;
         let (blocked_values, allowed_values) = (patterns("blocked_values")?, patterns("allowed_values")?);
         Ok(Self {
-            allows_all_keys: settings.take("allow_all_keys")?,
-            allowed_keys: settings.take("allowed_keys")?,
-            ignored_keys: settings.take("ignored_keys")?,
+            allows_all_keys: settings.take("allow_all_keys"),
+            allowed_keys: settings.take("allowed_keys"),
+            ignored_keys: settings.take("ignored_keys"),
             ignored_patterns,
             blocked_patterns,
             blocked_values,
             allowed_values,
-            checks_all_types: settings.take("redact_all_types")?,
-            hash: match settings.take::<String>("hash_function")?.as_str() {
+            checks_all_types: settings.take("redact_all_types"),
+            hash: match settings.take::<String>("hash_function").as_str() {
                 "" | "none" => None,
                 "md5" => Some(md5),
                 "sha1" => Some(sha1),
@@ -106,7 +106,7 @@ impl Redaction {
                     )));
                 }
             },
-            summary: match settings.take::<String>("summary")?.as_str() {
+            summary: match settings.take::<String>("summary").as_str() {
                 "" | "silent" => Summary::None,
                 "info" => Summary::Counts,
                 "debug" => Summary::Names,

@@ -1,21 +1,38 @@
 //! `probabilistic_sampler`: keeps a share of spans and log records, the same ones on every machine.
 
+mod state;
+
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Record, Telemetry, attribute};
 use base::{Error, Result};
 use model::Signal;
+use state::{DIGITS, SamplingState};
 use wire::otlp::value::AnyValue;
 
-/// Buckets of the hash.
-const BUCKETS: f64 = 16_384.0;
+/// Bits of the hash that choose a bucket.
+const BUCKET_BITS: u32 = 14;
+const BUCKETS: u64 = 1 << BUCKET_BITS;
 /// Bits at the end of a trace id that are random.
 const RANDOM_BITS: u32 = 56;
+/// The threshold that no randomness reaches.
+const NEVER: u64 = 1 << RANDOM_BITS;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Mode {
+    HashSeed,
+    Proportional,
+    Equalizing,
+}
 
 /// The processor `probabilistic_sampler`.
 #[derive(Debug)]
 pub struct Sampler {
-    percent: f64,
+    mode: Mode,
+    /// The Collector has single precision here, which shows in the thresholds.
+    percent: f32,
+    /// Significant hexadecimal digits of a threshold.
+    precision: u8,
     hash_seed: u32,
     /// Whether items without an id are removed.
     fails_closed: bool,
@@ -26,19 +43,26 @@ pub struct Sampler {
 }
 
 impl Sampler {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        let mode: String = settings.take("mode")?;
-        if !["", "hash_seed", "proportional"].contains(&mode.as_str()) {
-            return Err(Error::invalid(format!("the agent does not have the mode {mode:?}")));
-        }
-        settings.skip(&["sampling_precision"]);
-        let source: String = settings.take("attribute_source")?;
+    pub fn new(settings: &Settings) -> Result<Self> {
+        let mode = match settings.take::<String>("mode").as_str() {
+            "" | "hash_seed" => Mode::HashSeed,
+            "proportional" => Mode::Proportional,
+            "equalizing" => Mode::Equalizing,
+            other => {
+                return Err(Error::invalid(format!(
+                    "mode must be hash_seed, proportional or equalizing, not {other:?}"
+                )));
+            }
+        };
+        let source: String = settings.take("attribute_source");
         Ok(Self {
+            mode,
+            precision: settings.optional("sampling_precision").filter(|digits| *digits > 0).unwrap_or(4),
             percent: settings
-                .optional("sampling_percentage")?
+                .optional("sampling_percentage")
                 .ok_or_else(|| Error::invalid("sampling_percentage is missing"))?,
-            hash_seed: settings.take("hash_seed")?,
-            fails_closed: settings.optional("fail_closed")?.unwrap_or(true),
+            hash_seed: settings.take("hash_seed"),
+            fails_closed: settings.optional("fail_closed").unwrap_or(true),
             prefers_attribute: match source.as_str() {
                 "" | "traceID" => false,
                 "record" => true,
@@ -48,8 +72,8 @@ impl Sampler {
                     )));
                 }
             },
-            from_attribute: settings.take("from_attribute")?,
-            priority: settings.take("sampling_priority")?,
+            from_attribute: settings.take("from_attribute"),
+            priority: settings.take("sampling_priority"),
         })
     }
 
@@ -57,41 +81,66 @@ impl Sampler {
         let is_span = signal == Signal::Span;
         let priority = if is_span { "sampling.priority" } else { &self.priority };
         let priority = attribute(item.attributes(), priority.as_bytes()).and_then(number);
-        let percent = match priority {
-            Some(0.0) => 0.0,
-            Some(_) if is_span => 100.0,
-            Some(percent) => percent,
-            None => self.percent,
+        let arrived = SamplingState::read(item, is_span);
+        let is_hashed = self.mode == Mode::HashSeed;
+        let randomness = arrived.randomness.filter(|_| !is_hashed).or_else(|| self.randomness(item, is_span));
+        let threshold = match priority {
+            Some(0.0) => NEVER,
+            Some(_) if is_span => 0,
+            Some(percent) => self.rounded_threshold(percent / 100.0),
+            None => self.threshold(arrived.threshold.unwrap_or(0)),
         };
-        if percent >= 100.0 || percent <= 0.0 {
-            return percent > 0.0;
+        let Some(randomness) = randomness else {
+            return threshold == 0 || (threshold < NEVER && !self.fails_closed);
+        };
+        let is_kept = randomness >= threshold;
+        // A hash is independent of an earlier sampler's randomness, so no threshold describes both decisions.
+        if is_kept && (!is_hashed || arrived == SamplingState::default()) {
+            let randomness = is_hashed.then_some(randomness).or(arrived.randomness);
+            SamplingState { randomness, threshold: arrived.threshold.max(Some(threshold)) }
+                .write(item, is_span);
         }
-        let trace = item.text(if is_span { 1 } else { 9 });
-        let has_trace = trace.iter().any(|byte| *byte != 0);
-        let of_attribute =
-            !is_span && !self.from_attribute.is_empty() && (self.prefers_attribute || !has_trace);
-        if of_attribute {
-            let value = attribute(item.attributes(), self.from_attribute.as_bytes()).map(AnyValue::text);
-            let value = value.filter(|value| !value.is_empty());
-            return value.map_or(!self.fails_closed, |value| self.is_in_bucket(&value, percent));
-        }
-        if !has_trace {
-            return !self.fails_closed;
-        }
-        if self.hash_seed != 0 {
-            return self.is_in_bucket(&trace, percent);
-        }
-        // The last bytes of an id are random, and a threshold on them keeps the same traces everywhere.
-        let random = trace.iter().rev().take(7).rev().fold(0u64, |bits, byte| bits << 8 | u64::from(*byte));
-        let threshold = (1.0 - percent / 100.0) * (1u64 << RANDOM_BITS) as f64;
-        random as f64 >= threshold
+        is_kept
     }
 
-    fn is_in_bucket(&self, id: &[u8], percent: f64) -> bool {
-        let seed = self.hash_seed.to_le_bytes();
+    fn threshold(&self, arrived: u64) -> u64 {
+        let ratio = f64::from(self.percent.min(100.0)) / 100.0;
+        match self.mode {
+            Mode::HashSeed => (BUCKETS - (ratio * BUCKETS as f64) as u64) << (RANDOM_BITS - BUCKET_BITS),
+            Mode::Proportional => self.rounded_threshold(ratio * (NEVER - arrived) as f64 / NEVER as f64),
+            Mode::Equalizing => self.rounded_threshold(ratio).max(arrived),
+        }
+    }
+
+    fn rounded_threshold(&self, probability: f64) -> u64 {
+        let exact = NEVER.saturating_sub((probability * NEVER as f64).round() as u64);
+        // Leading digits 0 or f are not significant.
+        let leading = (exact.min(NEVER - exact).leading_zeros() - (u64::BITS - RANDOM_BITS)) / 4;
+        let unit = 1 << (4 * DIGITS.saturating_sub(leading as usize + usize::from(self.precision)));
+        (exact + unit / 2) / unit * unit
+    }
+
+    fn randomness(&self, item: &mut Record<'_>, is_span: bool) -> Option<u64> {
+        let trace = item.text(if is_span { 1 } else { 9 });
+        let has_trace = trace.iter().any(|byte| *byte != 0);
+        if !is_span && !self.from_attribute.is_empty() && (self.prefers_attribute || !has_trace) {
+            let value = attribute(item.attributes(), self.from_attribute.as_bytes())?.text();
+            return (!value.is_empty()).then(|| self.hash(&value));
+        }
+        has_trace.then(|| match self.mode {
+            Mode::HashSeed => self.hash(&trace),
+            _ => trace.iter().fold(0, |bits, byte| bits << 8 | u64::from(*byte)) % NEVER,
+        })
+    }
+
+    /// Spreads the FNV-1a hash over the bits of a random value in the Collector's layout. Low buckets become high values.
+    fn hash(&self, id: &[u8]) -> u64 {
         let step = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(16_777_619);
-        let hash = seed.iter().chain(id).fold(2_166_136_261, step);
-        f64::from(hash & (BUCKETS as u32 - 1)) < percent * BUCKETS / 100.0
+        let hash = u64::from(self.hash_seed.to_le_bytes().iter().chain(id).fold(2_166_136_261, step));
+        let (bucket, filler) = (hash % BUCKETS, hash >> (u32::BITS - BUCKET_BITS));
+        (BUCKETS - 1 - bucket) << (RANDOM_BITS - BUCKET_BITS)
+            | (filler ^ (filler << 10)) << BUCKET_BITS
+            | bucket
     }
 }
 

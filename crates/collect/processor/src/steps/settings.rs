@@ -1,90 +1,97 @@
-//! Reads settings key by key, and names those that nobody has read.
+//! Reads the settings of a processor through [`Keys`], so that all wrong and unknown keys are reported together.
 
 use base::{Error, Result};
+use config::keys::{Harmless, Keys};
 use serde::de::DeserializeOwned;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
-/// Keys that are not read yet.
-#[derive(Debug, Default)]
-pub struct Settings {
-    keys: Map<String, Value>,
-    /// Name of the section in messages, with a dot behind it.
-    path: String,
-}
+/// A section of the settings.
+#[derive(Debug)]
+pub struct Settings(Keys);
 
 impl Settings {
-    /// The keys of `value`, which is an object or null.
-    pub fn new(value: &Value) -> Result<Self> {
-        Self::at(value, String::new())
+    /// Reads all settings of a processor.
+    pub fn read<T>(value: &Value, read: impl FnOnce(&Self) -> Result<T>) -> Result<T> {
+        let root = Self::open(Keys::new("", value));
+        let result = root.attempt(read);
+        root.0.finish()?;
+        result.ok_or_else(|| Error::bug("the settings were refused without a reason"))
     }
 
-    fn at(value: &Value, path: String) -> Result<Self> {
-        match value {
-            Value::Null => Ok(Self { path, ..Self::default() }),
-            Value::Object(keys) => Ok(Self { keys: keys.clone(), path }),
-            other => Err(Error::invalid(format!(
-                "{}: a section is expected, not {other}",
-                path.trim_end_matches('.')
-            ))),
+    fn open(keys: Keys) -> Self {
+        // Generated files list features that they do not use, with an empty value.
+        for (_, child) in keys.entries().iter().filter(|(_, child)| is_empty(child.peek())) {
+            child.take_all();
         }
+        Self(keys)
     }
 
-    /// The value of a key, or its default.
-    pub fn take<T: DeserializeOwned + Default>(&mut self, key: &str) -> Result<T> {
-        Ok(self.optional(key)?.unwrap_or_default())
+    /// Notes a failure of `read` for this section. Keys that it did not get to are not called unknown.
+    fn attempt<T>(&self, read: impl FnOnce(&Self) -> Result<T>) -> Option<T> {
+        self.check("", read(self))
     }
 
-    /// The value of a key; `None` if it is not there.
-    pub fn optional<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>> {
-        match self.keys.remove(key) {
-            None | Some(Value::Null) => Ok(None),
-            Some(value) => match config::yaml::read(value) {
-                Ok(value) => Ok(Some(value)),
-                Err(error) => Err(Error::invalid(format!("{}{key}: {error}", self.path))),
-            },
-        }
+    /// Notes an error for `key`, so that reading can go on.
+    pub fn check<T>(&self, key: &str, result: Result<T>) -> Option<T> {
+        result.map_err(|error| self.0.refuse(key, error.message())).ok()
     }
 
-    /// A section below this one; one without keys if it is not there.
-    pub fn section(&mut self, key: &str) -> Result<Self> {
-        let value = self.keys.remove(key).unwrap_or_default();
-        Self::at(&value, format!("{}{key}.", self.path))
+    /// Returns the value of a key, or its default.
+    pub fn take<T: DeserializeOwned + Default>(&self, key: &str) -> T {
+        self.optional(key).unwrap_or_default()
     }
 
-    /// The sections in the list `key`.
-    pub fn sections(&mut self, key: &str) -> Result<Vec<Self>> {
-        let items: Vec<Value> = match self.keys.remove(key) {
-            None | Some(Value::Null) => Vec::new(),
-            Some(Value::Array(items)) => items,
-            Some(single) => vec![single],
-        };
-        let path = |at: usize| format!("{}{key}[{at}].", self.path);
-        items.iter().enumerate().map(|(at, item)| Self::at(item, path(at))).collect()
+    pub fn optional<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        self.0.read(key)
     }
 
-    /// Whether there are keys that were not read.
+    /// Returns a section below this one, which is empty if it is absent.
+    pub fn section(&self, key: &str) -> Self {
+        Self::open(self.0.section(key))
+    }
+
+    /// Returns the sections in the list `key`.
+    pub fn sections(&self, key: &str) -> Vec<Self> {
+        self.0.items(key).into_iter().map(Self::open).collect()
+    }
+
+    /// Reads each section in the list `key`, and goes on after one that fails.
+    pub fn each<T>(&self, key: &str, mut read: impl FnMut(&Self) -> Result<T>) -> Vec<T> {
+        self.sections(key).iter().filter_map(|section| section.attempt(&mut read)).collect()
+    }
+
+    /// Splits a list that can have both texts and sections.
+    pub fn texts_and_sections(&self, key: &str) -> (Vec<String>, Vec<Self>) {
+        let (texts, sections): (Vec<_>, Vec<_>) =
+            self.0.items(key).into_iter().partition(|item| item.peek().is_string());
+        let texts = texts.iter().filter_map(|item| item.take_all().as_str().map(str::to_owned));
+        (texts.collect(), sections.into_iter().map(Self::open).collect())
+    }
+
+    /// Whether the section has no keys.
     pub fn is_empty(&self) -> bool {
-        self.keys.is_empty()
+        is_empty(self.0.peek())
     }
 
-    /// Reads keys that have no meaning here.
-    pub fn skip(&mut self, keys: &[&str]) {
-        self.keys.retain(|key, _| !keys.contains(&key.as_str()));
+    /// Accepts keys that have no effect, for the reasons in `table`.
+    pub fn allow(&self, table: Harmless) {
+        self.0.allow(table);
     }
 
-    /// Refuses keys that were not read.
-    pub fn finish(&self) -> Result<()> {
-        let is_on = |value: &Value| match value {
-            Value::Null | Value::Bool(false) => false,
-            Value::Array(items) => !items.is_empty(),
-            Value::Object(keys) => !keys.is_empty(),
-            _ => true,
-        };
-        match self.keys.iter().find(|(_, value)| is_on(value)) {
-            Some((key, _)) => {
-                Err(Error::invalid(format!("the agent does not have the key {}{key}", self.path)))
-            }
-            None => Ok(()),
-        }
+    /// Refuses a feature of the Collector unless it is switched off.
+    pub fn only_off(&self, key: &str) {
+        self.0.only(
+            key,
+            &false.into(),
+            "the agent does not have this feature; set it to false, or remove it",
+        );
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.is_empty(),
+        Value::Object(keys) => keys.is_empty(),
+        other => other.is_null(),
     }
 }

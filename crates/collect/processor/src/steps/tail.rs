@@ -10,15 +10,37 @@ use super::settings::Settings;
 use crate::data::Telemetry;
 use base::unit::{ByteSize, Period};
 use base::{Error, Result};
+use config::keys::Harmless;
+use model::Tenant;
 use policy::{Decision, Policy};
 use serde_json::Value;
 use span_test::SpanTest;
 use std::collections::{HashMap, VecDeque};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 
 /// Most decisions that are remembered for late spans.
 const DECISIONS_MAX: usize = 1_000_000;
 
+const HARMLESS: Harmless = &[
+    ("expected_new_traces_per_sec", "it only reserves memory"),
+    ("block_on_overflow", "the agent drops no trace for lack of memory"),
+    (
+        "decision_wait_after_root_received",
+        "the agent waits for all of decision_wait, and so sees at least the same spans",
+    ),
+    ("drop_pending_traces_on_shutdown", "the agent applies the policies to the waiting traces when it stops"),
+    ("tail_storage", "waiting spans are always on the agent's disk"),
+];
+
 type TraceId = [u8; 16];
+
+/// Identifies a trace among those of all tenants.
+pub type TraceKey = u128;
+
+/// Returns the key of a trace. Senders choose the IDs, so one tenant must not decide on the traces of another by using theirs.
+pub fn trace_key(tenant: Option<&Tenant>, id: &[u8]) -> TraceKey {
+    xxh3_128_with_seed(id, tenant.map_or(0, |tenant| xxh3_64(tenant.as_str().as_bytes())))
+}
 
 /// The processor `tail_sampling`.
 #[derive(Debug)]
@@ -34,11 +56,11 @@ pub struct TailSampler {
     /// Larger traces are dropped; 0 if none is.
     trace_bytes_max: u64,
     /// Traces with spans that wait.
-    open: HashMap<TraceId, TraceFacts>,
+    open: HashMap<TraceKey, TraceFacts>,
     /// Decisions for spans that come when no other of their trace waits.
-    decisions: HashMap<TraceId, bool>,
+    decisions: HashMap<TraceKey, bool>,
     /// Keys of `decisions`, the oldest first.
-    decided: VecDeque<TraceId>,
+    decided: VecDeque<TraceKey>,
     decisions_max: usize,
 }
 
@@ -62,57 +84,50 @@ impl TailSampler {
     /// # Errors
     /// Settings that it does not have, or cannot use.
     pub fn new(settings: &Value) -> Result<Self> {
-        let settings = &mut Settings::new(settings)?;
+        Settings::read(settings, Self::read)
+    }
+
+    fn read(settings: &Settings) -> Result<Self> {
         let mut tests = Vec::new();
-        let policies = settings.sections("policies")?.into_iter();
-        let policies = policies.map(|keys| Policy::read(keys, &mut tests, 0).map(|(_, policy)| policy));
-        let mut policies = policies.collect::<Result<Vec<_>, _>>()?;
+        let mut policies =
+            settings.each("policies", |keys| Policy::read(keys, &mut tests, 0).map(|(_, policy)| policy));
         policies.sort_by_key(|policy| !matches!(policy, Policy::Drop(_)));
-        let mut cache = settings.section("decision_cache")?;
-        let cached = cache.take::<usize>("sampled_cache_size")?;
-        let cached = cached.saturating_add(cache.take("non_sampled_cache_size")?);
-        cache.finish()?;
-        let strategy: String = settings.take("sampling_strategy")?;
+        let cache = settings.section("decision_cache");
+        let cached = cache.take::<usize>("sampled_cache_size");
+        let cached = cached.saturating_add(cache.take("non_sampled_cache_size"));
+        let strategy: String = settings.take("sampling_strategy");
         if !["", "trace-complete"].contains(&strategy.as_str()) {
             return Err(Error::invalid(format!(
                 "the agent has only the sampling_strategy trace-complete, not {strategy:?}"
             )));
         }
-        // These say where spans wait, and let decisions be made earlier, with fewer spans.
-        settings.skip(&[
-            "expected_new_traces_per_sec",
-            "block_on_overflow",
-            "decision_wait_after_root_received",
-            "drop_pending_traces_on_shutdown",
-            "tail_storage",
-        ]);
+        settings.allow(HARMLESS);
         let sampler = Self {
-            decision_wait: settings.optional("decision_wait")?.unwrap_or(Period::seconds(30)),
-            memory: settings.optional("memory")?.unwrap_or(ByteSize(256 << 20)),
+            decision_wait: settings.optional("decision_wait").unwrap_or(Period::seconds(30)),
+            memory: settings.optional("memory").unwrap_or(ByteSize(256 << 20)),
             policies,
             tests,
-            stops_at_first_match: settings.take("sample_on_first_match")?,
-            trace_bytes_max: settings.take("maximum_trace_size_bytes")?,
+            stops_at_first_match: settings.take("sample_on_first_match"),
+            trace_bytes_max: settings.take("maximum_trace_size_bytes"),
             open: HashMap::new(),
             decisions: HashMap::new(),
             decided: VecDeque::new(),
             decisions_max: cached
-                .max(settings.optional("num_traces")?.unwrap_or(0))
+                .max(settings.optional("num_traces").unwrap_or(0))
                 .clamp(50_000, DECISIONS_MAX),
         };
-        settings.finish()?;
         Ok(sampler)
     }
 
     /// Looks at the spans of a request.
-    pub fn note(&mut self, data: Telemetry<'_>, now_ns: i64) {
+    pub fn note(&mut self, tenant: Option<&Tenant>, data: Telemetry<'_>, now_ns: i64) {
         let Self { tests, open, decisions, .. } = self;
         // The new binding shortens the lifetime of the request to that of the tests, from which conditions borrow.
         let mut data: Telemetry<'_> = data;
         for group in &mut data.resources {
             for scope in &mut group.scopes {
                 for span in &mut scope.items {
-                    let id = trace_id(&span.text(1));
+                    let id = trace_key(tenant, &span.text(1));
                     let facts = open.entry(id).or_insert_with(|| TraceFacts {
                         passed: vec![false; tests.len()],
                         is_kept: decisions.get(&id).copied(),
@@ -139,15 +154,15 @@ impl TailSampler {
     }
 
     /// Whether a span goes on, to be asked once for each that was noted. The first span of a trace decides, and the others follow.
-    pub fn keeps(&mut self, id: &[u8], now_ns: i64) -> bool {
-        let id = trace_id(id);
-        let Some(mut facts) = self.open.remove(&id) else { return false };
-        let is_kept = facts.is_kept.unwrap_or_else(|| self.decide(&id, &facts, now_ns));
+    pub fn keeps(&mut self, tenant: Option<&Tenant>, id: &[u8], now_ns: i64) -> bool {
+        let key = trace_key(tenant, id);
+        let Some(mut facts) = self.open.remove(&key) else { return false };
+        let is_kept = facts.is_kept.unwrap_or_else(|| self.decide(&trace_id(id), &facts, now_ns));
         (facts.is_kept, facts.waiting) = (Some(is_kept), facts.waiting - 1);
         if facts.waiting > 0 {
-            self.open.insert(id, facts);
-        } else if self.decisions.insert(id, is_kept).is_none() {
-            self.decided.push_back(id);
+            self.open.insert(key, facts);
+        } else if self.decisions.insert(key, is_kept).is_none() {
+            self.decided.push_back(key);
             if self.decided.len() > self.decisions_max {
                 self.decided.pop_front().map(|oldest| self.decisions.remove(&oldest));
             }

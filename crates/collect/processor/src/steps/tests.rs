@@ -315,3 +315,69 @@ fn filters_ask_for_levels_by_name_and_for_attributes_of_points() {
         assert_eq!(run("filter", json!({"metrics": {"metric": [condition]}}), metrics), expected);
     }
 }
+
+#[test]
+fn all_wrong_settings_are_named_at_once() {
+    let settings = json!({"eror_mode": false, "log_statements": [{"statements": ["first()", "second()"], "contxt": "log"}]});
+    let error = parse("transform", &settings, &pods::PodTable::default()).unwrap_err().to_string();
+    for part in ["eror_mode", "first", "second", "log_statements[0].contxt"] {
+        assert!(error.contains(part), "{part} in {error}");
+    }
+}
+
+#[test]
+fn an_empty_resource_does_not_shift_routes() {
+    let mut request = spans(&[("team", "a")], &[]);
+    request.resources.extend(spans(&[("team", "b")], &[&[("n", "1")]]).resources);
+    let table = json!([{"condition": "attributes[\"team\"] == \"a\"", "pipelines": ["a"]}]);
+    for (pipeline, expected) in [("a", ""), ("rest", "team=b: n=1")] {
+        let settings = json!({"table": table, "default_pipelines": ["rest"], "pipeline": pipeline});
+        assert_eq!(run("routing", settings, request.clone()), expected);
+    }
+}
+
+#[test]
+fn totals_of_deltas_belong_to_a_tenant_and_expire() {
+    use crate::ottl::points::{Number, SUM, TIME};
+    let processor =
+        parse("deltatocumulative", &json!({"max_streams": 2}), &pods::PodTable::default()).unwrap();
+    let add = |tenant: &str, second: i64| {
+        let (mut metric, mut point) = (Record::new(&METRIC), Record::new(&POINTS[0]));
+        point.set_field(TIME, Some(FieldContent::Fixed64(second as u64)));
+        Number::Int(5).set(&mut point);
+        metric.set_inner_number(SUM);
+        metric.set_inner_field(2, 1);
+        metric.put_inner(vec![point], true);
+        let (tenant, request) =
+            (Tenant::try_from(tenant.to_owned()).unwrap(), data(Signal::Sample, &[], vec![metric]));
+        let mut out = processor.process_for(Some(&tenant), request, second * base::unit::SECOND_NS).unwrap();
+        Number::of(&mut out.resources.first_mut()?.scopes[0].items[0].take_inner()[0]).map(Number::as_float)
+    };
+    assert_eq!([add("a", 1), add("b", 2), add("a", 3)], [Some(5.0), Some(5.0), Some(10.0)]);
+    assert_eq!([add("a", 3), add("c", 4)], [None, None], "a repeated point, and a third stream");
+    assert_eq!([add("c", 400), add("a", 400)], [Some(5.0), Some(5.0)]);
+}
+
+#[test]
+fn only_selected_pods_give_their_metadata() {
+    let mut labels = model::LabelsBuilder::default();
+    for (name, value) in
+        [("namespace", "web"), ("pod_name", "shop"), ("pod_uid", "u1"), ("pod_label_tier", "front")]
+    {
+        labels.set(&format!("__meta_kubernetes_{name}"), value);
+    }
+    let pods = pods::PodTable::default();
+    pods.replace(vec![labels.build()]);
+    for (settings, is_selected) in [
+        (json!({"filter": {"namespace": "web", "labels": [{"key": "tier", "value": "front"}]}}), true),
+        (
+            json!({"filter": {"fields": [{"key": "metadata.name", "value": "shop", "op": "not-equals"}]}}),
+            false,
+        ),
+        (json!({"filter": {"node": "other"}}), false),
+        (json!({"exclude": {"pods": [{"name": "^sh"}]}}), false),
+    ] {
+        let shown = run_with("k8sattributes", &settings, spans(&[("k8s.pod.uid", "u1")], &[&[]]), &pods);
+        assert_eq!(shown.contains("k8s.pod.name=shop"), is_selected, "{settings}");
+    }
+}

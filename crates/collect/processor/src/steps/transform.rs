@@ -7,7 +7,6 @@ use crate::data::Telemetry;
 use crate::ottl::{Condition, Context, Statement, named_contexts};
 use base::{Error, Result};
 use model::Signal;
-use serde_json::Value;
 
 /// The processor `transform`.
 #[derive(Debug)]
@@ -36,15 +35,16 @@ pub enum ErrorMode {
 
 impl ErrorMode {
     /// The mode in `settings`, or `default`.
-    pub fn read(settings: &mut Settings, default: Self) -> Result<Self> {
-        match settings.optional::<String>("error_mode")?.as_deref() {
+    pub fn read(settings: &Settings, default: Self) -> Self {
+        let mode = match settings.optional::<String>("error_mode").as_deref() {
             None | Some("") => Ok(default),
             Some("ignore" | "silent") => Ok(Self::Ignore),
             Some("propagate") => Ok(Self::Propagate),
             Some(other) => {
                 Err(Error::invalid(format!("error_mode must be ignore, silent or propagate, not {other:?}")))
             }
-        }
+        };
+        settings.check("error_mode", mode).unwrap_or(default)
     }
 
     /// A result in which only errors that end the request are left. Others are logged.
@@ -60,32 +60,33 @@ impl ErrorMode {
 }
 
 impl Transform {
-    pub fn new(settings: &mut Settings) -> Result<Self> {
-        let errors = ErrorMode::read(settings, ErrorMode::Ignore)?;
+    pub fn new(settings: &Settings) -> Result<Self> {
+        let errors = ErrorMode::read(settings, ErrorMode::Ignore);
         let mut groups = Vec::new();
         for (key, signal) in [
             ("trace_statements", Signal::Span),
             ("metric_statements", Signal::Sample),
             ("log_statements", Signal::Line),
         ] {
-            let items: Vec<Value> = settings.take(key)?;
-            let (texts, sections): (Vec<Value>, Vec<Value>) = items.into_iter().partition(Value::is_string);
+            let (texts, sections) = settings.texts_and_sections(key);
             if !texts.is_empty() {
-                let texts: Vec<String> =
-                    texts.iter().filter_map(|text| text.as_str().map(str::to_owned)).collect();
-                groups.push((signal, Group::new(signal, None, &[], &texts, errors)?));
+                groups.extend(
+                    settings
+                        .check(key, Group::new(signal, None, &[], &texts, errors))
+                        .map(|group| (signal, group)),
+                );
             }
             for section in sections {
-                let mut section = Settings::new(&section)?;
-                let context: String = section.take("context")?;
-                let conditions: Vec<String> = section.take("conditions")?;
-                let statements: Vec<String> = section.take("statements")?;
-                let errors = ErrorMode::read(&mut section, errors)?;
-                section.finish()?;
-                groups.push((signal, Group::new(signal, Some(&context), &conditions, &statements, errors)?));
+                let context: String = section.take("context");
+                let conditions: Vec<String> = section.take("conditions");
+                let statements: Vec<String> = section.take("statements");
+                let errors = ErrorMode::read(&section, errors);
+                let group = Group::new(signal, Some(&context), &conditions, &statements, errors);
+                groups.extend(section.check("statements", group).map(|group| (signal, group)));
             }
         }
-        settings.skip(&["profile_statements"]);
+        settings.allow(&[("profile_statements", "the agent receives no profiles")]);
+        settings.only_off("flatten_data");
         Ok(Self { groups })
     }
 }
@@ -125,6 +126,14 @@ pub fn context_of(signal: Signal, name: Option<&str>, texts: &[String]) -> Resul
     })
 }
 
+/// Collects the results, or fails with one line for each error.
+pub fn all_or_errors<T>(results: impl Iterator<Item = Result<T>>) -> Result<Vec<T>> {
+    let mut errors = Vec::new();
+    let all =
+        results.filter_map(|result| result.map_err(|error| errors.push(error.to_string())).ok()).collect();
+    if errors.is_empty() { Ok(all) } else { Err(Error::invalid(errors.join("\n"))) }
+}
+
 impl Group {
     fn new(
         signal: Signal,
@@ -139,8 +148,8 @@ impl Group {
         let statements = statements.iter().map(|text| Statement::parse(text, context));
         Ok(Self {
             context,
-            conditions: conditions.collect::<Result<_, _>>()?,
-            statements: statements.collect::<Result<_, _>>()?,
+            conditions: all_or_errors(conditions)?,
+            statements: all_or_errors(statements)?,
             errors,
         })
     }

@@ -3,7 +3,9 @@
 mod aggregate;
 mod buckets;
 mod derive;
-mod points;
+pub mod points;
+
+pub use aggregate::add_histogram;
 
 use super::function;
 use crate::data::{FieldContent, Record};

@@ -50,6 +50,25 @@ pub enum Policy {
     },
 }
 
+const UNUSED: &str = "the section of another type has no effect in the Collector either";
+const OTHER_TYPES: config::keys::Harmless = &[
+    ("latency", UNUSED),
+    ("span_count", UNUSED),
+    ("probabilistic", UNUSED),
+    ("rate_limiting", UNUSED),
+    ("bytes_limiting", UNUSED),
+    ("and", UNUSED),
+    ("drop", UNUSED),
+    ("not", UNUSED),
+    ("composite", UNUSED),
+    ("string_attribute", UNUSED),
+    ("numeric_attribute", UNUSED),
+    ("boolean_attribute", UNUSED),
+    ("status_code", UNUSED),
+    ("trace_state", UNUSED),
+    ("ottl_condition", UNUSED),
+];
+
 /// A part of a composite policy.
 #[derive(Debug)]
 pub struct RateLimit {
@@ -60,23 +79,22 @@ pub struct RateLimit {
 
 impl Policy {
     /// Reads a policy with its name. Its tests of spans are added to `tests`.
-    pub fn read(mut keys: Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<(String, Self)> {
+    pub fn read(keys: &Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<(String, Self)> {
         if depth > DEPTH_MAX {
             return Err(Error::invalid(format!("more than {DEPTH_MAX} policies are nested")));
         }
-        let (name, kind): (String, String) = (keys.take("name")?, keys.take("type")?);
-        // Sections of other types have no effect in the Collector either.
-        let own = &mut keys.section(&kind)?;
-        let policy = Self::of_kind(&kind, own, tests, depth).and_then(|policy| own.finish().map(|()| policy));
-        policy
+        let (name, kind): (String, String) = (keys.take("name"), keys.take("type"));
+        let own = &keys.section(&kind);
+        keys.allow(OTHER_TYPES);
+        Self::of_kind(&kind, own, tests, depth)
             .map_err(|error| Error::invalid(format!("policy {name:?}: {error}")))
             .map(|policy| (name, policy))
     }
 
-    fn of_kind(kind: &str, keys: &mut Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<Self> {
-        let mut parts = |keys: &mut Settings| -> Result<Vec<(String, Self)>> {
+    fn of_kind(kind: &str, keys: &Settings, tests: &mut Vec<SpanTest>, depth: usize) -> Result<Self> {
+        let mut parts = |keys: &Settings| -> Result<Vec<(String, Self)>> {
             let key = format!("{kind}_sub_policy");
-            let parts = keys.sections(&key)?.into_iter().map(|part| Self::read(part, tests, depth + 1));
+            let parts = keys.sections(&key).into_iter().map(|part| Self::read(&part, tests, depth + 1));
             let parts = parts.collect::<Result<Vec<_>, _>>()?;
             if parts.is_empty() { Err(Error::invalid(format!("{key} is missing"))) } else { Ok(parts) }
         };
@@ -84,24 +102,24 @@ impl Policy {
         let or_all = |limit: u64| if limit == 0 { u64::MAX } else { limit };
         Ok(match kind {
             "always_sample" => Self::Always,
-            "latency" => match (keys.take::<u64>("threshold_ms")?, keys.take("upper_threshold_ms")?) {
+            "latency" => match (keys.take::<u64>("threshold_ms"), keys.take("upper_threshold_ms")) {
                 (lower, 0) => Self::Latency(lower, u64::MAX),
                 (lower, upper) => Self::Latency(lower.saturating_add(1), upper),
             },
-            "span_count" => Self::Count(keys.take("min_spans")?, or_all(keys.take("max_spans")?)),
+            "span_count" => Self::Count(keys.take("min_spans"), or_all(keys.take("max_spans"))),
             "probabilistic" => Self::Share {
                 salt: keys
-                    .optional("hash_salt")?
+                    .optional("hash_salt")
                     .filter(|salt: &String| !salt.is_empty())
                     .unwrap_or(DEFAULT_SALT.into()),
-                threshold: (u64::MAX as f64 * keys.take::<f64>("sampling_percentage")? / 100.0) as u64,
+                threshold: (u64::MAX as f64 * keys.take::<f64>("sampling_percentage") / 100.0) as u64,
             },
             "rate_limiting" | "bytes_limiting" => {
                 let counts_bytes = kind == "bytes_limiting";
                 let per_second: f64 =
-                    keys.take(if counts_bytes { "bytes_per_second" } else { "spans_per_second" })?;
+                    keys.take(if counts_bytes { "bytes_per_second" } else { "spans_per_second" });
                 let burst =
-                    keys.optional("burst_capacity")?.filter(|burst| *burst > 0.0).unwrap_or(2.0 * per_second);
+                    keys.optional("burst_capacity").filter(|burst| *burst > 0.0).unwrap_or(2.0 * per_second);
                 Self::Rate { counts_bytes, per_second, burst, bucket: TokenBucket::full(burst, 0) }
             }
             "and" => Self::And(unnamed(parts(keys)?)),
@@ -110,19 +128,17 @@ impl Policy {
             "composite" => Self::composite(parts(keys)?, keys)?,
             _ => {
                 tests.push(SpanTest::read(kind, keys)?);
-                Self::Spans(tests.len() - 1, !keys.take::<bool>("invert_match")?)
+                Self::Spans(tests.len() - 1, !keys.take::<bool>("invert_match"))
             }
         })
     }
 
-    fn composite(parts: Vec<(String, Self)>, keys: &mut Settings) -> Result<Self> {
-        let total: u64 = keys.take("max_total_spans_per_second")?;
-        // The Collector goes by the order of the policies themselves, too.
-        keys.skip(&["policy_order"]);
+    fn composite(parts: Vec<(String, Self)>, keys: &Settings) -> Result<Self> {
+        let total: u64 = keys.take("max_total_spans_per_second");
+        keys.allow(&[("policy_order", "the Collector goes by the order of the policies themselves, too")]);
         let mut percents: Vec<(String, f64)> = Vec::new();
-        for mut allocation in keys.sections("rate_allocation")? {
-            percents.push((allocation.take("policy")?, allocation.take("percent")?));
-            allocation.finish()?;
+        for allocation in keys.sections("rate_allocation") {
+            percents.push((allocation.take("policy"), allocation.take("percent")));
         }
         let even = total / parts.len() as u64;
         let allowance = |(name, policy): (String, Self)| {

@@ -41,15 +41,14 @@ pub enum ValueSet {
 
 impl SpanTest {
     /// Reads the section of a policy of the type `kind`.
-    pub fn read(kind: &str, keys: &mut Settings) -> Result<Self> {
-        let key = |keys: &mut Settings| {
-            keys.optional::<String>("key")?.ok_or_else(|| Error::invalid("key is missing"))
-        };
+    pub fn read(kind: &str, keys: &Settings) -> Result<Self> {
+        let key =
+            |keys: &Settings| keys.optional::<String>("key").ok_or_else(|| Error::invalid("key is missing"));
         Ok(match kind {
             "string_attribute" => {
-                keys.skip(&["cache_max_size"]);
-                let values: Vec<String> = keys.take("values")?;
-                let wanted = match keys.take("enabled_regex_matching")? {
+                keys.allow(&[("cache_max_size", "it only sets the size of a cache")]);
+                let values: Vec<String> = keys.take("values");
+                let wanted = match keys.take("enabled_regex_matching") {
                     true => {
                         let patterns = values.iter().map(|value| GoRegex::new(value));
                         ValueSet::Patterns(patterns.collect::<Result<_, _>>()?)
@@ -60,12 +59,11 @@ impl SpanTest {
             }
             "numeric_attribute" => {
                 // The Collector takes a bound of 0 for none.
-                let mut bound =
-                    |key: &str| Ok::<_, Error>(keys.optional::<i64>(key)?.filter(|bound| *bound != 0));
+                let bound = |key: &str| Ok::<_, Error>(keys.optional::<i64>(key).filter(|bound| *bound != 0));
                 let range = bound("min_value")?.unwrap_or(i64::MIN)..=bound("max_value")?.unwrap_or(i64::MAX);
                 Self::Attribute(key(keys)?, ValueSet::Numbers(range))
             }
-            "boolean_attribute" => Self::Attribute(key(keys)?, ValueSet::Bool(keys.take("value")?)),
+            "boolean_attribute" => Self::Attribute(key(keys)?, ValueSet::Bool(keys.take("value"))),
             "status_code" => {
                 let number = |name: &String| match STATUS_CODES.iter().position(|known| known == name) {
                     Some(number) => Ok(number as u64),
@@ -74,19 +72,16 @@ impl SpanTest {
                     }
                 };
                 Self::Status(
-                    keys.take::<Vec<String>>("status_codes")?.iter().map(number).collect::<Result<_, _>>()?,
+                    keys.take::<Vec<String>>("status_codes").iter().map(number).collect::<Result<_, _>>()?,
                 )
             }
-            "trace_state" => Self::State(key(keys)?, keys.take("values")?),
+            "trace_state" => Self::State(key(keys)?, keys.take("values")),
             "trace_flags" => Self::Flags,
             "ottl_condition" => {
                 // A condition that fails keeps no trace, whatever the mode is.
-                ErrorMode::read(keys, ErrorMode::Ignore)?;
-                let mut conditions = |key: &str, context: Context| -> Result<Vec<Condition>> {
-                    keys.take::<Vec<String>>(key)?
-                        .iter()
-                        .map(|text| Condition::parse(text, context))
-                        .collect()
+                ErrorMode::read(keys, ErrorMode::Ignore);
+                let conditions = |key: &str, context: Context| -> Result<Vec<Condition>> {
+                    keys.take::<Vec<String>>(key).iter().map(|text| Condition::parse(text, context)).collect()
                 };
                 Self::Conditions(
                     conditions("span", Context::Span)?,

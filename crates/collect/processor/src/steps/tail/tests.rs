@@ -23,7 +23,7 @@ fn note(sampler: &mut TailSampler, spans: &[Value]) {
     let text =
         json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]}).to_string();
     let body = encode_proto::traces(&json::traces(text.as_bytes()).unwrap().scopes);
-    sampler.note(Telemetry::decode(Signal::Span, &body).unwrap(), 0);
+    sampler.note(None, Telemetry::decode(Signal::Span, &body).unwrap(), 0);
 }
 
 fn sampler(policies: &str) -> TailSampler {
@@ -48,7 +48,7 @@ fn kept(policies: &str) -> Vec<u8> {
             span(8, json!({})),
         ],
     );
-    (1..=8).filter(|id| sampler.keeps(&[*id; 16], SECOND_NS)).collect()
+    (1..=8).filter(|id| sampler.keeps(None, &[*id; 16], SECOND_NS)).collect()
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn each_policy_keeps_its_traces() {
 fn a_share_of_traces_is_kept_by_the_hash_of_their_ids() {
     let mut sampler = sampler("[{type: probabilistic, probabilistic: {sampling_percentage: 25}}]");
     note(&mut sampler, &(1..=255).map(|id| span(id, json!({}))).collect::<Vec<_>>());
-    let kept = (1..=255).filter(|id| sampler.keeps(&[*id; 16], 0)).count();
+    let kept = (1..=255).filter(|id| sampler.keeps(None, &[*id; 16], 0)).count();
     assert!((40..90).contains(&kept), "{kept} of 255");
 }
 
@@ -107,9 +107,9 @@ fn a_share_of_traces_is_kept_by_the_hash_of_their_ids() {
 fn late_spans_follow_the_decision() {
     let mut sampler = sampler("[{type: status_code, status_code: {status_codes: [ERROR]}}]");
     note(&mut sampler, &[span(1, json!({})), span(2, json!({"status": {"code": 2}}))]);
-    assert_eq!((sampler.keeps(&[1; 16], 0), sampler.keeps(&[2; 16], 0)), (false, true));
+    assert_eq!((sampler.keeps(None, &[1; 16], 0), sampler.keeps(None, &[2; 16], 0)), (false, true));
     note(&mut sampler, &[span(1, json!({"status": {"code": 2}})), span(2, json!({}))]);
-    assert_eq!((sampler.keeps(&[1; 16], 0), sampler.keeps(&[2; 16], 0)), (false, true));
+    assert_eq!((sampler.keeps(None, &[1; 16], 0), sampler.keeps(None, &[2; 16], 0)), (false, true));
     assert_eq!(sampler.open_traces(), 0);
 }
 
@@ -119,13 +119,13 @@ fn a_decision_is_not_forgotten_while_spans_wait_for_it() {
     sampler.decisions_max = 2;
     let error = || json!({"status": {"code": 2}});
     note(&mut sampler, &[span(1, json!({})), span(2, error()), span(2, json!({}))]);
-    assert_eq!((sampler.keeps(&[1; 16], 0), sampler.keeps(&[2; 16], 0)), (false, true));
+    assert_eq!((sampler.keeps(None, &[1; 16], 0), sampler.keeps(None, &[2; 16], 0)), (false, true));
     note(&mut sampler, &[span(1, error())]);
     for id in 3..9 {
         note(&mut sampler, &[span(id, json!({}))]);
-        assert!(!sampler.keeps(&[id; 16], 0));
+        assert!(!sampler.keeps(None, &[id; 16], 0));
     }
-    assert_eq!((sampler.keeps(&[1; 16], 0), sampler.keeps(&[2; 16], 0)), (false, true));
+    assert_eq!((sampler.keeps(None, &[1; 16], 0), sampler.keeps(None, &[2; 16], 0)), (false, true));
     assert_eq!((sampler.open_traces(), sampler.decisions.len()), (0, 2));
 }
 

@@ -163,7 +163,8 @@ fn combined(numbers: &[Number], function: &str) -> Option<Number> {
     }))
 }
 
-fn add_histogram(merged: &mut Record<'_>, other: &mut Record<'_>, kind: u32) {
+/// Adds `other` to `merged`. Both must have the same bounds, or the same scale and offsets.
+pub fn add_histogram(merged: &mut Record<'_>, other: &mut Record<'_>, kind: u32) {
     let count = merged.number(4).saturating_add(other.number(4));
     merged.set_field(4, Some(FieldContent::Fixed64(count)));
     if let Some(sum) = float(other, 5) {
