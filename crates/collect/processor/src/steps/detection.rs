@@ -2,7 +2,7 @@
 
 use super::Processor;
 use super::settings::Settings;
-use crate::data::{Telemetry, attribute, set_attribute};
+use crate::data::{FieldContent, Telemetry, attribute, set_attribute};
 use base::{Error, Result};
 use config::keys::Harmless;
 use std::borrow::Cow;
@@ -11,6 +11,10 @@ use wire::otlp::value::AnyValue;
 /// Facts of the detector `system`, and whether they are added without being asked for.
 const SYSTEM: &[(&str, bool)] =
     &[("host.name", true), ("os.type", true), ("host.arch", false), ("host.id", false)];
+
+/// The semantic conventions that the detector `system` follows.
+const SCHEMA_URL: &str = "https://opentelemetry.io/schemas/1.40.0";
+const SCHEMA_URL_FIELD: u32 = 3;
 
 const HARMLESS: Harmless = &[
     ("system", "it has no effect without the detector system"),
@@ -25,6 +29,7 @@ pub struct Detection {
     facts: Vec<(String, String)>,
     /// Whether the facts replace attributes that resources have.
     overrides: bool,
+    has_schema: bool,
 }
 
 impl Detection {
@@ -53,7 +58,8 @@ impl Detection {
         let wanted: Vec<String> = settings.take("attributes");
         facts.retain(|(name, _)| wanted.is_empty() || wanted.contains(name));
         settings.allow(HARMLESS);
-        Ok(Self { facts, overrides: settings.optional("override").unwrap_or(true) })
+        let has_schema = detectors.iter().any(|name| name == "system");
+        Ok(Self { facts, has_schema, overrides: settings.optional("override").unwrap_or(true) })
     }
 }
 
@@ -115,6 +121,9 @@ fn host_name(is_qualified: bool) -> Option<String> {
 impl Processor for Detection {
     fn process<'a>(&'a self, mut data: Telemetry<'a>, _: i64) -> Result<Telemetry<'a>> {
         for group in &mut data.resources {
+            if self.has_schema && group.others.iter().all(|(number, _)| *number != SCHEMA_URL_FIELD) {
+                group.others.push((SCHEMA_URL_FIELD, FieldContent::Bytes(SCHEMA_URL.as_bytes().into())));
+            }
             for (name, value) in &self.facts {
                 if self.overrides || attribute(group.resource.attributes(), name.as_bytes()).is_none() {
                     let value = AnyValue::String(Cow::Borrowed(value.as_bytes()));
