@@ -2,6 +2,7 @@
 
 pub mod command;
 pub mod containers;
+pub mod docker;
 pub mod driver;
 pub mod events;
 pub mod file;
@@ -43,6 +44,7 @@ const KINDS: &[Kind] = &[
     Kind::Job("syslog_source", syslog::source),
     Kind::Job("events_source", events::source),
     Kind::Job("pod_logs_source", pod_logs::source),
+    Kind::Job("docker_source", docker::source),
     Kind::Job("kafka_source", kafka::source),
     Kind::Job("push_source", push::lines::source),
     Kind::Job("command_source", command::source),

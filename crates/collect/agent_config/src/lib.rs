@@ -4,6 +4,7 @@
 //! Sections in lists are described by [`ITEMS`], because the macro for settings only knows sections that stand once.
 
 mod clients;
+mod docker;
 mod host;
 mod kubernetes_state;
 mod otlp;
@@ -17,6 +18,7 @@ mod typed_sources;
 pub use clients::*;
 pub use config::operator::*;
 pub use config::{SendTo, TextMap};
+pub use docker::*;
 pub use host::*;
 pub use kubernetes_state::KubernetesStateConfig;
 pub use otlp::*;
@@ -250,6 +252,8 @@ pub const ITEMS: &[(&str, &[Setting])] = &[
     ("command", CommandConfig::SETTINGS),
     ("kubernetes_sd_configs", KubernetesLogsConfig::SETTINGS),
     ("docker_sd_configs", DockerLogsConfig::SETTINGS),
+    ("docker_source", DockerSourceConfig::SETTINGS),
+    ("container_groups", ContainerGroupConfig::SETTINGS),
     ("host_metrics_jobs", HostMetricsConfig::SETTINGS),
     ("container_metrics_jobs", ContainerMetricsConfig::SETTINGS),
     ("probes_jobs", ProbesConfig::SETTINGS),

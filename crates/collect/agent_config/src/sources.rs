@@ -26,6 +26,8 @@ settings! {
         kubernetes_sd_configs: Vec<KubernetesLogsConfig> = Vec::new(),
         /// Docker containers of this machine, found by their log files.
         docker_sd_configs: Vec<DockerLogsConfig> = Vec::new(),
+        /// Docker containers, read over the Docker API.
+        docker_source: Option<crate::DockerSourceConfig> = None,
         /// The journal of systemd.
         journal: Option<JournalConfig> = None,
         /// Messages in syslog's formats.

@@ -3,7 +3,7 @@
 //! Each container has a [`Reader`]. One loop passes the lines of all through the stages, and stores them with their positions.
 
 mod lines;
-mod position;
+pub(super) mod position;
 mod reader;
 
 use super::job::Job;

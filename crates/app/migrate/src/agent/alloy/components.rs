@@ -87,7 +87,13 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
         "prometheus.relabel" => (Kind::Step("relabel", targets::rules(&keys, "rule").into()), STEP),
         "otelcol.exporter.loki" => (Kind::Step("loki", Value::Null), STEP),
         "otelcol.exporter.prometheus" => (Kind::Step("prometheus", settings()), STEP),
-        "otelcol.receiver.loki" | "otelcol.receiver.prometheus" => (Kind::Step("otlp", Value::Null), STEP),
+        "otelcol.receiver.loki" => (Kind::Step("otlp", Value::Null), STEP),
+        "otelcol.receiver.prometheus" => {
+            let scrapes = values.blocks().filter(|other| other.name == "prometheus.scrape");
+            let typed =
+                scrapes.filter(|scrape| values.keys(scrape).flag("honor_metadata") == Some(true)).count();
+            (Kind::Step("otlp", json!({"conventions": "alloy", "honor_metadata": typed > 0})), STEP)
+        }
         "otelcol.receiver.otlp" | "otelcol.receiver.zipkin" | "otelcol.receiver.jaeger" => {
             (receiver(&block.name, settings()), used_as("otlp"))
         }

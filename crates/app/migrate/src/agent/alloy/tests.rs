@@ -1,3 +1,5 @@
+mod mutations;
+
 use super::AlloyEnvironment;
 use super::{Path, Translation, syntax};
 use crate::agent::{expand_texts, parse};
@@ -44,7 +46,6 @@ loki.process "shop" {
             action    = "inc"
         }
     }
-    stage.newer { }
     forward_to = [loki.relabel.shop.receiver]
 }
 loki.relabel "shop" {
@@ -173,11 +174,23 @@ fn sources_stages_and_servers_are_translated() {
         .filter(|(_, effect)| matches!(effect, KeyEffect::Ignored(_)))
         .map(|(name, _)| name.as_str())
         .collect();
-    assert_eq!(ignored, ["pyroscope.write.profiles", "stage.newer"], "{effects:?}");
+    assert_eq!(ignored, ["pyroscope.write.profiles"], "{effects:?}");
     let mut settings = Value::Object(settings);
     expand_texts(&mut settings, &BTreeMap::new());
     let file = parse(&settings).unwrap();
     agent::runtime::check(&file.config).unwrap();
+}
+
+#[test]
+fn a_byte_order_mark_is_skipped() {
+    assert_eq!(syntax::parse(&format!("\u{feff}{NODE}")).unwrap(), syntax::parse(NODE).unwrap());
+}
+
+#[test]
+fn a_file_cannot_name_itself() {
+    let parts = r#"local.file "x" { filename = local.file.x.content + local.file.x.content }
+        loki.source.journal "j" { path = local.file.x.content }"#;
+    assert!(refused(parts).contains(&"local.file.x.content".to_owned()));
 }
 
 #[test]
@@ -256,9 +269,17 @@ fn parts_that_remove_or_choose_data_are_refused() {
         (format!("loki.process \"first\" {{ {to_a}\n stage.luhn {{ }} }}"), vec![]),
         (
             format!("loki.process \"first\" {{ {to_a}\n stage.drop {{ expresion = \"a\" }} }}"),
-            vec!["stage.drop.expresion"],
+            vec!["loki.process.first.stage.drop.expresion"],
         ),
-        (format!("loki.process \"first\" {{ {to_a}\n stage.newer {{ a = 1 }} }}"), vec!["stage.newer"]),
+        (
+            format!("loki.process \"first\" {{ {to_a}\n stage.newer {{ a = 1 }} }}"),
+            vec!["loki.process.first.stage.newer"],
+        ),
+        (
+            format!("loki.process \"first\" {{ {to_a}\n stage.newer {{ }} }}"),
+            vec!["loki.process.first.stage.newer"],
+        ),
+        ("loki.write \"a\" { }".to_owned(), vec!["loki.write.a"]),
         (filtered, vec![]),
         ("declare \"m\" { }".to_owned(), vec![]),
         ("remotecfg { url = \"http://a\" }".to_owned(), vec!["remotecfg"]),

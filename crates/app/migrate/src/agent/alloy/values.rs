@@ -61,6 +61,11 @@ impl<'f> Values<'f> {
         self.used.borrow().contains(id)
     }
 
+    /// All components, in no particular order.
+    pub fn blocks(&self) -> impl Iterator<Item = &'f Block> {
+        self.components.values().copied()
+    }
+
     /// Parts that are not translated.
     pub fn problems(&self) -> Effects {
         self.problems.borrow().iter().map(|(part, effect)| (part.clone(), effect.clone())).collect()
