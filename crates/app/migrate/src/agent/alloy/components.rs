@@ -86,7 +86,11 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
         "loki.relabel" => (Kind::Step("stages", json!([{"relabel": targets::rules(&keys, "rule")}])), STEP),
         "prometheus.relabel" => (Kind::Step("relabel", targets::rules(&keys, "rule").into()), STEP),
         "otelcol.exporter.loki" => (Kind::Step("loki", Value::Null), STEP),
-        "otelcol.exporter.prometheus" => (Kind::Step("prometheus", settings()), STEP),
+        "otelcol.exporter.prometheus" => {
+            let mut settings = settings();
+            settings["conventions"] = "alloy".into();
+            (Kind::Step("prometheus", settings), STEP)
+        }
         "otelcol.receiver.loki" => (Kind::Step("otlp", Value::Null), STEP),
         "otelcol.receiver.prometheus" => {
             let scrapes = values.blocks().filter(|other| other.name == "prometheus.scrape");

@@ -84,7 +84,7 @@ const COMPONENTS: &[(&str, Harmless)] = &[
             ("verbosity", OWN),
         ],
     ),
-    ("otelcol.exporter.prometheus", &[("gc_frequency", CACHE), ("honor_metadata", METADATA)]),
+    ("otelcol.exporter.prometheus", &[("gc_frequency", CACHE)]),
     (
         "otelcol.processor.batch",
         &[
@@ -171,6 +171,7 @@ pub const METRICS_ENDPOINT: Harmless = &[
 
 /// Keys of a `listener` of `loki.source.syslog`.
 pub const SYSLOG_LISTENER: Harmless = &[
+    ("rfc3164_cisco_components", "the agent always recognises Cisco's headers"),
     ("rfc3164_default_to_current_year", "the agent always completes the year"),
     ("udp_host_cache_size", CACHE),
     ("udp_queue_size", CONNECTIONS),

@@ -88,12 +88,13 @@ fn journal(keys: &Keys) -> Value {
 }
 
 fn syslog(listener: &Keys) -> Value {
-    let mut syslog = Value::from(listener.renamed(SYSLOG_KEYS));
+    let mut syslog = listener.renamed(SYSLOG_KEYS);
+    syslog.extend(listener.section("raw_format_options").renamed(&["use_null_terminator_delimiter"]));
+    let mut syslog = Value::from(syslog);
     if listener.has("tls_config") {
         syslog["tls_config"] = listener.section("tls_config").renamed(SERVER_TLS_KEYS).into();
     }
     listener.only("rfc5424_allow_empty_msg", &false.into(), NO_SETTING);
-    listener.section("raw_format_options").only("use_null_terminator_delimiter", &false.into(), NO_SETTING);
     listener.allow(harmless::SYSLOG_LISTENER);
     syslog
 }
@@ -179,12 +180,11 @@ fn docker(block: &Block, values: &Values<'_>) -> Value {
 
 fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
     let keys = values.keys(block);
-    let mut common = keys.renamed(&["encoding", "tail_from_end=start_at_end"]);
+    let mut common = keys.renamed(&["encoding", "tail_from_end=start_at_end", "legacy_positions_file"]);
     if keys.has("decompression") {
         let settings = client::declared(&keys.section("decompression"), DecompressionConfig::SETTINGS);
         common.insert("decompression".to_owned(), settings.into());
     }
-    values.take_over(keys.take("legacy_positions_file"));
     keys.section("file_watch");
     let (mut groups, own_match) = (targets::of_files(block, values), keys.section("file_match"));
     if own_match.flag("enabled") == Some(true) {
@@ -196,9 +196,23 @@ fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
 fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
     let keys = values.keys(block);
     let cluster = client::kubernetes(&keys);
-    // The API server gives lines without the format of their files.
-    let common = Map::from_iter([("pipeline_stages".to_owned(), json!([{"cri": {}}]))]);
-    let job = |targets: Targets| {
+    // The API server gives lines without the format, the name and the stream of their files.
+    let common = Map::from_iter([(
+        "pipeline_stages".to_owned(),
+        json!([{"cri": {}}, {"labeldrop": ["filename", "stream"]}]),
+    )]);
+    let names = [
+        "instance",
+        "__meta_kubernetes_namespace",
+        "__meta_kubernetes_pod_name",
+        "__meta_kubernetes_pod_container_name",
+    ];
+    let defaults = [
+        json!({"source_labels": ["job"], "regex": "", "target_label": "job", "replacement": keys.path()}),
+        json!({"source_labels": names, "regex": ";(.+);(.+);(.+)", "target_label": "instance", "replacement": "$1/$2:$3"}),
+    ];
+    let job = |mut targets: Targets| {
+        targets.rules.extend(defaults.clone());
         if !targets.fixed.is_empty() || targets.found.iter().any(|(list, _)| list != "kubernetes_sd_configs")
         {
             keys.refuse("targets", "the agent finds pods only by discovery.kubernetes");

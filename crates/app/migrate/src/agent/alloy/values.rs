@@ -36,7 +36,6 @@ pub struct Values<'f> {
     /// The keys of the components, by their ids.
     trees: RefCell<HashMap<String, Keys>>,
     nested_files: Cell<usize>,
-    positions_files: RefCell<Vec<Value>>,
     /// Components that only one agent of a group runs.
     elected: RefCell<Vec<String>>,
 }
@@ -51,7 +50,7 @@ impl<'f> Values<'f> {
             problems: RefCell::default(),
             trees: RefCell::default(),
             nested_files: Cell::new(0),
-            positions_files: RefCell::default(),
+
             elected: RefCell::default(),
         }
     }
@@ -111,11 +110,6 @@ impl<'f> Values<'f> {
         self.problems.borrow().contains_key(id)
     }
 
-    /// Notes a file or folder whose positions the agent takes over at its first start.
-    pub fn take_over(&self, path: Option<Value>) {
-        self.positions_files.borrow_mut().extend(path.filter(|path| path != ""));
-    }
-
     /// Notes that only one of the agents with the component `id` may run it.
     pub fn elect_for(&self, id: &str) {
         self.elected.borrow_mut().push(id.to_owned());
@@ -123,10 +117,7 @@ impl<'f> Values<'f> {
 
     /// Adds the settings of the whole agent that components have asked for.
     pub fn write(&self, settings: &mut Map<String, Value>) {
-        let (files, elected) = (self.positions_files.take(), self.elected.take());
-        if !files.is_empty() {
-            settings.entry("positions").or_insert(Value::Null)["take_over"] = files.into();
-        }
+        let elected = self.elected.take();
         if !elected.is_empty() {
             let name = format!(
                 "trefoil-agent-{:08x}",
@@ -187,10 +178,19 @@ impl<'f> Values<'f> {
                     other => other.into(),
                 },
                 "constants.version" => env!("CARGO_PKG_VERSION").into(),
-                _ => self.content(path).unwrap_or_else(|| self.unknown(path)),
+                _ => {
+                    let field = || {
+                        path.rsplit_once('.').and_then(|(data, key)| {
+                            self.of_kubernetes(data, &Expression::Literal(key.into()))
+                        })
+                    };
+                    self.content(path).or_else(field).unwrap_or_else(|| self.unknown(path))
+                }
             },
             Expression::Call(name, arguments) => {
-                if let Some(value) = self.of_kubernetes(name, arguments) {
+                if let (ACCESS, [Expression::Reference(path), key]) = (name.as_str(), arguments.as_slice())
+                    && let Some(value) = self.of_kubernetes(path, key)
+                {
                     return value;
                 }
                 let values: Vec<Value> = arguments.iter().map(|argument| self.value(argument)).collect();
@@ -216,10 +216,9 @@ impl<'f> Values<'f> {
     }
 
     /// A key of a secret or configmap, as in `remote.kubernetes.secret.x.data["key"]`.
-    fn of_kubernetes(&self, name: &str, arguments: &[Expression]) -> Option<Value> {
-        let [Expression::Reference(path), key] = arguments else { return None };
+    fn of_kubernetes(&self, path: &str, key: &Expression) -> Option<Value> {
         let kind = path.strip_prefix("remote.kubernetes.")?.split('.').next()?;
-        if name != ACCESS || !path.ends_with(".data") {
+        if !path.ends_with(".data") {
             return None;
         }
         let (_, block) = self.component(path)?;

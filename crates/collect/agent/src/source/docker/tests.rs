@@ -1,0 +1,95 @@
+use crate::runtime::{Agent, AgentOptions};
+use axum::http::{StatusCode, Uri};
+use parking_lot::Mutex;
+use serde_json::json;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A daemon with one container.
+#[derive(Default)]
+struct StandIn {
+    is_stopped: bool,
+    /// Stream and Unix second of each line.
+    lines: Vec<(u8, i64)>,
+    last_since: i64,
+}
+
+impl StandIn {
+    fn answer(&mut self, uri: &Uri) -> (StatusCode, Vec<u8>) {
+        let value = match uri.path() {
+            "/containers/json" if !self.is_stopped => {
+                let ports = [80, 81].map(|port| json!({"Type": "tcp", "PrivatePort": port}));
+                json!([{"Id": "c1", "Names": ["/shop"], "Ports": ports, "NetworkSettings": {"Networks": {"a": {}}}}])
+            }
+            "/containers/c1/json" => json!({"State": {"Running": !self.is_stopped}}),
+            "/containers/c1/logs" => {
+                self.last_since = uri.query().unwrap().rsplit_once("since=").unwrap().1.parse().unwrap();
+                let frame = |(stream, second): &(u8, i64)| {
+                    let text = format!("{} text\n", jiff::Timestamp::from_second(*second).unwrap());
+                    [&[*stream, 0, 0, 0, 0, 0, 0, text.len() as u8], text.as_bytes()].concat()
+                };
+                let lines = self.lines.iter().filter(|(_, second)| *second >= self.last_since);
+                return (StatusCode::OK, lines.flat_map(frame).collect());
+            }
+            _ => json!([]),
+        };
+        (StatusCode::OK, value.to_string().into())
+    }
+}
+
+async fn start(directory: &Path) -> Agent {
+    let host = format!("unix://{}", directory.join("socket").display());
+    let groups = json!([{"docker_discovery": [{"host": host, "refresh_interval": "100ms"}]}]);
+    let source = json!({"host": host, "labels": {"job": "a"}, "container_groups": groups});
+    let config =
+        json!({"clients": [{"url": "http://127.0.0.1:9"}], "scrape_configs": [{"docker_source": source}]});
+    let options = AgentOptions {
+        directory: directory.to_owned(),
+        registry: Default::default(),
+        clock: base::Clock::System,
+    };
+    Agent::start(serde_json::from_value(config).unwrap(), options).await.unwrap()
+}
+
+/// Waits until the status shows this many lines of the container, or no container.
+async fn wait_for(agent: &Agent, lines: Option<u64>) {
+    for _ in 0..2000 {
+        if agent.status().sources.iter().map(|source| source.lines).find(|lines| *lines > 0) == lines {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    panic!("expected {lines:?} lines: {:?}", agent.status());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_line_is_read_once_across_restarts_of_the_agent_and_the_container() {
+    let directory = tempfile::tempdir().unwrap();
+    let lines = vec![(2, 10), (1, 100), (1, 100), (1, 100)];
+    let daemon = Arc::new(Mutex::new(StandIn { lines, ..StandIn::default() }));
+    let (listener, shared) =
+        (tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap(), daemon.clone());
+    let router = axum::Router::new().fallback(move |uri: Uri| std::future::ready(shared.lock().answer(&uri)));
+    task::spawn_job("daemon", axum::serve(listener, router).into_future());
+
+    let agent = start(directory.path()).await;
+    wait_for(&agent, Some(4)).await;
+    agent.stop(Duration::ZERO).await;
+    drop(agent);
+
+    daemon.lock().lines.extend([(1, 100), (2, 100)]);
+    let agent = start(directory.path()).await;
+    wait_for(&agent, Some(2)).await;
+    assert_eq!(daemon.lock().last_since, 99, "a quiet stream does not hold the position back");
+
+    daemon.lock().is_stopped = true;
+    daemon.lock().lines.push((1, 101));
+    wait_for(&agent, Some(3)).await;
+    wait_for(&agent, None).await;
+
+    daemon.lock().lines.push((1, 102));
+    daemon.lock().is_stopped = false;
+    wait_for(&agent, Some(1)).await;
+    agent.stop(Duration::ZERO).await;
+}
