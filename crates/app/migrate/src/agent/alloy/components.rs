@@ -30,8 +30,13 @@ const STEPS: &[&str] = &[
     "prometheus.relabel",
 ];
 /// Beginnings of the names of servers.
-const SERVERS: &[&str] =
-    &["loki.write", "prometheus.remote_write", "otelcol.exporter.otlp", "otelcol.exporter.kafka"];
+const SERVERS: &[&str] = &[
+    "loki.write",
+    "prometheus.remote_write",
+    "otelcol.exporter.otlp",
+    "otelcol.exporter.kafka",
+    "otelcol.exporter.file",
+];
 
 const OWN_SECRETS: KeyEffect = used_as(
     "the stage secretfilter, with the agent's own rules; gitleaks_config can name the file with those of Gitleaks",
@@ -79,7 +84,7 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
         }
         "loki.write" => return servers::logs(&keys, network),
         "prometheus.remote_write" => return servers::metrics(&keys, network),
-        "otelcol.exporter.otlp" | "otelcol.exporter.otlphttp" => {
+        "otelcol.exporter.otlp" | "otelcol.exporter.otlphttp" | "otelcol.exporter.file" => {
             return otel_exporters::add(block, values, network);
         }
         "loki.process" => (Kind::Step("stages", stages::of_block(block, &keys).into()), STEP),
