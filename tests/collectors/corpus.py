@@ -16,7 +16,7 @@ import compare
 import programs
 import rewrite
 import sandbox
-from case import INPUTS, Case, Outcome
+from case import Case, Outcome
 from compare import Verdict
 
 # Exporters for Loki, Prometheus, Mimir, Tempo and OTLP, and those that send to no server.
@@ -39,8 +39,7 @@ def is_in_scope(kind: str, config: str) -> bool:
 
 
 def real_outcome(case: Case, cache: Path) -> Outcome:
-    key = repr((case, sorted(INPUTS.items()), programs.path(case.kind).stat().st_size))
-    path = cache / f"{case.name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}.json"
+    path = cache / f"{case.name}-{hashlib.sha256(repr(case).encode()).hexdigest()[:12]}.json"
     if not path.exists():
         cache.mkdir(exist_ok=True)
         path.write_text(json.dumps(asdict(programs.run(case.kind, case, None, case.wait))))
@@ -48,7 +47,7 @@ def real_outcome(case: Case, cache: Path) -> Outcome:
 
 
 def reason(outcome: Outcome) -> str:
-    start = re.search(r"(?im)^error", outcome.log)
+    start = re.search(r"(?m)^(Error|trefoil):", outcome.log)
     return " ".join(outcome.log[start.start() if start else -500 :].split())[:500]
 
 

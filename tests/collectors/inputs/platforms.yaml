@@ -41,7 +41,7 @@ kubernetes:
       status:
         phase: Running
         podIP: 127.0.0.1
-        hostIP: 127.0.0.1
+        hostIP: 127.0.0.2
         startTime: "2024-11-03T09:00:00Z"
         conditions: [{type: Ready, status: "True"}]
         containerStatuses: [{name: app, containerID: "containerd://c0ffee", restartCount: 0, state: {running: {}}}]
