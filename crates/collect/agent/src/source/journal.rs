@@ -13,6 +13,7 @@ use base::{Error, Result};
 use serde_json::{Map, Value};
 use std::process::Stdio;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::process::{Child, ChildStderr};
 
 /// Longest entry in JSON. That of a crashed program has its memory map, and bytes that are no text take four characters each.
@@ -27,11 +28,17 @@ const PRIORITIES: [&str; 8] = ["emerg", "alert", "crit", "error", "warning", "no
 struct Journal {
     config: JournalConfig,
     labels: MessageLabels,
+    /// Whether `journalctl` was started before.
+    has_started: AtomicBool,
 }
 
 pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
     let Some(config) = job.journal.clone() else { return Ok(None) };
-    Ok(Some(Box::new(Journal { config, labels: MessageLabels::new(&job.relabel_configs)? })))
+    Ok(Some(Box::new(Journal {
+        config,
+        labels: MessageLabels::new(&job.relabel_configs)?,
+        has_started: AtomicBool::new(false),
+    })))
 }
 
 #[async_trait::async_trait]
@@ -40,6 +47,7 @@ impl Source for Journal {
         let mut child = start(&self.config, &job).map_err(diagnosis::start_error)?;
         job.note_start(NAME);
         let (errors, stopped) = (child.stderr.take(), stop.clone());
+        let is_retry = self.has_started.swap(true, Ordering::Relaxed);
         let reading = async {
             let result = read(&mut child, &self.config, &self.labels, &job, &mut stop).await;
             if result.is_err() {
@@ -49,7 +57,7 @@ impl Source for Journal {
             result
         };
         let (result, message) =
-            tokio::join!(reading, report_errors(errors, &self.config.path, &job, stopped));
+            tokio::join!(reading, report_errors(errors, &self.config.path, is_retry, &job, stopped));
         result
             .map_err(|error| Error::unavailable("cannot read the output of journalctl").with_source(error))?;
         let status = tokio::select! {
@@ -65,10 +73,19 @@ impl Source for Journal {
     }
 }
 
-/// Shows the error output of `journalctl` in the log and the status until it ends, and returns the last message.
-async fn report_errors(errors: Option<ChildStderr>, path: &str, job: &Job, mut stop: Stop) -> String {
+/// Shows the error output of `journalctl` in the log and the status until it ends, and returns the last message. Retries do not
+/// repeat it in the log.
+async fn report_errors(
+    errors: Option<ChildStderr>,
+    path: &str,
+    is_retry: bool,
+    job: &Job,
+    mut stop: Stop,
+) -> String {
     let report = |problem: &str| {
-        tracing::warn!(job = %job.name, problem, "journalctl cannot read all of the journal");
+        if !is_retry {
+            tracing::warn!(job = %job.name, problem, "journalctl cannot read all of the journal");
+        }
         job.note_error(NAME, problem);
     };
     if let Some(problem) = diagnosis::missing_files(path) {
@@ -98,6 +115,11 @@ fn start(config: &JournalConfig, job: &Job) -> std::io::Result<Child> {
     };
     if !config.path.is_empty() {
         command.arg(format!("--directory={}", config.path));
+    }
+    // Without `--merge`, `--follow` shows only the last boot, and may not find a cursor from before a reboot. In the default
+    // directories, the option would also add the journals of other hosts.
+    if !config.path.is_empty() || !diagnosis::has_other_hosts() {
+        command.arg("--merge");
     }
     command.args(config.matches.split_whitespace());
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()

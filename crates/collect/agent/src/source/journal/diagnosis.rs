@@ -1,4 +1,4 @@
-//! Explains why the journal cannot be read.
+//! Looks at the files of the journal, and explains why they cannot be read.
 
 use base::Error;
 use std::io;
@@ -32,6 +32,15 @@ pub fn missing_files(path: &str) -> Option<String> {
          in the group systemd-journal",
         directories.join(" or ")
     ))
+}
+
+/// Whether the default directories also have journals of other hosts or containers.
+pub fn has_other_hosts() -> bool {
+    let own = base::text_file::read(Path::new("/etc/machine-id")).unwrap_or_default();
+    let mut folders = DIRECTORIES.iter().flat_map(|directory| children(Path::new(directory)));
+    folders.any(|folder| {
+        folder.file_stem().is_some_and(|name| name != own.trim()) && !children(&folder).is_empty()
+    })
 }
 
 fn children(directory: &Path) -> Vec<PathBuf> {
