@@ -6,6 +6,7 @@
 mod access_guards;
 mod agent_group;
 mod agent_guards;
+mod agent_sources;
 mod agents;
 mod alert_limits;
 mod alert_noise;

@@ -1,0 +1,174 @@
+//! The driver of the agent's sources in a real process: held lines survive SIGKILL, and errors of `journalctl` are shown.
+
+use crate::command_line::trefoil;
+use crate::process::free_ports;
+use serde_json::{Value, json};
+use std::io::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::{Child, Stdio};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+/// Each of these sends the lines `<NAME> released` and `<NAME> held`.
+const INPUTS: [&str; 10] =
+    ["push", "tcp", "udp", "file", "converted", "journal", "command", "stdin", "otlp", "gateway"];
+
+const JOURNALCTL: &str = r#"case "$*" in *--after-cursor=held*) exit;; *--merge*) ;; *) exit 1;; esac
+for word in released held; do
+  echo "{\"__CURSOR\":\"$word\",\"__REALTIME_TIMESTAMP\":\"1766214393000000\",\"MESSAGE\":\"<journal> $word\"}"
+done"#;
+
+/// An agent that finds only the programs in its folder. Dropping it sends SIGKILL.
+struct Agent(Child);
+
+impl Agent {
+    fn start(folder: &Path, config: &Value) -> Self {
+        std::fs::write(folder.join("agent.yaml"), config.to_string()).unwrap();
+        let mut command = trefoil(&["agent", "--config.file", "agent.yaml"]);
+        let log = std::fs::File::create(folder.join("log")).unwrap();
+        command
+            .current_dir(folder)
+            .env("PATH", folder)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(log);
+        Self(command.spawn().unwrap())
+    }
+}
+
+impl Drop for Agent {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+fn install(folder: &Path, name: &str, script: &str) {
+    std::fs::write(folder.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
+    std::fs::set_permissions(folder.join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+async fn wait_for(text: &str, read: impl AsyncFn() -> String) {
+    let started = Instant::now();
+    while !read().await.contains(text) {
+        assert!(started.elapsed() < Duration::from_secs(60), "{text:?} is not in {:?}", read().await);
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+}
+
+/// The URL of a server for Loki's pushes, and their decompressed bodies.
+async fn sink() -> (String, Arc<Mutex<String>>) {
+    let received = Arc::new(Mutex::new(String::new()));
+    let own = received.clone();
+    let push = axum::routing::post(move |body: axum::body::Bytes| async move {
+        let body = snap::raw::Decoder::new().decompress_vec(&body).unwrap();
+        own.lock().unwrap().push_str(&String::from_utf8_lossy(&body));
+    });
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async { axum::serve(listener, axum::Router::new().route("/loki/api/v1/push", push)).await });
+    (url, received)
+}
+
+fn all_sources(folder: &Path, url: &str, [status, push, tcp, udp, otlp]: [u16; 5], wait: &str) -> Value {
+    let job = |name: &str, key: &str, settings: Value| json!({"job_name": name, key: settings, "send_to": ["join"]});
+    let server = |port: u16| json!({"http_listen_address": "127.0.0.1", "http_listen_port": port});
+    let syslog = |name: &str, port: u16| {
+        job(name, "syslog", json!({"listen_address": format!("127.0.0.1:{port}"), "listen_protocol": name}))
+    };
+    let file = |name: &str| json!([{"labels": {"job": name, "__path__": folder.join(name)}}]);
+    let stages =
+        json!([{"multiline": {"firstline": r"^\S", "max_wait_time": wait}}, {"static_labels": {"a": "b"}}]);
+    json!({
+        "server": server(status),
+        "clients": [{"name": "sink", "url": url, "batchwait": "10ms"}],
+        "otlp": {"http_port": otlp, "send_to": {"logs": ["join"]}},
+        "processors": [
+            {"name": "join", "type": "stages", "settings": stages, "send_to": ["sink"]},
+            {"name": "convert", "type": "otlp", "send_to": ["join"]},
+        ],
+        "scrape_configs": [
+            job("push", "loki_push_api", json!({"server": server(push)})),
+            syslog("tcp", tcp),
+            syslog("udp", udp),
+            job("file", "static_configs", file("file")),
+            {"job_name": "converted", "static_configs": file("converted"), "send_to": ["convert"]},
+            job("journal", "journal", json!({"path": folder})),
+            job("command", "command", json!({"run": ["print"]})),
+            job("stdin", "stdin", json!({"job": "stdin"})),
+        ],
+    })
+}
+
+async fn post(port: u16, path: &str, body: Value) {
+    let request = reqwest::Client::new().post(format!("http://127.0.0.1:{port}{path}"));
+    let response = request.header("content-type", "application/json").body(body.to_string()).send().await;
+    response.unwrap().error_for_status().unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lines_that_stages_hold_survive_a_kill() {
+    let (folder, (url, received)) = (tempfile::tempdir().unwrap(), sink().await);
+    let (folder, ports @ [status, push, tcp, udp, otlp]) = (folder.path(), free_ports());
+    install(folder, "journalctl", JOURNALCTL);
+    install(
+        folder,
+        "print",
+        "printf '<command> %s\\n' released held; while kill -0 $PPID; do /bin/sleep 1; done",
+    );
+    for name in ["file", "converted"] {
+        std::fs::write(folder.join(name), format!("<{name}> released\n<{name}> held\n")).unwrap();
+    }
+    let mut agent = Agent::start(folder, &all_sources(folder, &url, ports, "1h"));
+    let metrics = async || match reqwest::get(format!("http://127.0.0.1:{status}/metrics")).await {
+        Ok(response) => response.text().await.unwrap(),
+        Err(_) => std::fs::read_to_string(folder.join("log")).unwrap(),
+    };
+    for port in [push, tcp, udp, otlp] {
+        wait_for(&format!("path=\"127.0.0.1:{port}\""), &metrics).await;
+    }
+    let mut connection = std::net::TcpStream::connect(("127.0.0.1", tcp)).unwrap();
+    let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    for word in ["released", "held"] {
+        writeln!(agent.0.stdin.as_mut().unwrap(), "<stdin> {word}").unwrap();
+        writeln!(connection, "<14>1 - host app - - - <tcp> {word}").unwrap();
+        socket
+            .send_to(format!("<14>1 - host app - - - <udp> {word}").as_bytes(), ("127.0.0.1", udp))
+            .unwrap();
+        for (name, port) in [("push", push), ("gateway", otlp)] {
+            let stream = json!({"stream": {"job": name}, "values": [["1766214393000000000", format!("<{name}> {word}")]]});
+            post(port, "/loki/api/v1/push", json!({"streams": [stream]})).await;
+        }
+        let resource = json!({"attributes": [{"key": "service.name", "value": {"stringValue": "shop"}}]});
+        let scope = json!({"logRecords": [{"body": {"stringValue": format!("<otlp> {word}")}}]});
+        post(otlp, "/v1/logs", json!({"resourceLogs": [{"resource": resource, "scopeLogs": [scope]}]})).await;
+    }
+    let sent = async || received.lock().unwrap().clone();
+    // The first line is released by the second one, so the agent has read both by then.
+    for name in INPUTS {
+        wait_for(&format!("<{name}> released"), &sent).await;
+    }
+    drop(agent);
+    assert!(!sent().await.contains("> held"), "{:?}", sent().await);
+
+    install(folder, "print", "");
+    let _agent = Agent::start(folder, &all_sources(folder, &url, ports, "10ms"));
+    for name in INPUTS {
+        wait_for(&format!("<{name}> held"), &sent).await;
+    }
+    assert_eq!(sent().await.matches("> held").count(), INPUTS.len());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_says_why_the_journal_cannot_be_read() {
+    let (folder, (url, _)) = (tempfile::tempdir().unwrap(), sink().await);
+    let jobs = json!([{"journal": {"path": folder.path()}}]);
+    let config = json!({"server": {"disable": true}, "clients": [{"url": url}], "scrape_configs": jobs});
+    let _agent = Agent::start(folder.path(), &config);
+    let log = async || std::fs::read_to_string(folder.path().join("log")).unwrap();
+    wait_for("it is not in PATH", &log).await;
+    install(folder.path(), "journalctl", "echo Failed to add match >&2; exit 1");
+    wait_for("there is no readable journal file", &log).await;
+    wait_for("exit status: 1. Failed to add match", &log).await;
+}
