@@ -136,12 +136,12 @@ pub fn client_name(config: &ClientConfig, part: OutboxPart) -> String {
     part.name_of(&server_name(config))
 }
 
-/// The name that a client had in the outbox: its `former_name`, or the one with the password in its URL that earlier versions used.
-pub fn former_client_name(config: &ClientConfig, part: OutboxPart) -> String {
-    match config.former_name.as_str() {
-        "" => part.name_of(known_name(config)),
-        name => part.name_of(&::outbox::server_name(name)),
-    }
+/// The names that a client may have had in the outbox: the one with the password in its URL that earlier versions used, its
+/// `former_names`, and its URL.
+pub fn former_client_names(config: &ClientConfig, part: OutboxPart) -> Vec<String> {
+    let others = config.former_names.iter().map(String::as_str).chain([config.server_url()]);
+    let others = others.map(|name| part.name_of(&::outbox::server_name(name)));
+    std::iter::once(part.name_of(known_name(config))).chain(others).collect()
 }
 
 /// Checks the settings of a client.

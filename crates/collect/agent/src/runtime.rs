@@ -4,7 +4,7 @@ mod group;
 mod reload;
 mod upkeep;
 
-use crate::client::{AgentFacts, Client, OutboxPart, client_name, former_client_name};
+use crate::client::{AgentFacts, Client, OutboxPart, client_name, former_client_names};
 use crate::entry::Entry;
 use crate::graph::Graph;
 use crate::import;
@@ -193,7 +193,9 @@ impl Agent {
         names: &[String],
     ) {
         for ((config, part), name) in configs.iter().zip(names) {
-            self.outbox.rename_client(&former_client_name(config, *part), name);
+            for former in former_client_names(config, *part).iter().filter(|former| !names.contains(former)) {
+                self.outbox.rename_client(former, name);
+            }
         }
         self.outbox.set_clients(names);
         self.outbox.set_protocols(crate::client::protocols(configs.iter().map(|(config, _)| config)));
@@ -276,7 +278,8 @@ impl Agent {
         if self.is_stopping.load(Ordering::Relaxed) {
             return Err(Error::unavailable("the agent is shutting down"));
         }
-        if let Some(address) = self.facts.sources.closed_port() {
+        let of_client = || self.clients.lock().iter().find_map(|client| client.lock().closed_port.clone());
+        if let Some(address) = self.facts.sources.closed_port().or_else(of_client) {
             return Err(Error::unavailable(format!(
                 "cannot listen on {address}; `trefoil agent status` shows why"
             )));

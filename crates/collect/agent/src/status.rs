@@ -63,6 +63,9 @@ pub struct ClientStatus {
     pub waiting_since_ns: i64,
     /// Failure of the last request, if it was not repeated with success.
     pub error: Option<String>,
+    /// Address of its port for scrapes, as long as that cannot be opened.
+    #[serde(skip)]
+    pub closed_port: Option<String>,
 }
 
 /// Collects the states of sources. Cheap to clone.

@@ -51,8 +51,8 @@ client_settings! {
         otlp_metrics_url: String = String::new(),
         /// Send OTLP and remote write under the tenant that a sender or a stage has chosen. Otherwise `tenant_id` always applies.
         forward_tenant: bool = true,
-        /// Earlier `name` of this client, or its earlier URL if it had no name. It gets the data that wait under that name.
-        former_name: String = String::new(),
+        /// Earlier names of this client, or earlier URLs if it had no name. It gets the data that wait under these.
+        former_names: Vec<String> = Vec::new(),
         /// Port at which Prometheus scrapes the metrics, instead of `url`. It takes metrics in OTLP.
         prometheus_exporter: Option<PrometheusExporterConfig> = None,
         /// File that gets the data in OTLP, instead of `url`. A remote configuration may not have one.

@@ -374,6 +374,21 @@ impl Translation {
     pub fn client_name(&mut self, at: usize, other: &str) -> String {
         let clients = self.settings.get_mut("clients").and_then(|clients| clients.get_mut(at));
         let Some(client) = clients.and_then(Value::as_object_mut) else { return other.to_owned() };
+        // In the outboxes of earlier versions, an exporter of the Collector whose URL has a variable goes by its own name.
+        if other.starts_with("exporters.") && !client.contains_key("name") {
+            let former = Value::from(if other.starts_with("exporters.loki") {
+                other.trim_end_matches(" (server)")
+            } else {
+                other
+            });
+            if !client
+                .get("former_names")
+                .and_then(Value::as_array)
+                .is_some_and(|names| names.contains(&former))
+            {
+                push(client, "former_names", former);
+            }
+        }
         let known = ["name", "otlp_url", "url"].iter().find_map(|key| client.get(*key)?.as_str());
         match known {
             Some(name) if client.contains_key("name") || !name.contains(['@', '$']) => name.to_owned(),
@@ -403,7 +418,7 @@ impl Translation {
             let is_first = urls.insert(url.clone()) & former_urls.insert(former.clone());
             if former != url {
                 let name = if is_first { former } else { format!("{former} {}", at + 1) };
-                client.insert("former_name".to_owned(), name.into());
+                push(client, "former_names", name.into());
             }
             if !is_first && !client.contains_key("name") {
                 client.insert("name".to_owned(), format!("{url} {}", at + 1).into());

@@ -86,10 +86,12 @@ impl Client {
             let served = async {
                 let listener = exporter.bind().await?;
                 self.status.lock().error = None;
+                self.status.lock().closed_port = None;
                 let router = Router::new().route("/metrics", axum::routing::get(scrape));
                 axum::serve(listener, router.with_state(exporter.clone())).await
             };
             if let Err(error) = served.await {
+                self.status.lock().closed_port = Some(self.config.server_url().to_owned());
                 let reason = format!("cannot listen on {}: {error}", self.config.server_url());
                 if self.status.lock().error.replace(reason.clone()).is_none() {
                     tracing::error!(%reason, "metrics cannot be scraped until the port is free");

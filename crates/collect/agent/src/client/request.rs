@@ -42,11 +42,11 @@ pub fn requests<'r>(
 ) -> Vec<Request<'r>> {
     let mut tenants: IndexMap<String, (i64, IndexMap<Labels, Vec<RowRef<'r>>>)> = IndexMap::new();
     let mut others = Vec::new();
-    let former = (!config.former_name.is_empty()).then(|| ::outbox::server_name(&config.former_name));
+    let former: Vec<_> = config.former_names.iter().map(|name| ::outbox::server_name(name)).collect();
     let own = records
         .iter()
         .flat_map(|record| &record.parts)
-        .filter(|part| part.is_for(server) || former.as_ref().is_some_and(|name| part.is_for(name)));
+        .filter(|part| part.is_for(server) || former.iter().any(|name| part.is_for(name)));
     for content in own.map(|part| &part.content) {
         match content {
             Content::Lines(batch) if part == OutboxPart::Lines => {

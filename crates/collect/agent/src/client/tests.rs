@@ -127,7 +127,7 @@ fn nobody_sees_the_password_of_a_server() {
         client_name(&config, OutboxPart::Signals),
         "https://7:xxxxx@logs.example/loki/api/v1/push (metrics and traces)"
     );
-    assert_eq!(former_client_name(&config, OutboxPart::Lines), url);
+    assert_eq!(former_client_names(&config, OutboxPart::Lines)[0], url);
     let broken = ClientConfig { url: "https://7:secret@logs:x".to_owned(), ..config };
     let error = check(&broken).unwrap_err().to_string();
     assert!(error.contains("logs:x") && !error.contains("secret"), "{error}");

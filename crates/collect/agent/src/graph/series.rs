@@ -236,7 +236,8 @@ impl SeriesOptions {
                 conventions,
                 namespace: keys.text("namespace").unwrap_or_default(),
                 has_suffixes: options.has_suffixes,
-                has_scope_labels: options.has_scope_labels,
+                // Alloy sets none, although its documentation says so.
+                has_scope_labels: is_on("include_scope_labels", conventions != Conventions::Alloy),
                 promotes_resource: promotes_all,
                 excludes_service: is_on("exclude_service_attributes", false),
                 constant_labels: keys.read("external_labels").unwrap_or_default(),

@@ -115,8 +115,13 @@ impl MetricOptions {
             let is_local = host == "localhost"
                 || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());
             set(attributes, "server.address", if is_local { "" } else { host });
-            // These two are present even if they are empty.
-            for (name, value) in [("server.port", port), ("url.scheme", discovered("__scheme__"))] {
+            set(attributes, "net.host.name", if is_local || !self.is_alloy { "" } else { host });
+            let scheme =
+                if self.ignores_metadata || target.is_none() { "http" } else { discovered("__scheme__") };
+            let older =
+                [("net.host.port", port), ("http.scheme", scheme)].into_iter().filter(|_| self.is_alloy);
+            // These are present even if they are empty.
+            for (name, value) in [("server.port", port), ("url.scheme", scheme)].into_iter().chain(older) {
                 set_attribute(
                     attributes,
                     name.as_bytes().into(),
