@@ -22,6 +22,7 @@ pub mod plan;
 pub mod pod_logs;
 pub mod probes;
 pub mod push;
+mod receiver;
 pub mod samples;
 pub mod scrape;
 pub mod series_writer;
@@ -49,6 +50,10 @@ const KINDS: &[Kind] = &[
     Kind::Job("push_source", push::lines::source),
     Kind::Job("command_source", command::source),
     Kind::Job("stdin_source", command::stdin_source),
+    Kind::Typed("hostmetrics", |keys| receiver::source(receivers::HostReceiver::new(keys))),
+    Kind::Typed("kubeletstats", |keys| receiver::source(receivers::KubeletReceiver::new(keys))),
+    Kind::Typed("k8s_cluster", |keys| receiver::source(receivers::ClusterReceiver::new(keys))),
+    Kind::Typed("k8s_objects", |keys| receiver::source(receivers::ObjectsReceiver::new(keys))),
     Kind::Section("otlp_source", otlp_ports::plans),
     Kind::Section("host_metrics", host::plans),
     Kind::Section("container_metrics", containers::plans),

@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::path::Path;
 
 /// Directory with the credentials of a process in the cluster.
-const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+pub const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /// Kind of objects in the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -114,7 +114,14 @@ impl Membership {
     pub fn new(config: &KubernetesGroupConfig, machine: &str) -> Result<Self> {
         Self::check(config)?;
         let invalid = |error: Error| Error::invalid(format!("kubernetes_group: {error}"));
-        let api = KubernetesApi::new(&config.cluster()).map_err(invalid)?;
+        Self::with_api(KubernetesApi::new(&config.cluster()).map_err(invalid)?, config, machine)
+    }
+
+    /// Like [`Membership::new`], for checked settings and the cluster of `api`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] without a namespace.
+    pub fn with_api(api: KubernetesApi, config: &KubernetesGroupConfig, machine: &str) -> Result<Self> {
         let namespace = match config.namespace.as_str() {
             "" => KubernetesApi::own_namespace()
                 .map_err(|_| Error::invalid("kubernetes_group.namespace is needed outside of a pod"))?,

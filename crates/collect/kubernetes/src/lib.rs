@@ -9,13 +9,15 @@ mod objects;
 mod own_cluster;
 mod packed;
 mod pod_logs;
+pub mod quantity;
 mod selection;
 mod shared;
+mod stream;
 #[cfg(test)]
 mod testing;
 mod watch;
 
-pub use api::Resource;
+pub use api::{Resource, SERVICE_ACCOUNT};
 pub use events::ClusterEvents;
 pub use group::{Group, GroupView};
 pub use leases::{Membership, is_object_name};
@@ -25,4 +27,5 @@ pub use packed::PackedObject;
 pub use pod_logs::{ContainerRun, LoggingContainer, PodLogs};
 pub use selection::{SelectedObject, SelectedObjects};
 pub use shared::SharedWatch;
+pub use stream::{Change, Changes, Pages};
 pub use watch::{CHANGE_PAUSE, Objects};

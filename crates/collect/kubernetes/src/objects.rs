@@ -1,6 +1,7 @@
 //! Objects of any kind: requests about one, and watches of many.
 
 use crate::api::{Api, own_namespace};
+use crate::stream::PAGE_TIMEOUT;
 use crate::watch::{ListState, Objects, with_parameters};
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
@@ -71,6 +72,26 @@ impl KubernetesApi {
                 WriteOutcome::Missing | WriteOutcome::Conflict => Ok(None),
             }
         })
+    }
+
+    /// The JSON at `path`, which must exist.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] with the path.
+    pub fn read<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Value>> {
+        Box::pin(async move {
+            let failed = |error| Error::unavailable(format!("cannot read {path}: {error}"));
+            let request = self.request(Method::GET, path, None)?.timeout(PAGE_TIMEOUT);
+            read_json(self.client().send(request).await.map_err(failed)?).await.map_err(failed)
+        })
+    }
+
+    /// The current version of the list at `path`.
+    ///
+    /// # Errors
+    /// The errors of [`KubernetesApi::read`].
+    pub async fn list_version(&self, path: &str) -> Result<String> {
+        Ok(json_text(&self.read(&with_parameters(path, "limit=1")).await?["metadata"]["resourceVersion"]))
     }
 
     /// A new token of the service account `name`.
@@ -164,7 +185,7 @@ impl ObjectQuery {
     }
 
     /// URL of each list.
-    fn urls(&self, server: &str) -> Vec<String> {
+    pub fn urls(&self, server: &str) -> Vec<String> {
         let root = if self.api_version.contains('/') { "apis" } else { "api" };
         let mut namespaces: Vec<_> =
             self.namespaces.iter().map(|name| format!("/namespaces/{name}")).collect();

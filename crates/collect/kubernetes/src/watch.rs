@@ -2,32 +2,17 @@
 
 use crate::api::{Api, Resource};
 use crate::packed::PackedObject;
+use crate::stream::{Change, Changes, Page};
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use connect::json_text;
-use connect::read_json_bytes;
-use connect::reason;
-use memchr::memchr;
 use parking_lot::Mutex;
-use reqwest::header::ACCEPT;
-use reqwest::{Method, StatusCode};
-use serde::Deserialize;
 use serde_json::Value;
-use serde_json::value::RawValue;
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
-
-/// Objects in a page of a list.
-const PAGE_OBJECTS: usize = 500;
-
-/// Time for a page.
-const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Seconds after which the server ends a watch. It is continued at once.
-const WATCH_SECONDS: u64 = 300;
 
 /// Pause after a watch that ended at once, as behind some proxies.
 const SHORT_PAUSE: Duration = Duration::from_secs(1);
@@ -37,9 +22,6 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// Failures in a row after which the objects are listed again, in case that the server does not know their version.
 const FAILURES_MAX: u32 = 5;
-
-/// Status of an answer for a version that is too old.
-const GONE: u64 = 410;
 
 /// Largest message of a watch. Objects have at most a few MB.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
@@ -68,15 +50,6 @@ impl Default for Objects {
     fn default() -> Self {
         Self::keeping(|object| Some(PackedObject::new(&object)))
     }
-}
-
-/// A page of a list. Its objects are parsed one by one, because the trees of all would take tens of MB.
-#[derive(Deserialize)]
-struct Page<'a> {
-    #[serde(default)]
-    metadata: Value,
-    #[serde(borrow)]
-    items: Option<Vec<&'a RawValue>>,
 }
 
 /// Result of a list.
@@ -176,22 +149,14 @@ impl Objects {
     async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, KeptPart>, String)>> {
         let (mut found, mut token) = (BTreeMap::new(), String::new());
         loop {
-            let page = with_parameters(url, &format!("limit={PAGE_OBJECTS}&continue={token}"));
-            let request = api.client.request(Method::GET, &page)?.timeout(PAGE_TIMEOUT);
-            let response = api.client.send(request.header(ACCEPT, "application/json")).await?;
-            if response.status() == StatusCode::NOT_FOUND {
-                return Ok(None);
-            }
-            let invalid = |error| Error::unavailable(format!("invalid answer: {error}"));
-            let body = read_json_bytes(response).await?;
-            let Page { metadata, items } = serde_json::from_slice(&body).map_err(invalid)?;
-            for item in items.into_iter().flatten() {
-                let (key, kept) = self.entry(serde_json::from_str(item.get()).map_err(invalid)?);
+            let Some(mut page) = Page::read(api, url, &token).await? else { return Ok(None) };
+            while let Some(object) = page.next_object()? {
+                let (key, kept) = self.entry(object);
                 found.extend(kept.map(|kept| (key, kept)));
             }
-            token = json_text(&metadata["continue"]);
+            token = json_text(&page.metadata["continue"]);
             if token.is_empty() {
-                return Ok(Some((found, json_text(&metadata["resourceVersion"]))));
+                return Ok(Some((found, json_text(&page.metadata["resourceVersion"]))));
             }
         }
     }
@@ -266,42 +231,17 @@ impl Objects {
 
     /// Applies the changes of one watch.
     async fn follow(&self, api: &Api, url: &str, version: &str) -> Result<WatchEnd> {
-        let parameters = format!(
-            "watch=1&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={version}"
-        );
-        let request = api.client.request(Method::GET, &with_parameters(url, &parameters))?;
-        // A connection that is silently gone must not hide changes for ever.
-        let request = request.timeout(Duration::from_secs(WATCH_SECONDS + 30));
-        let mut response = api.client.send(request).await?;
-        match u64::from(response.status().as_u16()) {
-            200 => {}
-            GONE => return Ok(WatchEnd::Expired),
-            status => return Err(Error::unavailable(format!("server returned HTTP status {status}"))),
-        }
-        let (mut buffer, mut version) = (Vec::new(), version.to_owned());
-        while let Some(chunk) = response.chunk().await.map_err(|error| Error::unavailable(reason(error)))? {
-            buffer.extend_from_slice(&chunk);
-            while let Some(end) = memchr(b'\n', &buffer) {
-                let message: Vec<u8> = buffer.drain(..=end).collect();
-                let mut message: Value = serde_json::from_slice(&message)
-                    .map_err(|error| Error::unavailable(format!("invalid message: {error}")))?;
-                let object = message.get_mut("object").map(Value::take).filter(Value::is_object);
-                let object = object.ok_or_else(|| Error::unavailable("invalid message: it has no object"))?;
-                let kind = json_text(&message["type"]);
-                if kind == "ERROR" {
-                    return match object["code"].as_u64() {
-                        Some(GONE) => Ok(WatchEnd::Expired),
-                        _ => Err(Error::unavailable(json_text(&object["message"]))),
-                    };
+        let (mut changes, mut version) = (Changes::at_url(api, url, version).await?, version.to_owned());
+        loop {
+            match changes.next_change().await? {
+                Change::Object(kind, object) => {
+                    version = json_text(&object["metadata"]["resourceVersion"]);
+                    self.apply(&kind, object);
                 }
-                version = json_text(&object["metadata"]["resourceVersion"]);
-                self.apply(&kind, object);
-            }
-            if buffer.len() > MESSAGE_BYTES_MAX {
-                return Err(Error::limit(format!("a message is larger than {MESSAGE_BYTES_MAX} bytes")));
+                Change::End => return Ok(WatchEnd::Version(version)),
+                Change::Expired => return Ok(WatchEnd::Expired),
             }
         }
-        Ok(WatchEnd::Version(version))
     }
 
     /// Applies a change, and announces it if what is kept is different now.

@@ -6,7 +6,6 @@ mod exporter;
 mod metric;
 mod object;
 mod pods;
-mod quantity;
 mod special;
 mod workloads;
 
@@ -23,6 +22,7 @@ use agent_config::{AgentConfig, KubernetesStateConfig};
 use base::{Clock, Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use exporter::Exporter;
+use kubernetes::quantity;
 use kubernetes::{Group, KubernetesApi, ObjectQuery, ObjectWatcher};
 use metric::Kind;
 use object::{ALL, ObjectSeries, Round, SeriesMaker};

@@ -1,0 +1,174 @@
+//! Lists and watches that yield their objects one by one.
+
+use crate::api::Api;
+use crate::objects::KubernetesApi;
+use crate::watch::{MESSAGE_BYTES_MAX, with_parameters};
+use base::{Error, Result};
+use connect::{json_text, read_json_bytes, reason};
+use memchr::memchr;
+use reqwest::header::ACCEPT;
+use reqwest::{Method, Response, StatusCode};
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// Objects in a page of a list.
+const PAGE_OBJECTS: usize = 500;
+/// Time for a page.
+pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Seconds after which the server ends a watch.
+const WATCH_SECONDS: u64 = 300;
+
+/// A page of a list. Its objects are parsed one by one, because the trees of all would take tens of MB.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Page {
+    api_version: String,
+    kind: String,
+    pub metadata: Value,
+    items: Option<VecDeque<Box<RawValue>>>,
+}
+
+impl Page {
+    /// Reads the page that `token` names, or the first one; `None` for a kind that does not exist.
+    pub async fn read(api: &Api, url: &str, token: &str) -> Result<Option<Self>> {
+        let url = with_parameters(url, &format!("limit={PAGE_OBJECTS}&continue={token}"));
+        let request = api.client.request(Method::GET, &url)?.timeout(PAGE_TIMEOUT);
+        let response = api.client.send(request.header(ACCEPT, "application/json")).await?;
+        if response.status() == StatusCode::NOT_FOUND {
+            return Ok(None);
+        }
+        serde_json::from_slice(&read_json_bytes(response).await?).map(Some).map_err(invalid_answer)
+    }
+
+    pub fn next_object(&mut self) -> Result<Option<Value>> {
+        let item = self.items.as_mut().and_then(VecDeque::pop_front);
+        item.map(|item| serde_json::from_str(item.get()).map_err(invalid_answer)).transpose()
+    }
+}
+
+fn invalid_answer(error: serde_json::Error) -> Error {
+    Error::unavailable(format!("invalid answer: {error}"))
+}
+
+/// All pages of a list.
+pub struct Pages<'a> {
+    api: &'a Api,
+    url: String,
+    page: Page,
+    /// Token of the next page; `None` after the last one.
+    token: Option<String>,
+}
+
+impl<'a> Pages<'a> {
+    /// The list at `path`. Sends no request.
+    pub fn new(api: &'a KubernetesApi, path: &str) -> Self {
+        Self {
+            api: &api.0,
+            url: format!("{}{path}", api.url()),
+            page: Page::default(),
+            token: Some(String::new()),
+        }
+    }
+
+    /// The next object, with the `kind` and `apiVersion` that the items of a list lack.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if a request fails.
+    pub async fn next_object(&mut self) -> Result<Option<Value>> {
+        loop {
+            if let Some(mut object) = self.page.next_object()? {
+                if let Some(fields) = object.as_object_mut() {
+                    fields.entry("kind").or_insert_with(|| self.page.kind.trim_end_matches("List").into());
+                    fields.entry("apiVersion").or_insert_with(|| self.page.api_version.as_str().into());
+                }
+                return Ok(Some(object));
+            }
+            let Some(token) = &self.token else { return Ok(None) };
+            let page = Page::read(self.api, &self.url, token).await?;
+            self.page =
+                page.ok_or_else(|| Error::unavailable("server returned HTTP status 404 Not Found"))?;
+            self.token = Some(json_text(&self.page.metadata["continue"])).filter(|token| !token.is_empty());
+        }
+    }
+
+    /// The version from which a watch continues the list.
+    pub fn version(&self) -> &str {
+        self.page.metadata["resourceVersion"].as_str().unwrap_or_default()
+    }
+}
+
+/// A message of a watch.
+pub enum Change {
+    /// `ADDED`, `MODIFIED`, `DELETED` or `BOOKMARK`, with the object.
+    Object(String, Value),
+    /// The server has ended the watch. Another one can continue from the last version.
+    End,
+    /// The version is too old.
+    Expired,
+}
+
+/// One watch request.
+pub struct Changes {
+    response: Response,
+    buffer: Vec<u8>,
+}
+
+impl Changes {
+    /// Watches the list at `path` for changes after `version`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if the request fails.
+    pub async fn start(api: &KubernetesApi, path: &str, version: &str) -> Result<Self> {
+        Self::at_url(&api.0, &format!("{}{path}", api.url()), version).await
+    }
+
+    pub(crate) async fn at_url(api: &Api, url: &str, version: &str) -> Result<Self> {
+        let parameters = format!(
+            "watch=1&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={version}"
+        );
+        let request = api.client.request(Method::GET, &with_parameters(url, &parameters))?;
+        // A connection that is silently gone must not hide changes for ever.
+        let response = api.client.send(request.timeout(Duration::from_secs(WATCH_SECONDS + 30))).await?;
+        match response.status() {
+            StatusCode::OK | StatusCode::GONE => Ok(Self { response, buffer: Vec::new() }),
+            status => Err(Error::unavailable(format!("server returned HTTP status {}", status.as_u16()))),
+        }
+    }
+
+    /// Waits for the next message. Dropping the future loses none.
+    ///
+    /// # Errors
+    /// A broken connection, an error of the server, and a message that is invalid or too large.
+    pub async fn next_change(&mut self) -> Result<Change> {
+        if self.response.status() == StatusCode::GONE {
+            return Ok(Change::Expired);
+        }
+        loop {
+            if let Some(end) = memchr(b'\n', &self.buffer) {
+                return parse_change(self.buffer.drain(..=end).as_slice());
+            }
+            if self.buffer.len() > MESSAGE_BYTES_MAX {
+                return Err(Error::limit(format!("a message is larger than {MESSAGE_BYTES_MAX} bytes")));
+            }
+            match self.response.chunk().await.map_err(|error| Error::unavailable(reason(error)))? {
+                Some(chunk) => self.buffer.extend_from_slice(&chunk),
+                None => return Ok(Change::End),
+            }
+        }
+    }
+}
+
+fn parse_change(line: &[u8]) -> Result<Change> {
+    let mut message: Value = serde_json::from_slice(line)
+        .map_err(|error| Error::unavailable(format!("invalid message: {error}")))?;
+    let object = message.get_mut("object").map(Value::take).filter(Value::is_object);
+    let object = object.ok_or_else(|| Error::unavailable("invalid message: it has no object"))?;
+    match json_text(&message["type"]) {
+        kind if kind != "ERROR" => Ok(Change::Object(kind, object)),
+        _ if object["code"] == StatusCode::GONE.as_u16() => Ok(Change::Expired),
+        _ => Err(Error::unavailable(json_text(&object["message"]))),
+    }
+}
