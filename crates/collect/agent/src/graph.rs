@@ -528,7 +528,7 @@ impl Graph {
         let next = &node.next[data.signal];
         match &node.step {
             Step::Processor(processor) => match processor.process_for(tenant, data, now_ns) {
-                Ok(data) => self.telemetry(next, data, tenant, now_ns, out),
+                Ok(data) => self.telemetry(&node.next[data.signal], data, tenant, now_ns, out),
                 Err(error) => {
                     tracing::warn!(processor = %node.name, %error, "a rule has failed; the data go no further");
                     out.failure = Some(format!("processor {:?}: {error}", node.name));
@@ -660,6 +660,9 @@ impl Step {
     fn protocol_behind(&self, protocol: Protocol) -> Option<Protocol> {
         let signal = protocol.signal();
         match self {
+            Self::Processor(processor) if processor.makes_logs() => {
+                (signal == Signal::Span).then_some(Protocol::OtlpLogs)
+            }
             Self::Processor(_) | Self::Otlp(_) => Some(match signal {
                 Signal::Line => Protocol::OtlpLogs,
                 Signal::Sample => Protocol::OtlpMetrics,

@@ -20,7 +20,7 @@ pub const NAMES: &[&str] = &["spanmetrics", "servicegraph"];
 pub type MetricsRequest = (Option<Tenant>, Vec<u8>);
 
 /// Numbers of the fields of a span.
-mod span {
+pub(crate) mod span {
     pub const TRACE_ID: u32 = 1;
     pub const SPAN_ID: u32 = 2;
     pub const TRACE_STATE: u32 = 3;
@@ -88,7 +88,7 @@ fn duration_ns(record: &mut Record<'_>) -> f64 {
     record.number(span::END).saturating_sub(record.number(span::START)) as f64
 }
 
-fn status_code(record: &mut Record<'_>) -> u64 {
+pub(crate) fn status_code(record: &mut Record<'_>) -> u64 {
     let status = record.text(span::STATUS);
     let (mut fields, mut code) = (FieldReader::new(&status, "status"), 0);
     while let Ok(Some(field)) = fields.next_field() {

@@ -13,6 +13,7 @@ mod redaction;
 mod routing;
 mod sampler;
 mod settings;
+mod span_logs;
 pub mod tail;
 mod transform;
 mod walk;
@@ -44,6 +45,11 @@ pub trait Processor: Send + Sync + std::fmt::Debug {
     ) -> Result<Telemetry<'a>> {
         self.process(data, now_ns)
     }
+
+    /// Whether the step turns spans into logs.
+    fn makes_logs(&self) -> bool {
+        false
+    }
 }
 
 /// Names of the processors that work on single requests. [`tail`] needs whole traces.
@@ -58,6 +64,7 @@ pub const NAMES: &[&str] = &[
     "resource",
     "resourcedetection",
     "routing",
+    "spanlogs",
     "transform",
 ];
 
@@ -81,6 +88,7 @@ fn build(name: &str, settings: &Settings, pods: &pods::PodTable) -> Result<Box<d
         "probabilistic_sampler" => Box::new(sampler::Sampler::new(settings)?),
         "redaction" => Box::new(redaction::Redaction::new(settings)?),
         "resourcedetection" => Box::new(detection::Detection::new(settings)?),
+        "spanlogs" => Box::new(span_logs::SpanLogs::new(settings)),
         "transform" => Box::new(transform::Transform::new(settings)?),
         other => {
             return Err(Error::invalid(format!(

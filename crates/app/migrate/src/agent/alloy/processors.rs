@@ -60,7 +60,7 @@ const MATCH_ITEMS: &[(&str, &str)] = &[
 /// The type of the processor or connector `name` in the agent.
 pub fn known(name: &str) -> Option<&'static str> {
     let (name, known) = match name.strip_prefix("otelcol.connector.") {
-        Some(name) => (name, &["servicegraph", "spanmetrics"][..]),
+        Some(name) => (name, &["servicegraph", "spanlogs", "spanmetrics"][..]),
         None => (name.strip_prefix("otelcol.processor.")?, PROCESSORS),
     };
     known.iter().find(|known| **known == name).copied()
