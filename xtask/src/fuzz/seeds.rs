@@ -72,6 +72,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Files("fuzz/seeds/otlp_metrics", ""),
             Files("fuzz/seeds/otlp_traces_protobuf", ""),
         ],
+        "log_operators" => &[Tests("crates/collect/operators")],
         "ottl" => &[Tests("crates/collect/processor")],
         "page" => &[Pages("crates/engine/page/src")],
         "promql" => &[Scripts("tests/scripts/promql"), Tests("crates/engine/query/src/promql")],
