@@ -13,7 +13,9 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
         FileKind::Server(product) => product::translate(product, &file).file,
         FileKind::Values(chart) => chart::translate(chart, &file).values,
         _ => {
-            let settings = collector::translate(&file).settings;
+            // Inputs must not read the files of this host.
+            let resolved = (!file.to_string().contains("${file:")).then(|| collector::providers::Providers::new(&|_| None).resolve(&file));
+            let settings = collector::translate_resolved(&resolved.and_then(Result::ok).unwrap_or_else(|| file.clone()), &file).settings;
             let _ = migrate::agent::parse(&settings.into());
             return;
         }

@@ -116,6 +116,11 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
         set: &options.set,
         kubernetes,
     })?;
+    if file.is_translated && agent::source::plan::is_empty(&file.config) {
+        anyhow::bail!(
+            "the agent finds nothing to collect in this file; `trefoil check` shows what becomes of each component"
+        );
+    }
     if options.stdin {
         read_stdin_only(&mut file.config);
     }

@@ -4,7 +4,10 @@ pub mod alloy;
 pub mod collector;
 mod kafka;
 mod memory_limiter;
+#[cfg(test)]
+mod mutations;
 mod network;
+mod ports;
 mod promtail;
 mod remote;
 pub mod translation;
@@ -18,6 +21,7 @@ use crate::{read_yaml, tree, variables};
 use agent_config::{AgentConfig, ITEMS};
 use anyhow::{Context as _, Result, bail};
 use base::setting::Setting;
+use collector::providers::Providers;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -51,7 +55,9 @@ impl Collector {
         const SOURCES: [&str; 6] =
             ["pipeline_stages", "journal", "syslog", "loki_push_api", "command", "stdin"];
         let mut jobs = file.get("scrape_configs").and_then(Value::as_array).into_iter().flatten();
-        if file.get("receivers").is_some() && file.pointer("/service/pipelines").is_some() {
+        if file.pointer("/service/pipelines").is_some()
+            || (file["receivers"].is_object() && file["exporters"].is_object())
+        {
             Some(Self::OpenTelemetry)
         } else if KEYS.iter().any(|key| file.get(key).is_some())
             || jobs.any(|job| SOURCES.iter().any(|key| job.get(key).is_some()))
@@ -89,6 +95,8 @@ pub struct AgentFile {
     pub unset: BTreeSet<String>,
     /// Whether it has modules of other hosts, or values of Kubernetes.
     pub has_remote_parts: bool,
+    /// Whether it was written for Alloy or the Collector.
+    pub is_translated: bool,
 }
 
 impl AgentFile {
@@ -118,13 +126,88 @@ pub struct Sources<'a> {
 /// Keys of the agent that files stand for.
 #[derive(Default)]
 pub struct TranslatedFiles {
-    /// The keys. Variables of the environment stay in files of Alloy and the Collector.
+    /// The keys as they may be printed: variables of the environment stay in files of Alloy and the Collector.
     pub settings: Value,
     /// Effects of the components of other collectors.
     pub components: Effects,
     /// Modules that come from other machines. Those without a copy are refused.
     pub modules: Vec<RemoteModule>,
     unset: BTreeSet<String>,
+    /// The keys from files of the Collector, whose variables are already replaced.
+    resolved: Value,
+    /// The keys from all other files.
+    unresolved: Value,
+    /// All steps of the Collector's pipelines.
+    steps: Vec<Value>,
+}
+
+impl TranslatedFiles {
+    /// The keys with the values of all variables.
+    fn expanded(&self, kubernetes: &BTreeMap<String, String>) -> Value {
+        let mut keys = tree::empty();
+        merge(&mut keys, self.unresolved.clone());
+        if !self.components.is_empty() {
+            expand_texts(&mut keys, kubernetes);
+        }
+        merge(&mut keys, self.resolved.clone());
+        keys
+    }
+
+    /// Splits the files into configurations with one source, processor or client each and without routes, so that an error in one part
+    /// does not hide those in the others. Refused keys are left out.
+    pub fn parts(&self) -> Vec<Result<AgentConfig>> {
+        let mut file = translate_keys(&self.expanded(&BTreeMap::new())).file;
+        merge(&mut file, json!({"processors": self.steps}));
+        let mut parts = Vec::new();
+        for path in [
+            "scrape_configs",
+            "prometheus.scrape_configs",
+            "otlp",
+            "receivers",
+            "sources",
+            "processors",
+            "clients",
+        ] {
+            let Some(all) = tree::at(&file, path) else { continue };
+            for mut item in all.as_array().cloned().unwrap_or_else(|| vec![all.clone()]) {
+                if let Some(keys) = item.as_object_mut() {
+                    keys.remove("send_to");
+                }
+                let name = item.get("name").or(item.get("job_name")).and_then(Value::as_str);
+                let place = format!("{path}[{}]", name.map(base::masked::url).unwrap_or_default());
+                let mut part = json!({"kubernetes_group": file["kubernetes_group"], "prometheus": {"global": file["prometheus"]["global"]}});
+                tree::set(&mut part, path, if all.is_array() { json!([item]) } else { item });
+                let renamed = |error: anyhow::Error| {
+                    anyhow::anyhow!(error.to_string().replacen(&format!("{path}[0]"), &place, 1))
+                };
+                parts.push(read_config(part).map_err(renamed));
+            }
+        }
+        parts
+    }
+
+    /// Adds a file of the Collector.
+    fn add_collector(&mut self, written: &Value) -> Result<()> {
+        let translate = |file: &Value| {
+            let translation = collector::translate_resolved(file, written);
+            let mut settings = Value::from(translation.settings);
+            merge(&mut settings, take_over(&collector::storages(file)));
+            (settings, translation.effects, translation.steps)
+        };
+        let environment = |name: &str| std::env::var(name).ok();
+        let mut providers = Providers::new(&environment);
+        let (settings, effects, steps) = translate(&providers.resolve(written)?);
+        let shown = match providers.has_references {
+            true => translate(&Providers::hiding(&environment).resolve(written)?).0,
+            false => settings.clone(),
+        };
+        merge(&mut self.settings, shown);
+        merge(&mut self.resolved, settings);
+        self.components.extend(effects);
+        self.steps.extend(steps);
+        self.unset.extend(providers.unset);
+        Ok(())
+    }
 }
 
 /// Folder in which Alloy's packages let it keep positions.
@@ -145,9 +228,8 @@ pub fn translate(
     alloy_environment: AlloyEnvironment<'_>,
 ) -> Result<TranslatedFiles> {
     let mut found = TranslatedFiles { settings: tree::empty(), ..TranslatedFiles::default() };
-    let read = |file: &Path| {
-        std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))
-    };
+    let read =
+        |file: &Path| base::text_file::read(file).with_context(|| format!("cannot read {}", file.display()));
     let (of_alloy, others): (Vec<PathBuf>, Vec<PathBuf>) =
         files(path)?.into_iter().partition(|file| alloy::is_file(file));
     let mut translations = Vec::new();
@@ -163,12 +245,12 @@ pub fn translate(
         translations.push(translation.with_context(|| format!("{} is not valid", path.display()))?);
         merge(&mut found.settings, take_over(&[ALLOY_FOLDER.to_owned()]));
     }
+    let mut of_collector = Vec::new();
     for file in others {
-        let mut keys = read_yaml(&file, expand_env)?;
+        let keys = read_yaml(&file, expand_env)?;
         if Collector::of(&keys) == Some(Collector::OpenTelemetry) {
-            collector::providers::include_files(&mut keys)?;
-            translations.push(collector::translate(&keys));
-            merge(&mut found.settings, take_over(&collector::storages(&keys)));
+            // Its variables have their own syntax, and must not be replaced twice.
+            of_collector.push(if expand_env { read_yaml(&file, false).unwrap_or(keys) } else { keys });
             continue;
         }
         if expand_env {
@@ -183,6 +265,8 @@ pub fn translate(
         found.components.extend(translation.effects);
         found.modules.extend(translation.modules);
     }
+    found.unresolved = found.settings.clone();
+    of_collector.iter().try_for_each(|file| found.add_collector(file))?;
     Ok(found)
 }
 
@@ -243,59 +327,56 @@ pub fn kubernetes_values(settings: &Value) -> BTreeSet<String> {
 /// Loads the configuration that `sources` have.
 ///
 /// # Errors
-/// Files that cannot be read, and settings of the wrong type; a [`crate::RefusedKey`].
+/// Files that cannot be read, and settings of the wrong type; refused keys.
 pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
-    let TranslatedFiles { settings: mut merged, components, unset, modules } = match sources.file {
-        Some(path) => translate(path, sources.expand_env, sources.alloy_environment)?,
-        None => TranslatedFiles { settings: tree::empty(), ..TranslatedFiles::default() },
-    };
-    effect::check(&components)?;
+    let translated = sources.file.map(|path| translate(path, sources.expand_env, sources.alloy_environment));
+    let translated = translated.transpose()?.unwrap_or_default();
+    let mut merged = translated.expanded(&sources.kubernetes);
+    let TranslatedFiles { unresolved, components, unset, modules, .. } = translated;
+    refuse_all(&components).map_err(|error| variables::explain(error, &unset))?;
     let has_remote_parts =
-        !modules.is_empty() || !components.is_empty() && !kubernetes_values(&merged).is_empty();
-    if !components.is_empty() {
-        expand_texts(&mut merged, &sources.kubernetes);
-    }
+        !modules.is_empty() || !components.is_empty() && !kubernetes_values(&unresolved).is_empty();
     merge(&mut merged, sources.command_line);
     tree::merge(&mut merged, tree::from_pairs(sources.set)?);
-    let hint = variables::hint(&merged.to_string(), sources.expand_env);
+    let hint = variables::hint(&merged.to_string(), sources.expand_env || !components.is_empty());
     let parsed = parse(&merged).with_context(|| format!("invalid configuration of the agent{hint}"));
     let mut file = parsed.map_err(|error| variables::explain(error, &unset))?;
     (file.unset, file.has_remote_parts) = (unset, has_remote_parts);
     if !components.is_empty() {
-        if !collects_anything(&file.config) {
-            bail!(
-                "the agent finds nothing to collect in this file; `trefoil check` shows what becomes of each component"
-            );
-        }
+        file.is_translated = true;
         // The keys of the agent are not in the file.
         file.effects = components;
     }
     Ok(file)
 }
 
-fn collects_anything(config: &AgentConfig) -> bool {
-    let has_jobs = !config.scrape_configs.is_empty() || !config.prometheus.scrape_configs.is_empty();
-    let has_receivers = config.otlp.is_enabled() || !config.receivers.is_empty();
-    let measures = config.container_sections().next().is_some() || config.probe_sections().next().is_some();
-    has_jobs
-        || has_receivers
-        || measures
-        || config.host_metrics.enabled
-        || !config.host_metrics_jobs.is_empty()
-        || config.prometheus_operator.enabled
-        || config.kubernetes_state.enabled
+/// Fails if any key is refused, with one line for each.
+fn refuse_all(effects: &Effects) -> Result<()> {
+    let lines = effects.iter().filter_map(|(key, effect)| match effect {
+        effect::KeyEffect::Refused(reason) => Some(format!("{key}: {reason}")),
+        _ => None,
+    });
+    let lines = Vec::from_iter(lines.collect::<indexmap::IndexSet<_>>());
+    if lines.len() > 1 {
+        bail!("{}", lines.join("\n"));
+    }
+    effect::check(effects)
+}
+
+fn read_config(keys: Value) -> Result<AgentConfig> {
+    AgentConfig::from_value(keys)
+        .map_err(|error| anyhow::anyhow!(crate::public::value_error(&error.with_path())))
 }
 
 /// Reads a configuration with the keys of the agent.
 ///
 /// # Errors
-/// Settings of the wrong type; a [`crate::RefusedKey`].
+/// Settings of the wrong type; refused keys.
 pub fn parse(file: &Value) -> Result<AgentFile> {
     let Translation { file, effects } = translate_keys(file);
-    effect::check(&effects)?;
-    let config = AgentConfig::from_value(file)
-        .map_err(|error| anyhow::anyhow!(crate::public::value_error(&error.with_path())))?;
-    Ok(AgentFile { config, effects, unset: BTreeSet::new(), has_remote_parts: false })
+    refuse_all(&effects)?;
+    let config = read_config(file)?;
+    Ok(AgentFile { config, effects, unset: BTreeSet::new(), has_remote_parts: false, is_translated: false })
 }
 
 /// Effects of the keys in `file`, which are those of the agent or of Promtail.
@@ -307,13 +388,11 @@ fn translate_keys(file: &Value) -> Translation {
     let mut schema = schema_of(AgentConfig::SETTINGS);
     // Its keys are those of Prometheus, which has other ones of the same names.
     schema["prometheus"] = Value::Null;
-    let walk = Walk {
-        table: OWN_KEYS,
-        schema: &schema,
-        others: promtail::OTHER_KEYS,
-        unknown: effect::ignored("unknown key; see `trefoil agent reference`"),
-    };
-    walk.translate(file)
+    let walk =
+        Walk { table: OWN_KEYS, schema: &schema, others: promtail::OTHER_KEYS, unknown: promtail::UNKNOWN };
+    let mut translation = walk.translate_with(file, &promtail::review);
+    translation.effects.extend(promtail::unknown_keys_of_stages(file));
+    translation
 }
 
 /// A tree of the keys in `settings`. A section that stands in a list describes the items.

@@ -38,6 +38,13 @@ const OTHERS: &[(&[&str], &str)] = &[
     (&["/tls_server_config"], WEB_CONFIG),
     (&["/apiVersion", "/kind"], "an object of Kubernetes; check the configuration that stands in it"),
     (&["/apiVersion", "/datasources"], "a file of Grafana with data sources"),
+    (
+        &["/sources", "/sinks"],
+        "a configuration of Vector, which the agent does not read; let Vector send to Trefoil with its sink loki",
+    ),
+    (&["/metrics/configs"], GRAFANA_AGENT),
+    (&["/logs/configs"], GRAFANA_AGENT),
+    (&["/traces/configs"], GRAFANA_AGENT),
     (&["/services"], "a file of Docker Compose; check the configurations that its containers get"),
     (&["/cluster", "/externalServices"], K8S_MONITORING),
     (
@@ -56,6 +63,7 @@ const OTHERS: &[(&[&str], &str)] = &[
     ),
 ];
 const GRAFANA_ALERTING: &str = "a file of Grafana's alerting; translate it with `trefoil rules import`";
+const GRAFANA_AGENT: &str = "a configuration of Grafana Agent; convert it with `alloy convert --source-format=static`, and check the result";
 const WEB_CONFIG: &str = "the file of --web.config.file";
 const K8S_MONITORING: &str = "values for version 1 of the Helm chart k8s-monitoring; run `helm template`, and check the configurations in its ConfigMaps";
 const PROMTAIL: &str =

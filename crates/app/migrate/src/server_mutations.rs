@@ -91,7 +91,7 @@ fn mutations(value: &Value, path: &str) -> Vec<(String, Value)> {
 }
 
 /// Returns the paths of the mutations that `translate` neither reflects in its result nor reports.
-fn silent(text: &str, translate: &dyn Fn(&Value) -> (String, Effects)) -> Vec<String> {
+pub fn silent(text: &str, translate: &dyn Fn(&Value) -> (String, Effects)) -> Vec<String> {
     let file = config::yaml::parse(text).unwrap();
     let original = translate(&file).0;
     assert!(original.starts_with("Ok("), "{original}");

@@ -7,6 +7,7 @@ pub mod driver;
 pub mod events;
 pub mod file;
 mod file_thread;
+mod health_check;
 pub mod host;
 pub mod job;
 pub mod journal;
@@ -55,6 +56,7 @@ const KINDS: &[Kind] = &[
     Kind::Typed("k8s_cluster", |keys| receiver::source(receivers::ClusterReceiver::new(keys))),
     Kind::Typed("k8s_objects", |keys| receiver::source(receivers::ObjectsReceiver::new(keys))),
     Kind::Section("otlp_source", otlp_ports::plans),
+    Kind::Section("health_check", health_check::plans),
     Kind::Section("host_metrics", host::plans),
     Kind::Section("container_metrics", containers::plans),
     Kind::Section("probes", probes::plans),

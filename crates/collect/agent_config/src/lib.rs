@@ -47,6 +47,8 @@ settings! {
     pub struct AgentConfig {
         /// HTTP server of the agent for `trefoil agent status`, metrics and reloads.
         server: AgentServerConfig,
+        /// Further ports for liveness probes, as the Collector's extension `health_check` has them.
+        health_checks: Vec<HealthCheckConfig> = Vec::new(),
         /// Servers that get all lines, each at its own pace.
         clients: Vec<ClientConfig> = Vec::new(),
         /// Older form of `clients` for a single server.
@@ -262,6 +264,8 @@ pub const ITEMS: &[(&str, &[Setting])] = &[
     ("probes.modules.http.fail_if_header_matches", HeaderMatchConfig::SETTINGS),
     ("probes.modules.tcp.query_response", QueryResponseConfig::SETTINGS),
     ("receivers", OtlpReceiverConfig::SETTINGS),
+    ("auth", ReceiverAuthConfig::SETTINGS),
+    ("health_checks", HealthCheckConfig::SETTINGS),
     ("sources", SourceConfig::SETTINGS),
     ("processors", ProcessorConfig::SETTINGS),
 ];

@@ -1,8 +1,10 @@
 //! Receivers for OTLP: the section `otlp` and the entries of `receivers`.
 
-use crate::SendTo;
+use crate::{SendTo, TextMap};
 use base::setting::settings;
 use base::unit::{ByteSize, Period};
+use config::Secret;
+use config::tls::TlsConfig;
 
 settings! {
     /// Receivers for OTLP, and for spans of Jaeger's and Zipkin's clients. Logs pass through the outbox as lines; metrics and traces
@@ -31,6 +33,22 @@ settings! {
         jaeger_binary_port: u16 = 0,
         /// Sites whose pages may send data from browsers (CORS), such as `https://shop.example`; `*` stands for any text.
         allowed_origins: Vec<String> = Vec::new(),
+        /// Path for logs in OTLP over HTTP.
+        logs_url_path: String = "/v1/logs".to_owned(),
+        /// Path for metrics in OTLP over HTTP.
+        metrics_url_path: String = "/v1/metrics".to_owned(),
+        /// Path for traces in OTLP over HTTP.
+        traces_url_path: String = "/v1/traces".to_owned(),
+        /// Headers that are added to every response.
+        response_headers: TextMap = TextMap::default(),
+        /// Keep the tenant that a sender names in `X-Scope-OrgID`.
+        include_metadata: bool = true,
+        /// Signals that are accepted and dropped: `logs`, `metrics` or `traces`. Otherwise, data that no client gets are rejected.
+        discarded_signals: Vec<String> = Vec::new(),
+        /// TLS of the ports for HTTP and gRPC.
+        tls: TlsConfig,
+        /// Credentials that senders need on the ports for HTTP and gRPC. By default they need none.
+        auth: Option<ReceiverAuthConfig> = None,
         /// Topics of Kafka that are read.
         kafka_consumer: Option<config::kafka::KafkaConsumerConfig> = None,
         /// Choice of traces. By default all are sent.
@@ -55,6 +73,38 @@ settings! {
         decision_wait: Period = Period::seconds(10),
         /// Maximum size of the spans that wait. Older ones are decided on earlier.
         memory: ByteSize = ByteSize(64 << 20),
+    }
+}
+
+settings! {
+    /// Credentials of senders. Any one of them is enough. Files are read again every 5 seconds.
+    pub struct ReceiverAuthConfig {
+        /// Header that has the credentials.
+        header: String = "Authorization".to_owned(),
+        /// Word before a token. It may be empty.
+        scheme: String = "Bearer".to_owned(),
+        /// Accepted tokens.
+        tokens: Vec<Secret> = Vec::new(),
+        /// File with one token in each line.
+        tokens_file: String = String::new(),
+        /// Lines `USER:PASSWORD` for basic authentication, with plain passwords.
+        htpasswd: Secret = Secret::default(),
+        /// File with such lines.
+        htpasswd_file: String = String::new(),
+    }
+}
+
+settings! {
+    /// A port that answers with status 200 while the agent runs.
+    pub struct HealthCheckConfig {
+        /// Host and port to listen on.
+        endpoint: String = "localhost:13133".to_owned(),
+        /// Path that is answered. One that ends with a slash stands for all paths below it.
+        path: String = "/".to_owned(),
+        /// Body of the response. By default it is JSON with the status and the uptime.
+        response_body: Option<String> = None,
+        /// TLS of the port.
+        tls: TlsConfig,
     }
 }
 

@@ -7,7 +7,7 @@ use crate::terminal::Colors;
 use alertmanager::tenant::ConfigFiles;
 use anyhow::{Context as _, Result, bail};
 use config::Limits;
-use migrate::agent::Collector;
+use migrate::agent::{Collector, TranslatedFiles};
 use migrate::chart::{self, Chart};
 use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, Product, RefusedKey, product};
@@ -46,7 +46,7 @@ pub async fn run(options: &CheckOptions) -> Result<()> {
 }
 
 fn check_runtime_file(options: &CheckOptions) -> Result<()> {
-    let text = std::fs::read_to_string(&options.file)?;
+    let text = base::text_file::read(&options.file)?;
     let (overrides, warnings) = migrate::parse_overrides(&text, &Limits::default())?;
     println!("This is a runtime file with the limits of {} tenants.", overrides.len());
     for warning in &warnings {
@@ -71,19 +71,21 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
     let translated = agent_loader::translate(&run)?;
     if options.translate {
         print!("{}", migrate::to_yaml(&translated.settings)?);
+        print_untranslated(&translated.components);
         return Ok(());
     }
     println!("This is a configuration of {collector}.\n");
     let loaded = agent_loader::load(&run);
     let mut effects = match &loaded {
         Ok(file) => file.effects.clone(),
-        Err(_) if !translated.components.is_empty() => translated.components,
+        Err(_) if !translated.components.is_empty() => translated.components.clone(),
         Err(_) => migrate::agent::effects(&translated.settings),
     };
     // Keys of lists occur once for each item.
     let mut shown = std::collections::HashSet::new();
     effects.retain(|effect| shown.insert(effect.clone()));
     print_effects(&effects);
+    let unset: Vec<String> = loaded.iter().flat_map(|file| file.unset.clone()).collect();
     let checked = loaded.and_then(|file| match agent::runtime::check(&file.config) {
         Ok(()) => Ok(file.config),
         Err(error) => Err(file.explain(error)),
@@ -92,16 +94,42 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
         Ok(config) => config,
         Err(error) => {
             println!();
-            bail!("the agent does not start with this file: {}", error_text::with_causes(&error));
+            bail!("the agent does not start with this file: {}", all_reasons(&error, &translated));
         }
     };
     print!("{}", pipelines::tree(&config));
+    if !unset.is_empty() {
+        println!("\nThese variables are not set, and count as empty: {}", unset.join(", "));
+    }
     let expand = if options.expand_env { " -config.expand-env=true" } else { "" };
     println!(
         "\nThe file is valid; run it with:\ntrefoil agent -config.file={}{expand}",
         options.file.display()
     );
     Ok(())
+}
+
+/// The text of `first`, followed by the errors inside sources, processors and clients that it does not name.
+fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
+    let mut reasons = error_text::with_causes(first);
+    for part in translated.parts() {
+        let Err(error) = part.and_then(|config| Ok(agent::runtime::check(&config)?)) else { continue };
+        let reason = error_text::with_causes(&error);
+        // The whole file names an item of a list by its index, and a part by its name.
+        if !reasons.contains(reason.split_once("].").map_or(reason.as_str(), |(_, rest)| rest)) {
+            reasons = format!("{reasons}\n{reason}");
+        }
+    }
+    reasons
+}
+
+/// Prints a YAML comment for each key that a translation lacks.
+fn print_untranslated(effects: &Effects) {
+    for (key, effect) in effects {
+        if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
+            println!("{}", format!("# not translated: {key}: {reason}").replace(['\r', '\n'], " "));
+        }
+    }
 }
 
 fn check_umbrella(options: &CheckOptions, file: &Value) -> Result<()> {
@@ -129,12 +157,14 @@ fn check_umbrella(options: &CheckOptions, file: &Value) -> Result<()> {
 
 fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()> {
     let translated = chart::translate(chart, file);
-    let refused = translated.effects.iter().find(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));
-    if let (true, Some((key, KeyEffect::Refused(reason)))) = (options.translate, refused) {
-        bail!("{key}: {reason}");
+    let mut refused = translated.effects.clone();
+    refused.retain(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));
+    if options.translate && !refused.is_empty() {
+        bail!("{}", migrate::effect::warnings(&refused).join("\n"));
     }
     if options.translate {
         print!("{}", migrate::to_yaml(&translated.values)?);
+        print_untranslated(&translated.effects);
         if translated.lacks_bucket() {
             eprintln!("{ADD_BUCKET}");
         }
@@ -144,7 +174,7 @@ fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()
     print_effects(&translated.effects);
     // This output ends up in the logs of CI; only `--translate` prints the secrets.
     println!("\nThe same for the chart of Trefoil:\n\n{}", migrate::to_public_yaml(&translated.values)?);
-    if refused.is_some() {
+    if !refused.is_empty() {
         bail!("the server does not start with the refused keys; remove them first");
     }
     if translated.lacks_bucket() {
@@ -185,7 +215,11 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         bail!("the server does not start with this file: {}", error_text::with_causes(&error));
     }
     let expand = if options.expand_env { " -config.expand-env=true" } else { "" };
-    println!("\nThe file is valid; run it with:\ntrefoil -config.file={file}{expand}");
+    let verdict = match effects.iter().any(|(_, effect)| migrate::is_unknown(effect)) {
+        true => "The server starts, but ignores the unknown keys above; correct or remove them. Run it with:",
+        false => "The file is valid; run it with:",
+    };
+    println!("\n{verdict}\ntrefoil -config.file={file}{expand}");
     Ok(())
 }
 

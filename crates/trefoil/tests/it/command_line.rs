@@ -265,7 +265,7 @@ fn check_and_config_explain_a_file() {
              used        memberlist.join_members\n\
              ignored     nonsense                        unknown key; see `trefoil config --reference`\n\
              used        server.http_listen_port\n\
-             \nThe file is valid; run it with:\n\
+             \nThe server starts, but ignores the unknown keys above; correct or remove them. Run it with:\n\
              trefoil -config.file={path} -config.expand-env=true\n"
         )
     );

@@ -1,11 +1,11 @@
 //! Receivers and exporters for Kafka of the Collector and of Alloy, whose keys are nearly the same, in the keys of the agent.
 
-use super::collector::servers::client_options;
+use super::collector::servers;
 use super::network::Kind;
 use super::translation::{Endpoint, NAMED_CLIENT};
 use crate::effect::{KeyEffect, used_as};
 use crate::tree;
-use base::{Error, Result};
+use config::keys::{Harmless, Keys};
 use model::Signal;
 use serde_json::{Map, Value, json};
 
@@ -25,17 +25,71 @@ const MISSING: &[&str] = &[
     "/header_extraction/extract_headers",
 ];
 
-/// The first of the values at `paths` that is set.
-fn first<'s>(settings: &'s Value, paths: &[&str]) -> Option<&'s Value> {
-    let is_set = |value: &&Value| !value.is_null() && *value != "" && *value != &json!([]);
-    paths.iter().filter_map(|path| settings.pointer(path)).find(is_set)
+const TUNING: &str = "it only tunes requests to the brokers, which the agent manages itself";
+const VERSIONS: &str = "the agent asks the brokers for their versions";
+const COMMITS: &str = "the agent commits an offset when the message is in its disk buffer";
+const BUFFERED: &str = "data wait in the agent's disk buffer until the brokers accept them";
+const PARTITIONS: &str = "the agent chooses the partitions itself; the topic gets the same data";
+const CONNECTION: Harmless = &[
+    ("auth.sasl.version", VERSIONS),
+    ("authentication.sasl.version", VERSIONS),
+    ("conn_idle_timeout", TUNING),
+    ("metadata", TUNING),
+    ("profiles", "the agent has no pipelines of profiles"),
+    ("protocol_version", VERSIONS),
+    ("rack_id", TUNING),
+    ("resolve_canonical_bootstrap_servers_only", TUNING),
+    ("use_leader_epoch", TUNING),
+];
+const CONSUMER: Harmless = &[
+    ("autocommit", COMMITS),
+    ("default_fetch_size", TUNING),
+    ("error_backoff", COMMITS),
+    ("group_instance_id", "it only avoids a rebalance at a restart"),
+    ("header_extraction.headers", "it has no effect without extract_headers"),
+    ("max_partition_fetch_size", TUNING),
+    ("message_marking", COMMITS),
+    ("min_fetch_size", TUNING),
+    ("telemetry", "it is about the Collector's own metrics"),
+];
+const PRODUCER: Harmless = &[
+    ("partition_logs_by_resource_attributes", PARTITIONS),
+    ("partition_logs_by_trace_id", PARTITIONS),
+    ("record_partitioner", PARTITIONS),
+    ("partition_metrics_by_resource_attributes", PARTITIONS),
+    ("partition_traces_by_id", PARTITIONS),
+    ("producer.compression_params", "the level of compression does not change the data"),
+    ("producer.flush_max_messages", TUNING),
+    ("producer.linger", TUNING),
+    ("producer.required_acks", "the agent always waits for all in-sync replicas"),
+    ("retry_on_failure", BUFFERED),
+    ("sending_queue", BUFFERED),
+    ("timeout", BUFFERED),
+];
+
+/// The key at a path such as `/auth/sasl`.
+fn at(keys: &Keys, path: &str) -> Keys {
+    path.split('/').skip(1).fold(keys.clone(), |section, key| section.child(key))
 }
 
-/// Sets keys of `target` to the values at their paths in `settings`.
-fn copy(target: &mut Value, settings: &Value, keys: &[(&str, &[&str])]) {
-    for (key, paths) in keys {
-        if let Some(value) = first(settings, paths) {
-            target[*key] = value.clone();
+/// Takes `paths`, which are names of one setting in the order of their precedence, and returns the first value.
+fn first(keys: &Keys, paths: &[&str]) -> Option<Value> {
+    let values: Vec<Value> = paths.iter().map(|path| at(keys, path).take_all()).collect();
+    values.into_iter().find(|value| !tree::is_empty(value))
+}
+
+/// Opens the sections at `paths`, and returns the first that is present.
+fn first_section(keys: &Keys, paths: &[&str]) -> Option<Keys> {
+    let sections: Vec<Keys> =
+        paths.iter().map(|path| at(keys, path)).inspect(|section| _ = section.entries()).collect();
+    sections.into_iter().find(|section| !section.peek().is_null())
+}
+
+/// Sets keys of `target` to the values at their paths in `keys`.
+fn copy(target: &mut Value, keys: &Keys, names: &[(&str, &[&str])]) {
+    for (key, paths) in names {
+        if let Some(value) = first(keys, paths) {
+            target[*key] = value;
         }
     }
 }
@@ -45,78 +99,55 @@ fn list(value: &Value) -> Value {
     if value.is_array() { value.clone() } else { json!([value]) }
 }
 
-/// Turns the reason why a component cannot be translated into its effect.
-fn outcome(result: Result<Kind>, key: &'static str) -> (Kind, KeyEffect) {
-    match result {
-        Ok(kind) => (kind, used_as(key)),
-        Err(reason) => (Kind::End, KeyEffect::Refused(reason.to_string().into())),
+/// Takes brokers, TLS and credentials.
+fn connection(keys: &Keys, extensions: &Keys) -> Value {
+    keys.allow(CONNECTION);
+    for key in MISSING.iter().map(|path| at(keys, path)).filter(|key| !tree::is_off(&key.take_all())) {
+        key.refuse(
+            "",
+            "the agent does not have this setting, and would not do what the file says; remove it",
+        );
     }
-}
-
-/// Brokers, TLS and credentials. `file` has the extensions of the Collector.
-fn connection(settings: &Value, file: &Value) -> Result<Value> {
-    let is_used = |path: &&&str| {
-        first(settings, &[path]).is_some_and(|value| *value != false && !tree::is_empty(value))
-    };
-    if let Some(path) = MISSING.iter().find(is_used) {
-        return Err(Error::invalid(format!(
-            "the agent has no {}, and would not do what the file says; remove it",
-            path[1..].replace('/', ".")
-        )));
-    }
-    let brokers = first(settings, &["/brokers"]).map_or(json!(["localhost:9092"]), list);
-    let mut keys = json!({"brokers": brokers, "client_id": DEFAULT_NAME});
-    copy(&mut keys, settings, &[("client_id", &["/client_id"])]);
-    let is_on = |value: &Value| config::yaml::read::<bool>(value.clone()).unwrap_or(false);
-    let tls = first(settings, &["/tls", "/auth/tls", "/authentication/tls"]);
-    // An authority turns TLS on in spite of `insecure`.
-    let tls = tls.filter(|tls| !is_on(&tls["insecure"]) || first(tls, &["/ca_file", "/ca_pem"]).is_some());
+    let brokers = first(keys, &["/brokers"]).as_ref().map_or(json!(["localhost:9092"]), list);
+    let mut connection = json!({"brokers": brokers, "client_id": DEFAULT_NAME});
+    copy(&mut connection, keys, &[("client_id", &["/client_id"])]);
+    let tls = first_section(keys, &["/tls", "/auth/tls", "/authentication/tls"]).and_then(|section| {
+        let (tls, is_plain) = (servers::tls(&section), section.flag("insecure").unwrap_or(false));
+        // A CA turns TLS on in spite of `insecure`.
+        (!is_plain || tls.contains_key("ca") || tls.contains_key("ca_file")).then_some(tls)
+    });
     let mut authentication = json!({"type": if tls.is_some() { "ssl" } else { "none" }});
-    if let Some(tls) =
-        client_options(&json!({"tls": tls}), file).ok().and_then(|mut options| options.remove("tls_config"))
-    {
-        authentication["tls_config"] = tls;
-    }
-    // Alloy's names.
-    let of_alloy: [(&str, &[&str]); 4] = [
-        ("server_name", &["/server_name"]),
-        ("ca_file", &["/ca_pem_file"]),
-        ("cert_file", &["/cert_pem_file"]),
-        ("key_file", &["/key_pem_file"]),
-    ];
-    if let Some(tls) = tls.filter(|tls| of_alloy.iter().any(|(_, paths)| first(tls, paths).is_some())) {
-        copy(&mut authentication["tls_config"], tls, &of_alloy);
-    }
     let paths = ["/auth/sasl", "/authentication/sasl", "/auth/plain_text", "/authentication/plaintext"];
-    if let Some(credentials) = first(settings, &paths) {
+    if let Some(credentials) = first_section(keys, &paths) {
         authentication["type"] = "sasl".into();
-        authentication["sasl_config"] = sasl(credentials, tls.is_some(), file)?;
+        authentication["sasl_config"] = sasl(&credentials, tls.is_some(), extensions);
     }
-    keys["authentication"] = authentication;
-    Ok(keys)
+    if let Some(tls) = tls.filter(|tls| !tls.is_empty()) {
+        authentication["tls_config"] = tls.into();
+    }
+    connection["authentication"] = authentication;
+    connection
 }
 
-fn sasl(credentials: &Value, use_tls: bool, file: &Value) -> Result<Value> {
-    let mut sasl = json!({"use_tls": use_tls});
-    let keys: [(&str, &[&str]); 4] = [
-        ("mechanism", &["/mechanism"]),
-        ("user", &["/username"]),
-        ("password", &["/password"]),
-        ("password_file", &["/password_file"]),
-    ];
-    copy(&mut sasl, credentials, &keys);
-    if let Some(name) = first(credentials, &["/oauthbearer_token_source"]) {
-        let source = json!({"auth": {"authenticator": name}});
-        let oauth2 = client_options(&source, file).ok().and_then(|mut options| options.remove("oauth2"));
-        sasl["oauth2"] = oauth2.ok_or_else(|| {
-            Error::invalid(format!("the agent takes tokens from oauth2client, not from {name}"))
-        })?;
+fn sasl(keys: &Keys, use_tls: bool, extensions: &Keys) -> Value {
+    const SOURCE: &str = "oauthbearer_token_source";
+    let mut sasl = keys.renamed(&["mechanism", "username=user", "password", "password_file"]);
+    sasl.retain(|_, value| value != "");
+    sasl.insert("use_tls".to_owned(), use_tls.into());
+    match keys.text(SOURCE).filter(|name| !name.is_empty()) {
+        Some(name) if name.starts_with("oauth2") && extensions.has(&name) => {
+            sasl.insert("oauth2".to_owned(), servers::oauth2_client(&extensions.section(&name)));
+        }
+        Some(name) => {
+            keys.refuse(SOURCE, &format!("name an oauth2client that `extensions` defines, not {name:?}"))
+        }
+        None => {}
     }
-    Ok(sasl)
+    sasl.into()
 }
 
 /// The section of `signal` with the keys `topic` and `encoding`, which older files have beside the sections.
-fn section(settings: &Value, signal: Signal) -> Value {
+fn section(settings: &Keys, signal: Signal) -> Value {
     let name = signal.name();
     let topic = if signal == Signal::Span { "otlp_spans".to_owned() } else { format!("otlp_{name}") };
     let mut section = json!({"topic": topic, "encoding": "otlp_proto"});
@@ -131,85 +162,89 @@ fn section(settings: &Value, signal: Signal) -> Value {
 }
 
 /// A receiver. Its settings are those of `kafka_consumer`, with the topics of all signals.
-pub fn receiver(settings: &Value, file: &Value) -> (Kind, KeyEffect) {
-    let kind = connection(settings, file).map(|mut consumer| {
-        (consumer["group_id"], consumer["initial_offset"]) = (DEFAULT_NAME.into(), "latest".into());
-        let keys: [(&str, &[&str]); 7] = [
-            ("group_id", &["/group_id"]),
-            ("initial_offset", &["/initial_offset"]),
-            ("assignor", &["/group_rebalance_strategies/0", "/group_rebalance_strategy"]),
-            ("session_timeout", &["/session_timeout"]),
-            ("heartbeat_interval", &["/heartbeat_interval"]),
-            ("max_fetch_size", &["/max_fetch_size"]),
-            ("max_fetch_wait", &["/max_fetch_wait"]),
-        ];
-        copy(&mut consumer, settings, &keys);
-        // Older versions mean no limit by it.
-        if let Some(consumer) = consumer
-            .as_object_mut()
-            .filter(|keys| keys.get("max_fetch_size").is_some_and(|size| size == 0 || size == "0"))
-        {
-            consumer.remove("max_fetch_size");
+pub fn receiver(settings: &Keys, extensions: &Keys) -> (Kind, KeyEffect) {
+    settings.allow(CONSUMER);
+    let mut consumer = connection(settings, extensions);
+    (consumer["group_id"], consumer["initial_offset"]) = (DEFAULT_NAME.into(), "latest".into());
+    let keys: [(&str, &[&str]); 7] = [
+        ("group_id", &["/group_id"]),
+        ("initial_offset", &["/initial_offset"]),
+        ("assignor", &["/group_rebalance_strategy"]),
+        ("session_timeout", &["/session_timeout"]),
+        ("heartbeat_interval", &["/heartbeat_interval"]),
+        ("max_fetch_size", &["/max_fetch_size"]),
+        ("max_fetch_wait", &["/max_fetch_wait"]),
+    ];
+    copy(&mut consumer, settings, &keys);
+    if let Some(preferred) = settings.texts("group_rebalance_strategies").into_iter().next() {
+        consumer["assignor"] = preferred.into();
+    }
+    // Older versions mean no limit by it.
+    if let Some(consumer) = consumer
+        .as_object_mut()
+        .filter(|keys| keys.get("max_fetch_size").is_some_and(|size| size == 0 || size == "0"))
+    {
+        consumer.remove("max_fetch_size");
+    }
+    for signal in Signal::ALL {
+        let (name, section) = (signal.name(), section(settings, signal));
+        consumer[name] = json!({"topics": list(&section["topic"]), "encoding": section["encoding"]});
+        if let Some(excluded) = first(&settings.child(name), &["/exclude_topics", "/exclude_topic"]) {
+            consumer[name]["exclude_topics"] = list(&excluded);
         }
-        for signal in Signal::ALL {
-            let (name, section) = (signal.name(), section(settings, signal));
-            consumer[name] = json!({"topics": list(&section["topic"]), "encoding": section["encoding"]});
-            if let Some(excluded) = first(&settings[name], &["/exclude_topics", "/exclude_topic"]) {
-                consumer[name]["exclude_topics"] = list(excluded);
-            }
-        }
-        Kind::Receiver { protocol: PROTOCOL, settings: consumer, default_host: "" }
-    });
-    outcome(kind, "receivers.kafka_consumer")
+    }
+    (Kind::Receiver { protocol: PROTOCOL, settings: consumer }, used_as("receivers.kafka_consumer"))
 }
 
 /// The exporter `name`.
-pub fn exporter(name: &str, settings: &Value, file: &Value) -> (Kind, KeyEffect) {
-    let kind = connection(settings, file).and_then(|mut producer| {
-        let mut passed =
-            settings["include_metadata_keys"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        if let Some(key) = passed.find(|key| !key.eq_ignore_ascii_case("x-scope-orgid")) {
-            return Err(Error::invalid(format!(
-                "the agent passes on the tenant, but not {key:?}; remove it from include_metadata_keys"
-            )));
+pub fn exporter(name: &str, settings: &Keys, extensions: &Keys) -> (Kind, KeyEffect) {
+    settings.allow(PRODUCER);
+    let mut producer = connection(settings, extensions);
+    for key in settings.texts("include_metadata_keys") {
+        if !key.eq_ignore_ascii_case(servers::TENANT_HEADER) {
+            settings.refuse(
+                "include_metadata_keys",
+                &format!("the agent passes on the tenant, but not {key:?}; remove it"),
+            );
         }
-        producer["compression"] = "none".into();
-        let keys: [(&str, &[&str]); 3] = [
-            ("compression", &["/producer/compression"]),
-            ("max_message_bytes", &["/producer/max_message_bytes"]),
-            (
-                "allow_auto_topic_creation",
-                &["/producer/allow_auto_topic_creation", "/allow_auto_topic_creation"],
-            ),
-        ];
-        copy(&mut producer, settings, &keys);
-        for signal in Signal::ALL {
-            producer[signal.name()] = section(settings, signal);
-            // Beside the sections it is meant for logs.
-            if signal != Signal::Line && producer[signal.name()]["encoding"] == "raw" {
-                producer[signal.name()]["encoding"] = "otlp_proto".into();
-            }
+    }
+    producer["compression"] = "none".into();
+    let keys: [(&str, &[&str]); 3] = [
+        ("compression", &["/producer/compression"]),
+        ("max_message_bytes", &["/producer/max_message_bytes"]),
+        ("allow_auto_topic_creation", &["/producer/allow_auto_topic_creation", "/allow_auto_topic_creation"]),
+    ];
+    copy(&mut producer, settings, &keys);
+    for signal in Signal::ALL {
+        producer[signal.name()] = section(settings, signal);
+        // Beside the sections it is meant for logs.
+        if signal != Signal::Line && producer[signal.name()]["encoding"] == "raw" {
+            producer[signal.name()]["encoding"] = "otlp_proto".into();
         }
-        let mut options = Map::from_iter([("kafka_producer".to_owned(), producer)]);
-        options.extend(
-            first(settings, &["/record_headers"]).map(|headers| ("headers".to_owned(), pairs(headers))),
-        );
-        let server = Endpoint {
-            key: NAMED_CLIENT,
-            url: name.to_owned(),
-            signals: Signal::ALL.to_vec(),
-            options,
-            note: "",
-        };
-        Ok(Kind::Server(vec![server]))
-    });
-    outcome(kind, "clients.kafka_producer")
+    }
+    let mut options = Map::from_iter([("kafka_producer".to_owned(), producer)]);
+    if settings.has("record_headers") {
+        options.insert("headers".to_owned(), headers(settings));
+    }
+    let server = Endpoint {
+        key: NAMED_CLIENT,
+        url: name.to_owned(),
+        signals: Signal::ALL.to_vec(),
+        options,
+        note: "",
+    };
+    (Kind::Server(vec![server]), used_as("clients.kafka_producer"))
 }
 
 /// Headers as a map. They may be a list of names and values.
-fn pairs(headers: &Value) -> Value {
-    let Some(items) = headers.as_array() else { return headers.clone() };
-    items.iter().filter_map(|item| Some((item["name"].as_str()?.to_owned(), item["value"].clone()))).collect()
+fn headers(keys: &Keys) -> Value {
+    if !keys.peek()["record_headers"].is_array() {
+        return keys.take("record_headers").unwrap_or_default();
+    }
+    keys.items("record_headers")
+        .iter()
+        .filter_map(|item| Some((item.text("name")?, item.child("value").take_all())))
+        .collect()
 }
 
 #[cfg(test)]

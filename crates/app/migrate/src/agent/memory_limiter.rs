@@ -2,11 +2,26 @@
 
 use crate::effect::{KeyEffect, ignored, used_as};
 use base::unit::ByteSize;
+use config::keys::{Harmless, Keys};
 use serde_json::{Map, Value};
 
-/// Adds the soft limit in `settings`, from which on the Collector rejects data, to the keys of `limits_config`. Of several
+const COUNTED: &str = "the agent counts the memory of each request, and has no garbage collector";
+const HARMLESS: Harmless = &[
+    ("ballast_size_mib", COUNTED),
+    ("check_interval", COUNTED),
+    ("max_gc_interval_when_hard_limited", COUNTED),
+    ("max_gc_interval_when_soft_limited", COUNTED),
+    ("min_gc_interval_when_hard_limited", COUNTED),
+    ("min_gc_interval_when_soft_limited", COUNTED),
+];
+const LIMITS: &[&str] =
+    &["limit", "limit_mib", "limit_percentage", "spike_limit", "spike_limit_mib", "spike_limit_percentage"];
+
+/// Adds the soft limit in `keys`, from which on the Collector rejects data, to the keys of `limits_config`. Of several
 /// limiters, the smallest counts.
-pub fn translate(settings: &Value, limits: &mut Map<String, Value>) -> KeyEffect {
+pub fn translate(keys: &Keys, limits: &mut Map<String, Value>) -> KeyEffect {
+    keys.allow(HARMLESS);
+    let settings = Value::from(keys.renamed(LIMITS));
     let number = |key: &str| {
         settings[key].as_u64().or_else(|| settings[key].as_str()?.parse().ok()).filter(|number| *number > 0)
     };

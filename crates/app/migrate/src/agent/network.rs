@@ -5,8 +5,8 @@
 
 mod routes;
 
-use super::translation::{Endpoint, Translation, receive_spans};
-use crate::effect::{KeyEffect, not_needed, refused, used_as};
+use super::translation::{Endpoint, Translation, push};
+use crate::effect::{KeyEffect, not_needed, used_as};
 use indexmap::IndexMap;
 use model::{PerSignal, Signal};
 use routes::Routes;
@@ -50,11 +50,11 @@ pub enum Kind {
     Receiver {
         /// `otlp`, `zipkin`, `jaeger` or `kafka`.
         protocol: &'static str,
-        /// Keys of the receiver.
+        /// A list with the keys of each port, or the keys of `kafka_consumer`.
         settings: Value,
-        /// Address of endpoints that name none.
-        default_host: &'static str,
     },
+    /// An entry of the agent's `sources`: its type and settings.
+    Source(&'static str, Value),
     /// A processor of the agent: its type and settings.
     Step(&'static str, Value),
     /// Sends data to these servers.
@@ -75,6 +75,7 @@ impl Kind {
                 | Self::Monitors { .. }
                 | Self::Exporter(..)
                 | Self::Receiver { .. }
+                | Self::Source(..)
         )
     }
 
@@ -143,7 +144,6 @@ impl Network {
     /// Writes the keys of the agent into `translation`, with the effects of components for which these depend on others.
     pub fn write(mut self, translation: &mut Translation) {
         self.add_statements();
-        let get_spans: Vec<String> = self.parts.values().flat_map(|part| part.next.traces.clone()).collect();
         let routes = Routes::new(&mut self.parts);
         let mut writer = Writer { routes, parts: &self.parts, translation, clients: BTreeMap::new() };
         writer.write_clients();
@@ -151,14 +151,14 @@ impl Network {
             writer.write_source(name, part);
         }
         writer.write_processors();
+        for (name, part) in &self.parts {
+            if let Kind::Step(kind, settings) = &part.kind {
+                translation.steps.push(json!({"name": short(name), "type": kind, "settings": settings}));
+            }
+        }
         translation.add_group();
         if !self.limits.is_empty() {
             translation.settings.insert("limits_config".to_owned(), self.limits.into());
-        }
-        if translation.clients_for(Signal::Span).is_empty() {
-            let is_lost =
-                |(name, effect): &&mut (String, KeyEffect)| *effect == OF_SPANS && get_spans.contains(name);
-            translation.effects.iter_mut().filter(is_lost).for_each(|(_, effect)| *effect = NO_SPANS);
         }
     }
 }
@@ -259,20 +259,33 @@ impl Writer<'_> {
                 }
                 self.translation.add_section(key, &format!("{key}_jobs"), settings);
             }
-            Kind::Receiver { protocol: super::kafka::PROTOCOL, settings, .. } => {
+            Kind::Receiver { protocol: super::kafka::PROTOCOL, settings } => {
                 self.write_consumer(name, settings)
             }
-            Kind::Receiver { protocol, settings, default_host } => {
-                let next = self.routes.next[name].clone();
-                let signals: &[Signal] = if *protocol == "otlp" { &Signal::ALL } else { &[Signal::Span] };
-                let mut own = Map::new();
-                own.extend(self.send_to(&next, signals).map(|to| ("send_to".to_owned(), to)));
-                let effect = self.translation.add_receiver(short(name), own, |section| {
-                    receive_spans(section, protocol, settings, default_host)
-                });
-                self.translation.change(name, effect);
+            Kind::Receiver { protocol, settings } => self.write_ports(name, protocol, settings),
+            Kind::Source(kind, settings) => {
+                let to = self.named(&self.routes.next[name].clone());
+                let source = json!({"name": short(name), "type": kind, "settings": settings, "send_to": to});
+                push(&mut self.translation.settings, "sources", source);
             }
             _ => {}
+        }
+    }
+
+    fn write_ports(&mut self, name: &str, protocol: &str, settings: &Value) {
+        let next = self.routes.next[name].clone();
+        let signals: &[Signal] = if protocol == "otlp" { &Signal::ALL } else { &[Signal::Span] };
+        // Without a route, logs would become Loki's lines and lose their resource, scope and types.
+        let to = if next.logs.is_empty() { self.send_to(&next, signals) } else { Some(self.named(&next)) };
+        let to = to.map(|to| ("send_to".to_owned(), to));
+        // A pipeline that ends in the exporter debug accepts data, too.
+        let is_discarded =
+            |signal: &&Signal| next[**signal].is_empty() && !self.parts[name].next[**signal].is_empty();
+        let discarded: Vec<&str> = signals.iter().filter(is_discarded).map(|signal| signal.name()).collect();
+        for mut port in settings.as_array().into_iter().flatten().filter_map(Value::as_object).cloned() {
+            port.extend(to.clone());
+            port.extend((!discarded.is_empty()).then(|| ("discarded_signals".to_owned(), json!(discarded))));
+            super::ports::open(self.translation, short(name), port);
         }
     }
 
@@ -289,7 +302,7 @@ impl Writer<'_> {
         }
         // Also the usual way is written out, so that logs stay in OTLP.
         let section = json!({"name": short(name), "kafka_consumer": consumer, "send_to": self.named(&next)});
-        super::translation::push(&mut self.translation.settings, "receivers", section);
+        push(&mut self.translation.settings, "receivers", section);
     }
 
     /// Where data go, as `send_to` has it; `None` for the usual way to all servers.
@@ -380,12 +393,6 @@ pub fn missing(what: &str) -> KeyEffect {
 
 /// The effect of components that only collect data for a while.
 pub const BUFFER: KeyEffect = not_needed("the outbox collects data on the disk");
-/// The effect of components that make metrics of spans.
-pub const OF_SPANS: KeyEffect = not_needed("the server makes these metrics of the spans that it gets");
-/// The same if no server gets the spans.
-const NO_SPANS: KeyEffect = refused(
-    "a server makes these metrics of the spans that it gets, but none gets any; add an exporter for the spans",
-);
 /// The effect of components that write to the log of the collector.
 pub const LOCAL: KeyEffect = not_needed("it sends nothing to a server");
 /// The effect of a step.

@@ -23,8 +23,6 @@ scrape_configs:
         labels: {job: varlogs, __path__: /var/log/*.log}
   - job_name: syslog
     syslog: {listen_address: '0.0.0.0:1514', tls_config: {cert_file: a, key_file: b, ca_file: c}}
-  - job_name: k
-    gelf: {listen_address: a}
 ",
     );
     assert_eq!(file.config.clients[0].external_labels.0["zone"], "1");
@@ -35,6 +33,12 @@ scrape_configs:
         |key: &str| file.effects.iter().find(|(path, _)| path == key).map(|(_, effect)| effect.clone());
     assert!(matches!(effect("server.grpc_listen_port"), Some(KeyEffect::NotNeeded(_))));
     assert!(matches!(effect("clients.backoff_config.max_retries"), Some(KeyEffect::NotNeeded(_))));
-    assert!(matches!(effect("scrape_configs.gelf"), Some(KeyEffect::Ignored(_))));
     assert_eq!(effect("clients.url"), Some(KeyEffect::Used));
+}
+
+#[test]
+fn missing_sources_and_misspelt_keys_stop_the_start() {
+    let file = json!({"clients": [{"url": "a", "tenantid": "b"}], "scrape_configs": [{"gelf": {"listen_address": "a"}}]});
+    let error = parse(&file).err().unwrap().to_string();
+    assert!(error.contains("clients.tenantid") && error.contains("scrape_configs.gelf"), "{error}");
 }

@@ -1,7 +1,7 @@
 //! The configuration of another collector in the keys of the agent.
 
 use super::remote::RemoteModule;
-use crate::effect::{Effects, KeyEffect, used_as};
+use crate::effect::{Effects, KeyEffect};
 use crate::tree;
 use model::{PerSignal, Signal};
 use serde_json::{Map, Value, json};
@@ -16,6 +16,10 @@ pub struct Translation {
     pub effects: Effects,
     /// Modules that come from other machines.
     pub modules: Vec<RemoteModule>,
+    /// All steps as entries of `processors` without routes, also those whose data reach no server.
+    pub steps: Vec<Value>,
+    /// Servers whose URLs came from variables, and so may have secrets.
+    pub servers_with_variables: BTreeSet<String>,
 }
 
 /// Keys of a client that are not options.
@@ -45,19 +49,6 @@ pub struct Endpoint {
     /// Remark about it behind the key.
     pub note: &'static str,
 }
-
-/// Protocol of a receiver for spans: its name, its usual port, and the key in the section `otlp` for the port.
-type SpanProtocol = (&'static str, u16, &'static str);
-const OTLP: &[SpanProtocol] = &[("http", 4318, "http_port"), ("grpc", 4317, "grpc_port")];
-const JAEGER: &[SpanProtocol] = &[
-    ("thrift_http", 14268, "jaeger_http_port"),
-    ("grpc", 14250, "jaeger_grpc_port"),
-    ("thrift_compact", 6831, "jaeger_udp_port"),
-    ("thrift_binary", 6832, "jaeger_binary_port"),
-];
-
-/// Names of this machine.
-const LOCAL: &[&str] = &["localhost", "127.0.0.1"];
 
 /// Host and port in an endpoint such as `0.0.0.0:4317`.
 pub fn address(endpoint: Option<&Value>, default_host: &str, default_port: u16) -> (String, u16) {
@@ -155,55 +146,6 @@ impl Endpoint {
     }
 }
 
-/// Opens the ports of a receiver with `settings` in the section `otlp`; `kind` is `otlp`, `zipkin` or `jaeger`. Endpoints without a host are
-/// on `default_host`. The section has one address for all of them: one that other machines reach, if any does. `None` if the section has
-/// such a receiver.
-pub fn receive_spans(
-    otlp: &mut Map<String, Value>,
-    kind: &str,
-    settings: &Value,
-    default_host: &str,
-) -> Option<KeyEffect> {
-    // Alloy has the protocols of OTLP beside the other settings.
-    let protocols = settings.get("protocols").unwrap_or(settings);
-    let used = |known: &[SpanProtocol]| -> Vec<(&'static str, (String, u16))> {
-        let found = known.iter().filter_map(|(name, port, key)| {
-            let endpoint = protocols.get(name)?.get("endpoint");
-            Some((*key, address(endpoint, default_host, *port)))
-        });
-        found.collect()
-    };
-    let ports = match kind {
-        "zipkin" => vec![("zipkin_port", address(settings.get("endpoint"), default_host, 9411))],
-        "jaeger" => used(JAEGER),
-        _ => used(OTLP),
-    };
-    if let Some(key) = protection(settings) {
-        let reason = format!(
-            "the agent's port has no {key:?}, and would be open to everybody; remove the key, or let a proxy protect the port"
-        );
-        return Some(KeyEffect::Refused(reason.into()));
-    }
-    if ports.iter().any(|(key, _)| otlp.contains_key(*key)) {
-        return None;
-    }
-    for (key, (host, port)) in ports {
-        otlp.insert(key.to_owned(), port.into());
-        let known = otlp.get("listen_address").and_then(Value::as_str);
-        if known.is_none_or(|known| LOCAL.contains(&known) && !LOCAL.contains(&host.as_str())) {
-            otlp.insert("listen_address".to_owned(), host.into());
-        }
-    }
-    // Origins of pages in browsers that may send.
-    for section in [Some(settings), protocols.get("http"), protocols.get("thrift_http")] {
-        let origins = section.and_then(|section| section.pointer("/cors/allowed_origins")?.as_array());
-        for origin in origins.into_iter().flatten() {
-            push(otlp, "allowed_origins", origin.clone());
-        }
-    }
-    Some(used_as("otlp"))
-}
-
 impl Translation {
     /// Notes what becomes of a component.
     pub fn note(&mut self, component: impl Into<String>, effect: KeyEffect) {
@@ -285,40 +227,6 @@ impl Translation {
         }
     }
 
-    /// Opens the ports of the receiver `name` by `open`, in a section with the keys `own`, which may have other receivers.
-    pub fn add_receiver(
-        &mut self,
-        name: &str,
-        own: Map<String, Value>,
-        open: impl Fn(&mut Map<String, Value>) -> Option<KeyEffect>,
-    ) -> KeyEffect {
-        let sections = self.settings.iter_mut().flat_map(|(key, value)| match (key.as_str(), value) {
-            ("otlp", section) => std::slice::from_mut(section),
-            ("receivers", Value::Array(sections)) => sections.as_mut_slice(),
-            _ => &mut [],
-        });
-        for section in sections.filter_map(Value::as_object_mut) {
-            if section.get("send_to") == own.get("send_to")
-                && !section.contains_key("kafka_consumer")
-                && let Some(effect) = open(section)
-            {
-                return effect;
-            }
-        }
-        let mut section = own;
-        let effect = open(&mut section).unwrap_or(used_as("otlp"));
-        if matches!(effect, KeyEffect::Refused(_)) {
-            return effect;
-        }
-        if self.settings.contains_key("otlp") {
-            // The first section is called so, whichever receiver it stands for.
-            let name = if name == "otlp" { "otlp 2" } else { name };
-            section.insert("name".to_owned(), name.into());
-        }
-        self.add_section("otlp", "receivers", section.into());
-        effect
-    }
-
     /// Sends data to a server, and returns the place of the client. Each server gets only what its exporter names, with its own credentials.
     /// Exporters for one server that have the same options share a client.
     pub fn send(&mut self, signal: Signal, endpoint: &Endpoint) -> usize {
@@ -390,8 +298,9 @@ impl Translation {
             }
         }
         let known = ["name", "otlp_url", "url"].iter().find_map(|key| client.get(*key)?.as_str());
+        let is_public = |url: &str| !url.contains(['@', '$']) && !self.servers_with_variables.contains(other);
         match known {
-            Some(name) if client.contains_key("name") || !name.contains(['@', '$']) => name.to_owned(),
+            Some(name) if client.contains_key("name") || is_public(name) => name.to_owned(),
             _ => {
                 client.insert("name".to_owned(), other.into());
                 other.to_owned()
@@ -425,14 +334,6 @@ impl Translation {
             }
         }
     }
-}
-
-/// A key in the settings of a receiver that protects its port.
-fn protection(settings: &Value) -> Option<&str> {
-    settings.as_object()?.iter().find_map(|(key, value)| match key.as_str() {
-        "tls" | "auth" if !tree::is_empty(value) => Some(key.as_str()),
-        _ => protection(value),
-    })
 }
 
 /// The URL under which the outboxes of earlier versions know a server of gRPC.
@@ -496,30 +397,5 @@ mod tests {
             oauth2(settings),
             json!({"client_id": "a", "endpoint_params": {"audience": "b", "c": "d"}})
         );
-    }
-
-    #[test]
-    fn receivers_of_spans_share_an_address_that_others_reach() {
-        let (otlp, zipkin) = (json!({"grpc": {"endpoint": ":4000"}}), json!({"endpoint": "127.0.0.1:9412"}));
-        for order in [["otlp", "zipkin"], ["zipkin", "otlp"]] {
-            let mut translation = Translation::default();
-            let own = Map::from_iter([("send_to".to_owned(), json!(["a"]))]);
-            for kind in order {
-                let settings = if kind == "otlp" { &otlp } else { &zipkin };
-                let effect = translation
-                    .add_receiver(kind, own.clone(), |otlp| receive_spans(otlp, kind, settings, "0.0.0.0"));
-                assert!(matches!(effect, KeyEffect::UsedAs(_)));
-            }
-            let both = json!({"http": {}, "grpc": {}});
-            translation.add_receiver("b", own, |otlp| receive_spans(otlp, "otlp", &both, "0.0.0.0"));
-            let expected = json!({
-                "send_to": ["a"], "listen_address": "0.0.0.0", "grpc_port": 4000, "zipkin_port": 9412,
-            });
-            assert_eq!(translation.settings["otlp"], expected, "{order:?}");
-            let expected = json!([{
-                "name": "b", "send_to": ["a"], "listen_address": "0.0.0.0", "grpc_port": 4317, "http_port": 4318,
-            }]);
-            assert_eq!(translation.settings["receivers"], expected);
-        }
     }
 }

@@ -1,7 +1,9 @@
 //! Receives all that a server receives: OTLP, spans of Jaeger's and Zipkin's clients, samples and lines. Logs become lines; metrics and
 //! traces are sent on as they are, the latter always in OTLP.
 
+mod auth;
 mod group;
+mod http;
 mod kafka;
 mod packets;
 mod requests;
@@ -9,14 +11,19 @@ mod requests;
 use super::job::Job;
 use super::push::lines::LineReceiver;
 use super::push::memory::PushMemory;
-use super::push::{Push, Receiver, endpoints, serve, unavailable};
+use super::push::{
+    Push, Receiver, TENANT_HEADER, bind_address, endpoints_at, serve_with_tls, tls, unavailable,
+};
 use super::stop::Stop;
 use crate::graph::GraphInput;
 use crate::outbox::SignalRequest;
 use crate::sampling::Sampling;
 use ::kafka::Consumer;
 use agent_config::OtlpReceiverConfig;
-use axum::http::StatusCode;
+use auth::Credentials;
+use axum::http::{HeaderMap, StatusCode};
+use axum::middleware::map_response;
+use axum::response::Response;
 use base::{Error, Result};
 use group::{AgentGroup, GROUP_HEADER, RESOLVE_INTERVAL};
 use model::Signal;
@@ -25,7 +32,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::decode_budget::DECODED_BYTES_PER_BYTE;
 use wire::port::cors::AllowedOrigins;
-use wire::port::{MessageFormat, PushError, PushOutcome, paths};
+use wire::port::{MessageFormat, PushError, PushOutcome};
 
 /// Reason for which the agent has not taken a request.
 const NOT_STORED: &str =
@@ -47,6 +54,8 @@ struct OtlpReceiver {
     group: Option<AgentGroup>,
     /// Way of everything but lines.
     graph_input: GraphInput,
+    credentials: Option<Credentials>,
+    config: OtlpReceiverConfig,
 }
 
 /// Receives requests until `stop` is set.
@@ -54,7 +63,9 @@ struct OtlpReceiver {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used, which [`check`] finds; errors of the disk.
 pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Result<()> {
-    let group = group(&config)?;
+    let (group, tls) = (group(&config)?, tls::open(&config.tls)?);
+    let (paths, headers) = (http::paths(&config)?, http::response_headers(&config)?);
+    let credentials = config.auth.as_ref().map(Credentials::new).transpose()?;
     let graph_input = GraphInput::new(job.graph(), config.send_to.as_ref())?;
     let sampler = Sampling::of_receiver(&job.name, &config.sampling);
     if let Some(sampling) = &sampler {
@@ -69,9 +80,20 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     });
     let consumer = consumer.transpose()?;
     let lines = LineReceiver::new(&job.name, job.clone())?;
-    let receiver = Arc::new(OtlpReceiver { lines, sampler, group, graph_input, job: job.clone() });
-    // HTTP/2 and HTTP/1 are told apart, and paths differ, so that every port has all protocols.
-    let router = endpoints(&[paths::HTTP, &[paths::GRPC]].concat()).with_state(receiver.clone());
+    let receiver = Arc::new(OtlpReceiver {
+        lines,
+        sampler,
+        group,
+        graph_input,
+        credentials,
+        config: config.clone(),
+        job: job.clone(),
+    });
+    let add_headers = move |mut response: Response| {
+        response.headers_mut().extend(headers.clone());
+        std::future::ready(response)
+    };
+    let router = endpoints_at(paths).layer(map_response(add_headers)).with_state(receiver.clone());
     let host = if config.listen_address.is_empty() { "127.0.0.1" } else { &config.listen_address };
     let mut ports = vec![
         config.http_port,
@@ -86,14 +108,19 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     let allowed = AllowedOrigins(config.allowed_origins.clone().into());
     let servers = ports.into_iter().map(|port| {
         let (router, allowed, job, mut stop) = (router.clone(), allowed.clone(), &job, stop.clone());
-        async move { serve(&format!("{host}:{port}"), router, allowed, job, &mut stop).await }
+        let tls = tls.clone();
+        async move { serve_with_tls(&format!("{host}:{port}"), tls, router, allowed, job, &mut stop).await }
     });
     let packets = [config.jaeger_udp_port, config.jaeger_binary_port].into_iter().filter(|port| *port != 0);
-    let packets =
-        packets.map(|port| packets::receive(receiver.clone(), format!("{host}:{port}"), stop.clone()));
+    let packets = packets.map(|port| {
+        packets::receive(receiver.clone(), bind_address(&format!("{host}:{port}")), stop.clone())
+    });
     tokio::join!(
         kafka::receive(receiver.clone(), consumer, stop.clone()),
         receiver.find_group(stop.clone()),
+        futures_util::future::OptionFuture::from(
+            receiver.credentials.as_ref().map(|own| own.renew(stop.clone()))
+        ),
         receiver.send_samples(stop.clone()),
         futures_util::future::join_all(servers),
         futures_util::future::join_all(packets),
@@ -109,7 +136,27 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
 pub fn check(config: &OtlpReceiverConfig) -> Result<()> {
     let topics = config.kafka_consumer.as_ref().map(Consumer::check).transpose();
     topics.map_err(|error| Error::invalid(format!("kafka_consumer: {error}")))?;
+    check_ports(config).map_err(|error| Error::invalid(format!("receiver {:?}: {error}", config.name)))?;
     group(config).map(drop)
+}
+
+fn check_ports(config: &OtlpReceiverConfig) -> Result<()> {
+    let is_plain =
+        config.jaeger_udp_port != 0 || config.jaeger_binary_port != 0 || !config.sampling.group.is_empty();
+    if is_plain && (config.tls.is_set() || config.auth.is_some()) {
+        return Err(Error::invalid(
+            "UDP ports and sampling.group have no tls and no auth; move them to another entry of `receivers`",
+        ));
+    }
+    if let Some(name) =
+        config.discarded_signals.iter().find(|name| Signal::ALL.iter().all(|signal| signal.name() != *name))
+    {
+        return Err(Error::invalid(format!("discarded_signals has {name:?}; use logs, metrics or traces")));
+    }
+    tls::open(&config.tls)?;
+    config.auth.as_ref().map(Credentials::new).transpose()?;
+    http::paths(config)?;
+    http::response_headers(config).map(drop)
 }
 
 fn group(config: &OtlpReceiverConfig) -> Result<Option<AgentGroup>> {
@@ -127,8 +174,18 @@ impl Receiver for OtlpReceiver {
         self.job.push_memory()
     }
 
+    fn is_authorized(&self, headers: &HeaderMap) -> bool {
+        self.credentials.as_ref().is_none_or(|credentials| credentials.accepts(headers))
+    }
+
     async fn receive(&self, mut push: Push) -> std::result::Result<PushOutcome, PushError> {
         let signal = push.protocol.signal();
+        if !self.config.include_metadata {
+            push.headers.remove(TENANT_HEADER);
+        }
+        if self.config.discarded_signals.iter().any(|name| name == signal.name()) {
+            return Ok(PushOutcome::default());
+        }
         // Steps need logs as they came. All others are lines from here on.
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
         if signal == Signal::Line && !(is_otlp && self.graph_input.has_route()) {

@@ -2,6 +2,7 @@
 
 pub mod lines;
 pub mod memory;
+pub mod tls;
 
 use super::job::Job;
 use super::stop::Stop;
@@ -11,7 +12,9 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::post;
+use axum::serve::ListenerExt as _;
 use axum::{Extension, Router};
+use connect::PortTls;
 use memory::{PushMemory, Reservation};
 use model::Tenant;
 use std::net::{IpAddr, SocketAddr};
@@ -49,6 +52,11 @@ pub trait Receiver: Send + Sync + 'static {
     /// The budget on which pushes are counted.
     fn memory(&self) -> &PushMemory;
 
+    /// Whether the sender may push. It is asked before the body is read.
+    fn is_authorized(&self, _headers: &HeaderMap) -> bool {
+        true
+    }
+
     /// Returns when the rows are on the disk.
     ///
     /// # Errors
@@ -75,14 +83,18 @@ type Peer = Option<Extension<ConnectInfo<SocketAddr>>>;
 
 /// Endpoints that pass pushes on to a receiver.
 pub fn endpoints<R: Receiver>(tables: &[Paths]) -> Router<Arc<R>> {
-    let rows = tables.iter().copied().flatten();
-    rows.fold(Router::new(), |router, (path, protocol)| {
+    endpoints_at(tables.iter().copied().flatten().map(|(path, protocol)| ((*path).to_owned(), *protocol)))
+}
+
+/// The same for any paths, which must differ and have no wildcards.
+pub fn endpoints_at<R: Receiver>(rows: impl IntoIterator<Item = (String, Protocol)>) -> Router<Arc<R>> {
+    rows.into_iter().fold(Router::new(), |router, (path, protocol)| {
         let handler = move |State(receiver): State<Arc<R>>, peer: Peer, headers: HeaderMap, body: Body| async move {
-            let format = AnswerFormat::new(*protocol, &headers);
+            let format = AnswerFormat::new(protocol, &headers);
             let peer = peer.map(|Extension(ConnectInfo(peer))| peer.ip());
-            response(format.answer(receive(receiver, *protocol, headers, peer, body).await))
+            response(format.answer(receive(receiver, protocol, headers, peer, body).await))
         };
-        router.route(path, post(handler))
+        router.route(&path, post(handler))
     })
 }
 
@@ -106,6 +118,9 @@ async fn receive<R: Receiver>(
     peer: Option<IpAddr>,
     body: Body,
 ) -> Result<PushOutcome, PushError> {
+    if !receiver.is_authorized(&headers) {
+        return Err(PushError::new(StatusCode::UNAUTHORIZED, "the request has no valid credentials"));
+    }
     let mut memory = receiver.memory().reservation();
     let (format, body) = protocol.read(&headers, memory.read(body).await?)?;
     run_to_end(async move {
@@ -144,9 +159,26 @@ async fn refuse_other_sites(State(allowed): State<AllowedOrigins>, request: Requ
 
 /// Serves `router` at `address` until `stop` is set. Pages of the sites in `allowed` may push. Tries again when the port is taken.
 pub async fn serve(address: &str, router: Router, allowed: AllowedOrigins, job: &Job, stop: &mut Stop) {
+    serve_with_tls(address, None, router, allowed, job, stop).await;
+}
+
+/// The address to bind for `address`. Clients expect `localhost` on IPv4, even if the resolver lists `::1` first.
+pub fn bind_address(address: &str) -> String {
+    address.strip_prefix("localhost:").map_or_else(|| address.to_owned(), |port| format!("127.0.0.1:{port}"))
+}
+
+/// Like [`serve`], with TLS if it is given.
+pub async fn serve_with_tls(
+    address: &str,
+    tls: Option<PortTls>,
+    router: Router,
+    allowed: AllowedOrigins,
+    job: &Job,
+    stop: &mut Stop,
+) {
     let router = router.layer(from_fn_with_state(allowed, refuse_other_sites));
     while !stop.is_set() {
-        let served = match job.note_port(address, TcpListener::bind(address).await) {
+        let served = match job.note_port(address, TcpListener::bind(bind_address(address)).await) {
             Ok(listener) => {
                 let mut stopped = stop.clone();
                 let mut late = stop.clone();
@@ -156,6 +188,8 @@ pub async fn serve(address: &str, router: Router, allowed: AllowedOrigins, job: 
                     tokio::time::sleep(END_TIMEOUT).await;
                 };
                 let service = router.clone().into_make_service_with_connect_info::<SocketAddr>();
+                // Only through this adapter does axum tell handlers the peers of a custom listener.
+                let listener = tls::PortListener::new(listener, tls.clone()).tap_io(|_| {});
                 let server = axum::serve(listener, service).with_graceful_shutdown(stopped);
                 tokio::select! {
                     served = server.into_future() => served,

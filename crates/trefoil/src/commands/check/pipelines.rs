@@ -93,6 +93,12 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
         }
         Signal::Span => {}
     }
+    for source in &config.sources {
+        let usual = if source.r#type == "k8s_objects" { Signal::Line } else { Signal::Sample };
+        if source.send_to.as_ref().map_or(signal == usual, |to| !names(to, signal).is_empty()) {
+            add(format!("{} ({})", source.name, source.r#type), String::new(), source.send_to.as_ref());
+        }
+    }
     for receiver in std::iter::once(&config.otlp).chain(&config.receivers) {
         let receives = match signal {
             Signal::Span => receiver.is_enabled(),
@@ -262,8 +268,8 @@ impl<'c> Tree<'c, '_> {
             let _ = writeln!(self.out, " (as above)");
             return;
         }
-        // This one makes metrics of traces.
-        let makes_metrics = step.r#type == "host_info";
+        // These steps make metrics of traces.
+        let makes_metrics = matches!(step.r#type.as_str(), "host_info" | "spanmetrics" | "servicegraph");
         let _ = writeln!(self.out, "{}", if makes_metrics { ", as metrics" } else { "" });
         let signal = if makes_metrics { Signal::Sample } else { signal };
         if step.send_to.is_some() {

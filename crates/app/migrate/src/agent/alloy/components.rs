@@ -2,6 +2,7 @@
 
 use super::super::collector::sources::{file_effect, file_job};
 use super::super::network::{BUFFER, Kind, LOCAL, Network, STEP, missing};
+use super::super::ports::{self, Dialect};
 use super::super::{kafka, memory_limiter};
 use super::syntax::Block;
 use super::values::Values;
@@ -11,6 +12,7 @@ use super::{
 };
 use crate::effect::{KeyEffect, ignored, used_as};
 use agent_config::SecretFilterStageConfig;
+use config::keys::Keys;
 use serde_json::{Value, json};
 
 /// Beginnings of the names of sources.
@@ -104,10 +106,10 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
             (Kind::Step("otlp", json!({"conventions": "alloy", "honor_metadata": typed > 0})), STEP)
         }
         "otelcol.receiver.otlp" | "otelcol.receiver.zipkin" | "otelcol.receiver.jaeger" => {
-            (receiver(&block.name, settings()), used_as("otlp"))
+            receiver(block, values)
         }
-        "otelcol.receiver.kafka" => kafka::receiver(&settings(), &Value::Null),
-        "otelcol.exporter.kafka" => kafka::exporter(&name, &settings(), &Value::Null),
+        "otelcol.receiver.kafka" => kafka::receiver(&keys, &Keys::default()),
+        "otelcol.exporter.kafka" => kafka::exporter(&name, &keys, &Keys::default()),
         "otelcol.receiver.filelog" => {
             let settings = settings();
             let (job, missing) = file_job(&settings);
@@ -119,7 +121,7 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
         }
         "otelcol.processor.batch" => (Kind::Link, BUFFER),
         "otelcol.processor.memory_limiter" => {
-            (Kind::Link, memory_limiter::translate(&settings(), &mut network.limits))
+            (Kind::Link, memory_limiter::translate(&keys, &mut network.limits))
         }
         "loki.echo" | "prometheus.echo" | "otelcol.exporter.debug" => (Kind::End, LOCAL),
         "loki.secretfilter" => {
@@ -139,11 +141,11 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
     effect
 }
 
-fn receiver(name: &str, settings: Value) -> Kind {
-    let protocol = match name {
-        "otelcol.receiver.zipkin" => "zipkin",
-        "otelcol.receiver.jaeger" => "jaeger",
-        _ => "otlp",
+fn receiver(block: &Block, values: &Values<'_>) -> (Kind, KeyEffect) {
+    let authenticator = |port: &Keys| {
+        let (_, block) = values.component(&port.text("auth")?)?;
+        Some((block.name.clone(), values.keys(block)))
     };
-    Kind::Receiver { protocol, settings, default_host: "0.0.0.0" }
+    let kind = block.name.trim_start_matches("otelcol.receiver.");
+    ports::receiver(kind, &values.keys(block), Dialect::Alloy, &authenticator)
 }

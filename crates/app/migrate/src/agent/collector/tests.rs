@@ -1,4 +1,4 @@
-use super::sources::dropping_stage;
+use super::sources::{dropping_stage, file_job, journal_job};
 use super::*;
 use crate::agent::Collector;
 

@@ -20,7 +20,7 @@ receivers:
     logs: {topics: [^app-.*], exclude_topics: [app-test], encoding: text}
     tls: {insecure: false}
     auth: {sasl: {username: u, password: 123, mechanism: SCRAM-SHA-512}}
-  hostmetrics:
+  prometheus: {config: {scrape_configs: [{job_name: a}]}}
 exporters:
   kafka:
     brokers: [out:9092]
@@ -32,7 +32,7 @@ service:
   pipelines:
     logs: {receivers: [kafka], exporters: [kafka]}
     traces: {receivers: [kafka], exporters: [kafka]}
-    metrics: {receivers: [hostmetrics], exporters: [kafka]}
+    metrics: {receivers: [prometheus], exporters: [kafka]}
 ";
 
 #[test]
@@ -52,7 +52,7 @@ fn the_collector_reads_the_signals_of_its_pipelines_and_writes_otlp() {
     assert!(
         !producer.authentication.sasl_config.use_tls && producer.authentication.sasl_config.oauth2.is_some()
     );
-    assert_eq!(config.processors[0].r#type, "otlp", "samples of the host are converted");
+    assert_eq!(config.processors[0].r#type, "otlp", "scraped samples are converted");
 }
 
 #[test]
