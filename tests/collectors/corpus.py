@@ -21,7 +21,8 @@ from compare import Verdict
 
 # Exporters for Loki, Prometheus, Mimir, Tempo and OTLP, and those that send to no server.
 IN_SCOPE = re.compile(r"otlp(_?http|_grpc)?|loadbalancing|loki|prometheus(_?remote_?write)?|debug|logging|file|nop")
-MISSING_COMPONENT = re.compile(r"cannot find the definition of component|unknown type")
+# These errors may come from the build of the real program or from a stand-in, so they do not show that a file is invalid.
+INCONCLUSIVE = re.compile(r"cannot find the definition of component|unknown type|Failed to evaluate service|no such file")
 LEAST_ACCEPTED = 0.85
 
 
@@ -60,7 +61,7 @@ def examine(case: Case, original: str, cache: Path, patience: float) -> Verdict:
     if ours.exit_code is not None:
         if ours.exit_code < 0 or "panicked" in ours.log:
             return Verdict("crashed", reason(ours))
-        if real.exit_code is not None and not MISSING_COMPONENT.search(real.log):
+        if real.exit_code is not None and not INCONCLUSIVE.search(real.log):
             return Verdict("refused by both", f"{reason(ours)}\n    real: {reason(real)}")
         return Verdict("refused", reason(ours))
     if real.exit_code is not None:

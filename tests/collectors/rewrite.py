@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from case import INPUTS, Case
+from case import HERE, INPUTS, Case
 from platforms import LINES, OBJECTS
 from stand_ins import GRPC, GRPC_TLS, HTTP
 
@@ -23,14 +23,15 @@ ALLOY_TOKEN = r'"(?:\\.|[^"\\\n])*"|`[^`]*`|//[^\n]*|/\*[\s\S]*?\*/|[{}]'
 def environment(config: str) -> dict[str, str]:
     values = {
         "PORT": "4318",
+        "ADDRESS|TARGET": TARGET,
         "URL|ENDPOINT": f"http://{TARGET}",
-        "ADDRESS": TARGET,
         "_IP|HOST$": "127.0.0.1",
         "FILE": "/secret",
         "NODE|HOSTNAME": "node-1",
         "": "stand-in",
     }
     names = re.findall(r'(?:env\("|\$\{(?:env:)?)([A-Z]\w+)["}]', config)
+    names += re.findall(r"node_from_env_var: *(\w+)", config)
     return {name: next(value for pattern, value in values.items() if re.search(pattern, name)) for name in names}
 
 
@@ -156,7 +157,14 @@ def collector(case: Case, numbers: Iterator[int]) -> str:
     service.pop("telemetry", None)
     service["extensions"] = [name for name in service.get("extensions") or [] if name != "pprof"]
     (config.get("extensions") or {}).pop("pprof", None)
+    if {kind for kind, _ in used(config, "exporters")} == {"debug"}:
+        # Text on the console is not compared, so a stand-in gets a copy.
+        config["exporters"]["otlphttp/copy"] = {"endpoint": f"http://{TARGET}"}
+        for pipeline in service["pipelines"].values():
+            pipeline["exporters"].append("otlphttp/copy")
     for kind, settings in used(config, "exporters"):
+        if authority := (settings.get("tls") or {}).get("ca_file"):
+            case.files[authority] = (HERE.parent / "certificates/authority.pem").read_text()
         if kind == "prometheus":
             settings["endpoint"] = f"127.0.0.1:{9000 + next(numbers)}"
             case.scrape.append(f"http://{settings['endpoint']}/metrics")
