@@ -268,10 +268,12 @@ impl<'c> Tree<'c, '_> {
             let _ = writeln!(self.out, " (as above)");
             return;
         }
-        // These steps make metrics of traces.
-        let makes_metrics = matches!(step.r#type.as_str(), "host_info" | "spanmetrics" | "servicegraph");
-        let _ = writeln!(self.out, "{}", if makes_metrics { ", as metrics" } else { "" });
-        let signal = if makes_metrics { Signal::Sample } else { signal };
+        let (signal, note) = match step.r#type.as_str() {
+            "host_info" | "spanmetrics" | "servicegraph" => (Signal::Sample, ", as metrics"),
+            "spanlogs" => (Signal::Line, ", as logs"),
+            _ => (signal, ""),
+        };
+        let _ = writeln!(self.out, "{note}");
         if step.send_to.is_some() {
             let next = self.next(step.send_to.as_ref(), signal);
             self.branches(&next, below);

@@ -47,10 +47,11 @@ impl Routes {
     fn follow(&mut self, parts: &IndexMap<String, Part>, source: &str, signal: Signal) {
         let mut open = vec![(source.to_owned(), signal)];
         while let Some((name, signal)) = open.pop() {
-            // These steps make metrics of traces.
-            let makes_metrics =
-                matches!(parts[&name].kind, Kind::Step("host_info" | "spanmetrics" | "servicegraph", _));
-            let signal = if makes_metrics { Signal::Sample } else { signal };
+            let signal = match parts[&name].kind {
+                Kind::Step("host_info" | "spanmetrics" | "servicegraph", _) => Signal::Sample,
+                Kind::Step("spanlogs", _) => Signal::Line,
+                _ => signal,
+            };
             let found = self.next[&name][signal].iter().map(|next| (next.clone(), signal));
             open.extend(found.filter(|found| self.reached.insert(found.clone())));
         }
