@@ -104,30 +104,6 @@ impl Endpoint {
         Self { note: ", by gRPC", ..server }
     }
 
-    /// The servers of an exporter for OTLP over HTTP. Each signal can have an address of its own, with its path.
-    pub fn of_otlp_exporter(
-        settings: &Value,
-        endpoint: Option<&str>,
-        options: &Map<String, Value>,
-    ) -> Vec<Self> {
-        let mut servers: Vec<Self> = Vec::new();
-        for signal in Signal::ALL {
-            let name = signal.name();
-            let own = settings
-                .get(format!("{name}_endpoint"))
-                .and_then(Value::as_str)
-                .filter(|url| !url.is_empty());
-            let own = own.map(|url| url.strip_suffix(&format!("/v1/{name}")).unwrap_or(url));
-            let Some(url) = own.or(endpoint) else { continue };
-            let server = Self::of_otlp(url, &[signal], options.clone());
-            match servers.iter_mut().find(|other| other.url == server.url) {
-                Some(other) => other.signals.push(signal),
-                None => servers.push(server),
-            }
-        }
-        servers
-    }
-
     /// The effect of the exporter for this server.
     pub fn effect(&self) -> KeyEffect {
         KeyEffect::UsedAs(format!("clients.{}{}", self.key, self.note).into())

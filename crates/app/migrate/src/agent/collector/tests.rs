@@ -8,6 +8,16 @@ fn refused(yaml: &str) -> Vec<String> {
     refused.map(|(key, _)| key).collect()
 }
 
+/// The clients without their former names. None of them may pass on the tenant of a sender.
+fn servers(settings: &serde_json::Map<String, Value>) -> Value {
+    let mut clients = settings["clients"].clone();
+    for client in clients.as_array_mut().unwrap().iter_mut().filter_map(Value::as_object_mut) {
+        assert_eq!(client.remove("forward_tenant"), Some(false.into()));
+        client.remove("former_names");
+    }
+    clients
+}
+
 /// A file with `components` and the pipelines `traces` and `traces/copy`, which have the receiver `otlp`.
 fn of_traces(components: &str, first: &str, second: &str) -> String {
     format!(
@@ -30,9 +40,13 @@ service: {pipelines: {logs/a: {receivers: [filelog/a], exporters: [loki/a, debug
 ";
     let settings = parsed(&logs.replace("EXPORTERS", "loki/b"));
     let jobs = &settings["scrape_configs"];
-    assert_eq!((&jobs[0]["send_to"], &jobs[1]["send_to"]), (&json!(["http://a/x"]), &json!(["http://b/x"])));
+    assert_eq!(
+        (&jobs[0]["send_to"], &jobs[1]["send_to"]),
+        (&json!(["exporters.loki/a"]), &json!(["exporters.loki/b"]))
+    );
+    assert_eq!(settings["processors"][1]["send_to"], json!({"logs": ["http://b/x"]}));
     let settings = parsed(&logs.replace("EXPORTERS", "loki/a"));
-    assert_eq!(settings["scrape_configs"][0].get("send_to"), None);
+    assert_eq!(settings["scrape_configs"][1]["send_to"], json!(["exporters.loki/a"]));
     let sampler = "processors: {probabilistic_sampler: {sampling_percentage: 1}}";
     let sampled = "processors: [probabilistic_sampler], exporters: [otlphttp/b]";
     let settings = parsed(&of_traces(sampler, both[0], sampled));
@@ -83,7 +97,8 @@ fn removal_and_choices_are_kept_or_refused() {
         ("filelog: {include: [/a], operators: [{type: retain, fields: [body]}]}", true),
         ("journald: {units: [ssh], matches: [{_UID: '0', _PID: '1'}, {_UID: '2'}], priority: err}", false),
         ("journald: {grep: secret}", true),
-        ("otlp: {protocols: {http: {tls: {cert_file: a}}}}", true),
+        ("otlp: {protocols: {http: {tls: {cert_file: a}}}}", false),
+        ("otlp: {protocols: {http: {tls: {client_ca: a}}}}", true),
         ("otlp: {protocols: {grpc: {auth: {authenticator: x}}}}", true),
     ] {
         let name = settings.split(':').next().unwrap();
@@ -135,27 +150,29 @@ service:
     let Translation { settings, effects, .. } = translate(&file);
     // Metrics that clients send there are in no pipeline.
     let to = json!({"logs": ["transform"], "metrics": [], "traces": []});
-    assert_eq!(
-        settings["otlp"],
-        json!({"listen_address": "0.0.0.0", "http_port": 4318, "grpc_port": 4317, "send_to": to})
-    );
+    let mut port =
+        json!({"listen_address": "0.0.0.0", "http_port": 4318, "include_metadata": false, "send_to": to});
+    assert_eq!(settings["otlp"], port);
+    port = json!({"name": "otlp 2", "listen_address": "localhost", "grpc_port": 4317, "include_metadata": false, "send_to": to});
+    assert_eq!(settings["receivers"][0], port);
     let clients = json!([
         {"otlp_url": "http://logs:3100/otlp", "signals": ["logs"]},
         {"url": "http://mimir", "metrics_url": "http://mimir/api/v1/push", "signals": ["metrics"]},
     ]);
-    assert_eq!(settings["clients"], clients);
+    assert_eq!(servers(&settings), clients);
     let job = &settings["scrape_configs"][0];
     assert_eq!(job["job_name"], "filelog/app");
     assert_eq!(job["static_configs"][0]["labels"]["__path_exclude__"], "{/a/x.log,/a/y.log}");
-    assert_eq!(settings["host_metrics"]["interval"], "30s");
+    assert_eq!(settings["sources"][0]["settings"]["collection_interval"], "30s");
     let effect = |name: &str| &effects.iter().find(|(key, _)| key == name).unwrap().1;
     assert!(matches!(effect("processors.batch"), KeyEffect::NotNeeded(_)));
     assert!(matches!(effect("processors.transform"), KeyEffect::UsedAs(_)));
-    assert_eq!(effects.len(), 7, "{effects:?}");
+    assert!(matches!(effect("receivers.unused"), KeyEffect::NotNeeded(_)));
+    assert_eq!(effects.len(), 8, "{effects:?}");
 }
 
 #[test]
-fn receivers_of_spans_share_an_address() {
+fn each_port_has_its_own_address_and_origins() {
     let file: Value = config::yaml::parse(
         "
 receivers:
@@ -170,13 +187,18 @@ service: {pipelines: {traces: {receivers: [jaeger, otlp, zipkin, zipkin/2], expo
     .unwrap();
     let Translation { settings, effects, .. } = translate(&file);
     let ports = json!({
-        "listen_address": "0.0.0.0", "jaeger_grpc_port": 14250, "jaeger_udp_port": 6000,
-        "jaeger_binary_port": 6832, "grpc_port": 4317, "zipkin_port": 9411,
-        "allowed_origins": ["http://shop.example"],
+        "listen_address": "localhost", "jaeger_grpc_port": 14250, "jaeger_binary_port": 6832, "grpc_port": 4317, "zipkin_port": 9412,
+        "include_metadata": false,
     });
     assert_eq!(settings["otlp"], ports);
-    let second = json!([{"name": "zipkin/2", "listen_address": "localhost", "zipkin_port": 9412}]);
-    assert_eq!(settings["receivers"], second);
+    let others = json!([
+        {"name": "jaeger", "listen_address": "0.0.0.0", "jaeger_udp_port": 6000, "include_metadata": false},
+        {
+            "name": "zipkin", "listen_address": "localhost", "zipkin_port": 9411, "include_metadata": false,
+            "allowed_origins": ["http://shop.example"],
+        },
+    ]);
+    assert_eq!(settings["receivers"], others);
     assert!(effects.iter().all(|(_, effect)| matches!(effect, KeyEffect::UsedAs(_))), "{effects:?}");
 }
 
@@ -221,19 +243,19 @@ service:
     )
     .unwrap();
     let clients = json!([
-        {"otlp_url": "https://gateway:4318", "signals": ["logs", "traces"]},
+        {"otlp_url": "https://gateway:4317", "otlp_protocol": "grpc", "signals": ["logs", "traces"]},
         {"otlp_url": "https://logs.example/otlp", "signals": ["logs"]},
     ]);
-    assert_eq!(translate(&file).settings["clients"], clients);
+    assert_eq!(servers(&translate(&file).settings), clients);
 }
 
 #[test]
 fn servers_without_encryption_are_reached_without_it() {
     for (insecure, url) in [
-        ("true", "http://gateway:4318"),
-        ("yes", "http://gateway:4318"),
-        ("True", "http://gateway:4318"),
-        ("false", "https://gateway:4318"),
+        ("true", "http://gateway:4317"),
+        ("yes", "http://gateway:4317"),
+        ("True", "http://gateway:4317"),
+        ("false", "https://gateway:4317"),
     ] {
         let text = format!(
             "{{receivers: {{otlp: {{protocols: {{grpc: }}}}}}, exporters: {{otlp: {{endpoint: 'gateway:4317', tls: {{insecure: \
@@ -270,21 +292,23 @@ service:
 ",
     )
     .unwrap();
-    let Translation { settings, effects, .. } = translate(&file);
+    let Translation { settings, effects, .. } =
+        translate(&providers::Providers::new(&|_| Some("t".to_owned())).resolve(&file).unwrap());
     let clients = json!([
         {
             "url": "https://logs/loki/api/v1/push", "signals": ["logs"], "tls_config": {"ca_file": "/ca"},
             "authorization": {"credentials": "pa$word"},
         },
+        {"otlp_url": "https://aws", "signals": ["traces"]},
         {
             "otlp_url": "https://traces/otlp", "signals": ["traces"],
-            "basic_auth": {"username": "7", "password": "${TOKEN}"},
+            "basic_auth": {"username": "7", "password": "t"},
         },
     ]);
-    assert_eq!(settings["clients"], clients);
+    assert_eq!(servers(&settings), clients);
     assert_eq!(settings["processors"][0]["settings"], file["processors"]["tail_sampling"]);
     let effect = |name: &str| &effects.iter().find(|(key, _)| key == name).unwrap().1;
-    assert!(matches!(effect("exporters.otlphttp/signed"), KeyEffect::Refused(_)));
+    assert!(matches!(effect("exporters.otlphttp/signed.auth.authenticator"), KeyEffect::Refused(_)));
     assert!(matches!(effect("receivers.filelog"), KeyEffect::UsedAs(text) if text.contains("uri_parser")));
 }
 
@@ -292,6 +316,7 @@ service:
 fn requests_with_other_credentials() {
     let file = config::yaml::parse(
         "
+receivers: {otlp: {protocols: {grpc: }}}
 exporters:
   loki: {endpoint: 'https://logs/loki/api/v1/push', auth: {authenticator: oauth2client}}
   prometheusremotewrite: {endpoint: 'https://aps/api/v1/remote_write', auth: {authenticator: sigv4auth}}
@@ -337,17 +362,17 @@ service:
         .iter()
         .map(|step| (step["name"].clone(), step["type"].clone()))
         .collect();
-    let labels = json!("labels for exporters.prometheusremotewrite");
+    let exporter = json!("exporters.prometheusremotewrite");
     assert_eq!(
         names,
         [
-            (labels.clone(), json!("relabel")),
-            (json!("exporters.prometheusremotewrite"), json!("prometheus")),
+            (json!("series for exporters.prometheusremotewrite"), json!("prometheus")),
+            (exporter.clone(), json!("otlp")),
             (json!("metrics for exporters.otlphttp"), json!("otlp")),
         ]
     );
-    // Samples have the form of remote write already, and need another one for OTLP.
-    let web = json!([labels, "metrics for exporters.otlphttp"]);
+    // As in the Collector, samples pass through OTLP on the way to both exporters.
+    let web = json!([exporter, "metrics for exporters.otlphttp"]);
     assert_eq!(settings["prometheus"]["send_to"]["web"], web);
     let received = json!(["exporters.prometheusremotewrite", "http://traces:4318"]);
     assert_eq!(settings["otlp"]["send_to"]["metrics"], received);
@@ -356,10 +381,16 @@ service:
 }
 
 #[test]
-fn metrics_of_spans_need_a_server_that_gets_the_spans() {
-    let file = |second| of_traces("connectors: {spanmetrics: {}}", "exporters: [spanmetrics]", second);
-    assert_eq!(refused(&file("exporters: [debug]")), ["exporters.spanmetrics"]);
-    assert!(refused(&file("exporters: [otlphttp/a]")).is_empty());
+fn connectors_need_both_ends() {
+    let file =
+        of_traces("connectors: {spanmetrics: {}}", "exporters: [spanmetrics]", "exporters: [otlphttp/a]");
+    assert_eq!(refused(&file), ["connectors.spanmetrics"]);
+    let file = file.replace(
+        "pipelines: {",
+        "pipelines: {metrics: {receivers: [spanmetrics], exporters: [otlphttp/b]}, ",
+    );
+    let settings = translate(&config::yaml::parse(&file).unwrap()).settings;
+    assert_eq!(settings["processors"][0]["send_to"], json!({"metrics": ["http://b"]}));
 }
 
 #[test]
