@@ -24,6 +24,7 @@ pub mod pod_logs;
 pub mod probes;
 pub mod push;
 mod receiver;
+mod receiver_creator;
 pub mod samples;
 pub mod scrape;
 pub mod series_writer;
@@ -55,6 +56,7 @@ const KINDS: &[Kind] = &[
     Kind::Typed("kubeletstats", |keys| receiver::source(receivers::KubeletReceiver::new(keys))),
     Kind::Typed("k8s_cluster", |keys| receiver::source(receivers::ClusterReceiver::new(keys))),
     Kind::Typed("k8s_objects", |keys| receiver::source(receivers::ObjectsReceiver::new(keys))),
+    Kind::Typed("receiver_creator", receiver_creator::source),
     Kind::Section("otlp_source", otlp_ports::plans),
     Kind::Section("health_check", health_check::plans),
     Kind::Section("host_metrics", host::plans),

@@ -4,6 +4,7 @@
 //! call `finish` on the keys before it runs the receiver.
 
 mod cluster;
+pub mod creator;
 mod election;
 mod host;
 mod json;

@@ -276,3 +276,6 @@ impl List<'_> {
         });
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,9 +4,12 @@ use super::{Graph, Output, SeriesRow};
 use crate::outbox::{Delivery, Outbox, Protocol, SignalRequest};
 use crate::route::{Route, Servers};
 use agent_config::SendTo;
-use base::Result;
+use base::{Error, Result};
+use bytes::Bytes;
 use model::{LabelsBuilder, PerSignal, Signal};
 use processor::Telemetry;
+use processor::data::{attribute, set_attribute};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use wire::WireError;
@@ -18,6 +21,8 @@ pub struct GraphInput {
     graph: Arc<Graph>,
     /// `None`: all servers.
     routes: Option<PerSignal<Route>>,
+    /// Attributes for the resources of metrics that do not have them yet.
+    resource: BTreeMap<String, String>,
 }
 
 impl GraphInput {
@@ -34,7 +39,28 @@ impl GraphInput {
             }),
             None => None,
         };
-        Ok(Self { graph: graph.clone(), routes })
+        Ok(Self { graph: graph.clone(), routes, resource: BTreeMap::new() })
+    }
+
+    /// Adds attributes to the resources of all metrics. Series are converted to OTLP for that.
+    pub fn with_resource(self, resource: BTreeMap<String, String>) -> Self {
+        Self { resource, ..self }
+    }
+
+    fn encode_with_resource(&self, mut data: Telemetry<'_>) -> Bytes {
+        for group in &mut data.resources {
+            let attributes = group.resource.attributes_mut();
+            for (key, value) in &self.resource {
+                if attribute(attributes, key.as_bytes()).is_none() {
+                    set_attribute(
+                        attributes,
+                        key.clone().into_bytes().into(),
+                        operators::text(value.as_str()),
+                    );
+                }
+            }
+        }
+        data.encode().into()
     }
 
     /// Whether a server gets something of requests of `protocol`. Others would be lost.
@@ -91,6 +117,13 @@ impl GraphInput {
         now_ns: i64,
     ) -> Result<Delivery> {
         let Some(routes) = &self.routes else { return Ok(Delivery::of_requests(requests()?)) };
+        if !self.resource.is_empty() {
+            let body = super::metrics::of_series(&rows(), Default::default()).encode().into();
+            let request = SignalRequest { protocol: Protocol::OtlpMetrics, tenant: None, body };
+            return self
+                .requests(vec![request], None, now_ns)
+                .map_err(|error| Error::invalid(error.to_string()));
+        }
         if !routes.metrics.has_steps() {
             let servers = &routes.metrics.servers;
             let requests = requests()?.into_iter().map(|request| (request, servers.clone())).collect();
@@ -137,7 +170,10 @@ impl GraphInput {
     ) -> std::result::Result<Delivery, WireError> {
         let Some(routes) = &self.routes else { return Ok(Delivery::of_requests(requests)) };
         let mut out = Output::default();
-        for request in requests {
+        for mut request in requests {
+            if !self.resource.is_empty() && request.protocol == Protocol::OtlpMetrics {
+                request.body = self.encode_with_resource(Telemetry::decode(Signal::Sample, &request.body)?);
+            }
             let route = &routes[request.protocol.signal()];
             self.graph.request(route, request, peer, now_ns, &mut out)?;
         }

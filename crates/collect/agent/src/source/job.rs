@@ -12,8 +12,9 @@ use crate::graph::{Graph, GraphInput, Turn};
 use crate::held::{self, HeldLines};
 use crate::outbox::{Delivery, Importance, Intake, Outbox};
 use crate::program::Programs;
-use crate::stage::Pipeline;
+use crate::stage::{Pipeline, StageContext};
 use crate::status::SourceRegistry;
+use agent_config::SendTo;
 use base::Clock;
 use kubernetes::Group;
 use logfile::DuplicateSpacer;
@@ -103,7 +104,9 @@ pub struct Job {
     /// State of sources.
     pub sources: SourceRegistry,
     importance: Importance,
-    context: JobContext,
+    pub(super) context: JobContext,
+    /// The `send_to` and the context of stages for sources that this one creates.
+    pub(super) origin: (Option<SendTo>, StageContext),
     spacers: Mutex<Spacers>,
     input: GraphInput,
     /// Locked until a delivery is on its way to the outbox.
@@ -143,6 +146,7 @@ impl Job {
             sources: context.sources.clone(),
             importance,
             context: context.clone(),
+            origin: Default::default(),
             spacers: Mutex::default(),
             input: GraphInput::default(),
             held: HeldLines::new(held::prefix("", name)).into(),

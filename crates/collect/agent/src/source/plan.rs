@@ -12,7 +12,7 @@ use base::{Error, Result};
 use config::keys::Keys;
 use model::Signal;
 use std::any::Any;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The form of the data of a source.
@@ -52,12 +52,34 @@ pub struct SourcePlan {
     /// The entry of `scrape_configs` with its stages.
     job: Option<LogSourceConfig>,
     settings: Option<Box<dyn Settings>>,
+    /// Attributes that are added to the resources of its metrics.
+    resource: BTreeMap<String, String>,
 }
 
 impl SourcePlan {
     /// A source that every reload restarts.
     pub fn new(name: &str, emits: Emits, send_to: Option<SendTo>, source: Box<dyn Source>) -> Self {
-        Self { kind: "", name: name.to_owned(), emits, send_to, source, job: None, settings: None }
+        Self {
+            kind: "",
+            name: name.to_owned(),
+            emits,
+            send_to,
+            source,
+            job: None,
+            settings: None,
+            resource: BTreeMap::new(),
+        }
+    }
+
+    /// The plan of a source that `receiver_creator` starts for an endpoint.
+    pub(super) fn for_endpoint(
+        self,
+        name: &str,
+        send_to: Option<SendTo>,
+        resource: BTreeMap<String, String>,
+    ) -> Self {
+        let job = self.job.map(|job| LogSourceConfig { send_to: send_to.clone(), ..job });
+        Self { name: name.to_owned(), send_to, job, resource, ..self }
     }
 
     /// Lets the source run on through reloads that leave `settings` equal.
@@ -96,8 +118,10 @@ impl SourcePlan {
         }
         let mut pipeline = Pipeline::default();
         pipeline.lead_to(graph.lines_to(to, stages)?);
-        Ok(Job::new(&self.name, pipeline, Importance::Normal, context)
-            .of_source(self.kind, GraphInput::new(graph, to)?))
+        let input = GraphInput::new(graph, to)?.with_resource(self.resource.clone());
+        let mut job = Job::new(&self.name, pipeline, Importance::Normal, context).of_source(self.kind, input);
+        job.origin = (self.send_to.clone(), stages.clone());
+        Ok(job)
     }
 }
 

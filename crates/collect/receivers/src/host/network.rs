@@ -26,8 +26,8 @@ const STATES: [&str; 12] = [
     "ESTABLISHED",
     "SYN_SENT",
     "SYN_RECV",
-    "FIN_WAIT_1",
-    "FIN_WAIT_2",
+    "FIN_WAIT1",
+    "FIN_WAIT2",
     "TIME_WAIT",
     "CLOSE",
     "CLOSE_WAIT",
@@ -63,7 +63,10 @@ pub fn network(keys: &Keys, catalog: &mut Catalog) -> Measure {
 }
 
 fn connections(host: &Host, system: &mut Resource) -> Result<()> {
-    let mut counts = BTreeMap::from(STATES.map(|state| (state, 0)));
+    // The Collector always sends FIN_WAIT_1 and FIN_WAIT_2 as 0, and counts these sockets under the kernel's spelling.
+    let always_sent =
+        STATES.into_iter().filter(|state| !state.starts_with("FIN_")).chain(["FIN_WAIT_1", "FIN_WAIT_2"]);
+    let mut counts: BTreeMap<_, _> = always_sent.map(|state| (state, 0)).collect();
     for name in ["net/tcp", "net/tcp6"] {
         let path = host.proc.join(name);
         let file = match std::fs::File::open(&path) {

@@ -64,9 +64,7 @@ pub fn processes(host: &Host, Scrape { system, .. }: &mut Scrape) -> Result<()> 
         *counts.entry(status).or_insert(0) += 1;
     }
     counts.extend([("running", field(&stat, "procs_running")), ("blocked", field(&stat, "procs_blocked"))]);
-    // The Collector takes the total from here, so it counts threads as `unknown`.
-    let [total] = numbers(host.read("loadavg")?.rsplit('/').next().unwrap_or_default());
-    let rest = counts.values().fold(total, |rest, count| rest.saturating_sub(*count));
+    let rest = counts.values().fold(pids.len() as i64, |rest, count| rest.saturating_sub(*count));
     counts.extend((rest > 0).then_some(("unknown", rest)));
     for (status, count) in counts {
         system.int("system.processes.count", &[status], count);
