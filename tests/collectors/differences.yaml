@@ -4,3 +4,7 @@
 - name: The agent's own metrics
   config: 'prometheus\.exporter\.self'
   records: '"label.job": "integrations/(self|alloy)".*"name": "(?!up")'
+- name: Descriptions and versions of receivers
+  config: 'host_?metrics|kubelet_?stats|k8s_cluster|k8s_?objects'
+  records: 'receiver/(hostmetrics|kubeletstats|k8scluster|k8sobjects)receiver'
+  fields: description|scope.version

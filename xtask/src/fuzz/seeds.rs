@@ -38,6 +38,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "alertmanager_config" => &[Tests("crates/serve/alertmanager"), Manual],
         "batch" => &[Records("tests/data_directories")],
         "calendar" => &[Tests("crates/serve/alertmanager/src/schedule")],
+        "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
         "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
         "cluster_news" => &[Tests("crates/engine/cluster")],
         "config_file" => &[
