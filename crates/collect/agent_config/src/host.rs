@@ -98,11 +98,4 @@ impl AgentConfig {
         let all = std::iter::once(&self.container_metrics).chain(&self.container_metrics_jobs);
         all.filter(|section| section.enabled)
     }
-
-    /// `send_to` of each section that measures containers or probes targets.
-    pub fn measured_ways(&self) -> impl Iterator<Item = Option<&SendTo>> {
-        let probes = self.probe_sections().filter(|section| !section.targets.is_empty());
-        let of_containers = self.container_sections().map(|section| section.send_to.as_ref());
-        of_containers.chain(probes.map(|section| section.send_to.as_ref()))
-    }
 }

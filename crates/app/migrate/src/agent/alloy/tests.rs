@@ -528,7 +528,7 @@ prometheus.remote_write "out" {
         ("http://127.0.0.1:1", "endpointslice")
     );
     assert_eq!(settings["kubernetes_group"]["enabled"], true);
-    assert!(crate::agent::collects_anything(&parse(&settings).unwrap().config));
+    assert!(!agent::source::plan::is_empty(&parse(&settings).unwrap().config));
     check(settings);
     let twice = text.replace("probes \"all\"", "servicemonitors \"other\"");
     let effects = translate(&twice, "").unwrap().effects;
