@@ -1,0 +1,3 @@
+send:
+- otlp: 4318
+  signals: [metrics]
