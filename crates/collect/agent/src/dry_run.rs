@@ -1,11 +1,11 @@
 //! Passes the lines of sources through their stages without sending them, so that users can try a configuration.
 
 use crate::entry::Entry;
-use crate::graph::Graph;
-use crate::source::file::{FileLabels, Targets};
-use crate::stage::{Flush, StageContext};
+use crate::graph::{Graph, as_lines};
+use crate::source::file::{FileLabels, Targets, read_records};
+use crate::stage::{Flush, Pipeline, StageContext};
 use agent_config::{AgentConfig, LogSourceConfig};
-use base::{Clock, Result};
+use base::{Clock, Error, Result};
 use logfile::LogText;
 use model::Labels;
 use std::sync::Arc;
@@ -26,8 +26,37 @@ pub fn run(config: &AgentConfig, visit: &mut dyn FnMut(Entry)) -> Result<()> {
     Ok(())
 }
 
+fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut(Entry)) -> Result<()> {
+    let Some(filelog) = targets.filelog() else { return Ok(()) };
+    let (now_ns, mut processed) = (Clock::System.now_ns(), Vec::new());
+    let mut show = |entries: &mut Vec<Entry>| {
+        entries
+            .drain(..)
+            .filter_map(|entry| entry.record)
+            .flat_map(|record| as_lines(&record))
+            .for_each(&mut *visit);
+    };
+    for path in targets.find().keys() {
+        let read = read_records(filelog, path, now_ns, &mut |record| {
+            let entry =
+                Entry { record: Some(record), ..Entry::new(now_ns, String::new(), &Labels::default()) };
+            pipeline.process(entry, &mut processed);
+            show(&mut processed);
+        });
+        read.map_err(|error| {
+            Error::unavailable(format!("cannot read {}", path.display())).with_source(error)
+        })?;
+        pipeline.flush(Flush::All, &mut processed);
+        show(&mut processed);
+    }
+    Ok(())
+}
+
 fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -> Result<()> {
     let mut pipeline = graph.pipeline_of(job, &StageContext::default())?;
+    if job.receiver.is_some() {
+        return run_receiver(&Targets::new(job)?, pipeline, visit);
+    }
     let mut processed = Vec::new();
     let encoding = if job.encoding.is_empty() { None } else { Some(job.encoding.parse()?) };
     let mut read = |labels: &FileLabels, open: &dyn Fn(&mut TextVisitor<'_>) -> Result<()>| -> Result<()> {

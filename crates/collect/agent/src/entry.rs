@@ -2,6 +2,7 @@
 
 use crate::route::Route;
 use model::{Labels, LabelsBuilder, Tenant};
+use operators::LogRecord;
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -29,6 +30,8 @@ pub struct Entry {
     pub offset: u64,
     /// Route behind the stages; `None` if the line goes to all servers.
     pub route: Option<Arc<Route>>,
+    /// The log record, in a job with a `receiver`. It takes the place of line, labels and metadata.
+    pub record: Option<Box<LogRecord>>,
 }
 
 impl Entry {
@@ -44,6 +47,7 @@ impl Entry {
             source: 0,
             offset: 0,
             route: None,
+            record: None,
         }
     }
 
@@ -56,7 +60,10 @@ impl Entry {
     /// Size in memory, apart from the labels that lines share.
     pub fn bytes(&self) -> usize {
         let metadata = self.metadata.iter().map(|(name, value)| name.len() + value.len());
-        size_of::<Self>() + self.line.len() + metadata.sum::<usize>()
+        size_of::<Self>()
+            + self.line.len()
+            + metadata.sum::<usize>()
+            + self.record.as_deref().map_or(0, LogRecord::bytes)
     }
 }
 

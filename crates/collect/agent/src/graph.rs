@@ -12,15 +12,18 @@
 mod hosts;
 mod input;
 mod lines;
+mod loki_exporter;
 mod metrics;
 mod otlp_lines;
 mod pod_labels;
+mod records;
 mod senders;
 mod series;
 mod stages;
 mod traces;
 
 pub use input::GraphInput;
+pub use records::as_lines;
 pub use series::{SERIES_MAX, SeriesRow, compressed, of_batch as rows_of_batch};
 pub use stages::{HELD_KIND, Turn};
 
@@ -31,6 +34,7 @@ use crate::sampling::Sampling;
 use crate::stage::{Pipeline, StageContext};
 use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, ProcessorConfig, SendTo};
 use base::{Error, Result};
+use loki_exporter::LokiExporter;
 use model::{PerSignal, Signal, Tenant};
 use parking_lot::Mutex;
 use pod_labels::PodLabels;
@@ -97,7 +101,7 @@ enum Step {
     /// A processor for OTLP.
     Processor(Box<dyn Processor>),
     /// Makes lines of logs, or series of metrics.
-    Lines,
+    Lines(LokiExporter),
     Series(SeriesOptions),
     /// Passes everything on in OTLP.
     Otlp(metrics::MetricOptions),
@@ -202,7 +206,7 @@ impl Graph {
             "stages" => Step::Stages(SharedStages::default()),
             "relabel" => Step::Relabel(SeriesRules::new(&config.settings)?),
             "pod_labels" => Step::PodLabels(PodLabels::new(&config.settings, self.pods.clone())?),
-            "loki" => Step::Lines,
+            "loki" => Step::Lines(LokiExporter::new(&config.settings)?),
             "prometheus" => Step::Series(SeriesOptions::new(&config.settings)?),
             "otlp" => Step::Otlp(metrics::MetricOptions::new(&config.settings)?),
             "host_info" => Step::Hosts(Mutex::new(hosts::new(&config.settings)?)),
@@ -326,7 +330,11 @@ impl Graph {
     /// The errors of [`Pipeline::of_job`] and [`Graph::route`].
     pub fn pipeline_of(&self, config: &LogSourceConfig, context: &StageContext) -> Result<Pipeline> {
         let mut pipeline = Pipeline::of_job(config, context)?;
-        pipeline.lead_to(self.lines_to(config.send_to.as_ref(), context)?);
+        pipeline.lead_to(match &config.send_to {
+            // Log records become lines only in the graph, so their job cannot run further stages itself.
+            Some(to) if config.receiver.is_some() => Some((self.route(to, Signal::Line)?, Vec::new())),
+            to => self.lines_to(to.as_ref(), context)?,
+        });
         Ok(pipeline)
     }
 
@@ -360,10 +368,11 @@ impl Graph {
     /// Lets the lines of a delivery pass the steps behind their stages.
     pub fn pass(&self, delivery: &mut Delivery, now_ns: i64) {
         let has_steps = |entry: &Entry| entry.route.as_ref().is_some_and(|route| route.has_steps());
-        if !delivery.entries.iter().any(has_steps) {
+        if !delivery.entries.iter().any(|entry| entry.record.is_some() || has_steps(entry)) {
             return;
         }
         let mut output = Output::default();
+        self.pass_records(&mut delivery.entries, now_ns, &mut output);
         let mut rest = std::mem::take(&mut delivery.entries).into_iter().peekable();
         while let Some(first) = rest.next() {
             let Some(route) = first.route.clone().filter(|route| route.has_steps()) else {
@@ -537,8 +546,8 @@ impl Graph {
             Step::Otlp(_) => self.telemetry(next, data, tenant, now_ns, out),
             Step::Connector(connector) => connector.lock().add(&mut data, tenant, now_ns),
             Step::Hosts(hosts) => hosts.lock().note(&mut data),
-            Step::Lines if data.signal == Signal::Line => {
-                let entries = lines::as_exporter_writes(data, tenant, now_ns);
+            Step::Lines(exporter) if data.signal == Signal::Line => {
+                let entries = exporter.lines(data, tenant, now_ns);
                 self.lines(next, entries, now_ns, out);
             }
             Step::Stages(_) if data.signal == Signal::Line => {
@@ -567,7 +576,7 @@ impl Graph {
             }
             // Nothing of another signal goes through these.
             Step::Sampling(_)
-            | Step::Lines
+            | Step::Lines(_)
             | Step::Stages(_)
             | Step::Series(_)
             | Step::Relabel(_)
@@ -668,7 +677,7 @@ impl Step {
                 Signal::Sample => Protocol::OtlpMetrics,
                 Signal::Span => Protocol::OtlpTraces,
             }),
-            Self::Stages(_) | Self::Lines => (signal == Signal::Line).then_some(Protocol::OtlpLogs),
+            Self::Stages(_) | Self::Lines(_) => (signal == Signal::Line).then_some(Protocol::OtlpLogs),
             Self::Relabel(_) | Self::PodLabels(_) | Self::Series(_) => {
                 (signal == Signal::Sample).then_some(Protocol::RemoteWrite)
             }

@@ -15,6 +15,7 @@ mod luhn;
 mod matching;
 mod metrics;
 mod multiline;
+mod operators;
 mod replace;
 mod secrets;
 mod split;
@@ -24,11 +25,13 @@ mod transform;
 mod truncate;
 mod windows;
 
+pub use self::operators::Operators;
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 
 use crate::entry::{Entry, SourceId};
 use crate::route::Route;
+use crate::source::log_receiver::LogReceiver;
 use agent_config as settings;
 use base::{Clock, Error, Result};
 use config::alerting::RelabelConfig;
@@ -143,6 +146,10 @@ impl Pipeline {
     /// # Errors
     /// The errors of [`Pipeline::parse`].
     pub fn of_job(config: &settings::LogSourceConfig, context: &StageContext) -> Result<Self> {
+        if let Some(LogReceiver { mut operators, .. }) = LogReceiver::of(config)? {
+            operators.clock = context.clock.clone();
+            return Ok(Self { stages: vec![Box::new(operators)], end: End::All });
+        }
         let mut pipeline = Self::parse(&config.pipeline_stages, context)?;
         if config.find_times {
             pipeline.find_times(context);

@@ -240,6 +240,7 @@ pub const ITEMS: &[(&str, &[Setting])] = &[
     ("static_configs", StaticLogsConfig::SETTINGS),
     ("relabel_configs", RelabelConfig::SETTINGS),
     ("file_sd_configs", TargetFilesConfig::SETTINGS),
+    ("receiver", LogReceiverConfig::SETTINGS),
     ("journal", JournalConfig::SETTINGS),
     ("syslog", SyslogConfig::SETTINGS),
     ("loki_push_api", LokiPushConfig::SETTINGS),

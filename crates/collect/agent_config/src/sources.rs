@@ -10,7 +10,7 @@ use config::tls::TlsConfig;
 
 settings! {
     /// A source of lines. One of `static_configs`, `file_sd_configs`, `kubernetes_sd_configs`, `docker_sd_configs`, `journal`,
-    /// `syslog`, `loki_push_api`, `kafka`, `kubernetes_logs`, `kubernetes_events`, `command` and `stdin` says where they come from.
+    /// `syslog`, `loki_push_api`, `kafka`, `kubernetes_logs`, `kubernetes_events`, `command`, `stdin` and `receiver` says where they come from.
     pub struct LogSourceConfig {
         /// Name in metrics and in the status. Positions belong to this name.
         job_name: String = String::new(),
@@ -18,6 +18,16 @@ settings! {
         pipeline_stages: Vec<serde_json::Value> = Vec::new(),
         /// Changes of labels before the stages, which can also drop a source.
         relabel_configs: Vec<RelabelConfig> = Vec::new(),
+        /// Changes of labels for each file that a pattern has matched, with its path in `__path__`. They can also drop the file.
+        file_relabel_configs: Vec<RelabelConfig> = Vec::new(),
+        /// Do not open files that were last modified longer ago. 0: no limit.
+        ignore_older_than: Period = Period(0),
+        /// Send a file once for each target with other labels that names it. Otherwise the last target counts.
+        keep_all_targets: bool = false,
+        /// Positions file of Promtail or Grafana Agent, from which the job continues at its first start.
+        legacy_positions_file: String = String::new(),
+        /// A log receiver of the OpenTelemetry Collector. Such a job has no stages or labels, and sends OTLP log records.
+        receiver: Option<LogReceiverConfig> = None,
         /// Files on this machine.
         static_configs: Vec<StaticLogsConfig> = Vec::new(),
         /// Files that list sources, in YAML or JSON.
@@ -57,6 +67,16 @@ settings! {
         importance: String = "normal".to_owned(),
         /// Names of the clients and processors that get the lines. By default all clients do.
         send_to: Option<SendTo> = None,
+    }
+}
+
+settings! {
+    /// A log receiver of the OpenTelemetry Collector.
+    pub struct LogReceiverConfig {
+        /// `filelog`, `syslog` or `journald`.
+        r#type: String = String::new(),
+        /// The keys of that receiver in the Collector.
+        settings: serde_json::Value = serde_json::Value::Null,
     }
 }
 
@@ -196,8 +216,10 @@ settings! {
         use_rfc5424_message: bool = false,
         /// Longest message in bytes.
         max_message_length: ByteSize = ByteSize(8192),
-        /// `rfc5424` or `rfc3164`. Both formats are recognised whatever this says.
+        /// `raw` keeps everything behind the priority as the line. With `rfc5424` or `rfc3164`, both formats and Cisco's are recognised.
         syslog_format: String = "rfc5424".to_owned(),
+        /// With the format `raw`, only a zero byte ends a message, so that it can have several lines.
+        use_null_terminator_delimiter: bool = false,
     }
 }
 

@@ -2,7 +2,6 @@
 
 pub mod exporters;
 mod extensions;
-mod operators;
 mod pipelines;
 pub mod providers;
 mod receivers;

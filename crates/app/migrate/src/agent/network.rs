@@ -109,41 +109,8 @@ impl Network {
         }
     }
 
-    /// Gives jobs the statements of their operators. Where processors follow, which can ask for any attribute, these are a step, with the
-    /// attributes that the paths of pods' files tell. Otherwise they are a stage, which leaves the labels as they are.
-    fn add_statements(&mut self) {
-        let names: Vec<String> = self.parts.keys().cloned().collect();
-        for name in names {
-            let reached = routes::reached(&self.parts, &name, Signal::Line);
-            let asks = |name: &String| matches!(&self.parts[name].kind, Kind::Step(kind, _) if !["stages", "loki"].contains(kind));
-            let has_steps = reached.iter().any(asks);
-            let Some(Part { kind: Kind::Lines(jobs), next }) = self.parts.get_mut(&name) else { continue };
-            let mut statements: Vec<Value> = Vec::new();
-            for job in jobs.iter_mut().filter_map(Value::as_object_mut) {
-                if job.remove(OF_PODS).is_some() && has_steps {
-                    statements.extend(pod_attributes().into_iter().map(Value::from));
-                }
-                match (job.remove(STATEMENTS), job.get_mut("pipeline_stages")) {
-                    (Some(Value::Array(own)), _) if has_steps => statements.extend(own),
-                    (Some(own), Some(Value::Array(stages))) => {
-                        stages.push(json!({"transform": {"statements": own}}))
-                    }
-                    _ => {}
-                }
-            }
-            if !statements.is_empty() {
-                let step = format!("attributes of {}", short(&name));
-                let next =
-                    std::mem::replace(next, PerSignal { logs: vec![step.clone()], ..PerSignal::default() });
-                let settings = json!({"error_mode": "ignore", "log_statements": [{"context": "log", "statements": statements}]});
-                self.add(step, Kind::Step("transform", settings), next);
-            }
-        }
-    }
-
     /// Writes the keys of the agent into `translation`, with the effects of components for which these depend on others.
     pub fn write(mut self, translation: &mut Translation) {
-        self.add_statements();
         let routes = Routes::new(&mut self.parts);
         let mut writer = Writer { routes, parts: &self.parts, translation, clients: BTreeMap::new() };
         writer.write_clients();
@@ -163,32 +130,8 @@ impl Network {
     }
 }
 
-/// Key of a job that follows the log files of pods, whose paths tell where lines come from. The agent does not have it.
-pub const OF_PODS: &str = "has paths of pods";
-
 /// Key of a job whose targets are divided among collectors. The agent has a list of such jobs instead.
 pub const DIVIDED: &str = "is divided";
-
-/// Key of a job for the statements of OTTL that its operators stand for. The agent does not have it.
-pub const STATEMENTS: &str = "statements of operators";
-
-/// Statements for the attributes that stand in the path of a pod's log file.
-fn pod_attributes() -> Vec<String> {
-    const PATH: &str = "/(?P<namespace>[^/_]+)_(?P<pod>[^/_]+)_(?P<uid>[^/_]+)/(?P<container>[^/]+)/(?P<restarts>[0-9]+)[.]log";
-    let parts = [
-        ("k8s.namespace.name", "namespace"),
-        ("k8s.pod.name", "pod"),
-        ("k8s.pod.uid", "uid"),
-        ("k8s.container.name", "container"),
-        ("k8s.container.restart_count", "restarts"),
-    ];
-    let read = format!(
-        "merge_maps(log.cache, ExtractPatterns(log.attributes[\"log.file.path\"], \"{PATH}\"), \"upsert\")"
-    );
-    let set =
-        |(name, part): (&str, &str)| format!("set(resource.attributes[\"{name}\"], log.cache[\"{part}\"])");
-    std::iter::once(read).chain(parts.map(set)).collect()
-}
 
 /// Writes the keys of the agent.
 struct Writer<'n> {

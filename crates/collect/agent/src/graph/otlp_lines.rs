@@ -1,6 +1,6 @@
 //! Lines as log records of OTLP. Labels and metadata become attributes, and a hint says which of them are labels.
 
-use super::lines::ATTRIBUTE_LABELS;
+use super::loki_exporter::ATTRIBUTE_LABELS;
 use crate::entry::Entry;
 use model::Signal;
 use processor::Telemetry;
@@ -43,7 +43,6 @@ fn record(entry: &Entry, now_ns: i64) -> Record<'static> {
         if name == FILE_NAME {
             set("log.file.path", text(value));
             set("log.file.name", text(value.rsplit('/').next().unwrap_or(value)));
-            continue;
         }
         names.push(name);
         set(name, text(value));

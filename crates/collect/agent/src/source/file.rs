@@ -9,12 +9,14 @@ mod old;
 mod pods;
 mod position;
 mod reader;
+mod records;
 mod rotation;
 mod targets;
 
 pub use containers::FileLabels;
 pub use old::OldPositions;
 pub use position::FilePosition;
+pub use records::read_records;
 pub use targets::Targets;
 
 use super::job::Job;
@@ -29,6 +31,7 @@ use logfile::Encoding;
 use logfile::content::{Content, detect};
 use position::FileId;
 use reader::{Chunk, FileReader, ReadBuffer};
+use records::FileRecords;
 use rotation::LogState;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
@@ -55,6 +58,9 @@ const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
 const SEARCH_KIND: &str = "search";
 /// Logs that were rotated this short a time before the first search count as new. On a busy machine it begins long after the start.
 const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
+
+/// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
+const COPY_STEP: SourceId = 1 << 40;
 
 /// Times between two looks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,6 +90,8 @@ pub struct FileFollower {
     logs: BTreeMap<PathBuf, Log>,
     /// Positions of all files that were ever read.
     known: HashMap<FileKey, FilePosition>,
+    /// Positions in the `legacy_positions_file` of the job.
+    legacy: OldPositions,
     /// Number of the newest of them.
     last_order: u64,
     /// Time of the last line, Unix nanoseconds. All lines differ in time, which keeps their order.
@@ -126,6 +134,23 @@ struct OpenFile {
     changed: Instant,
     /// No line of its present text was taken yet.
     is_new: bool,
+    /// Most further targets that have got its lines.
+    copies: u64,
+    records: Option<FileRecords>,
+}
+
+impl OpenFile {
+    /// The numbers by which stages know the file and its copies.
+    fn sources(&self) -> impl Iterator<Item = SourceId> {
+        (0..=self.copies).map(|copy| self.source + copy * COPY_STEP)
+    }
+}
+
+/// The result of passing a piece of a file through the stages.
+struct Processed {
+    entries: Vec<Entry>,
+    lines_read: u64,
+    bytes_read: u64,
 }
 
 impl FileFollower {
@@ -134,6 +159,8 @@ impl FileFollower {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
     pub fn new(config: &LogSourceConfig, times: FileTimes, job: Arc<Job>) -> Result<Self> {
+        let targets = Targets::new(config)?;
+        let config = targets.config();
         let encoding = match config.encoding.as_str() {
             "" => None,
             name => Some(name.parse()?),
@@ -144,8 +171,12 @@ impl FileFollower {
             Some(((id, position.path.clone()), position))
         });
         let known: HashMap<FileKey, FilePosition> = known.collect();
+        let mut legacy = OldPositions::default();
+        if known.is_empty() && !config.legacy_positions_file.is_empty() {
+            legacy.add(Path::new(&config.legacy_positions_file));
+        }
         Ok(Self {
-            targets: Targets::new(config)?,
+            legacy,
             folders: FolderWatch::default(),
             since_ns: job.clock.now_ns(),
             job,
@@ -158,6 +189,7 @@ impl FileFollower {
             known,
             buffer: ReadBuffer::default(),
             next_source: 1,
+            targets,
         })
     }
 
@@ -388,15 +420,24 @@ impl FileFollower {
             return Ok(());
         }
         if rotation::is_packed(path) {
-            let offset = self.known_position(id, path).map_or(0, |known| known.offset);
+            let offset = match self.known_position(id, path) {
+                Some(known) => known.offset,
+                None => self.start_of_compressed(path, &file)?,
+            };
             let reader = FileReader::compressed(path, file, offset, self.encoding)?;
-            log.current = Some(self.open_file(path, id, reader));
+            let mut file = self.open_file(path, id, reader);
+            if offset > 0
+                && let Some(position) = self.new_position(&mut file)
+            {
+                self.job.deliver(Delivery { positions: vec![position], ..Delivery::default() }).await;
+            }
+            log.current = Some(file);
             return Ok(());
         }
         let Some(offset) = self.start_of(path, id, &file) else { return Ok(()) };
         let reader = FileReader::plain(file, offset, self.encoding)?;
         let file = self.open_file(path, id, reader);
-        if offset > 0 {
+        if offset > 0 && self.targets.filelog().is_none() {
             let lines = file.reader.lines_before(LEARNED_BYTES);
             let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
             self.job.pipeline.lock().learn(file.source, &lines, true);
@@ -405,7 +446,7 @@ impl FileFollower {
         if offset == 0 {
             self.open_unread(path, log).await;
         }
-        if self.skipped_until_ns.is_some()
+        if (self.skipped_until_ns.is_some() || (offset > 0 && self.known_position(id, path).is_none()))
             && let Some(file) = &mut log.current
         {
             // Otherwise a restart before the first new line would begin at the start.
@@ -440,9 +481,35 @@ impl FileFollower {
             None => {
                 let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
                 let end = || file.metadata().map_or(0, |metadata| metadata.len());
-                Some(self.job.imported_offset(path).unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
+                let imported = self.job.imported_offset(path).or_else(|| self.legacy.offset(path));
+                Some(imported.unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
             }
         }
+    }
+
+    /// Finds out where `filelog` begins in a compressed file without a position: behind the text that it has read before the rotation.
+    fn start_of_compressed(&self, path: &Path, file: &File) -> io::Result<u64> {
+        if self.targets.filelog().is_none() {
+            return Ok(0);
+        }
+        let mut offset = 0;
+        for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
+            let is_same_log = known.is_unique() || rotation::is_rotated_path(&known.path, path);
+            if is_same_log
+                && known.offset > offset
+                && known.find_in_compressed(path, File::open(path)?)?.is_some()
+            {
+                offset = known.offset;
+            }
+        }
+        if offset == 0
+            && self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns)
+            && let Some(mut text) =
+                logfile::open_compressed(path, File::open(path)?).map_err(io::Error::other)?
+        {
+            return io::copy(&mut text, &mut io::sink());
+        }
+        Ok(offset)
     }
 
     /// The newest position in the files of a log.
@@ -505,6 +572,7 @@ impl FileFollower {
         tracing::info!(file = %path.display(), "log file was cut; reading it from its start");
         self.finish(current).await;
         current.reader.restart();
+        current.records = None;
         (current.source, current.stored_offset, current.is_new) = (self.next_source, u64::MAX, true);
         self.next_source += 1;
         self.open_unread(path, log).await;
@@ -519,7 +587,18 @@ impl FileFollower {
             .sources
             .update(&self.job.name, &path.to_string_lossy(), |status| status.lag_bytes = lag_bytes);
         let (path, changed, is_new) = (path.to_owned(), Instant::now(), reader.offset() == 0);
-        OpenFile { path, id, source, reader, stored_offset, lag_bytes, changed, is_new }
+        OpenFile {
+            path,
+            id,
+            source,
+            reader,
+            stored_offset,
+            lag_bytes,
+            changed,
+            is_new,
+            copies: 0,
+            records: None,
+        }
     }
 
     fn known_position(&self, id: FileId, path: &Path) -> Option<&FilePosition> {
@@ -538,39 +617,88 @@ impl FileFollower {
         text: &[u8],
         is_final: bool,
     ) -> io::Result<bool> {
-        let lines = file.reader.take_lines(text, is_final);
-        if lines.is_empty() {
-            return Ok(false);
-        }
         let now_ns = self.job.clock.now_ns();
-        let bytes = lines.iter().map(|(_, line)| line.len() as u64).sum();
-        let count = lines.len() as u64;
-        let (entries, pause) = {
-            let mut pipeline = self.job.pipeline.lock();
-            let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
-            pipeline.learn(file.source, &texts, false);
-            let mut entries = Vec::with_capacity(lines.len());
-            for (offset, line) in lines {
-                self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
-                let Some(labels) = labels.of(&line) else { continue };
-                let mut entry = Entry::new(self.last_ns, line, labels);
-                (entry.source, entry.offset) = (file.source, offset);
-                pipeline.process(entry, &mut entries);
-            }
-            (entries, pipeline.take_pause())
+        let processed = match self.targets.filelog() {
+            Some(_) => self.process_records(file, text, is_final, now_ns)?,
+            None => self.process_lines(labels, file, text, is_final, now_ns),
         };
+        let Some(Processed { entries, lines_read, bytes_read }) = processed else { return Ok(false) };
+        let pause = self.job.pipeline.lock().take_pause();
         (file.changed, file.is_new) = (Instant::now(), false);
         file.lag_bytes = file.reader.lag_bytes();
-        self.job.note_lines(&file.path.to_string_lossy(), count, bytes, now_ns, file.lag_bytes);
+        self.job.note_lines(&file.path.to_string_lossy(), lines_read, bytes_read, now_ns, file.lag_bytes);
         let positions = self.new_position(file).into_iter().collect();
         self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
-        tokio::time::sleep(pause).await;
+        if !pause.is_zero() {
+            tokio::time::sleep(pause).await;
+        }
         Ok(true)
+    }
+
+    fn process_lines(
+        &mut self,
+        labels: &FileLabels,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+        now_ns: i64,
+    ) -> Option<Processed> {
+        let lines = Some(file.reader.take_lines(text, is_final)).filter(|lines| !lines.is_empty())?;
+        let (lines_read, bytes_read) =
+            (lines.len() as u64, lines.iter().map(|(_, line)| line.len() as u64).sum());
+        file.copies = file.copies.max(labels.copies().count() as u64);
+        let mut pipeline = self.job.pipeline.lock();
+        let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
+        file.sources().for_each(|source| pipeline.learn(source, &texts, false));
+        let mut entries = Vec::with_capacity(lines.len());
+        for (offset, line) in lines {
+            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+            for (labels, source) in labels.copies().zip(file.sources().skip(1)) {
+                pipeline.process(
+                    Entry { source, offset, ..Entry::new(self.last_ns, line.clone(), labels) },
+                    &mut entries,
+                );
+            }
+            let Some(labels) = labels.of(&line) else { continue };
+            let mut entry = Entry::new(self.last_ns, line, labels);
+            (entry.source, entry.offset) = (file.source, offset);
+            pipeline.process(entry, &mut entries);
+        }
+        Some(Processed { entries, lines_read, bytes_read })
+    }
+
+    fn process_records(
+        &mut self,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+        now_ns: i64,
+    ) -> io::Result<Option<Processed>> {
+        let Some(filelog) = self.targets.filelog() else { return Ok(None) };
+        let state = match &mut file.records {
+            Some(state) => state,
+            None => file.records.insert(FileRecords::new(filelog, &file.path, &file.reader, now_ns)?),
+        };
+        let start = file.reader.offset();
+        let Some(records) = state.take(filelog, &mut file.reader, text, is_final, now_ns) else {
+            return Ok(None);
+        };
+        let (lines_read, bytes_read) = (records.len() as u64, file.reader.offset() - start);
+        let (mut pipeline, labels) = (self.job.pipeline.lock(), model::Labels::default());
+        let mut entries = Vec::with_capacity(records.len());
+        for (offset, record) in records {
+            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+            let mut entry = Entry::new(self.last_ns, String::new(), &labels);
+            (entry.source, entry.offset, entry.record) = (file.source, offset, Some(record));
+            pipeline.process(entry, &mut entries);
+        }
+        Ok(Some(Processed { entries, lines_read, bytes_read }))
     }
 
     /// The position of `file` in the outbox, if it has changed: behind all lines that no stage keeps.
     fn new_position(&mut self, file: &mut OpenFile) -> Option<(String, String)> {
-        let offset = self.job.pipeline.lock().kept_from(file.source).unwrap_or(file.reader.offset());
+        let kept_from = file.sources().filter_map(|source| self.job.pipeline.lock().kept_from(source)).min();
+        let offset = kept_from.unwrap_or(file.reader.offset());
         if offset == file.stored_offset {
             return None;
         }
@@ -591,7 +719,7 @@ impl FileFollower {
     /// Delivers the last lines of a file, which stages may have kept.
     async fn finish(&mut self, file: &mut OpenFile) {
         let mut entries = Vec::new();
-        self.job.pipeline.lock().flush(Flush::Source(file.source), &mut entries);
+        file.sources().for_each(|source| self.job.pipeline.lock().flush(Flush::Source(source), &mut entries));
         if file.reader.has_ended() {
             // It was not known before that nothing comes behind the last line.
             file.stored_offset = u64::MAX;
@@ -600,7 +728,7 @@ impl FileFollower {
         if !entries.is_empty() || !positions.is_empty() {
             self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
         }
-        self.job.end_source(file.source);
+        file.sources().for_each(|source| self.job.end_source(source));
     }
 
     /// Delivers lines that stages have kept, with the positions behind them.
@@ -610,7 +738,7 @@ impl FileFollower {
         if entries.is_empty() {
             return;
         }
-        let sources: HashSet<SourceId> = entries.iter().map(|entry| entry.source).collect();
+        let sources: HashSet<SourceId> = entries.iter().map(|entry| entry.source % COPY_STEP).collect();
         let mut logs = std::mem::take(&mut self.logs);
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));
         let changed = files.filter(|file| sources.contains(&file.source));

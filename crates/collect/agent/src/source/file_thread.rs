@@ -17,11 +17,11 @@ struct Files {
 }
 
 pub(super) fn source(job: &LogSourceConfig, agent: &AgentConfig) -> Result<JobSource> {
-    Targets::new(job)?;
+    let targets = Targets::new(job)?;
     if !job.encoding.is_empty() {
         job.encoding.parse::<logfile::Encoding>()?;
     }
-    if job.static_configs.is_empty()
+    if targets.config().static_configs.is_empty()
         && job.file_sd_configs.is_empty()
         && job.kubernetes_sd_configs.is_empty()
         && job.docker_sd_configs.is_empty()

@@ -274,7 +274,7 @@ impl Job {
         delivery.importance = self.importance;
         let pause = self.context.limits.apply(&mut delivery.entries);
         let mut spacers = self.spacers.lock();
-        for entry in &mut delivery.entries {
+        for entry in delivery.entries.iter_mut().filter(|entry| entry.record.is_none()) {
             let spacer = spacers.0.entry((entry.source, way_of(entry))).or_default();
             entry.ts_ns = spacer.next(entry.ts_ns, entry.line.as_bytes());
         }

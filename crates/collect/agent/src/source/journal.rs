@@ -5,6 +5,7 @@ mod diagnosis;
 use super::command::Lines;
 use super::job::Job;
 use super::labels::MessageLabels;
+use super::log_receiver::{Input, Journald};
 use super::stop::Stop;
 use super::{JobSource, Source};
 use crate::entry::{Entry, start_of};
@@ -14,7 +15,7 @@ use serde_json::{Map, Value};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use tokio::process::{Child, ChildStderr};
+use tokio::process::{Child, ChildStderr, Command};
 
 /// Longest entry in JSON. That of a crashed program has its memory map, and bytes that are no text take four characters each.
 const ENTRY_BYTES_MAX: usize = 16 << 20;
@@ -22,34 +23,53 @@ const ENTRY_BYTES_MAX: usize = 16 << 20;
 const ERROR_BYTES_MAX: usize = 1024;
 /// Name of the source in the status, and id of its position.
 const NAME: &str = "journal";
+/// Id of the position with the Unix second at which a receiver first started.
+const SINCE: &str = "since";
 /// Names of priorities.
 const PRIORITIES: [&str; 8] = ["emerg", "alert", "crit", "error", "warning", "notice", "info", "debug"];
 
 struct Journal {
     config: JournalConfig,
     labels: MessageLabels,
+    /// Set for the Collector's receiver, whose records have all fields of an entry.
+    receiver: Option<Journald>,
     /// Whether `journalctl` was started before.
     has_started: AtomicBool,
 }
 
 pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
-    let Some(config) = job.journal.clone() else { return Ok(None) };
+    let (config, receiver) = match (Input::of(job)?, &job.journal) {
+        (Some(Input::Journal(receiver)), _) => {
+            (JournalConfig { path: receiver.directory.clone(), ..JournalConfig::default() }, Some(receiver))
+        }
+        (_, Some(config)) => (config.clone(), None),
+        _ => return Ok(None),
+    };
     Ok(Some(Box::new(Journal {
         config,
         labels: MessageLabels::new(&job.relabel_configs)?,
+        receiver,
         has_started: AtomicBool::new(false),
     })))
 }
 
 #[async_trait::async_trait]
 impl Source for Journal {
+    fn prepare(&mut self, job: &Job) -> Result<()> {
+        self.receiver.as_ref().map_or(Ok(()), |receiver| program_of(receiver, job).map(drop))
+    }
+
     async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let mut child = start(&self.config, &job).map_err(diagnosis::start_error)?;
+        let child = match &self.receiver {
+            Some(receiver) => start_receiver(receiver, &job).await,
+            None => start(&self.config, &job),
+        };
+        let mut child = child.map_err(diagnosis::start_error)?;
         job.note_start(NAME);
         let (errors, stopped) = (child.stderr.take(), stop.clone());
         let is_retry = self.has_started.swap(true, Ordering::Relaxed);
         let reading = async {
-            let result = read(&mut child, &self.config, &self.labels, &job, &mut stop).await;
+            let result = read(&mut child, self, &job, &mut stop).await;
             if result.is_err() {
                 // This closes its error output. It fails only if the process has already ended.
                 let _ = child.start_kill();
@@ -122,16 +142,39 @@ fn start(config: &JournalConfig, job: &Job) -> std::io::Result<Child> {
         command.arg("--merge");
     }
     command.args(config.matches.split_whitespace());
+    spawn(command)
+}
+
+fn program_of(receiver: &Journald, job: &Job) -> Result<Command> {
+    match &receiver.program {
+        Some(program) => job.programs().command(program),
+        None => job.programs().journalctl(""),
+    }
+}
+
+async fn start_receiver(receiver: &Journald, job: &Job) -> std::io::Result<Child> {
+    let mut command = program_of(receiver, job).map_err(std::io::Error::other)?;
+    command.args(["--utc", "--output=json", "--follow", "--no-pager", "--quiet", "--no-tail"]);
+    let mut positions = job.positions(NAME);
+    if let Some(cursor) = positions.remove(NAME) {
+        command.arg(format!("--after-cursor={cursor}"));
+    } else if receiver.starts_at_end {
+        // The time is stored, so that a restart before the first entry skips nothing.
+        let since = positions
+            .remove(SINCE)
+            .unwrap_or_else(|| (job.clock.now_ns() / base::unit::SECOND_NS).to_string());
+        command.arg(format!("--since=@{since}"));
+        job.send(NAME, Vec::new(), Some((job.key(NAME, SINCE), since))).await;
+    }
+    command.args(&receiver.arguments);
+    spawn(command)
+}
+
+fn spawn(mut command: Command) -> std::io::Result<Child> {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()
 }
 
-async fn read(
-    child: &mut Child,
-    config: &JournalConfig,
-    labels: &MessageLabels,
-    job: &Job,
-    stop: &mut Stop,
-) -> std::io::Result<()> {
+async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) -> std::io::Result<()> {
     let Some(output) = child.stdout.take() else { return Ok(()) };
     let mut lines = Lines::new(output, ENTRY_BYTES_MAX);
     loop {
@@ -147,7 +190,10 @@ async fn read(
             match serde_json::from_str::<Map<String, Value>>(&text) {
                 Ok(fields) => {
                     cursor = Some(field(&fields, "__CURSOR"));
-                    entries.extend(entry(&fields, text, config, labels));
+                    entries.extend(match journal.receiver {
+                        Some(_) => Some(Entry::new(job.clock.now_ns(), text, &model::Labels::default())),
+                        None => entry(&fields, text, &journal.config, &journal.labels),
+                    });
                 }
                 Err(error) => {
                     tracing::warn!(%error, bytes = text.len(), "an entry of the journal cannot be read")
@@ -218,7 +264,13 @@ mod tests {
         let mut child = tokio::process::Command::new("cat").arg(file).stdout(Stdio::piped()).spawn().unwrap();
         let (_stopping, mut stop) = Stop::new();
         let labels = MessageLabels::new(&[]).unwrap();
-        read(&mut child, &JournalConfig::default(), &labels, &job, &mut stop).await.unwrap();
+        let journal = Journal {
+            config: JournalConfig::default(),
+            labels,
+            receiver: None,
+            has_started: AtomicBool::new(false),
+        };
+        read(&mut child, &journal, &job, &mut stop).await.unwrap();
         context.intake.store(Delivery::default()).await;
         assert_eq!(job.positions(NAME)[NAME], "c");
         let record = context.outbox.reader("test").next_record().unwrap().unwrap();

@@ -1,6 +1,6 @@
 //! Limits on the lines of all jobs together: `limits_config`.
 
-use crate::entry::Entry;
+use crate::entry::{Entry, start_of};
 use crate::stage::{LineMetrics, Pipeline, StageContext};
 use agent_config::AgentLimitsConfig;
 use base::Result;
@@ -42,10 +42,18 @@ impl LineLimits {
         let bytes_max = usize::try_from(self.config.max_line_size.0).unwrap_or(usize::MAX);
         if bytes_max > 0 {
             entries.retain_mut(|entry| {
-                if entry.line.len() <= bytes_max {
+                let body = entry.record.as_mut().and_then(|record| match &mut record.body {
+                    operators::Value::String(body) => Some(body),
+                    _ => None,
+                });
+                if body.as_ref().map_or(entry.line.len(), |body| body.len()) <= bytes_max {
                     return true;
                 }
                 if self.config.max_line_size_truncate {
+                    if let Some(body) = body {
+                        *body =
+                            start_of(&String::from_utf8_lossy(body), bytes_max).as_bytes().to_vec().into();
+                    }
                     entry.line.truncate(entry.line.floor_char_boundary(bytes_max));
                     return true;
                 }

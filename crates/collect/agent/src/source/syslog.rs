@@ -5,6 +5,7 @@ mod message;
 
 use super::job::Job;
 use super::labels::MessageLabels;
+use super::log_receiver::{Input, SyslogInput};
 use super::stop::Stop;
 use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
@@ -34,8 +35,16 @@ const READ_BYTES: usize = 64 << 10;
 struct Receiver {
     config: SyslogConfig,
     labels: Arc<MessageLabels>,
+    input: Option<Arc<SyslogInput>>,
     job: Arc<Job>,
     last_source: AtomicU64,
+}
+
+/// The two ends of a connection or datagram.
+#[derive(Clone, Copy)]
+struct Ends {
+    peer: SocketAddr,
+    local: SocketAddr,
 }
 
 /// Checks the settings.
@@ -64,21 +73,33 @@ fn tls(config: &SyslogConfig) -> Result<Option<PortTls>> {
 }
 
 struct Syslog {
+    /// Set for the Collector's receiver, whose messages an operator parses.
+    input: Option<Arc<SyslogInput>>,
     config: SyslogConfig,
     labels: Arc<MessageLabels>,
 }
 
 pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
-    let Some(config) = job.syslog.clone() else { return Ok(None) };
+    let (config, input) = match (Input::of(job)?, &job.syslog) {
+        (Some(Input::Syslog(input)), _) => (input.port.clone(), Some(Arc::from(input))),
+        (_, Some(config)) => (config.clone(), None),
+        _ => return Ok(None),
+    };
     check(&config)?;
-    Ok(Some(Box::new(Syslog { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
+    Ok(Some(Box::new(Syslog { input, config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
 }
 
 #[async_trait::async_trait]
 impl Source for Syslog {
     async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
         let (config, labels) = (self.config.clone(), self.labels.clone());
-        let receiver = Arc::new(Receiver { config, labels, job, last_source: AtomicU64::new(0) });
+        let receiver = Arc::new(Receiver {
+            config,
+            labels,
+            input: self.input.clone(),
+            job,
+            last_source: AtomicU64::new(0),
+        });
         let received = match self.config.listen_protocol.as_str() {
             "udp" => receiver.receive_datagrams(&mut stop).await,
             _ => receiver.accept_connections(&mut stop).await,
@@ -98,14 +119,21 @@ impl Receiver {
     async fn receive_datagrams(self: Arc<Self>, stop: &mut Stop) -> std::io::Result<()> {
         let address = &self.config.listen_address;
         let socket = self.job.note_port(address, UdpSocket::bind(address).await)?;
-        let mut buffer = vec![0; 64 << 10];
+        let (mut buffer, local) = (vec![0; 64 << 10], socket.local_addr()?);
         loop {
             let (length, peer) = tokio::select! {
                 received = socket.recv_from(&mut buffer) => received?,
                 () = stop.wait() => return Ok(()),
             };
-            let text = String::from_utf8_lossy(&buffer[..length]).into_owned();
-            self.deliver(vec![text.trim_end().to_owned()], 0, peer).await;
+            let datagram = &buffer[..length];
+            let messages = match &self.input {
+                Some(input) => input.messages_of_datagram(datagram),
+                None if self.is_raw() => {
+                    self.take_messages(&mut self.framing(), &mut datagram.to_vec(), true)
+                }
+                None => vec![String::from_utf8_lossy(datagram).trim_end().to_owned()],
+            };
+            self.deliver(messages, 0, Ends { peer, local }).await;
         }
     }
 
@@ -113,7 +141,8 @@ impl Receiver {
         let tls = tls(&self.config).map_err(std::io::Error::other)?;
         let address = &self.config.listen_address;
         let mut listener = self.job.note_port(address, TcpListener::bind(address).await)?;
-        let room = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        let wanted = self.input.as_ref().and_then(|input| input.connections_max);
+        let room = Arc::new(Semaphore::new(wanted.unwrap_or(CONNECTIONS_MAX).min(CONNECTIONS_MAX)));
         let mut connections = task::Group::new();
         loop {
             let (stream, peer) = tokio::select! {
@@ -123,14 +152,15 @@ impl Receiver {
                 () = stop.wait() => break,
             };
             let Ok(permit) = room.clone().acquire_owned().await else { break };
+            let Ok(ends) = stream.local_addr().map(|local| Ends { peer, local }) else { continue };
             let (receiver, tls, stop) = (self.clone(), tls.clone(), stop.clone());
             connections.spawn_job("syslog_connection", async move {
                 let read = match tls {
                     Some(tls) => match tls.accept(stream).await {
-                        Ok(stream) => receiver.read_connection(stream, peer, stop).await,
+                        Ok(stream) => receiver.read_connection(stream, ends, stop).await,
                         Err(error) => Err(error),
                     },
-                    None => receiver.read_connection(stream, peer, stop).await,
+                    None => receiver.read_connection(stream, ends, stop).await,
                 };
                 if let Err(error) = read {
                     tracing::debug!(%peer, %error, "a syslog connection has failed");
@@ -145,14 +175,12 @@ impl Receiver {
     async fn read_connection(
         &self,
         mut stream: impl AsyncRead + Unpin,
-        peer: SocketAddr,
+        ends: Ends,
         mut stop: Stop,
     ) -> std::io::Result<()> {
         let source = self.last_source.fetch_add(1, Ordering::Relaxed) + 1;
-        let message_bytes_max =
-            usize::try_from(self.config.max_message_length.0).unwrap_or(usize::MAX).max(512);
         let idle_timeout = self.config.idle_timeout.duration().max(Duration::from_secs(1));
-        let (mut buffer, mut framing) = (Vec::new(), Framing::new(message_bytes_max));
+        let (mut buffer, mut framing) = (Vec::new(), self.framing());
         let result = loop {
             buffer.reserve(READ_BYTES);
             let read = tokio::select! {
@@ -161,30 +189,69 @@ impl Receiver {
             };
             match read {
                 Ok(Ok(0)) | Err(_) => break Ok(()),
-                Ok(Ok(_)) => self.deliver(framing.take_messages(&mut buffer), source, peer).await,
+                Ok(Ok(_)) => {
+                    self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await
+                }
                 Ok(Err(error)) => break Err(error),
             }
         };
-        // The last message may have no end.
-        let rest = String::from_utf8_lossy(&buffer).trim().to_owned();
-        self.deliver(Some(rest).filter(|text| !text.is_empty()).into_iter().collect(), source, peer).await;
+        self.deliver(self.take_messages(&mut framing, &mut buffer, true), source, ends).await;
         self.job.end_input(source).await;
         result
     }
 
+    fn is_raw(&self) -> bool {
+        self.config.syslog_format == "raw"
+    }
+
+    fn framing(&self) -> Framing {
+        let framing =
+            Framing::new(usize::try_from(self.config.max_message_length.0).unwrap_or(usize::MAX).max(512));
+        if self.is_raw() {
+            framing.raw(if self.config.use_null_terminator_delimiter { 0 } else { b'\n' })
+        } else {
+            framing
+        }
+    }
+
+    /// Takes the complete messages from the front of `buffer`. With `is_final`, the last one needs no end.
+    fn take_messages(&self, framing: &mut Framing, buffer: &mut Vec<u8>, is_final: bool) -> Vec<String> {
+        if let Some(input) = &self.input {
+            return input.take_messages(buffer, is_final);
+        }
+        let mut messages = framing.take_messages(buffer);
+        if is_final {
+            messages.extend(
+                Some(String::from_utf8_lossy(buffer).trim().to_owned()).filter(|text| !text.is_empty()),
+            );
+        }
+        messages
+    }
+
     /// Passes messages through the stages and to the outbox.
-    async fn deliver(&self, messages: Vec<String>, source: SourceId, peer: SocketAddr) {
+    async fn deliver(&self, messages: Vec<String>, source: SourceId, Ends { peer, local }: Ends) {
         let now_ns = self.job.clock.now_ns();
-        let entries = messages
-            .iter()
-            .filter_map(|text| Some(Entry { source, ..self.entry(text, peer, now_ns)? }))
-            .collect();
+        let entries = match &self.input {
+            Some(input) => {
+                let (attributes, labels) = (input.attributes(peer, local), model::Labels::default());
+                let entry = |(ts_ns, text)| Entry {
+                    source,
+                    metadata: attributes.clone(),
+                    ..Entry::new(ts_ns, text, &labels)
+                };
+                (now_ns..).zip(messages).map(entry).collect()
+            }
+            None => messages
+                .iter()
+                .filter_map(|text| Some(Entry { source, ..self.entry(text, peer, now_ns)? }))
+                .collect(),
+        };
         self.job.send(&self.config.listen_address, entries, None).await;
     }
 
     /// The line of a message; `None` if it has no text or a rule of relabelling drops it.
     fn entry(&self, text: &str, peer: SocketAddr, now_ns: i64) -> Option<Entry> {
-        let message = parse(text);
+        let message = if self.is_raw() { message::parse_raw(text) } else { parse(text) };
         let address = peer.ip().to_string();
         let mut facts = facts(&message, &address);
         if self.config.label_structured_data {

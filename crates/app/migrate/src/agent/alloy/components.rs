@@ -1,6 +1,6 @@
 //! Components of Alloy as parts of a network.
 
-use super::super::collector::sources::{file_effect, file_job};
+use super::super::collector::sources::log_receiver;
 use super::super::network::{BUFFER, Kind, LOCAL, Network, STEP, missing};
 use super::super::ports::{self, Dialect};
 use super::super::{kafka, memory_limiter};
@@ -110,11 +110,7 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
         }
         "otelcol.receiver.kafka" => kafka::receiver(&keys, &Keys::default()),
         "otelcol.exporter.kafka" => kafka::exporter(&name, &keys, &Keys::default()),
-        "otelcol.receiver.filelog" => {
-            let settings = settings();
-            let (job, missing) = file_job(&settings);
-            (Kind::Lines(vec![job]), file_effect(&settings, &missing))
-        }
+        "otelcol.receiver.filelog" | "otelcol.receiver.syslog" => logs(&block.name, &name, &keys),
         "otelcol.connector.host_info" => {
             let identifiers = keys.take("host_identifiers");
             (Kind::Step("host_info", json!({"host_identifiers": identifiers})), STEP)
@@ -148,4 +144,13 @@ fn receiver(block: &Block, values: &Values<'_>) -> (Kind, KeyEffect) {
     };
     let kind = block.name.trim_start_matches("otelcol.receiver.");
     ports::receiver(kind, &values.keys(block), Dialect::Alloy, &authenticator)
+}
+
+/// A log receiver of the Collector. Alloy has the same keys, but a default for the protocol of syslog.
+fn logs(component: &str, name: &str, keys: &Keys) -> (Kind, KeyEffect) {
+    let (kind, mut settings) = (component.trim_start_matches("otelcol.receiver."), keys.take_rest());
+    if kind == "syslog" {
+        settings.entry("protocol").or_insert("rfc5424".into());
+    }
+    log_receiver(kind, name, &Keys::new("", &settings.into())).unwrap_or((Kind::End, missing("receiver")))
 }

@@ -185,6 +185,7 @@ fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
         let settings = client::declared(&keys.section("decompression"), DecompressionConfig::SETTINGS);
         common.insert("decompression".to_owned(), settings.into());
     }
+    common.insert("keep_all_targets".to_owned(), true.into());
     keys.section("file_watch");
     let (mut groups, own_match) = (targets::of_files(block, values), keys.section("file_match"));
     if own_match.flag("enabled") == Some(true) {

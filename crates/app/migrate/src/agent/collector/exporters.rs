@@ -161,23 +161,11 @@ fn add_step(network: &mut Network, part: String, step: Kind, signal: Signal, nex
 fn loki(network: &mut Network, part: String, keys: &Keys, mut options: Options) -> KeyEffect {
     http(keys, keys, &mut options);
     keys.allow(&[("compression", "pushes to Loki are always compressed with snappy")]);
-    let labels = keys.section("default_labels_enabled");
-    let is_off = |name: &&str| labels.flag(name) == Some(false);
-    let off: Vec<&str> = ["exporter", "job", "instance", "level"].into_iter().filter(is_off).collect();
+    let settings = keys.renamed(&["default_labels_enabled"]);
     let server = endpoint(keys, "endpoint").map(|url| Endpoint::of_signal(Signal::Line, &url, options));
-    let mut next = format!("{part} (server)");
+    let next = format!("{part} (server)");
     let effect = add_servers(network, next.clone(), server.into_iter().collect());
-    if !off.is_empty() {
-        let server = std::mem::replace(&mut next, format!("labels for {part}"));
-        add_step(
-            network,
-            next.clone(),
-            Kind::Step("stages", json!([{"labeldrop": off}])),
-            Signal::Line,
-            server,
-        );
-    }
-    add_step(network, part, Kind::Step("loki", Value::Null), Signal::Line, next);
+    add_step(network, part, Kind::Step("loki", settings.into()), Signal::Line, next);
     effect
 }
 

@@ -44,7 +44,7 @@ pub(super) fn translate(file: &File, name: &str, translation: &mut Translation) 
         "nop" => (Kind::Link, not_needed("it receives nothing")),
         kind => match known(SOURCES, kind) {
             Some(kind) => (Kind::Source(kind, source(file, kind, name)), used_as("sources")),
-            None => log_receiver(kind, name, &keys).unwrap_or_else(|| {
+            None => sources::log_receiver(kind, name, &keys).unwrap_or_else(|| {
                 keys.take_all();
                 (Kind::End, MISSING)
             }),
@@ -142,24 +142,4 @@ fn add_defaults(global: &Keys, jobs: &mut [Value]) {
             super::super::translation::push(job, "metric_relabel_configs", rule.clone());
         }
     }
-}
-
-fn log_receiver(kind: &str, name: &str, keys: &Keys) -> Option<(Kind, KeyEffect)> {
-    let settings = keys.take_all();
-    let (mut job, effect) = match kind {
-        "filelog" | "file_log" => {
-            let (job, missing) = sources::file_job(&settings);
-            (job, sources::file_effect(&settings, &missing))
-        }
-        "journald" => {
-            for key in ["grep", "dmesg", "merge", "namespace"].into_iter().filter(|key| keys.has(key)) {
-                keys.refuse(key, "the agent cannot choose entries by this key");
-            }
-            (sources::journal_job(name, &settings), used_as("scrape_configs.journal"))
-        }
-        "syslog" => (sources::syslog_job(name, &settings), used_as("scrape_configs.syslog")),
-        _ => return None,
-    };
-    job["job_name"] = name.into();
-    Some((Kind::Lines(vec![job]), effect))
 }

@@ -1,4 +1,3 @@
-use super::sources::{dropping_stage, file_job, journal_job};
 use super::*;
 use crate::agent::Collector;
 
@@ -91,39 +90,30 @@ fn removal_and_choices_are_kept_or_refused() {
                 exporters: [loki]}}}}";
     for (settings, is_refused) in [
         ("filelog: {include: [/a]}", false),
-        ("filelog: {include: [/a], exclude_older_than: 24h}", true),
+        ("filelog: {include: [/a], exclude_older_than: 24h}", false),
         ("filelog: {include: [/a], operators: [{type: remove, field: attributes.a}]}", false),
-        ("filelog: {include: [/a], operators: [{type: remove, field: attributes.a, if: 'body == 1'}]}", true),
-        ("filelog: {include: [/a], operators: [{type: retain, fields: [body]}]}", true),
+        (
+            "filelog: {include: [/a], operators: [{type: remove, field: attributes.a, if: 'body == 1'}]}",
+            false,
+        ),
+        ("filelog: {include: [/a], operators: [{type: retain, fields: [body]}]}", false),
         ("journald: {units: [ssh], matches: [{_UID: '0', _PID: '1'}, {_UID: '2'}], priority: err}", false),
-        ("journald: {grep: secret}", true),
+        ("journald: {grep: secret}", false),
+        ("journald: {grap: secret}", true),
+        ("filelog: {include: [/a], operators: [{type: remove, feld: body}]}", true),
         ("otlp: {protocols: {http: {tls: {cert_file: a}}}}", false),
         ("otlp: {protocols: {http: {tls: {client_ca: a}}}}", true),
         ("otlp: {protocols: {grpc: {auth: {authenticator: x}}}}", true),
     ] {
         let name = settings.split(':').next().unwrap();
         let file = logs.replace("RECEIVER", settings).replace("NAME", name);
-        assert_eq!(!refused(&file).is_empty(), is_refused, "{settings}");
+        let translated = translate(&config::yaml::parse(&file).unwrap()).settings;
+        let is_invalid = || {
+            name != "otlp"
+                && agent::runtime::check(&crate::agent::parse(&translated.into()).unwrap().config).is_err()
+        };
+        assert_eq!(!refused(&file).is_empty() || is_invalid(), is_refused, "{settings}");
     }
-}
-
-#[test]
-fn entries_of_the_journal_are_chosen() {
-    let settings =
-        json!({"units": ["ssh"], "matches": [{"_PID": "1", "_UID": "0"}, {"_UID": "2"}], "priority": "err"});
-    let job = journal_job("journald", &settings);
-    assert_eq!(job["journal"]["matches"], "_SYSTEMD_UNIT=ssh _PID=1 _UID=0 + _UID=2");
-    assert_eq!(job["relabel_configs"][1]["regex"], "emerg|alert|crit|err");
-}
-
-#[test]
-fn lines_of_files_have_the_attributes_of_their_receiver() {
-    let settings = json!({"include": ["/a"], "resource": {"service.name": "nginx"}, "attributes": {"team": 7}, "encoding": "utf-16le"});
-    let (job, _) = file_job(&settings);
-    let labels = json!({"job": "filelog", "service_name": "nginx", "team": 7, "__path__": "/a", "__path_exclude__": ""});
-    assert_eq!(job["static_configs"], json!([{ "labels": labels }]));
-    assert_eq!((&job["start_at_end"], &job["encoding"]), (&json!(true), &json!("utf-16le")));
-    assert_eq!(file_job(&json!({"start_at": "beginning"})).0["start_at_end"], false);
 }
 
 #[test]
@@ -162,7 +152,7 @@ service:
     assert_eq!(servers(&settings), clients);
     let job = &settings["scrape_configs"][0];
     assert_eq!(job["job_name"], "filelog/app");
-    assert_eq!(job["static_configs"][0]["labels"]["__path_exclude__"], "{/a/x.log,/a/y.log}");
+    assert_eq!(job["receiver"], json!({"type": "filelog", "settings": file["receivers"]["filelog/app"]}));
     assert_eq!(settings["sources"][0]["settings"]["collection_interval"], "30s");
     let effect = |name: &str| &effects.iter().find(|(key, _)| key == name).unwrap().1;
     assert!(matches!(effect("processors.batch"), KeyEffect::NotNeeded(_)));
@@ -200,33 +190,6 @@ service: {pipelines: {traces: {receivers: [jaeger, otlp, zipkin, zipkin/2], expo
     ]);
     assert_eq!(settings["receivers"], others);
     assert!(effects.iter().all(|(_, effect)| matches!(effect, KeyEffect::UsedAs(_))), "{effects:?}");
-}
-
-#[test]
-fn filters_of_lines_become_stages() {
-    let stage = |expression: &str| dropping_stage(&json!({"type": "filter", "expr": expression}));
-    let dropping = |selector: &str| Some(json!({"match": {"selector": selector, "action": "drop"}}));
-    assert_eq!(stage(r#"body matches "^INFO:""#), dropping(r#"{job=~".+"} |~ "^INFO:""#));
-    assert_eq!(stage(r#"body not matches "^WARN:""#), dropping(r#"{job=~".+"} !~ "^WARN:""#));
-    assert_eq!(stage(r#"body matches "a" and attributes.b == 1"#), None);
-    assert_eq!(stage("true"), None);
-    for other in [json!({"drop_ratio": 0.5}), json!({"if": "attributes.a == 1"})] {
-        let mut operator = json!({"type": "filter", "expr": "body matches \"a\""});
-        assert!(dropping_stage(&operator).is_some());
-        operator.as_object_mut().unwrap().extend(other.as_object().unwrap().clone());
-        assert_eq!(dropping_stage(&operator), None, "it keeps some of the lines");
-    }
-}
-
-#[test]
-fn filters_see_whole_entries() {
-    let filter = json!({"type": "filter", "expr": "body not matches \"ERROR\""});
-    let settings =
-        json!({"multiline": {"line_start_pattern": "^20"}, "operators": [{"type": "container"}, filter]});
-    let (job, _) = file_job(&settings);
-    let stages = job["pipeline_stages"].as_array().unwrap();
-    let names: Vec<_> = stages.iter().flat_map(|stage| stage.as_object().unwrap().keys()).collect();
-    assert_eq!(names, ["cri", "docker", "multiline", "match"]);
 }
 
 #[test]
@@ -309,7 +272,7 @@ service:
     assert_eq!(settings["processors"][0]["settings"], file["processors"]["tail_sampling"]);
     let effect = |name: &str| &effects.iter().find(|(key, _)| key == name).unwrap().1;
     assert!(matches!(effect("exporters.otlphttp/signed.auth.authenticator"), KeyEffect::Refused(_)));
-    assert!(matches!(effect("receivers.filelog"), KeyEffect::UsedAs(text) if text.contains("uri_parser")));
+    assert!(matches!(effect("receivers.filelog"), KeyEffect::UsedAs(_)));
 }
 
 #[test]

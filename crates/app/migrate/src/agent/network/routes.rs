@@ -141,17 +141,3 @@ fn convert_samples(parts: &mut IndexMap<String, Part>, next: &mut BTreeMap<Strin
         }
     }
 }
-
-/// The components that data of a signal reach from `source`.
-pub fn reached(parts: &IndexMap<String, Part>, source: &str, signal: Signal) -> BTreeSet<String> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![source]);
-    while let Some(name) = open.pop() {
-        let next = parts.get(name).into_iter().flat_map(|part| &part.next[signal]);
-        for name in next.filter(|name| parts.contains_key(*name)) {
-            if found.insert(name.clone()) {
-                open.push(name);
-            }
-        }
-    }
-    found
-}

@@ -45,27 +45,6 @@ fn the_usual_way_needs_no_names() {
 }
 
 #[test]
-fn processors_know_the_pods_of_lines() {
-    let with = |step: Kind| {
-        let job = json!({OF_PODS: true});
-        written(vec![
-            ("a", Kind::Lines(vec![job]), &["s"]),
-            ("s", step, &["x"]),
-            ("x", server("http://x"), &[]),
-        ])
-    };
-    let settings = with(stage("cri"));
-    assert_eq!(settings["scrape_configs"], json!([{"job_name": "a", "pipeline_stages": [{"cri": {}}]}]));
-    let settings = with(Kind::Step("k8sattributes", Value::Null));
-    assert_eq!(settings["scrape_configs"][0]["send_to"], json!(["attributes of a"]));
-    let step =
-        settings["processors"].as_array().unwrap().iter().find(|step| step["name"] == "attributes of a");
-    let step = step.unwrap();
-    assert_eq!(step["send_to"], json!({"logs": ["s"], "metrics": ["s"], "traces": ["s"]}));
-    assert!(step["settings"].to_string().contains("k8s.pod.uid"));
-}
-
-#[test]
 fn steps_that_several_sources_share_stand_once() {
     let job = || Kind::Lines(vec![json!({})]);
     let settings = written(vec![

@@ -218,6 +218,19 @@ impl FileLabels {
         }
     }
 
+    /// Adds the labels of one of several targets that each get all lines.
+    pub fn add_target(&mut self, labels: Labels) {
+        let target = (None, labels);
+        if !self.0.contains(&target) {
+            self.0.push(target);
+        }
+    }
+
+    /// The labels of the targets behind the first one.
+    pub fn copies(&self) -> impl Iterator<Item = &Labels> {
+        self.0.iter().skip(1).filter(|(stream, _)| stream.is_none()).map(|(_, labels)| labels)
+    }
+
     /// The labels of `line`, which is in Docker's format if they differ. `None` if a rule drops its stream.
     pub fn of(&self, line: &str) -> Option<&Labels> {
         #[derive(Deserialize)]
@@ -225,7 +238,7 @@ impl FileLabels {
             #[serde(borrow)]
             stream: Cow<'a, str>,
         }
-        if let [(None, labels)] = self.0.as_slice() {
+        if let [(None, labels)] | [(None, labels), (None, _), ..] = self.0.as_slice() {
             return Some(labels);
         }
         let stream =

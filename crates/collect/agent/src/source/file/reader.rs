@@ -10,6 +10,8 @@ use std::path::Path;
 
 /// Bytes that are read at once.
 pub const READ_BYTES: usize = 256 << 10;
+/// Most bytes that are read at once in search of the end of a log record.
+const WINDOW_BYTES_MAX: usize = 64 << 20;
 /// Longer lines are split. Servers refuse longer ones.
 const LINE_BYTES_MAX: usize = 192 << 10;
 
@@ -37,6 +39,8 @@ pub struct FileReader {
     has_utf8: bool,
     /// Time of the last change of the file when text of it was read, Unix nanoseconds. The file may have other text since.
     modified_ns: i64,
+    /// Bytes that the next read asks for.
+    window_bytes: usize,
 }
 
 enum Input {
@@ -80,6 +84,7 @@ impl FileReader {
             encoding,
             has_utf8: false,
             modified_ns,
+            window_bytes: READ_BYTES,
         };
         reader.tail = reader.text_before(offset)?;
         reader.head = reader.start_of_text(offset)?;
@@ -98,7 +103,16 @@ impl FileReader {
         text.by_ref().take(offset.min(HEAD_BYTES as u64)).read_to_end(&mut head)?;
         io::copy(&mut text.by_ref().take(offset - head.len() as u64), &mut io::sink())?;
         let input = Input::Compressed { text, rest: Vec::new(), is_at_end: false };
-        Ok(Self { input, offset, tail: Vec::new(), head, encoding, has_utf8: false, modified_ns })
+        Ok(Self {
+            input,
+            offset,
+            tail: Vec::new(),
+            head,
+            encoding,
+            has_utf8: false,
+            modified_ns,
+            window_bytes: READ_BYTES,
+        })
     }
 
     /// Position behind the last line that was taken.
@@ -132,6 +146,25 @@ impl FileReader {
         matches!(self.input, Input::Compressed { .. })
     }
 
+    /// The encoding that was given or detected.
+    pub fn encoding(&self) -> Option<Encoding> {
+        self.encoding
+    }
+
+    /// Whether the file may already continue behind `text`, which was just read.
+    pub fn has_more(&self, text: &[u8]) -> bool {
+        match &self.input {
+            Input::Plain(_) => text.len() >= self.window_bytes,
+            Input::Compressed { is_at_end, .. } => !is_at_end,
+        }
+    }
+
+    /// Makes the next read return more than `text`. Returns `false` at the limit.
+    pub fn widen(&mut self, text: &[u8]) -> bool {
+        self.window_bytes = (2 * text.len()).clamp(READ_BYTES, WINDOW_BYTES_MAX);
+        self.window_bytes > text.len()
+    }
+
     /// Starts again at the beginning, behind a hole that a writer may have left.
     pub fn restart(&mut self) {
         self.offset = match &self.input {
@@ -150,7 +183,11 @@ impl FileReader {
         match &mut self.input {
             Input::Plain(file) => {
                 let known = self.tail.len();
-                let length = file.read_at(&mut buffer.0, self.offset - known as u64)?;
+                if buffer.0.len() < TAIL_BYTES + self.window_bytes {
+                    buffer.0.resize(TAIL_BYTES + self.window_bytes, 0);
+                }
+                let window = &mut buffer.0[..TAIL_BYTES + self.window_bytes];
+                let length = file.read_at(window, self.offset - known as u64)?;
                 if buffer.0.get(..length.min(known)) != Some(&self.tail[..]) {
                     return Ok(Chunk::Truncated);
                 }
@@ -160,7 +197,7 @@ impl FileReader {
                 Ok(Chunk::Text(buffer.0[known..length].to_vec()))
             }
             Input::Compressed { text, rest, is_at_end, .. } => {
-                if !*is_at_end && rest.len() < READ_BYTES {
+                if !*is_at_end && rest.len() < self.window_bytes {
                     let length = text.by_ref().take(READ_BYTES as u64).read_to_end(rest)?;
                     *is_at_end = length == 0;
                 }
@@ -235,7 +272,9 @@ impl FileReader {
         text.strip_suffix('\r').map(str::to_owned).unwrap_or(text)
     }
 
-    fn advance(&mut self, taken: &[u8]) {
+    /// Moves behind `taken`, the start of the text that was just read.
+    pub fn advance(&mut self, taken: &[u8]) {
+        self.window_bytes = READ_BYTES;
         let missing = HEAD_BYTES - self.head.len();
         if self.head.len() as u64 == self.offset {
             self.head.extend_from_slice(&taken[..taken.len().min(missing)]);

@@ -5,12 +5,13 @@ use super::folders::folder_of;
 use super::pods::Pods;
 use super::position;
 use super::rotation::is_packed;
+use crate::source::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
 use config::yaml;
 use discovery::relabel::Relabeling;
 use logfile::content::{Content, detect};
-use model::LabelsBuilder;
+use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -33,6 +34,10 @@ const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"]
 pub struct Targets {
     config: LogSourceConfig,
     relabelings: Vec<Relabeling>,
+    file_relabelings: Vec<Relabeling>,
+    filelog: Option<Box<Filelog>>,
+    /// Files that are left out for all targets.
+    exclude: Vec<glob::Pattern>,
     pods: Vec<Pods>,
     containers: Vec<Containers>,
     listed: Mutex<ListedGroups>,
@@ -50,6 +55,12 @@ impl Targets {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a wrong rule of relabelling, a wrong pattern or a file without a path.
     pub fn new(config: &LogSourceConfig) -> Result<Self> {
+        let (job_name, mut exclude) = (config.job_name.clone(), Vec::new());
+        let filelog = if let Some(Input::Files(filelog)) = Input::of(config)? { Some(filelog) } else { None };
+        let config = filelog.as_ref().map_or(config, |filelog| &filelog.job);
+        for pattern in filelog.iter().flat_map(|filelog| &filelog.exclude) {
+            exclude.extend(patterns("exclude", pattern.trim_start_matches("./"))?);
+        }
         let has_rules = !config.relabel_configs.is_empty();
         for group in &config.static_configs {
             if !has_rules && !group.labels.0.contains_key(PATH) {
@@ -68,12 +79,25 @@ impl Targets {
             patterns("file_sd_configs.files", list)?;
         }
         Ok(Self {
-            config: config.clone(),
+            config: LogSourceConfig { job_name, ..config.clone() },
+            file_relabelings: Relabeling::parse_all(&config.file_relabel_configs)?,
             relabelings: Relabeling::parse_all(&config.relabel_configs)?,
             pods: config.kubernetes_sd_configs.iter().map(Pods::new).collect::<Result<_>>()?,
             containers: config.docker_sd_configs.iter().map(Containers::new).collect::<Result<_>>()?,
             listed: Mutex::default(),
+            exclude,
+            filelog,
         })
+    }
+
+    /// The settings of the job, or those that its receiver stands for.
+    pub fn config(&self) -> &LogSourceConfig {
+        &self.config
+    }
+
+    /// The receiver of the job, if it reads files.
+    pub fn filelog(&self) -> Option<&Filelog> {
+        self.filelog.as_deref()
     }
 
     /// Begins to ask the API server for the labels of pods, if there is one.
@@ -103,6 +127,15 @@ impl Targets {
 
     /// The files that are there now.
     pub fn find(&self) -> FoundFiles {
+        let mut found = self.matching_files();
+        if let Some(ordering) = self.filelog().and_then(|filelog| filelog.ordering.as_ref()) {
+            let selected = ordering.select(found.keys());
+            found.retain(|path, _| selected.contains(path));
+        }
+        found
+    }
+
+    fn matching_files(&self) -> FoundFiles {
         let mut found = FoundFiles::new();
         for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
             if !Relabeling::apply_to(&self.relabelings, &mut labels) {
@@ -116,21 +149,47 @@ impl Targets {
                     continue;
                 }
             };
-            labels.retain(|name| !name.starts_with("__"));
             for path in self.files_of(&pattern) {
                 if found.len() >= FILES_MAX {
                     tracing::warn!(job = %self.config.job_name, "there are more than {FILES_MAX} files; the others are left out");
                     return found;
                 }
-                if exclude.iter().any(|pattern| pattern.matches_path(&path)) {
+                if exclude.iter().any(|pattern| pattern.matches_path(&path)) || self.is_left_out(&path) {
                     continue;
                 }
-                let mut labels = labels.clone();
-                labels.set("filename", &path.to_string_lossy());
-                found.entry(path).or_default().add(stream, labels.build());
+                let Some((path, labels)) = self.relabel_file(path, labels.clone()) else { continue };
+                let known = found.entry(path).or_default();
+                match stream {
+                    None if self.config.keep_all_targets => known.add_target(labels),
+                    _ => known.add(stream, labels),
+                }
             }
         }
         found
+    }
+
+    fn is_left_out(&self, path: &Path) -> bool {
+        let age_max = self.config.ignore_older_than.duration();
+        let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
+        let plain = path.strip_prefix(".").unwrap_or(path);
+        self.exclude.iter().any(|pattern| pattern.matches_path_with(plain, options))
+            || (!age_max.is_zero() && rests_for(path, age_max))
+    }
+
+    /// Applies the rules for single files, which can also change the path. `None` if they drop the file.
+    fn relabel_file(&self, mut path: PathBuf, mut labels: LabelsBuilder) -> Option<(PathBuf, Labels)> {
+        if !self.file_relabelings.is_empty() {
+            labels.set(PATH, &path.to_string_lossy());
+            if !Relabeling::apply_to(&self.file_relabelings, &mut labels) {
+                return None;
+            }
+            if labels.get(PATH)? != path.to_string_lossy() {
+                path = labels.get(PATH)?.into();
+            }
+        }
+        labels.retain(|name| !name.starts_with("__"));
+        labels.set("filename", &path.to_string_lossy());
+        Some((path, labels.build()))
     }
 
     /// Folders in which new files are likely: those of `found`, and those that the settings name.
@@ -151,7 +210,7 @@ impl Targets {
         let mut groups: Vec<_> = groups.map(labels_of_group).collect();
         groups.extend(self.pods.iter().flat_map(Pods::containers));
         groups.extend(self.containers.iter().flat_map(Containers::find));
-        if self.relabelings.is_empty() {
+        if self.relabelings.is_empty() && self.file_relabelings.is_empty() {
             groups.iter_mut().for_each(set_usual_labels);
         }
         groups
@@ -233,7 +292,7 @@ fn set_usual_labels(labels: &mut LabelsBuilder) {
 
 /// The groups in the file at `path`, in YAML or JSON.
 fn read_groups(path: &Path) -> Result<Vec<StaticLogsConfig>> {
-    let text = fs::read_to_string(path).map_err(|error| Error::invalid(error.to_string()))?;
+    let text = base::text_file::read(path).map_err(|error| Error::invalid(error.to_string()))?;
     if text.trim().is_empty() {
         return Ok(Vec::new());
     }

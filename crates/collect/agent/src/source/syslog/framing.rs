@@ -15,12 +15,23 @@ enum Excess {
 pub struct Framing {
     bytes_max: usize,
     excess: Excess,
+    /// The byte that ends a message of the format `raw`, which need not begin with a priority.
+    raw_delimiter: Option<u8>,
 }
 
 impl Framing {
     /// Messages that are longer than `bytes_max` are truncated.
     pub fn new(bytes_max: usize) -> Self {
-        Self { bytes_max: bytes_max.max(1), excess: Excess::None }
+        Self { bytes_max: bytes_max.max(1), excess: Excess::None, raw_delimiter: None }
+    }
+
+    /// Frames messages of any content, which have a length in front or end with `delimiter`.
+    pub fn raw(self, delimiter: u8) -> Self {
+        Self { raw_delimiter: Some(delimiter), ..self }
+    }
+
+    fn message_end(&self, text: &[u8]) -> Option<usize> {
+        self.raw_delimiter.map_or_else(|| line_end(text), |delimiter| memchr::memchr(delimiter, text))
     }
 
     /// Takes the complete messages from the front of `buffer`.
@@ -43,7 +54,7 @@ impl Framing {
             Excess::Bytes(count) if count > rest.len() => (rest.len(), Excess::Bytes(count - rest.len())),
             Excess::Bytes(count) => (count, Excess::None),
             Excess::RestOfLine => {
-                line_end(rest).map_or((rest.len(), Excess::RestOfLine), |end| (end + 1, Excess::None))
+                self.message_end(rest).map_or((rest.len(), Excess::RestOfLine), |end| (end + 1, Excess::None))
             }
         };
         self.excess = excess;
@@ -55,7 +66,7 @@ impl Framing {
         match &rest[digits..] {
             // The bytes that tell both forms apart are not there yet.
             [] | [b' '] if digits > 0 => None,
-            [b' ', b'<', ..] if digits > 0 => {
+            [b' ', first, ..] if digits > 0 && (*first == b'<' || self.raw_delimiter.is_some()) => {
                 let length =
                     rest[..digits].iter().fold(0, |length, digit| length * 10 + usize::from(digit - b'0'));
                 let text = rest[digits + 1..].get(..length.min(self.bytes_max))?;
@@ -63,7 +74,7 @@ impl Framing {
                 Some((text, digits + 1 + text.len()))
             }
             _ => {
-                if let Some(end) = line_end(rest) {
+                if let Some(end) = self.message_end(rest) {
                     return Some((&rest[..end.min(self.bytes_max)], end + 1));
                 }
                 let text = rest.get(..self.bytes_max)?;

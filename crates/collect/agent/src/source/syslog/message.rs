@@ -58,16 +58,52 @@ pub struct Message<'m> {
 /// Parses a message. Text without a priority is a message, too.
 pub fn parse(text: &str) -> Message<'_> {
     let (priority, rest) = priority(text).unwrap_or((13, text));
-    let mut message = Message {
+    let mut message = with_priority(priority);
+    match rest.strip_prefix("1 ") {
+        Some(rest) => new_format(rest, &mut message),
+        None => cisco_format(rest, &mut message).unwrap_or_else(|| old_format(rest, &mut message)),
+    }
+    message
+}
+
+/// Reads only the priority, if there is one.
+pub fn parse_raw(text: &str) -> Message<'_> {
+    match priority(text.trim()) {
+        Some((priority, rest)) => Message { text: rest.trim(), ..with_priority(priority) },
+        None => Message { text: text.trim(), ..Message::default() },
+    }
+}
+
+fn with_priority(priority: u8) -> Message<'static> {
+    Message {
         severity: SEVERITIES[usize::from(priority % 8)],
         facility: FACILITIES.get(usize::from(priority / 8)).copied().unwrap_or("unknown"),
         ..Message::default()
-    };
-    match rest.strip_prefix("1 ") {
-        Some(rest) => new_format(rest, &mut message),
-        None => old_format(rest, &mut message),
     }
-    message
+}
+
+/// Cisco's `45: HOST: *Mar  3 13:55:36.123 UTC: %SYS-5-CONFIG_I: TEXT`. Counters, host, year and zone are optional.
+fn cisco_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
+    let end = rest.find(": %")?;
+    let mut fields = rest[..end].rsplit(": ");
+    // A star or a dot says that the clock is not synchronised.
+    let written = fields.next()?.trim_start_matches(['*', '.', ' ']);
+    if fields.clone().any(|field| field.contains(' ')) {
+        return None;
+    }
+    let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    let without_year =
+        written.split_once(' ').filter(|(year, _)| year.len() == 4 && is_number(year)).map(|(_, time)| time);
+    let time = |text: &'m str| {
+        let (time, zone) = text.split_at_checked(parse_time(text.as_bytes())?.1)?;
+        // Without a field before the time, a word behind it is the tag of RFC 3164.
+        let is_zone = written.len() < end && zone.trim_start().bytes().all(|byte| byte.is_ascii_alphabetic());
+        (zone.is_empty() || is_zone).then_some(time)
+    };
+    message.time = time(written).or_else(|| time(without_year?))?;
+    message.hostname = fields.find(|field| !is_number(field)).unwrap_or_default();
+    message.text = &rest[end + 2..];
+    Some(())
 }
 
 /// The number in `<34>`, and the text behind it.
@@ -186,6 +222,22 @@ mod tests {
         assert_eq!(parse("no header at all").text, "no header at all");
         assert_eq!(parse("<13>").text, "");
         assert_eq!(parse("<34>1 x").time, "x");
+    }
+
+    #[test]
+    fn headers_of_cisco_are_read() {
+        for (header, hostname) in [
+            ("45: *Mar  3 13:55:36.123", ""),
+            ("46: edge: Mar  3 13:55:36 UTC", "edge"),
+            ("edge: 47: .Mar  3 2025 13:55:36", "edge"),
+            (": 2025 Mar  3 13:55:36 UTC", ""),
+        ] {
+            let text = format!("<189>{header}: %SYS-5-CONFIG_I: saved");
+            let message = parse(&text);
+            assert_eq!((message.hostname, message.text), (hostname, "%SYS-5-CONFIG_I: saved"));
+            assert!(message.time.contains("13:55:36"), "{header}");
+        }
+        assert_eq!(parse("<13>Mar  3 13:55:36 host top: %CPU 9").app_name, "top");
     }
 
     #[test]
