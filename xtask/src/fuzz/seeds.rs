@@ -78,7 +78,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "page" => &[Pages("crates/engine/page/src")],
         "promql" => &[Scripts("tests/scripts/promql"), Tests("crates/engine/query/src/promql")],
         "rule_file" => &[Tests("crates/serve/rules"), Manual],
-        "docker_log" | "syslog_message" => &[Tests("crates/collect/agent/src/source")],
+        "docker_log" | "log_splitter" | "syslog_message" => &[Tests("crates/collect/agent/src/source")],
         "traceql" => &[Scripts("tests/scripts/traceql"), Tests("crates/engine/query/src/traceql")],
         "wal_segment" => {
             &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
