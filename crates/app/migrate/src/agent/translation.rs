@@ -50,14 +50,6 @@ pub struct Endpoint {
     pub note: &'static str,
 }
 
-/// Host and port in an endpoint such as `0.0.0.0:4317`.
-pub fn address(endpoint: Option<&Value>, default_host: &str, default_port: u16) -> (String, u16) {
-    let text = endpoint.and_then(Value::as_str).unwrap_or_default();
-    let (host, port) = text.rsplit_once(':').unwrap_or((text, ""));
-    let host = if host.is_empty() { default_host } else { host };
-    (host.to_owned(), port.parse().unwrap_or(default_port))
-}
-
 /// Settings of OAuth 2, where others have lists of values for each parameter.
 pub fn oauth2(mut settings: Value) -> Value {
     let parameters = settings.get_mut("endpoint_params").and_then(Value::as_object_mut);
