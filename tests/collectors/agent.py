@@ -2,10 +2,12 @@
 
 import contextlib
 import json
+import re
 import socket
 import subprocess
 import time
 import urllib.request
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -61,10 +63,14 @@ def start(program: str, case: Case) -> subprocess.Popen[bytes]:
     return process
 
 
-def await_port(port: int) -> None:
+def wait_until(condition: Callable[[], bool]) -> None:
     deadline = time.monotonic() + 15
-    while not is_listening(port) and time.monotonic() < deadline:
+    while not condition() and time.monotonic() < deadline:
         time.sleep(0.1)
+
+
+def await_port(port: int) -> None:
+    wait_until(lambda: is_listening(port))
 
 
 def post(url: str, body: bytes, headers: dict[str, str]) -> None:
@@ -86,7 +92,7 @@ def send_otlp(step: dict[str, Any], request: dict[str, Any]) -> None:
         export(otlp.encode(request), timeout=30, metadata=[(name.lower(), value) for name, value in headers.items()])
 
 
-def send(step: dict[str, Any]) -> None:
+def send(step: dict[str, Any], stand_ins: StandIns) -> None:
     body = step.get("body", "")
     data = body if isinstance(body, bytes) else (body if isinstance(body, str) else json.dumps(body)).encode()
     if "otlp" in step or "grpc" in step:
@@ -101,13 +107,11 @@ def send(step: dict[str, Any]) -> None:
         with socket.create_connection(("127.0.0.1", step["tcp"])) as connection:
             connection.sendall(data)
     elif "udp" in step:
-        deadline = time.monotonic() + 15
-        while time.monotonic() < deadline and not any(
-            f":{step['udp']:04X} " in table.read_text() for table in Path("/proc/net").glob("udp*")
-        ):
-            time.sleep(0.1)
+        wait_until(lambda: any(f":{step['udp']:04X} " in table.read_text() for table in Path("/proc/net").glob("udp*")))
         with socket.socket(type=socket.SOCK_DGRAM) as sender:
             sender.sendto(data, ("127.0.0.1", step["udp"]))
+    elif "await" in step:
+        wait_until(lambda: any(re.search(step["await"], path) for path in stand_ins.asked))
     elif "append" in step:
         write(step["append"], data)
     else:
@@ -132,7 +136,7 @@ def run(program: str, case: Case, expected: list[Record] | None, patience: float
     for step in case.send:
         try:
             if process.poll() is None:
-                send(step)
+                send(step, stand_ins)
         except OSError as error:
             write(str(LOG), f"The harness could not send its input: {error}\n")
     pushed: list[Record] = []

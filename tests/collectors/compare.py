@@ -25,6 +25,11 @@ class Verdict:
         return self.name in ("equal", "listed difference")
 
 
+def undocumented() -> set[str]:
+    page = (HERE / "../../docs/reference/collectors/differences.md").read_text()
+    return {rule["name"] for rule in DIFFERENCES if f"# {rule['name']}\n" not in page}
+
+
 def line(record: Record) -> str:
     return json.dumps(record, sort_keys=True, ensure_ascii=False)
 

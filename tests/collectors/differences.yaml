@@ -8,3 +8,48 @@
   config: 'host_?metrics|kubelet_?stats|k8s_cluster|k8s_?objects'
   records: 'receiver/(hostmetrics|kubeletstats|k8scluster|k8sobjects)receiver'
   fields: description|scope.version
+- name: Descriptions and versions of receivers
+  records: '/prometheusreceiver"'
+  fields: scope.version|label.otel_scope_version
+- name: Ends of lines
+  config: 'stage\.docker|loki\.source\.kubernetes\b'
+  fields: line
+  text: '\n\Z'
+- name: Ends of lines
+  config: 'loki\.source\.kubernetes_events'
+  fields: line
+  text: ' \Z'
+- name: Lines without a readable time
+  config: '(?s)stage\.labels.*stage\.timestamp(?![^}]*"skip")'
+  records: '"line": .*"time": ("now"|\d+0000000[1-9])'
+  fields: time
+- name: Metrics of stages
+  config: 'stage\.metrics'
+  records: _custom_
+  fields: name
+  text: '^(loki_process|promtail)'
+- name: Metrics of stages
+  config: 'stage\.metrics'
+  records: _custom_
+  fields: label.component_(id|path)
+- name: Built-in exporters
+  config: 'prometheus\.exporter\.(unix|blackbox)'
+  records: '"label.job": "integrations/.*"name": "(scrape_|promhttp_|process_)'
+- name: Built-in exporters
+  config: 'prometheus\.exporter\.unix'
+  records: '"label.device": "zram|"name": "node_(scrape_collector|exporter_build_info|processes_|cpu_guest|kernel_hung|network_receive_nohandler|netstat_(TcpExt_TCPOFOQueue|TcpExt_TCPRcvQDrop|Tcp_MaxConn))'
+- name: Built-in exporters
+  records: '"integrations/blackbox/'
+  fields: label.instance
+- name: Host information
+  records: '"traces_host_info"'
+  fields: scope.name|startTimeUnixNano
+- name: Addresses in Zipkin spans
+  config: zipkin
+  fields: attributes.(net.host.ip|network.local.address)
+- name: Unencrypted gRPC
+  config: 'http://127\.0\.0\.1:230'
+  records: '"to": "230'
+- name: Instance of span metrics
+  config: span_?metrics
+  fields: (attributes|label).collector.instance.id

@@ -28,7 +28,7 @@ def record(folder: Path) -> bool:
 def replay(folder: Path, patience: float) -> bool:
     case = load(folder)
     expected = [json.loads(line) for line in (folder / "expected.jsonl").read_bytes().splitlines()]
-    outcome = programs.run("trefoil", case, expected, patience)
+    outcome = programs.run("trefoil", case, expected, max(patience, case.wait))
     verdict = compare.judge(case, expected, outcome.records)
     if outcome.exit_code is not None:
         verdict = compare.Verdict("ended", f"exit code {outcome.exit_code}")
@@ -51,6 +51,8 @@ def main() -> bool:
     if options.command == "corpus":
         folder = os.environ.get("COLLECTORS_CORPUS") or parser.error("set COLLECTORS_CORPUS to the folder of public files")
         return corpus.run(Path(folder), names, options.jobs, options.patience)
+    if missing := compare.undocumented():
+        parser.error(f"add these headings to the page of differences: {'; '.join(missing)}")
     folders = [folder for folder in sorted((HERE / "cases").iterdir()) if folder.name.startswith(names)]
     if not folders:
         parser.error(f"no case begins with {' or '.join(names)}")

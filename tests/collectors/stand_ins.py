@@ -43,6 +43,7 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(body)
 
     def do_GET(self) -> None:
+        self.stand_ins.asked.append(self.path)
         path, _, query = re.sub(r"^/v1\.\d+", "", self.path).partition("?")
         canned = None if "watch=" in query else self.stand_ins.answers.get(path)
         page = INPUTS["page.txt"] if re.search("metrics|prometheus", path) else None
@@ -67,6 +68,7 @@ class Handler(BaseHTTPRequestHandler):
 class StandIns:
     def __init__(self, case: Case) -> None:
         self.answers = case.answers
+        self.asked: list[str] = []
         self.requests: list[Request] = []
         self.grpc_servers: list[grpc.Server] = []
         named = map(int, re.findall(r"\b2[0-3]0\d\d\b", f"{case.config} {case.env} {case.files}"))

@@ -1,1 +1,3 @@
 send: [{otlp: 4318}]
+# Trefoil sends this metric once a minute.
+wait: 80

@@ -1,1 +1,1 @@
-send: [{sleep: 1}, {otlp: 4318}]
+send: [{await: pods.*watch}, {sleep: 3}, {otlp: 4318}]

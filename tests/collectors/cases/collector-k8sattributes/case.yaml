@@ -1,1 +1,1 @@
-send: [{otlp: 4318}]
+send: [{await: pods.*watch}, {sleep: 3}, {otlp: 4318}]

@@ -1,0 +1,2 @@
+varies: [{records: seconds, fields: value}]
+wait: 22
