@@ -68,7 +68,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "loki_push_json" | "stream_labels" => &[Tests("crates/core/wire/src/loki")],
         "metric_file" => &[Files("crates/collect/metricfile/golden", ""), Tests("crates/collect/metricfile")],
         "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/core/wire/src/otlp")],
-        "otlp_records" => &[
+        "otlp_export" | "otlp_records" => &[
             Files("fuzz/seeds/otlp_logs", ""),
             Files("fuzz/seeds/otlp_metrics", ""),
             Files("fuzz/seeds/otlp_traces_protobuf", ""),

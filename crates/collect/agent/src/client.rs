@@ -14,6 +14,8 @@ mod prometheus;
 mod report;
 mod request;
 
+pub use grpc::retry_seconds;
+pub use otlp::halves;
 pub use report::AgentFacts;
 
 use crate::entry::start_of;
@@ -211,6 +213,7 @@ impl Client {
         let format = OtlpFormat::new(config)?;
         let url = match part {
             OutboxPart::Lines => &addresses.lines,
+            OutboxPart::Signals if !request::is_wanted(Protocol::OtlpMetrics, config) => &addresses.traces,
             OutboxPart::Signals if !config.otlp_url.is_empty() => &addresses.otlp_metrics,
             OutboxPart::Signals => &addresses.metrics,
         };

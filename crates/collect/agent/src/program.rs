@@ -122,6 +122,8 @@ mod tests {
             ("scrape_configs: [{journal: {matches: 'A=b --rotate'}}]", false),
             ("positions: {filename: /tmp/positions.yaml}", true),
             ("positions: {filename: /tmp/start.sh}", false),
+            ("clients: [{file_exporter: {path: /tmp/out.json}}]", false),
+            ("client: {file_exporter: {path: /tmp/out.json}}", false),
         ] {
             let config = config::yaml::parse(yaml).and_then(AgentConfig::from_value).unwrap();
             assert_eq!(only.check(&config).is_ok(), is_allowed, "{yaml}");

@@ -250,26 +250,17 @@ impl Translation {
     pub fn client_name(&mut self, at: usize, other: &str) -> String {
         let clients = self.settings.get_mut("clients").and_then(|clients| clients.get_mut(at));
         let Some(client) = clients.and_then(Value::as_object_mut) else { return other.to_owned() };
-        // In the outboxes of earlier versions, an exporter of the Collector whose URL has a variable goes by its own name.
-        if other.starts_with("exporters.") && !client.contains_key("name") {
-            let former = Value::from(if other.starts_with("exporters.loki") {
-                other.trim_end_matches(" (server)")
-            } else {
-                other
-            });
-            if !client
-                .get("former_names")
-                .and_then(Value::as_array)
-                .is_some_and(|names| names.contains(&former))
-            {
-                push(client, "former_names", former);
-            }
-        }
         let known = ["name", "otlp_url", "url"].iter().find_map(|key| client.get(*key)?.as_str());
         let is_public = |url: &str| !url.contains(['@', '$']) && !self.servers_with_variables.contains(other);
         match known {
             Some(name) if client.contains_key("name") || is_public(name) => name.to_owned(),
             _ => {
+                // Outboxes of earlier versions know the exporter `loki` by its own name.
+                let other = if other.starts_with("exporters.loki") {
+                    other.trim_end_matches(" (server)")
+                } else {
+                    other
+                };
                 client.insert("name".to_owned(), other.into());
                 other.to_owned()
             }
@@ -281,6 +272,10 @@ impl Translation {
         let clients = self.settings.get_mut("clients").and_then(Value::as_array_mut);
         let (mut urls, mut former_urls) = (BTreeSet::new(), BTreeSet::new());
         let clients = clients.into_iter().flatten().filter_map(Value::as_object_mut);
+        // The outbox knows clients by these numbers, so a new file or port must not shift them.
+        let clients = clients.filter(|client| {
+            !client.contains_key("file_exporter") && !client.contains_key("prometheus_exporter")
+        });
         for (at, client) in clients.enumerate() {
             let other = client.get("metrics_url").or(client.get("traces_url")).and_then(Value::as_str);
             let has_url = client.contains_key("url") || client.contains_key("otlp_url");
@@ -344,6 +339,18 @@ mod tests {
             assert!(server.url.ends_with(endpoint));
             assert_eq!(former_grpc_url(&server.url), url);
         }
+    }
+
+    #[test]
+    fn clients_of_grpc_know_their_names_in_older_outboxes() {
+        let mut translation = Translation::default();
+        push(&mut translation.settings, "clients", json!({"name": "file", "file_exporter": {}}));
+        for endpoint in ["a:1", "a:2"] {
+            translation.send(Signal::Span, &Endpoint::of_grpc(endpoint, true, Map::new()));
+        }
+        translation.name_clients();
+        assert_eq!(translation.settings["clients"][1]["former_names"], json!(["http://a:4318"]));
+        assert_eq!(translation.settings["clients"][2]["former_names"], json!(["http://a:4318 2"]));
     }
 
     #[test]

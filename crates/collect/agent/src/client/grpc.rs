@@ -116,7 +116,10 @@ fn as_answer(http_status: u16, mut headers: HeaderMap, body: &Bytes) -> Result<A
     }
     let text = headers.get("grpc-message").map_or(&[][..], |text| text.as_bytes());
     let text = format!("gRPC status {code}: {}", percent_encoding::percent_decode(text).decode_utf8_lossy());
-    let pause = retry_seconds(&headers);
+    let details = headers
+        .get("grpc-status-details-bin")
+        .and_then(|text| wire::otlp::value::from_base64(text.as_bytes()));
+    let pause = details.and_then(|status| retry_seconds(&status));
     let is_too_large =
         ["larger than", "too large", "exceeds maximum size"].iter().any(|words| text.contains(words));
     let status = match code {
@@ -136,10 +139,9 @@ fn as_answer(http_status: u16, mut headers: HeaderMap, body: &Bytes) -> Result<A
 }
 
 /// The delay of a `google.rpc.RetryInfo` in the details of the status, rounded up.
-fn retry_seconds(headers: &HeaderMap) -> Option<u64> {
-    let status = wire::otlp::value::from_base64(headers.get("grpc-status-details-bin")?.as_bytes())?;
+pub fn retry_seconds(status: &[u8]) -> Option<u64> {
     let detail =
-        messages(&status, 3).find(|any| messages(any, 1).any(|url| url.ends_with(b"rpc.RetryInfo")))?;
+        messages(status, 3).find(|any| messages(any, 1).any(|url| url.ends_with(b"rpc.RetryInfo")))?;
     let delay = messages(messages(detail, 2).next()?, 1).next()?;
     let number = |field| values(delay, field).find_map(|value| value.varint("delay").ok()).unwrap_or(0);
     Some(number(1).saturating_add(number(2).min(1)))
@@ -159,6 +161,19 @@ fn messages(message: &[u8], wanted: u32) -> impl Iterator<Item = &[u8]> {
 mod tests {
     use super::*;
     use ::outbox::Verdict;
+
+    #[test]
+    fn the_delay_of_a_retry_info_is_the_pause() {
+        // 1.5 seconds, in base64 without padding as gRPC sends it.
+        let details = "CAgaNgoodHlwZS5nb29nbGVhcGlzLmNvbS9nb29nbGUucnBjLlJldHJ5SW5mbxIKCggIARCAyrXuAQ";
+        let mut headers = HeaderMap::new();
+        headers.insert("grpc-status", 8.into());
+        headers.insert("grpc-status-details-bin", details.parse().unwrap());
+        assert_eq!(
+            as_answer(200, headers, &Bytes::new()).unwrap().wanted_pause(),
+            Some(Duration::from_secs(2))
+        );
+    }
 
     #[test]
     fn only_a_status_of_zero_is_a_success() {

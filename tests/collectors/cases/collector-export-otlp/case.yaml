@@ -1,0 +1,2 @@
+send: [{otlp: 4318, headers: {X-Scope-OrgID: sender}}]
+read: [/tmp/out.json]
