@@ -19,7 +19,6 @@ use model::{Labels, LabelsBuilder};
 use reader::{Cursor, Reader, StreamLabels};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -48,7 +47,6 @@ pub fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
         config: config.clone(),
         rules,
         stream_rules: MessageLabels::new(&job.relabel_configs)?,
-        next_input: AtomicU64::new(1),
     })))
 }
 
@@ -66,7 +64,6 @@ struct DockerSource {
     /// The rules of each group of targets.
     rules: Vec<Vec<Relabeling>>,
     stream_rules: MessageLabels,
-    next_input: AtomicU64,
 }
 
 #[async_trait::async_trait]
@@ -100,7 +97,8 @@ impl Source for DockerSource {
                 let (sender, target) = watch::channel(Some(labels.clone()));
                 active.insert(id.clone(), sender);
                 let cursor = idle.remove(&id).unwrap_or_else(|| Cursor::imported(&job, &id));
-                let input = self.next_input.fetch_add(1, Ordering::Relaxed);
+                // The number is the same after a restart, so that held lines are joined only with those of their container.
+                let input = model::stream::fingerprint(id.as_bytes());
                 let (daemon, job) = (self.daemon.clone(), job.clone());
                 let reader = Reader { daemon, job, id, input, labels, target, cursor };
                 readers.spawn_job("docker_reader", reader.run(stop.clone()));

@@ -135,14 +135,21 @@ impl Reader {
     async fn copy(&mut self, mut answer: Response, state: &ContainerState, stop: &mut Stop) -> Result<bool> {
         let (mut decoder, mut resumptions) =
             (Decoder::new(state.has_terminal), self.cursor.0.map(Resumption::new));
-        let mut new = Vec::new();
+        let (mut new, mut is_running) = (Vec::new(), state.is_running);
         loop {
             let chunk = tokio::select! {
                 chunk = tokio::time::timeout(SILENCE_MAX, answer.chunk()) => chunk,
-                Ok(()) = self.target.changed() => match self.follow_target() || !state.is_running {
-                    true => continue,
-                    false => return Ok(false),
-                },
+                Ok(()) = self.target.changed() => {
+                    if !self.follow_target() && is_running {
+                        // This answer has the only copy of the last lines of a removed container.
+                        let current = unless_stopped(stop, self.daemon.inspect(&self.id)).await?;
+                        if stop.is_set() || current.is_some_and(|current| current.is_running) {
+                            return Ok(false);
+                        }
+                        is_running = false;
+                    }
+                    continue;
+                }
                 () = stop.wait() => return Ok(false),
             };
             let Ok(chunk) = chunk else { return Ok(false) };
@@ -159,7 +166,7 @@ impl Reader {
             };
             let decoded = chunk.as_ref().map_or(Ok(()), |chunk| decoder.push(chunk, &mut sink));
             // The last line of a running container may still grow.
-            if chunk.is_none() && !state.is_running {
+            if chunk.is_none() && !is_running {
                 decoder.finish(&mut sink);
             }
             if !entries.is_empty() {

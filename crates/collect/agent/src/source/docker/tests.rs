@@ -1,5 +1,7 @@
 use crate::runtime::{Agent, AgentOptions};
+use axum::body::Body;
 use axum::http::{StatusCode, Uri};
+use futures_util::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use serde_json::json;
 use std::path::Path;
@@ -38,7 +40,7 @@ impl StandIn {
     }
 }
 
-async fn start(directory: &Path) -> Agent {
+async fn start(directory: &Path) -> Arc<Agent> {
     let host = format!("unix://{}", directory.join("socket").display());
     let groups = json!([{"docker_discovery": [{"host": host, "refresh_interval": "100ms"}]}]);
     let source = json!({"host": host, "labels": {"job": "a"}, "container_groups": groups});
@@ -49,7 +51,7 @@ async fn start(directory: &Path) -> Agent {
         registry: Default::default(),
         clock: base::Clock::System,
     };
-    Agent::start(serde_json::from_value(config).unwrap(), options).await.unwrap()
+    Agent::start(serde_json::from_value::<agent_config::AgentConfig>(config).unwrap(), options).await.unwrap()
 }
 
 /// Waits until the status shows this many lines of the container, or no container.
@@ -91,5 +93,37 @@ async fn each_line_is_read_once_across_restarts_of_the_agent_and_the_container()
     daemon.lock().lines.push((1, 102));
     daemon.lock().is_stopped = false;
     wait_for(&agent, Some(1)).await;
+    agent.stop(Duration::ZERO).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_of_a_removed_container_is_read_to_its_end() {
+    let directory = tempfile::tempdir().unwrap();
+    let daemon = Arc::new(Mutex::new(StandIn { lines: vec![(1, 100)], ..StandIn::default() }));
+    let (shared, removal) = (daemon.clone(), Arc::new(tokio::sync::Notify::new()));
+    let answer = move |uri: Uri| {
+        let (status, bytes) = shared.lock().answer(&uri);
+        if shared.lock().is_stopped && uri.path().starts_with("/containers/c1/") {
+            removal.notify_one();
+            return (StatusCode::NOT_FOUND, Body::empty());
+        }
+        if uri.path() != "/containers/c1/logs" {
+            return (status, Body::from(bytes));
+        }
+        let (first, removal) = (stream::iter([bytes.clone()]), removal.clone());
+        let last = stream::once(async move {
+            removal.notified().await;
+            bytes
+        });
+        (status, Body::from_stream(first.chain(last).map(Ok::<_, std::io::Error>)))
+    };
+    let listener = tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap();
+    let router = axum::Router::new().fallback(move |uri: Uri| std::future::ready(answer(uri)));
+    task::spawn_job("daemon", axum::serve(listener, router).into_future());
+
+    let agent = start(directory.path()).await;
+    wait_for(&agent, Some(1)).await;
+    daemon.lock().is_stopped = true;
+    wait_for(&agent, Some(2)).await;
     agent.stop(Duration::ZERO).await;
 }
