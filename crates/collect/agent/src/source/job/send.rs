@@ -131,8 +131,13 @@ impl Job {
     /// Continues with the lines that stages held when an earlier process was killed.
     pub(in crate::source) async fn restore(&self) {
         let mut held = self.held.lock().await;
-        // Outboxes of older versions have held lines under the kind `push`.
-        for prefix in [held.prefix().to_owned(), self.key("push", "")] {
+        // Outboxes of older versions have held lines of these sources under the kind `push`.
+        let had_old_keys = ["push_source", "kafka_source"]
+            .iter()
+            .any(|kind| held.prefix() == held::prefix(kind, &self.name));
+        let mut prefixes = vec![held.prefix().to_owned()];
+        prefixes.extend(had_old_keys.then(|| self.key("push", "")));
+        for prefix in prefixes {
             let delivery = held.restore(&mut self.pipeline.lock(), self.outbox(), &prefix);
             self.deliver_unless_empty(delivery).await;
         }

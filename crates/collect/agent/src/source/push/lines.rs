@@ -291,6 +291,11 @@ mod tests {
         let old = json!([{"ts_ns": 1, "line": "old", "labels": model::Labels::from_pairs([("a", "b")])}]);
         job.send_durably("", Vec::new(), Some(("push|test|0000000000000000".to_owned(), old.to_string())))
             .await;
+        let job = job.of_source("syslog_source", Default::default());
+        job.restore().await;
+        job.wait_until_stored().await;
+        assert!(stored(&context.outbox).is_empty(), "they belong to another source of the job");
+        let job = job.of_source("push_source", Default::default());
         job.restore().await;
         job.wait_until_stored().await;
         assert_eq!(stored(&context.outbox), ["old"]);
