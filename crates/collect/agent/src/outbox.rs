@@ -121,7 +121,9 @@ impl Delivery {
 
     fn text_bytes(&self) -> usize {
         let lines: usize = self.entries.iter().map(Entry::bytes).sum();
-        lines + self.requests.iter().map(request_bytes).sum::<usize>()
+        // Positions include the lines that stages hold.
+        let positions: usize = self.positions.iter().map(|(_, position)| position.len()).sum();
+        lines + positions + self.requests.iter().map(request_bytes).sum::<usize>()
     }
 
     /// Takes the first lines or requests if there are more than `bytes_max`. The position is that behind the rest.
@@ -194,6 +196,9 @@ impl Outbox {
             name: "outbox",
             registry: options.registry.clone(),
         })?;
+        for name in [LOG_DIRECTORY, POSITIONS_FILE] {
+            positions::hide_from_others(&directory.join(name));
+        }
         let state = Mutex::new(State::load(&queue, &directory.join(POSITIONS_FILE))?);
         queue.keep_from(state.lock().saved_segment);
         let metrics = OutboxMetrics::new(&options.registry);
@@ -392,9 +397,11 @@ impl Outbox {
             return;
         }
         let path = self.options.directory.join(POSITIONS_FILE);
+        positions::create_if_missing(&path);
         let saved = SavedPositions::new(segment, state.positions.clone()).encode();
         match saved.and_then(|text| self.queue.replace_file(&path, &text)) {
             Ok(()) => {
+                positions::hide_from_others(&path);
                 state.saved_segment = segment;
                 self.queue.keep_from(segment);
             }

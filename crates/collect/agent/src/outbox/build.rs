@@ -16,9 +16,11 @@ type Streams = IndexMap<Labels, Vec<Entry>>;
 pub fn record(deliveries: Vec<Delivery>, now_ns: i64) -> (Record, usize) {
     let mut record = Record::default();
     let mut groups: IndexMap<(Importance, Option<Tenant>, Servers), Streams> = IndexMap::new();
+    // Only the last position of a key counts, so a line that is held and released within one record is not stored unmasked.
+    let mut positions: IndexMap<String, String> = IndexMap::new();
     let mut lines = 0;
     for delivery in deliveries {
-        record.positions.extend(delivery.positions);
+        positions.extend(delivery.positions);
         lines += delivery.entries.len();
         for mut entry in delivery.entries {
             let labels = entry.labels.build();
@@ -48,5 +50,6 @@ pub fn record(deliveries: Vec<Delivery>, now_ns: i64) -> (Record, usize) {
         }
         record.parts.push(Part { servers, importance, content: Content::Lines(batch.build()) });
     }
+    record.positions.extend(positions);
     (record, lines)
 }

@@ -248,3 +248,23 @@ async fn positions_do_not_fill_the_outbox() {
     let (outbox, _intake) = Outbox::open(options(directory.path(), 1 << 20)).unwrap();
     assert!(outbox.position("file|test|99").unwrap().starts_with("199 "), "the newest stay");
 }
+
+#[test]
+fn held_lines_count_as_text_and_are_not_written_after_their_release() {
+    let position = |text: &str| vec![("held|a".to_owned(), text.to_owned())];
+    let deliveries = ["secret", ""].map(|text| Delivery { positions: position(text), ..Delivery::default() });
+    assert_eq!(deliveries[0].text_bytes(), 6);
+    assert_eq!(build::record(deliveries.into(), 0).0.positions, position(""));
+}
+
+#[tokio::test]
+async fn other_users_cannot_read_held_lines() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let directory = tempfile::tempdir().unwrap();
+    let (outbox, _intake) = Outbox::open(options(directory.path(), 1 << 30)).unwrap();
+    outbox.save_positions_before(1);
+    for name in [LOG_DIRECTORY, POSITIONS_FILE] {
+        let mode = std::fs::metadata(directory.path().join(name)).unwrap().permissions().mode();
+        assert_eq!(mode & 0o007, 0, "{name}");
+    }
+}
