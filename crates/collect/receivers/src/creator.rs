@@ -99,7 +99,9 @@ impl Creator {
         };
         let attributes = ATTRIBUTES.iter().map(|(kind, defaults)| {
             let defaults = defaults.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-            (*kind, defaults.chain(read_attributes(&keys.section("resource_attributes"), kind)).collect())
+            // The attributes for a type replace its defaults, as in the Collector.
+            let own = keys.section("resource_attributes");
+            (*kind, if own.has(kind) { read_attributes(&own, kind) } else { defaults.collect() })
         });
         let templates = keys.section("receivers").entries().into_iter();
         Self {

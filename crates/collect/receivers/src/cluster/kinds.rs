@@ -337,6 +337,8 @@ impl NodeMetrics {
         for name in &self.allocatable {
             add_quantity(&mut node, node_metric("allocatable", name), name, &status["allocatable"][name]);
         }
+        // The Collector gives these gauges no start time.
+        node.start_ns = Some(0);
         let info = &status["nodeInfo"];
         node.set("os.type", text(&info["operatingSystem"]));
         node.set("os.description", text(&info["osImage"]));
