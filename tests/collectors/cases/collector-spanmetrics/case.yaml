@@ -1,0 +1,2 @@
+send: [{otlp: 4318, signals: [traces]}]
+wait: 8
