@@ -57,6 +57,7 @@ pub const HTTP: Harmless = &[
 ];
 const CORS: Harmless = &[
     ("allowed_headers", "pages of the allowed origins may send any header"),
+    ("exposed_headers", "it only lets pages read further headers of a response"),
     ("max_age", "it only changes how often a browser repeats its preflight request"),
 ];
 const GRPC: Harmless = &[
