@@ -22,6 +22,9 @@ settings! {
         allowed_targets: Vec<String> = Vec::new(),
         /// Targets that the agent probes by itself.
         targets: Vec<ProbeTargetConfig> = Vec::new(),
+        /// Files with further targets, with the keys of `file_sd_configs` in Prometheus. The label `module` chooses the module, and
+        /// `address` replaces the address. At most 10,000 targets are probed.
+        target_files: Vec<config::discovery::FileDiscoveryConfig> = Vec::new(),
         /// Time between two probes of each of `targets`.
         interval: Period = Period(MINUTE_NS),
         /// Time for a probe of `targets`, unless its module or `interval` allows less.
@@ -262,10 +265,17 @@ with_address_choice! {
     }
 }
 
+impl ProbesConfig {
+    /// Whether the agent probes anything by itself.
+    pub fn has_targets(&self) -> bool {
+        !self.targets.is_empty() || !self.target_files.is_empty()
+    }
+}
+
 impl AgentConfig {
     /// The sections of probes that have something to do.
     pub fn probe_sections(&self) -> impl Iterator<Item = &ProbesConfig> {
         let all = std::iter::once(&self.probes).chain(&self.probes_jobs);
-        all.filter(|section| section.serve || !section.targets.is_empty())
+        all.filter(|section| section.serve || section.has_targets())
     }
 }

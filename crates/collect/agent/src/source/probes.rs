@@ -5,17 +5,24 @@ use super::job::Job;
 use super::plan::{Emits, SourcePlan, numbered_name};
 use super::series_writer::{Pairs, SampleGroup, SampleOutput, Samples, SeriesWriter, final_labels};
 use super::stop::Stop;
-use agent_config::{AgentConfig, ProbeTargetConfig, ProbesConfig};
+use agent_config::{AgentConfig, ProbeTargetConfig, ProbesConfig, TextMap};
 use base::{Error, Result, masked};
+use config::discovery::DiscoveryOptions;
+use discovery::Discovery;
 use discovery::relabel::Relabeling;
-use model::LabelsBuilder;
 use model::select::BoxFuture;
+use model::{Labels, LabelsBuilder};
 use probe::Prober;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::task::AbortHandle;
 
 /// Longest time over which the first probes are spread.
 const SPREAD_MAX: Duration = Duration::from_secs(10);
+
+/// Most targets that are taken from `target_files`.
+const LISTED_MAX: usize = 10_000;
 
 /// Time that is left for the answer, so that a probe that times out is a failed probe and no failed scrape.
 const ANSWER_TIME: Duration = Duration::from_millis(500);
@@ -64,34 +71,55 @@ impl scrape::OwnProber for OwnProber {
 }
 
 /// A target with the labels of its series.
+#[derive(Clone, PartialEq)]
 pub struct Target {
     address: String,
     module: String,
     labels: Pairs,
 }
 
-/// The targets that the rules leave.
-///
-/// # Errors
-/// [`base::ErrorKind::Invalid`] for a wrong rule, and for targets whose series would be the same.
-pub fn targets(config: &ProbesConfig) -> Result<Vec<Target>> {
-    let rules = Relabeling::parse_all(&config.relabel_configs)?;
-    let mut targets: Vec<Target> = Vec::new();
-    for ProbeTargetConfig { name, address, module, labels: own } in &config.targets {
+impl Target {
+    /// `None` if the rules drop the target.
+    fn new(config: &ProbeTargetConfig, rules: &[Relabeling]) -> Option<Self> {
+        let ProbeTargetConfig { name, address, module, labels: own } = config;
         let mut labels = LabelsBuilder::default();
         labels.set("job", "probe").set("instance", &masked::urls(address)).set("name", name);
         labels.set("__param_target", address).set("__param_module", module);
         for (name, value) in own.iter() {
             labels.set(name, value);
         }
-        let Some(labels) = final_labels(&rules, labels) else { continue };
-        if targets.iter().any(|other| other.labels == labels) {
-            let address = masked::urls(address);
+        Some(Self { address: address.clone(), module: module.clone(), labels: final_labels(rules, labels)? })
+    }
+
+    /// A target of `target_files`.
+    fn listed(found: &Labels, rules: &[Relabeling]) -> Option<Self> {
+        let mut labels: BTreeMap<String, String> =
+            found.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let address = labels.remove("address").or_else(|| labels.remove(discovery::ADDRESS))?;
+        let module = labels.remove("module").unwrap_or_else(|| ProbeTargetConfig::default().module);
+        Self::new(&ProbeTargetConfig { name: String::new(), address, module, labels: TextMap(labels) }, rules)
+    }
+}
+
+fn discovery_options(config: &ProbesConfig) -> DiscoveryOptions {
+    DiscoveryOptions { file_sd_configs: config.target_files.clone(), ..DiscoveryOptions::default() }
+}
+
+/// The fixed targets that the rules leave.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a wrong rule, and for targets whose series would be the same.
+pub fn targets(config: &ProbesConfig) -> Result<Vec<Target>> {
+    let rules = Relabeling::parse_all(&config.relabel_configs)?;
+    let mut targets: Vec<Target> = Vec::new();
+    for target in config.targets.iter().filter_map(|target| Target::new(target, &rules)) {
+        if targets.iter().any(|other| other.labels == target.labels) {
+            let address = masked::urls(&target.address);
             return Err(Error::invalid(format!(
                 "probes.targets: {address:?} has the labels of another target; give it a name"
             )));
         }
-        targets.push(Target { address: address.clone(), module: module.clone(), labels });
+        targets.push(target);
     }
     Ok(targets)
 }
@@ -113,12 +141,10 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     }
     let plans = config.probe_sections().enumerate().map(|(at, own)| {
         targets(own)?;
+        Discovery::check(&discovery_options(own))?;
         let source = Box::new(Probes { config: own.clone(), prober: Arc::new(Prober::new(own)?) });
-        let (emits, send_to) = if own.targets.is_empty() {
-            (Emits::Nothing, None)
-        } else {
-            (Emits::Series, own.send_to.clone())
-        };
+        let (emits, send_to) =
+            if own.has_targets() { (Emits::Series, own.send_to.clone()) } else { (Emits::Nothing, None) };
         Ok(SourcePlan::new(&numbered_name("probes", at), emits, send_to, source))
     });
     plans.collect()
@@ -127,39 +153,78 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
 #[async_trait::async_trait]
 impl Source for Probes {
     async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        run(&self.config, self.prober.clone(), job.sample_output(), stop).await;
-        Ok(())
+        run(&self.config, self.prober.clone(), job.sample_output(), stop).await
     }
 }
 
 /// Probes the targets until `stop` is set.
-async fn run(config: &ProbesConfig, prober: Arc<Prober>, output: SampleOutput, mut stop: Stop) {
+async fn run(config: &ProbesConfig, prober: Arc<Prober>, output: SampleOutput, mut stop: Stop) -> Result<()> {
     let interval = config.interval.duration().max(Duration::from_secs(1));
     let timeout = config.timeout.duration().min(interval);
-    // The settings were checked.
-    let targets = targets(config).unwrap_or_default();
-    let (mut tasks, count) = (task::Group::new(), targets.len() as f64);
-    for (at, target) in targets.into_iter().enumerate() {
-        let (prober, output, target) = (prober.clone(), output.clone(), Arc::new(target));
-        tasks.spawn_restarting("probe_target", move || {
-            let (prober, output, target) = (prober.clone(), output.clone(), target.clone());
-            async move {
-                tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
-                let mut writer = SeriesWriter::new(
-                    output,
-                    &format!("{} {}", target.module, masked::urls(&target.address)),
-                );
-                loop {
-                    let start = Instant::now();
-                    let (samples, failure) = measure(&prober, &target, timeout).await;
-                    writer.write(vec![SampleGroup { labels: target.labels.clone(), samples }], failure).await;
-                    tokio::time::sleep(interval.saturating_sub(start.elapsed())).await;
-                }
+    let mut discovery = Discovery::start(&discovery_options(config))?;
+    let mut tasks: task::Group = task::Group::new();
+    let mut running: Vec<(Target, AbortHandle)> = Vec::new();
+    while !stop.is_set() {
+        let mut wanted = all_targets(config, &discovery.targets())?;
+        running.retain(|(target, task)| {
+            let stays = wanted.get(&target.labels) == Some(target);
+            if stays {
+                wanted.remove(&target.labels);
+            } else {
+                task.abort();
             }
+            stays
         });
+        while tasks.try_join_next().is_some() {}
+        let count = wanted.len() as f64;
+        for (at, target) in wanted.into_values().enumerate() {
+            let (prober, output, own) = (prober.clone(), output.clone(), target.clone());
+            let task = tasks.spawn_restarting("probe_target", move || {
+                let (prober, output, target) = (prober.clone(), output.clone(), own.clone());
+                async move {
+                    tokio::time::sleep(interval.min(SPREAD_MAX).mul_f64(at as f64 / count)).await;
+                    let name = format!("{} {}", target.module, masked::urls(&target.address));
+                    let mut writer = SeriesWriter::new(output, &name);
+                    loop {
+                        let start = Instant::now();
+                        let (samples, failure) = measure(&prober, &target, timeout).await;
+                        writer
+                            .write(vec![SampleGroup { labels: target.labels.clone(), samples }], failure)
+                            .await;
+                        tokio::time::sleep(interval.saturating_sub(start.elapsed())).await;
+                    }
+                }
+            });
+            running.push((target, task));
+        }
+        tokio::select! {
+            () = stop.wait() => {}
+            () = discovery.changed() => {}
+        }
     }
-    stop.wait().await;
     tasks.shutdown().await;
+    Ok(())
+}
+
+/// The fixed targets and those that files list, by the labels of their series.
+fn all_targets(config: &ProbesConfig, listed: &[Labels]) -> Result<BTreeMap<Pairs, Target>> {
+    if listed.len() > LISTED_MAX {
+        tracing::warn!(
+            targets = listed.len(),
+            limit = LISTED_MAX,
+            "too many targets to probe; divide them among agents"
+        );
+    }
+    let rules = Relabeling::parse_all(&config.relabel_configs)?;
+    let listed = listed.iter().take(LISTED_MAX).filter_map(|found| Target::listed(found, &rules));
+    let mut all: BTreeMap<Pairs, Target> = BTreeMap::new();
+    for target in listed.chain(targets(config)?) {
+        if let Some(other) = all.insert(target.labels.clone(), target) {
+            let address = masked::urls(&other.address);
+            tracing::warn!(%address, "a target has the labels of another one and is not probed; give it a name");
+        }
+    }
+    Ok(all)
 }
 
 /// The samples of one probe, and why it has failed.

@@ -166,13 +166,28 @@ fn probes(block: &Block, values: &Values<'_>) -> Value {
     }
     let target = |target: &Keys| target.renamed(&["(label)=name", "name", "address", "module", "labels"]);
     let mut listed: Vec<_> = keys.items("target").iter().map(target).collect();
+    let mut files: Vec<Value> = Vec::new();
     for targets in targets::of(block, values) {
-        if !targets.found.is_empty() || !targets.exporters.is_empty() || !targets.rules.is_empty() {
-            let reason =
-                "the agent probes only fixed targets by itself; set probes.serve, and scrape its /probe";
+        files.extend(targets.found.iter().map(|(_, settings)| settings.clone()));
+        if targets.found.iter().any(|(list, _)| list != "file_sd_configs")
+            || !targets.exporters.is_empty()
+            || !targets.rules.is_empty()
+        {
+            let reason = "the agent probes only a fixed list or discovery.file by itself; set probes.serve, and scrape its /probe";
             keys.refuse("targets", reason);
         }
         listed.extend(targets.fixed.iter().map(|target| target.as_object().cloned().unwrap_or_default()));
+    }
+    if !files.is_empty() {
+        // These give the targets in files the labels that fixed targets get below.
+        let rule = |label: &str, value: &str| json!({"source_labels": ["__meta_filepath", "name"], "regex": ".+?;(.*)", "target_label": label, "replacement": value});
+        let rules = vec![
+            rule("job", "integrations/blackbox/$1"),
+            rule("instance", values.hostname()),
+            rule("name", ""),
+        ];
+        probes["relabel_configs"] = rules.into();
+        probes["target_files"] = files.into();
     }
     match listed.into_iter().map(|target| probe_target(target, values.hostname())).collect() {
         Some(targets) => probes["targets"] = targets,

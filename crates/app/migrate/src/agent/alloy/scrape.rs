@@ -36,8 +36,8 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
                 static_configs.push(json!({"targets": ["127.0.0.1:9080"], "labels": labels}));
                 has_self = true;
             } else if let Some(mut exporter) = exporters::section(exporter, values) {
-                if !rules.is_empty() {
-                    exporter.section["relabel_configs"] = rules.clone().into();
+                if let Some(section) = exporter.section.as_object_mut() {
+                    rules.iter().for_each(|rule| push(section, "relabel_configs", rule.clone()));
                 }
                 built_in = Some(exporter.key);
                 add_exporter(

@@ -139,7 +139,8 @@ fn sources_stages_and_servers_are_translated() {
             "signals": ["metrics"],
         },
         {
-            "otlp_url": "http://tempo:4318", "signals": ["traces"],
+            "otlp_url": "http://tempo:4317", "otlp_protocol": "grpc", "signals": ["traces"],
+            "former_names": ["http://tempo:4318"], "forward_tenant": false,
             "basic_auth": {"username": "7", "password": "secret"},
         },
     ]);
