@@ -1,5 +1,6 @@
 //! Senders whose pods are not known yet. A program sends its first spans before the API server has heard of its address.
 
+use crate::source::stop::Stop;
 use parking_lot::Mutex;
 use processor::steps::pods::PodTable;
 use std::collections::HashMap;
@@ -19,6 +20,23 @@ const SENDERS_MAX: usize = 1024;
 /// Unknown senders, each with the time of its first request.
 #[derive(Debug, Default)]
 pub struct NewSenders(Mutex<HashMap<IpAddr, Instant>>);
+
+impl super::Graph {
+    /// Waits for the first list of pods, if a step has `wait_for_metadata`.
+    pub(crate) async fn wait_for_metadata(&self, mut stop: Stop) {
+        let Some(needs) = self.needs_pods().filter(|needs| !needs.wait.is_zero()) else { return };
+        let start = Instant::now();
+        while !self.pods.is_listed() && !stop.is_set() {
+            if start.elapsed() >= needs.wait {
+                tracing::error!(
+                    "no list of pods arrived within wait_for_metadata_timeout; data go on without their metadata"
+                );
+                return;
+            }
+            stop.sleep(LOOK_INTERVAL).await;
+        }
+    }
+}
 
 impl NewSenders {
     /// Waits a moment until `pods` has the pod at `address`. Senders that are no pods wait only once.

@@ -92,6 +92,7 @@ impl Driver {
     async fn run(self: Arc<Self>, job: Option<Job>, stop: Stop) {
         let job = if job.is_some() { job } else { self.job_after_panic(stop.clone()).await };
         let Some(job) = job.map(Arc::new) else { return };
+        job.graph().wait_for_metadata(stop.clone()).await;
         if self.plan.source.rereads_held_lines() {
             return self.run_with_retries(&job, stop).await;
         }

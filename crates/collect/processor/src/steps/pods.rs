@@ -5,8 +5,9 @@ mod filter;
 use super::Processor;
 use super::settings::Settings;
 use crate::data::{Attributes, Record, Telemetry, attribute, set_attribute};
+use base::unit::Period;
 use base::{Error, Result};
-use config::keys::Harmless;
+use config::keys::{Harmless, Keys};
 use filter::PodFilter;
 use model::Labels;
 use model::go_regex::GoRegex;
@@ -43,8 +44,6 @@ const ANNOTATED: &str = "resource.opentelemetry.io/(.*)";
 const HARMLESS: Harmless = &[
     ("extract.deployment_name_from_replicaset", "a ReplicaSet is always named after its Deployment"),
     ("auth_type", "the agent uses its service account, and logs an error if it has none"),
-    ("wait_for_metadata", "the agent waits briefly for each pod that it does not know yet"),
-    ("wait_for_metadata_timeout", "the agent waits briefly for each pod that it does not know yet"),
     ("watch_sync_period", "the agent watches for all changes of pods"),
     (
         "pod_delete_grace_period",
@@ -63,6 +62,8 @@ pub struct PodNeeds {
     pub original_names: bool,
     /// The only node whose pods are needed.
     pub only_node: Option<String>,
+    /// Longest time for which sources wait for the first list of pods.
+    pub wait: Duration,
 }
 
 impl PodNeeds {
@@ -77,6 +78,7 @@ impl PodNeeds {
         let has = |fact: &str| facts.is_some_and(|facts| facts.iter().any(|name| name == fact));
         let filter = |key: &str| settings["filter"][key].as_str().unwrap_or_default();
         Self {
+            wait: metadata_wait(&Settings::open(Keys::new("", settings))),
             only_node: filter::node(filter("node"), filter("node_from_env_var")),
             namespaces: names("namespace") || has("k8s.cluster.uid"),
             nodes: names("node") || has("k8s.node.uid"),
@@ -87,11 +89,21 @@ impl PodNeeds {
     /// Everything that either asks for.
     pub fn and(self, other: Self) -> Self {
         Self {
+            wait: self.wait.max(other.wait),
             only_node: self.only_node.filter(|node| Some(node) == other.only_node.as_ref()),
             namespaces: self.namespaces || other.namespaces,
             nodes: self.nodes || other.nodes,
             original_names: self.original_names || other.original_names,
         }
+    }
+}
+
+fn metadata_wait(settings: &Settings) -> Duration {
+    let timeout: Period = settings.optional("wait_for_metadata_timeout").unwrap_or(Period::seconds(10));
+    if settings.take::<bool>("wait_for_metadata") {
+        Duration::from_nanos(timeout.ns().max(0) as u64)
+    } else {
+        Duration::ZERO
     }
 }
 
@@ -105,6 +117,7 @@ struct Pods {
     by_key: HashMap<String, Arc<Vec<Labels>>>,
     /// Times at which the pods of some keys were gone.
     gone: HashMap<String, Instant>,
+    is_listed: bool,
 }
 
 impl PodTable {
@@ -137,7 +150,12 @@ impl PodTable {
                 by_key.insert(key, containers);
             }
         }
-        *table = Pods { by_key, gone };
+        *table = Pods { by_key, gone, is_listed: true };
+    }
+
+    /// Whether the first list of pods has arrived.
+    pub fn is_listed(&self) -> bool {
+        self.0.read().is_listed
     }
 
     /// Whether a pod has `address` for itself.
@@ -257,6 +275,8 @@ impl PodAttributes {
         }
         let associations = associations(settings)?;
         settings.allow(HARMLESS);
+        // The agent waits by `PodNeeds`. This call checks the keys.
+        metadata_wait(settings);
         let filter = PodFilter::new(settings);
         let passes_through = settings.take("passthrough");
         Ok(Self { pods, filter, associations, facts, extracted, patterns, has_annotated, passes_through })

@@ -18,7 +18,8 @@ impl Settings {
         result.ok_or_else(|| Error::bug("the settings were refused without a reason"))
     }
 
-    fn open(keys: Keys) -> Self {
+    /// Opens a section. Its findings stay in `keys`.
+    pub fn open(keys: Keys) -> Self {
         // Generated files list features that they do not use, with an empty value.
         for (_, child) in keys.entries().iter().filter(|(_, child)| is_empty(child.peek())) {
             child.take_all();
