@@ -32,7 +32,8 @@ def environment(config: str) -> dict[str, str]:
     }
     names = re.findall(r'(?:env\("|\$\{(?:env:)?)([A-Z]\w+)["}]', config)
     names += re.findall(r"node_from_env_var: *(\w+)", config)
-    return {name: next(value for pattern, value in values.items() if re.search(pattern, name)) for name in names}
+    hosts = dict.fromkeys(re.findall(r'env\("(\w+)"\)\s*\+\s*":', config), "127.0.0.1")
+    return {name: next(value for pattern, value in values.items() if re.search(pattern, name)) for name in names} | hosts
 
 
 def destination(address: str, number: int, is_grpc: bool, is_insecure: bool) -> str:
