@@ -53,3 +53,9 @@
 - name: Instance of span metrics
   config: span_?metrics
   fields: (attributes|label).collector.instance.id
+- name: The agent's own log
+  config: write_to
+  records: '"label.component": "alloy"'
+- name: Images of Docker containers
+  config: __meta_docker_container_image
+  fields: label.image
