@@ -356,7 +356,7 @@ impl Client {
         }
         // A server may have stored a part of an encoded request, unless it was too large to be read.
         let is_too_large = status == 413 || text.contains("request body too large");
-        let parts = if request.lines() > 0 || is_too_large { request.split() } else { Err(request) };
+        let parts = if request.encoded_bytes() == 0 || is_too_large { request.split() } else { Err(request) };
         match parts {
             Ok((first, second)) => vec![second, first],
             Err(request) => {

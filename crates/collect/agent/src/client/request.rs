@@ -11,6 +11,7 @@ use indexmap::IndexMap;
 use kafka::Outgoing;
 use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal};
 use reqwest::Url;
+use wire::protobuf::{FieldReader, FieldValue};
 
 /// Lines of this age may be too old for a server. Lines that are followed as they are written are younger.
 const OLD_NS: i64 = HOUR_NS;
@@ -125,6 +126,26 @@ fn with_external_labels(labels: LabelsRef<'_>, external: &TextMap) -> Labels {
     builder.build()
 }
 
+fn fields(message: &[u8], number: u32) -> impl Iterator<Item = FieldValue<'_>> {
+    let mut reader = FieldReader::new(message, "logs");
+    std::iter::from_fn(move || reader.next_field().ok().flatten())
+        .filter(move |(found, _)| *found == number)
+        .map(|(_, value)| value)
+}
+
+fn messages(message: &[u8], number: u32) -> impl Iterator<Item = &[u8]> {
+    fields(message, number).filter_map(|value| value.bytes("logs").ok())
+}
+
+/// Time of an encoded log record, or else the time at which it was observed. Without either, it is never old.
+fn time_of(record: &[u8]) -> i64 {
+    let time = fields(record, 1).chain(fields(record, 11)).find_map(|value| match value {
+        FieldValue::Fixed64(ns) if ns != 0 => i64::try_from(ns).ok(),
+        _ => None,
+    });
+    time.unwrap_or(i64::MAX)
+}
+
 impl<'r> Request<'r> {
     /// Tenant; empty if the server has none.
     pub fn tenant(&self) -> &str {
@@ -140,7 +161,7 @@ impl<'r> Request<'r> {
     pub fn lines(&self) -> u64 {
         match &self.body {
             Body::Lines(streams) => streams.iter().map(|(_, rows)| rows.len() as u64).sum(),
-            Body::Signal(_) => 0,
+            Body::Signal(_) => self.log_records().count() as u64,
         }
     }
 
@@ -159,7 +180,19 @@ impl<'r> Request<'r> {
             Body::Lines(streams) => streams,
             Body::Signal(_) => &[],
         };
-        streams.iter().flat_map(|(_, rows)| rows.iter().map(|row| row.ts_ns))
+        streams
+            .iter()
+            .flat_map(|(_, rows)| rows.iter().map(|row| row.ts_ns))
+            .chain(self.log_records().map(time_of))
+    }
+
+    /// The encoded records of a request with OTLP logs.
+    fn log_records(&self) -> impl Iterator<Item = &[u8]> {
+        let body: &[u8] = match &self.body {
+            Body::Signal(request) if request.protocol == Protocol::OtlpLogs => &request.body,
+            _ => &[],
+        };
+        messages(body, 1).flat_map(|resource| messages(resource, 2)).flat_map(|scope| messages(scope, 2))
     }
 
     /// Whether all lines are of one stream.
