@@ -59,3 +59,15 @@
 - name: Images of Docker containers
   config: __meta_docker_container_image
   fields: label.image
+- name: White space at the end of log records
+  config: 'encoding: utf-16'
+  records: '"body": '
+  fields: body
+  text: '\n\Z'
+- name: White space at the end of log records
+  config: enable_octet_counting
+  records: '"body": "39 <11>1 2025-10-11T22:14:16Z h a - - - z'
+- name: Labels of log receivers
+  config: '(?s)^(?=.*(file_?log|syslog|journald))(?=.*/otlp\b)'
+  records: '/otlp/v1/logs'
+  fields: resource\.(job|filename|host|unit)|.*[sS]chemaUrl

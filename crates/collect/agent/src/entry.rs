@@ -30,7 +30,7 @@ pub struct Entry {
     pub offset: u64,
     /// Route behind the stages; `None` if the line goes to all servers.
     pub route: Option<Arc<Route>>,
-    /// The log record, in a job with a `receiver`. It takes the place of line, labels and metadata.
+    /// The log record, in a job with a `receiver`. It takes the place of the line and its metadata.
     pub record: Option<Box<LogRecord>>,
 }
 

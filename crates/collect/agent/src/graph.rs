@@ -79,6 +79,8 @@ struct Server {
     name: String,
     /// Whether it gets logs in OTLP, and not as lines.
     has_otlp_logs: bool,
+    /// Whether its URL is the OTLP endpoint of Loki or Trefoil.
+    is_loki_otlp: bool,
     /// Protocols of the requests that it gets.
     protocols: Vec<Protocol>,
 }
@@ -692,6 +694,10 @@ impl GraphSettings {
         let server = |config: &ClientConfig| Server {
             name: server_name(config),
             has_otlp_logs: config.takes_otlp_logs(),
+            is_loki_otlp: match config.otlp_logs_url.as_str() {
+                "" => config.otlp_url.trim_end_matches('/').ends_with("/otlp"),
+                url => url.ends_with("/otlp/v1/logs"),
+            },
             protocols: crate::client::protocols(std::iter::once(config)),
         };
         let clients = config.clients.iter().chain(&config.client);

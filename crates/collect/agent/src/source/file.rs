@@ -619,7 +619,7 @@ impl FileFollower {
     ) -> io::Result<bool> {
         let now_ns = self.job.clock.now_ns();
         let processed = match self.targets.filelog() {
-            Some(_) => self.process_records(file, text, is_final, now_ns)?,
+            Some(_) => self.process_records(labels, file, text, is_final, now_ns),
             None => self.process_lines(labels, file, text, is_final, now_ns),
         };
         let Some(Processed { entries, lines_read, bytes_read }) = processed else { return Ok(false) };
@@ -669,22 +669,19 @@ impl FileFollower {
 
     fn process_records(
         &mut self,
+        labels: &FileLabels,
         file: &mut OpenFile,
         text: &[u8],
         is_final: bool,
         now_ns: i64,
-    ) -> io::Result<Option<Processed>> {
-        let Some(filelog) = self.targets.filelog() else { return Ok(None) };
-        let state = match &mut file.records {
-            Some(state) => state,
-            None => file.records.insert(FileRecords::new(filelog, &file.path, &file.reader, now_ns)?),
-        };
+    ) -> Option<Processed> {
+        let filelog = self.targets.filelog()?;
+        let state =
+            file.records.get_or_insert_with(|| FileRecords::new(filelog, &file.path, &file.reader, now_ns));
         let start = file.reader.offset();
-        let Some(records) = state.take(filelog, &mut file.reader, text, is_final, now_ns) else {
-            return Ok(None);
-        };
+        let records = state.take(filelog, &mut file.reader, text, is_final, now_ns)?;
         let (lines_read, bytes_read) = (records.len() as u64, file.reader.offset() - start);
-        let (mut pipeline, labels) = (self.job.pipeline.lock(), model::Labels::default());
+        let (mut pipeline, labels) = (self.job.pipeline.lock(), labels.of("").cloned().unwrap_or_default());
         let mut entries = Vec::with_capacity(records.len());
         for (offset, record) in records {
             self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
@@ -692,7 +689,7 @@ impl FileFollower {
             (entry.source, entry.offset, entry.record) = (file.source, offset, Some(record));
             pipeline.process(entry, &mut entries);
         }
-        Ok(Some(Processed { entries, lines_read, bytes_read }))
+        Some(Processed { entries, lines_read, bytes_read })
     }
 
     /// The position of `file` in the outbox, if it has changed: behind all lines that no stage keeps.

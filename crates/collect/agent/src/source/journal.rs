@@ -191,7 +191,14 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
                 Ok(fields) => {
                     cursor = Some(field(&fields, "__CURSOR"));
                     entries.extend(match journal.receiver {
-                        Some(_) => Some(Entry::new(job.clock.now_ns(), text, &model::Labels::default())),
+                        Some(_) => {
+                            let unit = field(&fields, "_SYSTEMD_UNIT");
+                            let labels = model::Labels::from_pairs([
+                                ("job", job.name.as_str()),
+                                ("unit", unit.as_str()),
+                            ]);
+                            Some(Entry::new(job.clock.now_ns(), text, &labels))
+                        }
                         None => entry(&fields, text, &journal.config, &journal.labels),
                     });
                 }

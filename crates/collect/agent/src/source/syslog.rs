@@ -233,11 +233,16 @@ impl Receiver {
         let now_ns = self.job.clock.now_ns();
         let entries = match &self.input {
             Some(input) => {
-                let (attributes, labels) = (input.attributes(peer, local), model::Labels::default());
-                let entry = |(ts_ns, text)| Entry {
-                    source,
-                    metadata: attributes.clone(),
-                    ..Entry::new(ts_ns, text, &labels)
+                let attributes = input.attributes(peer, local);
+                let entry = |(ts_ns, text): (i64, String)| {
+                    let labels = model::Labels::from_pairs([
+                        (
+                            "host",
+                            parse(text.trim_start_matches(|c: char| c.is_ascii_digit() || c == ' ')).hostname,
+                        ),
+                        ("job", self.job.name.as_str()),
+                    ]);
+                    Entry { source, metadata: attributes.clone(), ..Entry::new(ts_ns, text, &labels) }
                 };
                 (now_ns..).zip(messages).map(entry).collect()
             }

@@ -6,7 +6,7 @@ use logfile::encoding;
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Bytes that are read at once.
 pub const READ_BYTES: usize = 256 << 10;
@@ -46,6 +46,7 @@ pub struct FileReader {
 enum Input {
     Plain(File),
     Compressed {
+        path: PathBuf,
         text: Box<dyn Read>,
         /// Text that was read and not taken.
         rest: Vec<u8>,
@@ -102,7 +103,7 @@ impl FileReader {
         let mut head = Vec::new();
         text.by_ref().take(offset.min(HEAD_BYTES as u64)).read_to_end(&mut head)?;
         io::copy(&mut text.by_ref().take(offset - head.len() as u64), &mut io::sink())?;
-        let input = Input::Compressed { text, rest: Vec::new(), is_at_end: false };
+        let input = Input::Compressed { path: path.to_owned(), text, rest: Vec::new(), is_at_end: false };
         Ok(Self {
             input,
             offset,
@@ -144,6 +145,17 @@ impl FileReader {
     /// Whether the file has an end, behind which nothing can be written.
     pub fn is_compressed(&self) -> bool {
         matches!(self.input, Input::Compressed { .. })
+    }
+
+    /// Returns another reader at the start of the same file.
+    ///
+    /// # Errors
+    /// Errors of the file.
+    pub fn reopen(&self) -> io::Result<Self> {
+        match &self.input {
+            Input::Plain(file) => Self::plain(file.try_clone()?, 0, self.encoding),
+            Input::Compressed { path, .. } => Self::compressed(path, File::open(path)?, 0, self.encoding),
+        }
     }
 
     /// The encoding that was given or detected.

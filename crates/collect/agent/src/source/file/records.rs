@@ -43,7 +43,7 @@ pub fn read_records(
     } else {
         FileReader::plain(file, 0, encoding)?
     };
-    let (mut state, mut buffer) = (FileRecords::new(filelog, path, &reader, now_ns)?, ReadBuffer::default());
+    let (mut state, mut buffer) = (FileRecords::new(filelog, path, &reader, now_ns), ReadBuffer::default());
     while let Chunk::Text(text) = reader.read(&mut buffer)? {
         let is_final = !reader.has_more(&text);
         let Some(records) = state.take(filelog, &mut reader, &text, is_final, now_ns) else { break };
@@ -54,10 +54,7 @@ pub fn read_records(
 
 impl FileRecords {
     /// Prepares to continue at the position of `reader`. The text before it is read again if it has a header or records to count.
-    ///
-    /// # Errors
-    /// Errors of the file.
-    pub fn new(filelog: &Filelog, path: &Path, reader: &FileReader, now_ns: i64) -> io::Result<Self> {
+    pub fn new(filelog: &Filelog, path: &Path, reader: &FileReader, now_ns: i64) -> Self {
         let mut state = Self {
             attributes: filelog.attributes_of(path),
             blank: LogRecord::default(),
@@ -66,17 +63,14 @@ impl FileRecords {
             split: SplitState::default(),
             end: (0, Instant::now()),
         };
-        if reader.offset() > 0 && (state.is_in_header || filelog.has_record_number) {
-            let past = match reader.file() {
-                Some(file) => Some(FileReader::plain(file.try_clone()?, 0, reader.encoding())?),
-                // A log that was compressed after its rotation has another path.
-                None => File::open(path)
-                    .and_then(|file| FileReader::compressed(path, file, 0, reader.encoding()))
-                    .ok(),
-            };
-            past.map_or(Ok(()), |past| state.replay(filelog, past, reader.offset(), now_ns))?;
+        if reader.offset() > 0
+            && (state.is_in_header || filelog.has_record_number)
+            && let Err(error) =
+                reader.reopen().and_then(|past| state.replay(filelog, past, reader.offset(), now_ns))
+        {
+            tracing::warn!(file = %path.display(), %error, "cannot read the start of a file again; its header and record numbers are unknown");
         }
-        Ok(state)
+        state
     }
 
     fn replay(&mut self, filelog: &Filelog, mut past: FileReader, end: u64, now_ns: i64) -> io::Result<()> {

@@ -75,8 +75,16 @@ impl Filelog {
         let mut splitter = Splitter::new(keys);
         splitter.truncates =
             choice(keys, "max_log_size_behavior", &["split", "truncate"]) == Some("truncate");
+        let job_label = keys.peek()["attributes"]["job"]
+            .as_str()
+            .filter(|job| !job.contains("EXPR("))
+            .unwrap_or("filelog");
         let mut job = LogSourceConfig {
-            static_configs: keys.texts("include").into_iter().map(group).collect(),
+            static_configs: keys
+                .texts("include")
+                .into_iter()
+                .map(|pattern| group(pattern, job_label))
+                .collect(),
             encoding: splitter.encoding.map_or("", |encoding| encoding.name()).to_owned(),
             start_at_end: starts_at_end(keys),
             ignore_older_than: keys.read("exclude_older_than").unwrap_or(Period(0)),
@@ -147,11 +155,12 @@ impl Header {
     }
 }
 
-fn group(pattern: String) -> StaticLogsConfig {
+fn group(pattern: String, job: &str) -> StaticLogsConfig {
     let mut group = StaticLogsConfig::default();
     // A final `**` would match only folders.
     let pattern = if pattern.ends_with("/**") { pattern + "/*" } else { pattern };
     group.labels.0.insert("__path__".to_owned(), pattern);
+    group.labels.0.insert("job".to_owned(), job.to_owned());
     group
 }
 
