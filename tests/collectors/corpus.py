@@ -90,7 +90,7 @@ def summarize(kind: str, results: list[Result]) -> bool:
     print(
         f"== {kind}: {in_scope.total()} files send only to the replaced stores or by OTLP, and {accepted} of them are accepted."
     )
-    print(f"== {kind}: without those that both programs refuse, that is {accepted} of {valid} ({accepted / max(valid, 1):.0%}).")
+    print(f"== {kind}: without those that both programs refuse, that is {accepted} of {valid} ({accepted / max(valid, 1):.1%}).")
     return accepted >= LEAST_ACCEPTED * valid and not verdicts["different"] and not verdicts["crashed"]
 
 

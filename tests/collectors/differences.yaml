@@ -71,3 +71,11 @@
   config: '(?s)^(?=.*(file_?log|syslog|journald))(?=.*/otlp\b)'
   records: '/otlp/v1/logs'
   fields: resource\.(job|filename|host|unit)|.*[sS]chemaUrl
+- name: Lines that the container runtime has split
+  config: 'stage\.cri'
+  records: '"line": "first-second"'
+  fields: time
+- name: Order of packed fields
+  config: 'stage\.pack'
+  fields: line
+  text: '"team":"a",|,"team":"a"'
