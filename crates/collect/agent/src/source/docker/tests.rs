@@ -8,6 +8,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// Discovery rejects answers of another type.
+const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
+
 /// A daemon with one container.
 #[derive(Default)]
 struct StandIn {
@@ -72,7 +75,8 @@ async fn each_line_is_read_once_across_restarts_of_the_agent_and_the_container()
     let daemon = Arc::new(Mutex::new(StandIn { lines, ..StandIn::default() }));
     let (listener, shared) =
         (tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap(), daemon.clone());
-    let router = axum::Router::new().fallback(move |uri: Uri| std::future::ready(shared.lock().answer(&uri)));
+    let router =
+        axum::Router::new().fallback(move |uri: Uri| std::future::ready((JSON, shared.lock().answer(&uri))));
     task::spawn_job("daemon", axum::serve(listener, router).into_future());
 
     let agent = start(directory.path()).await;
@@ -118,7 +122,7 @@ async fn the_log_of_a_removed_container_is_read_to_its_end() {
         (status, Body::from_stream(first.chain(last).map(Ok::<_, std::io::Error>)))
     };
     let listener = tokio::net::UnixListener::bind(directory.path().join("socket")).unwrap();
-    let router = axum::Router::new().fallback(move |uri: Uri| std::future::ready(answer(uri)));
+    let router = axum::Router::new().fallback(move |uri: Uri| std::future::ready((JSON, answer(uri))));
     task::spawn_job("daemon", axum::serve(listener, router).into_future());
 
     let agent = start(directory.path()).await;
