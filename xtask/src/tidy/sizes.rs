@@ -33,9 +33,7 @@ fn functions(text: &str) -> Vec<(String, usize)> {
         let indent = line.len() - line.trim_start().len();
         let close = format!("{}}}", " ".repeat(indent));
         let end = lines[at..].iter().position(|line| line.trim_end() == close);
-        let open = lines[at..]
-            .iter()
-            .position(|line| line.trim_end().ends_with('{') || line.trim_end().ends_with(';'));
+        let open = lines[at..].iter().position(|line| line.trim_end().ends_with(['{', ';', '}']));
         let is_body = open.is_some_and(|open| lines[at + open].trim_end().ends_with('{'));
         if let (Some(end), true) = (end, is_body) {
             found.push((name, end + 1));

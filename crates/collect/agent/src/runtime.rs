@@ -378,7 +378,7 @@ impl RunningClient {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
 pub fn check(config: &AgentConfig) -> Result<()> {
-    reload::Checked::new(config, &StageContext::default()).map(drop)
+    reload::CheckedParts::new(config, &StageContext::default()).map(drop)
 }
 
 /// Each client with each part of the outbox that it sends.

@@ -11,9 +11,21 @@ use connect::json_text;
 use reqwest::Url;
 use serde_json::Value;
 use std::path::Path;
+use std::time::Duration;
 
 /// Directory with the credentials of a process in the cluster.
 pub const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/// Time for a page of a list.
+pub const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Largest message of a watch. Objects have at most a few MB.
+pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
+
+/// Adds a parameter to a URL that may have some already.
+pub fn with_parameters(url: &str, parameters: &str) -> String {
+    format!("{url}{}{parameters}", if url.contains('?') { '&' } else { '?' })
+}
 
 /// Kind of objects in the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,8 +1,8 @@
 //! Objects of any kind: requests about one, and watches of many.
 
-use crate::api::{Api, own_namespace};
-use crate::stream::PAGE_TIMEOUT;
-use crate::watch::{ListState, Objects, with_parameters};
+use crate::api::{Api, PAGE_TIMEOUT, own_namespace, with_parameters};
+use crate::stream::{Changes, Pages};
+use crate::watch::{ListState, Objects};
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use connect::HttpClient;
@@ -86,6 +86,19 @@ impl KubernetesApi {
         })
     }
 
+    /// The list at `path`. Sends no request.
+    pub fn pages(&self, path: &str) -> Pages<'_> {
+        Pages::new(&self.0, format!("{}{path}", self.url()))
+    }
+
+    /// Watches the list at `path` for changes after `version`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if the request fails.
+    pub async fn changes(&self, path: &str, version: &str) -> Result<Changes> {
+        Changes::at_url(&self.0, &format!("{}{path}", self.url()), version).await
+    }
+
     /// The current version of the list at `path`.
     ///
     /// # Errors
@@ -142,7 +155,7 @@ impl KubernetesApi {
                     "Kubernetes forbids {method} {path}; give the service account this permission"
                 ))),
                 StatusCode::CREATED => {
-                    let body = connect::read_body(response, crate::watch::MESSAGE_BYTES_MAX).await?;
+                    let body = connect::read_body(response, crate::api::MESSAGE_BYTES_MAX).await?;
                     let object = serde_json::from_slice(&body);
                     object
                         .map(WriteOutcome::Object)

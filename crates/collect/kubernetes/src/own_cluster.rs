@@ -1,7 +1,7 @@
 //! Objects of the cluster in which this process runs.
 
+use crate::api::MESSAGE_BYTES_MAX;
 use crate::objects::KubernetesApi;
-use crate::watch::MESSAGE_BYTES_MAX;
 use base::{Error, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

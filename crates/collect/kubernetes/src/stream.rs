@@ -1,8 +1,6 @@
 //! Lists and watches that yield their objects one by one.
 
-use crate::api::Api;
-use crate::objects::KubernetesApi;
-use crate::watch::{MESSAGE_BYTES_MAX, with_parameters};
+use crate::api::{Api, MESSAGE_BYTES_MAX, PAGE_TIMEOUT, with_parameters};
 use base::{Error, Result};
 use connect::{json_text, read_json_bytes, reason};
 use memchr::memchr;
@@ -16,8 +14,6 @@ use std::time::Duration;
 
 /// Objects in a page of a list.
 const PAGE_OBJECTS: usize = 500;
-/// Time for a page.
-pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Seconds after which the server ends a watch.
 const WATCH_SECONDS: u64 = 300;
 
@@ -63,14 +59,8 @@ pub struct Pages<'a> {
 }
 
 impl<'a> Pages<'a> {
-    /// The list at `path`. Sends no request.
-    pub fn new(api: &'a KubernetesApi, path: &str) -> Self {
-        Self {
-            api: &api.0,
-            url: format!("{}{path}", api.url()),
-            page: Page::default(),
-            token: Some(String::new()),
-        }
+    pub(crate) fn new(api: &'a Api, url: String) -> Self {
+        Self { api, url, page: Page::default(), token: Some(String::new()) }
     }
 
     /// The next object, with the `kind` and `apiVersion` that the items of a list lack.
@@ -117,14 +107,6 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// Watches the list at `path` for changes after `version`.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Unavailable`] if the request fails.
-    pub async fn start(api: &KubernetesApi, path: &str, version: &str) -> Result<Self> {
-        Self::at_url(&api.0, &format!("{}{path}", api.url()), version).await
-    }
-
     pub(crate) async fn at_url(api: &Api, url: &str, version: &str) -> Result<Self> {
         let parameters = format!(
             "watch=1&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={version}"

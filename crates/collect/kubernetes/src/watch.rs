@@ -23,9 +23,6 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Failures in a row after which the objects are listed again, in case that the server does not know their version.
 const FAILURES_MAX: u32 = 5;
 
-/// Largest message of a watch. Objects have at most a few MB.
-pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
-
 /// Pause between lists that fail again and again, as those of a kind that does not exist or is forbidden.
 const LIST_PAUSE_MAX: Duration = Duration::from_secs(30);
 
@@ -67,11 +64,6 @@ enum WatchEnd {
     Version(String),
     /// The version is too old: list the objects again.
     Expired,
-}
-
-/// Adds a parameter to a URL that may have some already.
-pub fn with_parameters(url: &str, parameters: &str) -> String {
-    format!("{url}{}{parameters}", if url.contains('?') { '&' } else { '?' })
 }
 
 impl Objects {

@@ -1,7 +1,8 @@
 //! `container`: reads the log formats of Docker, CRI-O and containerd.
 
+use crate::json;
+use crate::parser::Parser;
 use crate::parser::time::rfc3339_ns;
-use crate::parser::{Parser, json};
 use crate::record::LogRecord;
 use crate::settings::choice;
 use crate::value::{Attributes, Value, as_string, constant, merge, pair, remove, text};

@@ -64,7 +64,7 @@ impl Expr {
     /// Evaluates a condition.
     ///
     /// # Errors
-    /// Those of [`Expr::evaluate`], and a result that is neither a boolean nor nil.
+    /// The errors of [`Expr::evaluate`], and a result that is neither a boolean nor nil.
     pub fn is_true(&self, variables: &dyn Variables) -> Result<bool> {
         match Scope::new(variables).eval(&self.0)? {
             Operand::Nil => Ok(false),
@@ -85,7 +85,7 @@ impl Template {
     /// Parses a text. An expression ends at the last parenthesis before the next one.
     ///
     /// # Errors
-    /// Those of [`Expr::parse`].
+    /// The errors of [`Expr::parse`].
     pub fn new(source: &str) -> Result<Self> {
         let mut pieces = source.split("EXPR(");
         let mut template = Self { start: pieces.next().unwrap_or_default().to_owned(), parts: Vec::new() };

@@ -14,6 +14,7 @@
 mod container;
 pub mod expr;
 mod field;
+mod json;
 mod parser;
 mod pipeline;
 mod recombine;

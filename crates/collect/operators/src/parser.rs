@@ -1,7 +1,7 @@
 //! The operators that parse a field, and the settings that they share.
 
 mod formats;
-pub mod json;
+mod json;
 mod severity;
 mod syslog;
 pub mod time;

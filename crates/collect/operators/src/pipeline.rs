@@ -49,7 +49,7 @@ struct Route {
     outputs: Vec<usize>,
 }
 
-/// What happens with a record after an operator has looked at it.
+/// The next step of a record after an operator has looked at it.
 enum Next {
     Pass,
     Drop,

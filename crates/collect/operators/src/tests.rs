@@ -115,7 +115,7 @@ fn damaged_text_is_still_parsed_and_masked() {
     let mut out = Vec::new();
     pipeline.process(line(b"{\"a\":\"\\ud83d \\ud83d\\ude00 key=a\xffb\"}"), 0, NOW_NS, &mut out);
     assert_eq!(to_json(&out[0].0.body), json!({"a": "\u{fffd} \u{1f600} "}));
-    assert!(parser::json::parse("[".repeat(100_000).as_bytes(), false).is_err());
+    assert!(crate::json::parse("[".repeat(100_000).as_bytes(), false).is_err());
 }
 
 #[test]

@@ -36,7 +36,7 @@ pub trait Processor: Send + Sync + std::fmt::Debug {
     /// Processes the data of `tenant`. A processor that remembers data overrides this to keep tenants apart.
     ///
     /// # Errors
-    /// Those of [`Processor::process`].
+    /// The errors of [`Processor::process`].
     fn process_for<'a>(
         &'a self,
         _tenant: Option<&Tenant>,

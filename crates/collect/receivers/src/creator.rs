@@ -60,7 +60,7 @@ pub struct Instance {
 
 /// The receivers for one pod, node or service.
 #[derive(Debug, Default, PartialEq)]
-pub struct Discovered {
+pub struct DiscoveredObject {
     /// UID of the object.
     pub uid: String,
     /// By names that are unique within the object, and that survive a restart.
@@ -133,13 +133,15 @@ impl Creator {
     }
 
     /// The receivers for a pod.
-    pub fn discover_pod(&self, pod: &Value) -> Discovered {
+    pub fn discover_pod(&self, pod: &Value) -> DiscoveredObject {
         self.discover(pod, observer::of_pod(pod))
     }
 
-    fn discover(&self, object: &Value, endpoints: Vec<(String, Value)>) -> Discovered {
-        let mut found =
-            Discovered { uid: text(&object["metadata"]["uid"]).to_owned(), ..Discovered::default() };
+    fn discover(&self, object: &Value, endpoints: Vec<(String, Value)>) -> DiscoveredObject {
+        let mut found = DiscoveredObject {
+            uid: text(&object["metadata"]["uid"]).to_owned(),
+            ..DiscoveredObject::default()
+        };
         for (id, endpoint) in endpoints {
             let operators::Value::Map(variables) = operators::from_json(&endpoint) else { continue };
             let annotated = self.discovery.as_ref().and_then(|discovery| discovery.instance(&endpoint));
@@ -235,7 +237,7 @@ impl Template {
 }
 
 /// Watches endpoints until it is dropped.
-pub struct EndpointWatch(Vec<ObjectWatcher<Discovered>>);
+pub struct EndpointWatch(Vec<ObjectWatcher<DiscoveredObject>>);
 
 impl EndpointWatch {
     /// Returns shortly after the next change. In that time the last lines of a container that has ended are read.
@@ -245,7 +247,7 @@ impl EndpointWatch {
     }
 
     /// All objects, also those without receivers.
-    pub fn objects(&self) -> Vec<Arc<Discovered>> {
+    pub fn objects(&self) -> Vec<Arc<DiscoveredObject>> {
         self.0.iter().flat_map(ObjectWatcher::all).collect()
     }
 

@@ -9,7 +9,7 @@ use base::{Error, Result};
 use config::keys::Keys;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use kubernetes::{Change, Changes, KubernetesApi, ObjectQuery, Pages};
+use kubernetes::{Change, KubernetesApi, ObjectQuery};
 use model::{BoxFuture, Signal};
 use operators::{LogRecord, from_json, put_attributes};
 use serde_json::{Value, json};
@@ -198,7 +198,7 @@ impl List<'_> {
 
     /// Sends all objects, and returns the version of their list.
     async fn pull(&self, change: Option<&str>) -> Result<String> {
-        let (mut pages, mut body) = (Pages::new(self.api, &self.path), Vec::new());
+        let (mut pages, mut body) = (self.api.pages(&self.path), Vec::new());
         while let Some(object) = pages.next_object().await? {
             self.encode(change, &object, &mut body);
             if body.len() >= REQUEST_BYTES {
@@ -217,7 +217,7 @@ impl List<'_> {
             None => self.api.list_version(&self.path).await?,
         };
         *version = Some(latest.clone());
-        let (mut changes, mut body) = (Changes::start(self.api, &self.path, &latest).await?, Vec::new());
+        let (mut changes, mut body) = (self.api.changes(&self.path, &latest).await?, Vec::new());
         loop {
             // Changes that have already arrived share one write to the disk.
             let ready = changes.next_change().now_or_never();

@@ -175,7 +175,7 @@ impl ApiAccess {
         match (self, variable("KUBERNETES_SERVICE_HOST").zip(variable("KUBERNETES_SERVICE_PORT"))) {
             (Self::KubeConfig, _) => {
                 let default = || format!("{}/.kube/config", variable("HOME").unwrap_or_default());
-                config.kubeconfig_file = variable("KUBECONFIG").unwrap_or_else(default).into();
+                config.kubeconfig_file = variable("KUBECONFIG").unwrap_or_else(default);
             }
             (_, None) => {
                 return Err(Error::invalid(

@@ -1,6 +1,5 @@
 //! Senders whose pods are not known yet. A program sends its first spans before the API server has heard of its address.
 
-use crate::source::stop::Stop;
 use parking_lot::Mutex;
 use processor::steps::pods::PodTable;
 use std::collections::HashMap;
@@ -23,17 +22,17 @@ pub struct NewSenders(Mutex<HashMap<IpAddr, Instant>>);
 
 impl super::Graph {
     /// Waits for the first list of pods, if a step has `wait_for_metadata`.
-    pub(crate) async fn wait_for_metadata(&self, mut stop: Stop) {
+    pub(crate) async fn wait_for_metadata(&self) {
         let Some(needs) = self.needs_pods().filter(|needs| !needs.wait.is_zero()) else { return };
         let start = Instant::now();
-        while !self.pods.is_listed() && !stop.is_set() {
+        while !self.pods.is_listed() {
             if start.elapsed() >= needs.wait {
                 tracing::error!(
                     "no list of pods arrived within wait_for_metadata_timeout; data go on without their metadata"
                 );
                 return;
             }
-            stop.sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(LOOK_INTERVAL).await;
         }
     }
 }

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The parts of a configuration that can be built on any host. `trefoil check` builds them too.
-pub struct Checked {
+pub struct CheckedParts {
     graph: Arc<Graph>,
     plans: Vec<SourcePlan>,
     clients: Vec<(ClientConfig, OutboxPart)>,
@@ -35,14 +35,14 @@ pub struct Checked {
 pub struct Reload {
     config: AgentConfig,
     /// Its plans are those of the sources that keep running.
-    checked: Checked,
+    checked: CheckedParts,
     new_sources: Vec<PreparedSource>,
     new_clients: Vec<Client>,
     membership: Option<Membership>,
     served_prober: Option<Prober>,
 }
 
-impl Checked {
+impl CheckedParts {
     pub fn new(config: &AgentConfig, stages: &StageContext) -> Result<Self> {
         detail::check(config)?;
         Membership::check(&config.kubernetes_group)?;
@@ -89,7 +89,7 @@ impl Agent {
         if config.detail != self.detail {
             return Err(Error::invalid("the section detail has changed; restart the agent to apply it"));
         }
-        let mut checked = Checked::new(&config, &self.stages)?;
+        let mut checked = CheckedParts::new(&config, &self.stages)?;
         // Processors have state, so an equal graph is not replaced.
         let has_same_graph = checked.graph.settings() == state.graph.settings();
         if has_same_graph {

@@ -89,10 +89,13 @@ impl RunningSource {
 
 impl Driver {
     /// Runs the source to its end. After a panic there is no `job`.
-    async fn run(self: Arc<Self>, job: Option<Job>, stop: Stop) {
+    async fn run(self: Arc<Self>, job: Option<Job>, mut stop: Stop) {
         let job = if job.is_some() { job } else { self.job_after_panic(stop.clone()).await };
         let Some(job) = job.map(Arc::new) else { return };
-        job.graph().wait_for_metadata(stop.clone()).await;
+        tokio::select! {
+            () = job.graph().wait_for_metadata() => {}
+            () = stop.wait() => {}
+        }
         if self.plan.source.rereads_held_lines() {
             return self.run_with_retries(&job, stop).await;
         }

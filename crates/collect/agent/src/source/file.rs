@@ -147,7 +147,7 @@ impl OpenFile {
 }
 
 /// The result of passing a piece of a file through the stages.
-struct Processed {
+struct ProcessedLines {
     entries: Vec<Entry>,
     lines_read: u64,
     bytes_read: u64,
@@ -622,7 +622,7 @@ impl FileFollower {
             Some(_) => self.process_records(labels, file, text, is_final, now_ns),
             None => self.process_lines(labels, file, text, is_final, now_ns),
         };
-        let Some(Processed { entries, lines_read, bytes_read }) = processed else { return Ok(false) };
+        let Some(ProcessedLines { entries, lines_read, bytes_read }) = processed else { return Ok(false) };
         let pause = self.job.pipeline.lock().take_pause();
         (file.changed, file.is_new) = (Instant::now(), false);
         file.lag_bytes = file.reader.lag_bytes();
@@ -642,7 +642,7 @@ impl FileFollower {
         text: &[u8],
         is_final: bool,
         now_ns: i64,
-    ) -> Option<Processed> {
+    ) -> Option<ProcessedLines> {
         let lines = Some(file.reader.take_lines(text, is_final)).filter(|lines| !lines.is_empty())?;
         let (lines_read, bytes_read) =
             (lines.len() as u64, lines.iter().map(|(_, line)| line.len() as u64).sum());
@@ -664,7 +664,7 @@ impl FileFollower {
             (entry.source, entry.offset) = (file.source, offset);
             pipeline.process(entry, &mut entries);
         }
-        Some(Processed { entries, lines_read, bytes_read })
+        Some(ProcessedLines { entries, lines_read, bytes_read })
     }
 
     fn process_records(
@@ -674,7 +674,7 @@ impl FileFollower {
         text: &[u8],
         is_final: bool,
         now_ns: i64,
-    ) -> Option<Processed> {
+    ) -> Option<ProcessedLines> {
         let filelog = self.targets.filelog()?;
         let state =
             file.records.get_or_insert_with(|| FileRecords::new(filelog, &file.path, &file.reader, now_ns));
@@ -689,7 +689,7 @@ impl FileFollower {
             (entry.source, entry.offset, entry.record) = (file.source, offset, Some(record));
             pipeline.process(entry, &mut entries);
         }
-        Some(Processed { entries, lines_read, bytes_read })
+        Some(ProcessedLines { entries, lines_read, bytes_read })
     }
 
     /// The position of `file` in the outbox, if it has changed: behind all lines that no stage keeps.

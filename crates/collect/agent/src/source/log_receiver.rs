@@ -82,7 +82,7 @@ impl Input {
     /// Returns the input of the receiver of `job`, if it has one.
     ///
     /// # Errors
-    /// Those of [`LogReceiver::of`].
+    /// The errors of [`LogReceiver::of`].
     pub fn of(job: &LogSourceConfig) -> Result<Option<Self>> {
         Ok(LogReceiver::of(job)?.map(|receiver| receiver.input))
     }

@@ -12,7 +12,7 @@ use crate::outbox::Delivery;
 use base::Result;
 use config::keys::Keys;
 use receivers::Output as _;
-use receivers::creator::{Creator, Discovered, Instance};
+use receivers::creator::{Creator, DiscoveredObject, Instance};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ impl Source for ReceiverCreator {
     }
 }
 
-async fn reconcile(job: &Job, objects: &[Arc<Discovered>], running: &mut Running, output: &JobOutput) {
+async fn reconcile(job: &Job, objects: &[Arc<DiscoveredObject>], running: &mut Running, output: &JobOutput) {
     let mut wanted = BTreeMap::new();
     for object in objects {
         wanted.extend(
@@ -104,7 +104,7 @@ fn start(parent: &Job, name: &str, instance: &Instance) -> Result<Vec<RunningSou
 }
 
 /// Removes the positions of objects that are gone. Those of a container that restarts are kept.
-async fn forget_positions(job: &Job, objects: &[Arc<Discovered>]) {
+async fn forget_positions(job: &Job, objects: &[Arc<DiscoveredObject>]) {
     let uids: BTreeSet<&str> = objects.iter().map(|object| object.uid.as_str()).collect();
     let prefix = format!("{}@", job.name);
     let is_gone = |key: &String| {

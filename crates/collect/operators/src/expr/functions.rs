@@ -4,7 +4,7 @@ use super::binary::{add, compare};
 use super::eval::{WORK_BYTES_MAX, member, slice, too_much_work};
 use super::operand::Operand::{self, Array, Bool, Float, Int, Map, Nil, Time};
 use super::operand::format_time;
-use crate::parser::json;
+use crate::json;
 use crate::value::{Value, text, to_json};
 use base::{Error, Result};
 use std::cmp::Ordering;

@@ -141,7 +141,7 @@ const COMPUTED: Table = &[
     (STATE, sum("{container}").by(&[STATE]).off()),
     (REASON, sum("{container}").by(&[REASON]).off()),
 ];
-/// What a container can request, with the prefix and the unit of the metrics.
+/// The resources that a container can request, with the prefix and the unit of the metrics.
 const REQUESTS: [(&str, &str, &str); 4] = [
     ("cpu", "k8s.container.cpu_", "{cpu}"),
     ("memory", "k8s.container.memory_", "By"),

@@ -1,6 +1,6 @@
 use super::*;
 
-fn discover(mut settings: Value, annotations: &[(&str, &str)]) -> Discovered {
+fn discover(mut settings: Value, annotations: &[(&str, &str)]) -> DiscoveredObject {
     settings["watch_observers"] = json!([{}]);
     let keys = Keys::new("", &settings);
     let creator = Creator::new(&keys, &|_| Ok(()));

@@ -70,7 +70,7 @@ const POD_VOLUME_TYPES: &[&str] =
     &["configMap", "downwardAPI", "emptyDir", "secret", "persistentVolumeClaim", "hostPath"];
 const DISK_TYPES: &[&str] = &["local", "awsElasticBlockStore", "gcePersistentDisk", "glusterfs"];
 
-/// What the settings ask for.
+/// The metrics that the settings ask for.
 pub struct Selection {
     pub groups: Vec<&'static str>,
     /// Groups for which all network interfaces are measured.
@@ -79,7 +79,7 @@ pub struct Selection {
     pub has_volume_type: bool,
 }
 
-/// What only the API server knows.
+/// The facts that only the API server knows.
 #[derive(Default)]
 pub struct Metadata {
     /// Capacity of the node.

@@ -13,9 +13,9 @@ use quota::{Charge, Limit, ObjectKind, Quotas, limit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
-use std::fmt;
 
 /// Configuration that notifies nobody. Its alerts are listed.
 const NO_RECEIVER: &str = "route: {receiver: none}\nreceivers: [{name: none}]\n";

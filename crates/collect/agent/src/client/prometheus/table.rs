@@ -51,7 +51,7 @@ pub struct Series {
 
 /// Points of a request that are not on the page, with the reason for the last of them.
 #[derive(Debug, Default)]
-pub struct Dropped {
+pub struct DroppedPoints {
     pub points: u64,
     pub reason: String,
 }
@@ -62,7 +62,7 @@ impl Series {
     }
 }
 
-impl Dropped {
+impl DroppedPoints {
     fn add(&mut self, points: usize, name: &[u8], reason: &str) {
         self.points += points as u64;
         self.reason = format!("metric {:?}: {reason}", String::from_utf8_lossy(name));
@@ -112,15 +112,16 @@ impl Table {
     }
 
     /// Takes the points of an encoded request.
-    pub fn add(&mut self, request: &[u8], now: Instant) -> Dropped {
+    pub fn add(&mut self, request: &[u8], now: Instant) -> DroppedPoints {
         if now.duration_since(self.swept) >= SWEEP_INTERVAL {
             self.expire(now);
         }
         let data = match proto::metrics(request) {
             Ok(data) => data,
-            Err(error) => return Dropped { points: 1, reason: error.to_string() },
+            Err(error) => return DroppedPoints { points: 1, reason: error.to_string() },
         };
-        let (naming, untyped, mut dropped) = (self.naming.clone(), untyped(request), Dropped::default());
+        let (naming, untyped, mut dropped) =
+            (self.naming.clone(), untyped(request), DroppedPoints::default());
         for resource in &data.resources {
             self.add_target(&resource.attributes, now, &mut dropped);
             for scope in &resource.scopes {
@@ -133,7 +134,7 @@ impl Table {
         dropped
     }
 
-    fn add_target(&mut self, resource: &[KeyValue<'_>], now: Instant, dropped: &mut Dropped) {
+    fn add_target(&mut self, resource: &[KeyValue<'_>], now: Instant, dropped: &mut DroppedPoints) {
         let identity = naming::identity(resource);
         if identity.values().filter(|value| !value.is_empty()).count() < 2 {
             return;
@@ -157,7 +158,7 @@ impl Table {
         is_untyped: bool,
         common: &CommonLabels<'_>,
         now: Instant,
-        dropped: &mut Dropped,
+        dropped: &mut DroppedPoints,
     ) {
         let (kind, temporality) = point::kind(&metric.data);
         let is_delta = temporality == DELTA && kind != MetricType::Gauge;

@@ -123,7 +123,7 @@ fn number_points<'a>(data: &mut MetricData<'a>) -> Vec<Vec<KeyValue<'a>>> {
     all
 }
 
-/// Those of `labels` that have a value, with `more`.
+/// Returns the `labels` that have a value, with `more`.
 fn with(labels: &LabelMap<'_>, more: &[(&str, &str)]) -> Labels {
     let pairs = labels.iter().map(|(name, value)| (&**name, &**value));
     Labels::from_pairs(pairs.chain(more.iter().copied()).filter(|(_, value)| !value.is_empty()))

@@ -21,7 +21,7 @@ pub struct Daemon {
     url: String,
 }
 
-/// What a reader needs to know about a container.
+/// The facts about a container that a reader needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContainerState {
     pub has_terminal: bool,

@@ -16,7 +16,7 @@ const TOKENS_MAX: usize = 2048;
 /// Most digits of an octet count.
 const DIGITS_MAX: usize = 9;
 
-/// What separates two records.
+/// The boundary between two records.
 #[derive(Clone)]
 pub(super) enum Boundary {
     Newline,
@@ -42,7 +42,7 @@ pub struct Splitter {
     keeps_invalid_utf8: bool,
 }
 
-/// What a splitter remembers about one input.
+/// The state of a splitter for one input.
 #[derive(Default)]
 pub struct SplitState {
     is_in_truncated_record: bool,

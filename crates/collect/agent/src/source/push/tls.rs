@@ -26,12 +26,12 @@ pub(super) trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Connection for T {}
 
-type Accepted = (Box<dyn Connection>, SocketAddr);
+type AcceptedConnection = (Box<dyn Connection>, SocketAddr);
 
 pub(super) struct PortListener {
     socket: TcpListener,
     tls: Option<PortTls>,
-    handshakes: FuturesUnordered<BoxFuture<'static, std::io::Result<Accepted>>>,
+    handshakes: FuturesUnordered<BoxFuture<'static, std::io::Result<AcceptedConnection>>>,
 }
 
 impl PortListener {
@@ -44,7 +44,7 @@ impl Listener for PortListener {
     type Io = Box<dyn Connection>;
     type Addr = SocketAddr;
 
-    async fn accept(&mut self) -> Accepted {
+    async fn accept(&mut self) -> AcceptedConnection {
         loop {
             tokio::select! {
                 (stream, peer) = Listener::accept(&mut self.socket), if self.handshakes.len() < HANDSHAKES_MAX => {
