@@ -24,10 +24,19 @@ impl Row {
         let start = |separator| Self { separator, state: State::CellStart, cells: 1, has_quotes: false };
         [b',', b';', b'\t'].map(start).into_iter().find(|start| {
             let (mut row, mut rows) = (*start, Vec::new());
+            let (mut open_lines, mut has_long_row) = (0_usize, false);
             for line in lines.clone().filter(|line| !line.is_empty()) {
                 if row.ends_with(line) {
                     rows.push(std::mem::replace(&mut row, *start));
+                    has_long_row |= open_lines > 0;
+                    open_lines = 0;
+                } else {
+                    open_lines += 1;
                 }
+            }
+            // A quote that is never closed would make one row of all lines behind it.
+            if open_lines > 1 && !has_long_row {
+                return false;
             }
             let [first, between @ .., last] = &rows[..] else { return false };
             let is_regular = between.iter().all(|row| row.cells == first.cells) && last.cells <= first.cells;

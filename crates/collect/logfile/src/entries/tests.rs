@@ -247,3 +247,9 @@ fn the_time_of_a_row_is_found_in_each_form_of_file() {
     }
     assert_eq!(times_of_rows("1773482400.250 row expires 2020-01-01 00:00:00\n"), ["2026-03-14T10:00:00"]);
 }
+
+#[test]
+fn a_quote_that_is_never_closed_joins_no_rows() {
+    let rows = ["row", "\"row\"", "\"row", "row", "row"].map(|cell| format!("2026-03-14 10:00:00,{cell}\n"));
+    assert_eq!(times_of_rows(&rows.concat()).len(), 5);
+}
