@@ -178,9 +178,14 @@ impl Graph {
         &self.settings
     }
 
-    /// Whether a source without `send_to` can keep this graph when `new` replaces it.
-    pub fn is_same_without_routes(&self, new: &Self) -> bool {
-        self.is_empty() && self.settings.external_labels == new.settings.external_labels
+    /// Whether a source of `config` without `send_to` can keep this graph when `new` replaces it.
+    pub fn is_same_without_routes(&self, new: &Self, config: &AgentConfig) -> bool {
+        // The form in which log records are stored depends on the clients.
+        let has_records = config.scrape_configs.iter().any(|job| job.receiver.is_some())
+            || config.sources.iter().any(|source| source.r#type == "receiver_creator");
+        self.is_empty()
+            && self.settings.external_labels == new.settings.external_labels
+            && (!has_records || self.settings.clients == new.settings.clients)
     }
 
     /// The pods that steps know. Somebody has to fill the table if [`Graph::needs_pods`].
@@ -480,6 +485,17 @@ impl Graph {
         }
     }
 
+    /// Selects among the `servers` that get logs. Logs for all servers stay without names, so that they survive a change of a URL.
+    fn log_servers(&self, servers: &Servers, is_chosen: impl Fn(&Server) -> bool) -> Servers {
+        let clients = self.settings.clients.iter().filter(|client| {
+            client.protocols.contains(&Protocol::OtlpLogs)
+                && servers.as_ref().is_none_or(|servers| servers.contains(&client.name))
+        });
+        let names: Arc<[String]> =
+            clients.clone().filter(|client| is_chosen(client)).map(|client| client.name.clone()).collect();
+        (servers.is_some() || names.is_empty() || names.len() < clients.count()).then_some(names)
+    }
+
     /// Sends data to servers. Those of Loki get lines.
     fn send(
         &self,
@@ -498,27 +514,20 @@ impl Graph {
             Signal::Span => Protocol::OtlpTraces,
             Signal::Sample => Protocol::OtlpMetrics,
             Signal::Line => {
-                let chosen = |takes_otlp: bool| -> Arc<[String]> {
-                    let is_chosen = |client: &&Server| {
-                        client.has_otlp_logs == takes_otlp
-                            && servers.as_ref().is_none_or(|servers| servers.contains(&client.name))
-                    };
-                    let clients = self.settings.clients.iter().filter(is_chosen);
-                    clients.map(|client| client.name.clone()).collect()
-                };
-                let (of_loki, of_otlp) = (chosen(false), chosen(true));
-                if !of_loki.is_empty() {
-                    let route = Some(Arc::new(Route { servers: Some(of_loki), nodes: Vec::new() }));
+                let of_loki = self.log_servers(servers, |client| !client.has_otlp_logs);
+                let of_otlp = self.log_servers(servers, |client| client.has_otlp_logs);
+                if of_loki.as_ref().is_none_or(|names| !names.is_empty()) {
+                    let route = Some(Arc::new(Route { servers: of_loki, nodes: Vec::new() }));
                     let entries = lines::as_loki_stores(&data.encode(), tenant, now_ns).into_iter();
                     out.entries.extend(entries.map(|entry| Entry { route: route.clone(), ..entry }));
                 }
-                if !of_otlp.is_empty() {
+                if of_otlp.as_ref().is_none_or(|names| !names.is_empty()) {
                     let request = SignalRequest {
                         protocol: Protocol::OtlpLogs,
                         tenant: tenant.cloned(),
                         body: data.encode().into(),
                     };
-                    out.requests.push((request, Some(of_otlp)));
+                    out.requests.push((request, of_otlp));
                 }
                 return;
             }

@@ -39,16 +39,11 @@ impl Graph {
     /// Users query labels such as `job` where records go straight to Loki or Trefoil. Processors and other servers must not get them.
     fn divide_by_labels(&self, route: Route) -> [(Route, bool); 2] {
         let Route { servers, nodes } = route;
-        let chosen = |has_labels: bool| -> Arc<[String]> {
-            let clients = self.settings.clients.iter().filter(|client| client.is_loki_otlp == has_labels);
-            clients
-                .map(|client| client.name.clone())
-                .filter(|name| servers.as_ref().is_none_or(|servers| servers.contains(name)))
-                .collect()
-        };
+        let chosen =
+            |has_labels: bool| self.log_servers(&servers, |client| client.is_loki_otlp == has_labels);
         [
-            (Route { servers: Some(chosen(false)), nodes }, false),
-            (Route { servers: Some(chosen(true)), nodes: Vec::new() }, true),
+            (Route { servers: chosen(false), nodes }, false),
+            (Route { servers: chosen(true), nodes: Vec::new() }, true),
         ]
     }
 

@@ -265,3 +265,20 @@ fn wrong_ways_are_refused() {
         assert!(error.contains(reason), "{text}: {error}");
     }
 }
+
+#[test]
+fn log_records_survive_a_change_of_the_only_client() {
+    let mut config =
+        config("scrape_configs: [{job_name: j, receiver: {type: filelog, settings: {include: [a]}}}]");
+    config.clients.remove(0);
+    let before = graph(&config);
+    let line = Entry::new(NOW_NS, String::new(), &model::Labels::from_pairs([("job", "j")]));
+    let record = operators::LogRecord { observed_ns: NOW_NS, ..Default::default() };
+    let entries = vec![Entry { record: Some(Box::new(record)), ..line }];
+    let mut delivery = Delivery { entries, ..Delivery::default() };
+    before.pass(&mut delivery, NOW_NS);
+    assert!(matches!(delivery.requests[..], [(_, None)]));
+    assert!(before.is_same_without_routes(&graph(&config), &config));
+    config.clients[0].name = "c".to_owned();
+    assert!(!before.is_same_without_routes(&graph(&config), &config));
+}

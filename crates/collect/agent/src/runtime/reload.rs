@@ -112,7 +112,7 @@ impl Agent {
         };
         let keeps_running = |plan: &SourcePlan| {
             let has_same_route = has_same_graph
-                || (plan.send_to.is_none() && state.graph.is_same_without_routes(&context.graph));
+                || (plan.send_to.is_none() && state.graph.is_same_without_routes(&context.graph, &config));
             let has_same_limits =
                 plan.emits == Emits::Series || state.config.limits_config == config.limits_config;
             has_same_route
