@@ -252,19 +252,23 @@ impl Translation {
         let Some(client) = clients.and_then(Value::as_object_mut) else { return other.to_owned() };
         let known = ["name", "otlp_url", "url"].iter().find_map(|key| client.get(*key)?.as_str());
         let is_public = |url: &str| !url.contains(['@', '$']) && !self.servers_with_variables.contains(other);
-        match known {
+        let name = match known {
             Some(name) if client.contains_key("name") || is_public(name) => name.to_owned(),
             _ => {
-                // Outboxes of earlier versions know the exporter `loki` by its own name.
-                let other = if other.starts_with("exporters.loki") {
-                    other.trim_end_matches(" (server)")
-                } else {
-                    other
-                };
                 client.insert("name".to_owned(), other.into());
                 other.to_owned()
             }
+        };
+        // In older outboxes, each exporter with a variable has a client of its own, and that of `loki` has the name of its step.
+        if let Some(exporter) = other.strip_suffix(" (server)")
+            && (name == other || self.servers_with_variables.contains(other))
+        {
+            let former = if exporter.starts_with("exporters.loki") { exporter } else { other };
+            if former != name {
+                push(client, "former_names", former.into());
+            }
         }
+        name
     }
 
     /// Completes the clients: each needs a URL, also where it gets no lines, and a name of its own.
@@ -351,6 +355,17 @@ mod tests {
         translation.name_clients();
         assert_eq!(translation.settings["clients"][1]["former_names"], json!(["http://a:4318"]));
         assert_eq!(translation.settings["clients"][2]["former_names"], json!(["http://a:4318 2"]));
+    }
+
+    #[test]
+    fn a_shared_client_knows_the_former_names_of_its_exporters() {
+        let (loki, series) = ("exporters.loki (server)", "exporters.prometheusremotewrite (server)");
+        let mut translation = Translation::default();
+        translation.servers_with_variables.extend([loki.to_owned(), series.to_owned()]);
+        push(&mut translation.settings, "clients", json!({"url": "http://a"}));
+        assert_eq!(translation.client_name(0, loki), loki, "the step has the name of the exporter");
+        assert_eq!(translation.client_name(0, series), loki);
+        assert_eq!(translation.settings["clients"][0]["former_names"], json!(["exporters.loki", series]));
     }
 
     #[test]
