@@ -6,9 +6,12 @@ use crate::settings::optional;
 use crate::transformer::Edit;
 use crate::value::{Key, Value, intern, text, with_names};
 use base::Error;
-use config::keys::Keys;
+use config::keys::{Harmless, Keys};
+
+const HARMLESS: Harmless = &[("format", "the Collector's json_parser does not read it either")];
 
 pub fn object_parser(keys: &Keys) -> Option<Edit> {
+    keys.allow(HARMLESS);
     let keeps_integers = keys.flag("parse_ints").unwrap_or(false);
     Some(Parser::new(keys).with(move |input, _| parse_object(input, keeps_integers)))
 }
