@@ -4,7 +4,7 @@ mod build;
 
 use crate::container::Container;
 use crate::expr::{Expr, Template};
-use crate::recombine::Recombine;
+use crate::recombine::{Recombine, Tokens};
 use crate::record::LogRecord;
 use crate::transformer::Edit;
 use crate::value::Key;
@@ -21,9 +21,9 @@ pub struct Pipeline<T> {
     /// Indexes of the operators, each before its outputs.
     order: Vec<usize>,
     /// Records that wait for the operator with the given index. The last one is next.
-    pending: Vec<(usize, LogRecord, T)>,
+    pending: Vec<(usize, LogRecord, Tokens<T>)>,
     /// Records that an operator has just stopped holding.
-    released: Vec<(LogRecord, T)>,
+    released: Vec<(LogRecord, Tokens<T>)>,
 }
 
 struct Operator<T> {
@@ -78,7 +78,7 @@ impl<T: Clone> Pipeline<T> {
         if record.observed_ns == 0 {
             record.observed_ns = now_ns;
         }
-        self.run(0, record, token, now_ns, out);
+        self.run(0, record, Tokens { first: token, later: Vec::new() }, now_ns, out);
         self.run_pending(now_ns, out);
     }
 
@@ -127,8 +127,8 @@ impl<T: Clone> Pipeline<T> {
     }
 
     fn run_pending(&mut self, now_ns: i64, out: &mut Vec<(LogRecord, T)>) {
-        while let Some((at, record, token)) = self.pending.pop() {
-            self.run(at, record, token, now_ns, out);
+        while let Some((at, record, tokens)) = self.pending.pop() {
+            self.run(at, record, tokens, now_ns, out);
         }
     }
 
@@ -136,7 +136,7 @@ impl<T: Clone> Pipeline<T> {
         &mut self,
         mut at: usize,
         mut record: LogRecord,
-        token: T,
+        tokens: Tokens<T>,
         now_ns: i64,
         out: &mut Vec<(LogRecord, T)>,
     ) {
@@ -150,7 +150,7 @@ impl<T: Clone> Pipeline<T> {
                 (Next::Hold { matches }, Action::Recombine(_, holder) | Action::Container(_, holder))
                     if !holder.passes(&record, matches) =>
                 {
-                    holder.add(record, token, matches, now_ns, &mut self.released);
+                    holder.add(record, tokens, matches, now_ns, &mut self.released);
                     return self.queue_released(at);
                 }
                 (Next::Route(route), Action::Router(routes)) => &routes[route].outputs,
@@ -158,22 +158,27 @@ impl<T: Clone> Pipeline<T> {
             };
             match outputs[..] {
                 [only] => at = only,
-                _ => return queue(&mut self.pending, outputs, record, token),
+                _ => return queue(&mut self.pending, outputs, record, tokens),
             }
         }
-        out.push((record, token));
+        out.push((record, tokens.first));
     }
 
     fn queue_released(&mut self, from: usize) {
-        while let Some((record, token)) = self.released.pop() {
-            queue(&mut self.pending, &self.operators[from].outputs, record, token);
+        while let Some((record, tokens)) = self.released.pop() {
+            queue(&mut self.pending, &self.operators[from].outputs, record, tokens);
         }
     }
 }
 
-fn queue<T: Clone>(pending: &mut Vec<(usize, LogRecord, T)>, outputs: &[usize], record: LogRecord, token: T) {
-    let copies = std::iter::repeat_n((record, token), outputs.len());
-    pending.extend(outputs.iter().rev().zip(copies).map(|(at, (record, token))| (*at, record, token)));
+fn queue<T: Clone>(
+    pending: &mut Vec<(usize, LogRecord, Tokens<T>)>,
+    outputs: &[usize],
+    record: LogRecord,
+    tokens: Tokens<T>,
+) {
+    let copies = std::iter::repeat_n((record, tokens), outputs.len());
+    pending.extend(outputs.iter().rev().zip(copies).map(|(at, (record, tokens))| (*at, record, tokens)));
 }
 
 impl<T> Operator<T> {

@@ -32,11 +32,17 @@ pub struct Recombine<T> {
     held_bytes: usize,
 }
 
+/// The tokens of all parts of a record. Several files can have the same source identifier, so each of them counts as held.
+#[derive(Clone)]
+pub struct Tokens<T> {
+    pub first: T,
+    pub later: Vec<T>,
+}
+
 struct Batch<T> {
     record: LogRecord,
-    token: T,
-    /// Tokens of the later parts. They count as held, too, because several files can have the same source identifier.
-    later: Vec<T>,
+    tokens: Tokens<T>,
+    records: usize,
     joined: Vec<u8>,
     has_match: bool,
     started_ns: i64,
@@ -92,10 +98,10 @@ impl<T> Recombine<T> {
     pub fn add(
         &mut self,
         record: LogRecord,
-        token: T,
+        tokens: Tokens<T>,
         matches: bool,
         now_ns: i64,
-        out: &mut Vec<(LogRecord, T)>,
+        out: &mut Vec<(LogRecord, Tokens<T>)>,
     ) {
         let source = string(&self.source, &record).unwrap_or_default();
         let (source, mut open) = match self.batches.remove_entry(source) {
@@ -113,7 +119,9 @@ impl<T> Recombine<T> {
                 batch.joined.extend_from_slice(self.separator.as_bytes());
             }
             batch.joined.extend_from_slice(part.unwrap_or_default());
-            batch.later.push(token);
+            batch.tokens.later.push(tokens.first);
+            batch.tokens.later.extend(tokens.later);
+            batch.records += 1;
             if self.keeps_newest {
                 batch.record = record;
             }
@@ -122,15 +130,15 @@ impl<T> Recombine<T> {
             let joined = part.unwrap_or_default().to_vec();
             Batch {
                 record,
-                token,
-                later: Vec::new(),
+                tokens,
+                records: 1,
                 joined,
                 has_match: matches,
                 started_ns: now_ns,
                 counted_bytes: 0,
             }
         };
-        batch.counted_bytes = batch.record.bytes() + batch.joined.len() + size_of_val(&*batch.later);
+        batch.counted_bytes = batch.record.bytes() + batch.joined.len() + size_of_val(&*batch.tokens.later);
         if (matches && !self.matches_first) || self.is_full(&batch) {
             out.push(batch.finish(&self.field));
         } else {
@@ -140,7 +148,7 @@ impl<T> Recombine<T> {
     }
 
     fn is_full(&self, batch: &Batch<T>) -> bool {
-        let has_records = |limit: usize| limit > 0 && batch.later.len() + 1 >= limit;
+        let has_records = |limit: usize| limit > 0 && batch.records >= limit;
         batch.counted_bytes > BATCH_BYTES_MAX
             || (self.text_bytes_max > 0 && batch.joined.len() > self.text_bytes_max)
             || has_records(self.records_max)
@@ -152,7 +160,7 @@ impl<T> Recombine<T> {
         &mut self,
         which: &dyn Fn(&T) -> bool,
         idle_at_ns: Option<i64>,
-        out: &mut Vec<(LogRecord, T)>,
+        out: &mut Vec<(LogRecord, Tokens<T>)>,
     ) {
         let is_due = |batch: &Batch<T>| {
             idle_at_ns.is_some_and(|now_ns| now_ns.saturating_sub(batch.started_ns) >= self.wait_ns)
@@ -170,13 +178,13 @@ impl<T> Recombine<T> {
 
 impl<T> Batch<T> {
     fn tokens(&self) -> impl Iterator<Item = &T> {
-        std::iter::once(&self.token).chain(&self.later)
+        std::iter::once(&self.tokens.first).chain(&self.tokens.later)
     }
 
-    fn finish(mut self, field: &Field) -> (LogRecord, T) {
+    fn finish(mut self, field: &Field) -> (LogRecord, Tokens<T>) {
         // Only a field that names all attributes refuses a string, and `Field::parse` returns none of those.
         let _ = field.set(&mut self.record, text(self.joined));
-        (self.record, self.token)
+        (self.record, self.tokens)
     }
 }
 

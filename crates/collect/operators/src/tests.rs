@@ -74,6 +74,25 @@ fn flushed_records_pass_the_later_operators() {
 }
 
 #[test]
+fn a_second_recombine_holds_all_parts_of_a_joined_record() {
+    let mut pipeline = build(
+        r#"{type: recombine, combine_field: body, is_last_entry: 'body == ";"', combine_with: ''},
+        {type: recombine, combine_field: body, is_last_entry: 'false', max_batch_size: 3}"#,
+    )
+    .unwrap();
+    let mut out = feed(&mut pipeline, &["a", ";", "b", ";"]);
+    assert_eq!(pipeline.held().copied().collect::<Vec<_>>(), [0, 1, 2, 3]);
+    pipeline.flush(|token| *token == 3, NOW_NS, &mut out);
+    assert_eq!(bodies(&out), json!([["a;\nb;", 0]]));
+    assert_eq!(pipeline.held().count(), 0);
+}
+
+#[test]
+fn json_parser_accepts_a_stray_format() {
+    build("{type: json_parser, format: docker}").unwrap();
+}
+
+#[test]
 fn a_batch_without_limits_is_still_bounded() {
     let mut pipeline = build("{type: recombine, combine_field: body, is_last_entry: 'false', max_batch_size: 0, max_unmatched_batch_size: 0}").unwrap();
     assert_eq!(feed(&mut pipeline, &[&*"x".repeat(1 << 20); 20]).len(), 1);

@@ -732,16 +732,22 @@ impl FileFollower {
     async fn flush_idle(&mut self) {
         let mut entries = Vec::new();
         self.job.pipeline.lock().flush(Flush::Idle(self.job.clock.now_ns()), &mut entries);
-        if entries.is_empty() {
+        if entries.is_empty() && self.targets.filelog().is_none() {
             return;
         }
         let sources: HashSet<SourceId> = entries.iter().map(|entry| entry.source % COPY_STEP).collect();
         let mut logs = std::mem::take(&mut self.logs);
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));
-        let changed = files.filter(|file| sources.contains(&file.source));
-        let positions = changed.filter_map(|file| self.new_position(file)).collect();
+        // `recombine` can release the lines of one file within a record of another.
+        let changed = files.filter(|file| {
+            sources.contains(&file.source)
+                || (file.records.is_some() && file.stored_offset < file.reader.offset())
+        });
+        let positions: Vec<_> = changed.filter_map(|file| self.new_position(file)).collect();
         self.logs = logs;
-        self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
+        if !entries.is_empty() || !positions.is_empty() {
+            self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
+        }
     }
 }
 
