@@ -33,8 +33,8 @@ enum Body<'r> {
     Signal(Box<SignalRequest>),
 }
 
-/// The requests for a part of `records`: one with the lines of each tenant, or the others as they came. Content for other servers than
-/// `server` is left out.
+/// The requests for a part of `records`: one with the lines of each tenant, batches of OTLP logs, or the others as they came.
+/// Content for other servers than `server` is left out.
 pub fn requests<'r>(
     records: &'r [Record],
     config: &ClientConfig,
@@ -89,7 +89,34 @@ pub fn requests<'r>(
         is_backfill: false,
         body: Body::Lines(streams.into_iter().collect()),
     });
+    // A message of Kafka has a size limit of its own.
+    if part == OutboxPart::Lines && config.kafka_producer.is_none() {
+        others = join_logs(others, super::batch_bytes_max(config));
+    }
     lines.chain(others).collect()
+}
+
+/// Joins consecutive requests with OTLP logs of one tenant. Otherwise each read of a file and each datagram would take a round trip.
+fn join_logs(requests: Vec<Request<'_>>, bytes_max: usize) -> Vec<Request<'_>> {
+    let (mut joined, mut rest) = (Vec::new(), requests.into_iter().peekable());
+    while let Some(mut first) = rest.next() {
+        let (mut bodies, mut bytes): (Vec<Bytes>, usize) = (vec![first.otlp()], first.encoded_bytes());
+        while let Some(next) =
+            rest.next_if(|next| next.tenant == first.tenant && bytes + next.encoded_bytes() <= bytes_max)
+        {
+            bytes += next.encoded_bytes();
+            bodies.push(next.otlp());
+        }
+        if bodies.len() > 1
+            && let Body::Signal(request) = &mut first.body
+        {
+            // In protobuf, concatenated messages are one message with the items of all.
+            let body: Vec<u8> = bodies.concat();
+            request.body = body.into();
+        }
+        joined.push(first);
+    }
+    joined
 }
 
 /// Whether the server in `config` gets requests of `protocol`.
@@ -336,4 +363,23 @@ impl<'r> Request<'r> {
 pub fn refused_lines(text: &str) -> Option<u64> {
     let rest = text.split("total ignored: ").nth(1)?;
     rest.split(' ').next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logs_of_one_tenant_are_joined_up_to_the_batch_size() {
+        let request = |tenant: &str| {
+            // One resource with one scope and one empty record.
+            let body = Bytes::from_static(&[10, 4, 18, 2, 18, 0]);
+            let body =
+                Body::Signal(Box::new(SignalRequest { protocol: Protocol::OtlpLogs, tenant: None, body }));
+            Request { tenant: tenant.to_owned(), received_ns: 0, is_backfill: false, body }
+        };
+        let joined = join_logs(["a", "a", "a", "b"].into_iter().map(request).collect(), 12);
+        let counts: Vec<_> = joined.iter().map(|request| (request.tenant(), request.lines())).collect();
+        assert_eq!(counts, [("a", 2), ("a", 1), ("b", 1)]);
+    }
 }
