@@ -15,6 +15,9 @@ use wire::protobuf::{put_bytes, put_message};
 /// Most records in a request. This many always fit the budget for decoding it.
 const RECORDS_MAX: usize = 1024;
 
+/// Room for an encoded line of a container with its parsed fields, so that the buffer of a request seldom has to grow.
+const RECORD_BYTES: usize = 640;
+
 /// A record, with the labels of its source if the server gets them.
 type Item<'e> = (&'e LogRecord, Option<Labels>);
 
@@ -81,7 +84,7 @@ fn item(entry: &mut Entry, has_labels: bool) -> Option<Item<'_>> {
 }
 
 fn encode(items: &[Item<'_>]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(256 * items.len());
+    let mut out = Vec::with_capacity(RECORD_BYTES * items.len());
     let groups = items.chunk_by(|(one, labels), (next, others)| {
         labels == others && (Arc::ptr_eq(&one.resource, &next.resource) || one.resource == next.resource)
     });

@@ -53,7 +53,12 @@ pub fn parser(keys: &Keys) -> Option<Edit> {
             _ => return Err(Error::invalid("the severity is neither a string nor a whole number")),
         };
         lower.clear();
-        lower.extend(word.chars().flat_map(char::to_lowercase));
+        if word.is_ascii() {
+            lower.push_str(&word);
+            lower.make_ascii_lowercase();
+        } else {
+            lower.extend(word.chars().flat_map(char::to_lowercase));
+        }
         record.severity = mapping.find(&lower).or_else(|| preset.find(&lower)).unwrap_or(0);
         record.severity_text = match record.severity.checked_sub(1) {
             Some(at) if overwrites_text || word.is_empty() => Cow::Borrowed(NAMES[usize::from(at)]),

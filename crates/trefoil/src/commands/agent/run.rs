@@ -53,7 +53,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         tracing::warn!(%error, "server.log_level is not used");
     }
     report(&effects);
-    if !config.processors.is_empty() {
+    if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
     let server = config.server.clone();

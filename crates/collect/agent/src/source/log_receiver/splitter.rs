@@ -12,7 +12,7 @@ const DEFAULT_BYTES: usize = 1 << 20;
 /// Longest record, whatever `max_log_size` says.
 const RECORD_BYTES_MAX: u64 = 16 << 20;
 /// Most records of one call. A record takes far more memory than a short line.
-const TOKENS_MAX: usize = 2048;
+const TOKENS_MAX: usize = 1024;
 /// Most digits of an octet count.
 const DIGITS_MAX: usize = 9;
 
