@@ -192,8 +192,14 @@ impl Agent {
         new: Vec<Client>,
         names: &[String],
     ) {
-        for ((config, part), name) in configs.iter().zip(names) {
-            for former in former_client_names(config, *part).iter().filter(|former| !names.contains(former)) {
+        let former: Vec<_> =
+            configs.iter().map(|(config, part)| former_client_names(config, *part)).collect();
+        // A position with several successors is not renamed, so that all of them start from it.
+        let has_one_successor = |old: &&String| {
+            !names.contains(old) && former.iter().filter(|own| own.contains(old)).count() == 1
+        };
+        for (own, name) in former.iter().zip(names) {
+            for former in own.iter().filter(has_one_successor) {
                 self.outbox.rename_client(former, name);
             }
         }

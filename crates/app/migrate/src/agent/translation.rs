@@ -280,7 +280,10 @@ impl Translation {
         let clients = clients.filter(|client| {
             !client.contains_key("file_exporter") && !client.contains_key("prometheus_exporter")
         });
-        for (at, client) in clients.enumerate() {
+        let clients: Vec<_> = clients.collect();
+        let places = former_places(&clients, self.servers_with_variables.is_empty());
+        let mut shared_names = std::collections::BTreeMap::new();
+        for (client, &at) in clients.into_iter().zip(&places) {
             let other = client.get("metrics_url").or(client.get("traces_url")).and_then(Value::as_str);
             let has_url = client.contains_key("url") || client.contains_key("otlp_url");
             if let (false, Some(origin)) = (has_url, other.map(origin)) {
@@ -292,8 +295,12 @@ impl Translation {
             let is_grpc = client.get("otlp_protocol").is_some_and(|protocol| protocol == "grpc");
             let former = if is_grpc { former_grpc_url(&url) } else { url.clone() };
             let is_first = urls.insert(url.clone()) & former_urls.insert(former.clone());
-            if former != url {
-                let name = if is_first { former } else { format!("{former} {}", at + 1) };
+            let name = if is_first { former.clone() } else { format!("{former} {}", at + 1) };
+            if places.iter().filter(|place| **place == at).count() > 1 {
+                push(client, "former_names", shared_names.entry(at).or_insert(name).clone().into());
+                let name = format!("{url} {} {}", at + 1, client["signals"][0].as_str().unwrap_or_default());
+                client.insert("name".to_owned(), name.into());
+            } else if former != url {
                 push(client, "former_names", name.into());
             }
             if !is_first && !client.contains_key("name") {
@@ -301,6 +308,33 @@ impl Translation {
             }
         }
     }
+}
+
+/// Returns the place that each client has in older outboxes. There, OTLP exporters of different signals share a client if they differ
+/// only in their transport. URLs from variables are compared as they were written, so they need `has_literal_urls`.
+fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) -> Vec<usize> {
+    const ACCESS: [&str; 7] =
+        ["headers", "tls_config", "proxy_url", "basic_auth", "authorization", "oauth2", "sigv4"];
+    let (mut groups, mut places): (Vec<(_, Vec<&Value>)>, _) = (Vec::new(), Vec::new());
+    for client in clients {
+        let url = client
+            .get("otlp_url")
+            .and_then(Value::as_str)
+            .filter(|url| has_literal_urls && !url.contains(['@', '$']));
+        let is_grpc = client.get("otlp_protocol").is_some_and(|protocol| protocol == "grpc");
+        let url = url.map(|url| if is_grpc { former_grpc_url(url) } else { url.to_owned() });
+        let server = url.map(|url| (url, ACCESS.map(|key| client.get(key))));
+        let signals = client.get("signals").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+        let same = groups.iter().position(|(other, taken)| {
+            server.is_some() && server == *other && !signals.iter().any(|signal| taken.contains(&signal))
+        });
+        places.push(same.unwrap_or(groups.len()));
+        match same {
+            Some(at) => groups[at].1.extend(signals),
+            None => groups.push((server, signals.iter().collect())),
+        }
+    }
+    places
 }
 
 /// The URL under which the outboxes of earlier versions know a server of gRPC.
@@ -355,6 +389,17 @@ mod tests {
         translation.name_clients();
         assert_eq!(translation.settings["clients"][1]["former_names"], json!(["http://a:4318"]));
         assert_eq!(translation.settings["clients"][2]["former_names"], json!(["http://a:4318 2"]));
+    }
+
+    #[test]
+    fn clients_that_were_one_share_their_former_name() {
+        let mut translation = Translation::default();
+        for (signal, endpoint) in [(Signal::Sample, "a:1"), (Signal::Span, "a:2"), (Signal::Span, "a:3")] {
+            translation.send(signal, &Endpoint::of_grpc(endpoint, true, Map::new()));
+        }
+        translation.name_clients();
+        let former: Vec<_> = translation.clients().map(|client| &client["former_names"][0]).collect();
+        assert_eq!(former, ["http://a:4318", "http://a:4318", "http://a:4318 2"]);
     }
 
     #[test]
