@@ -83,6 +83,9 @@ impl<'e> Providers<'e> {
                 named => {
                     let variable = named.map_or(reference, |(_, variable)| variable);
                     let value = self.variable(variable)?;
+                    if is_alone && value.is_empty() && is_switch(path) {
+                        return Ok(Value::Bool(false));
+                    }
                     let is_hidden = self.hides_values && !is_needed(path, &value, after.is_empty());
                     if is_hidden {
                         format!("${{{variable}}}").into()
@@ -163,6 +166,12 @@ fn typed(text: &str, is_alone: bool) -> Value {
     is_alone.then(|| config::yaml::parse(text).ok().filter(is_kept)).flatten().unwrap_or_else(|| text.into())
 }
 
+/// Whether the key at `path` takes a truth value. The Collector reads an empty variable there as `false`.
+fn is_switch(path: &str) -> bool {
+    const ENDINGS: &[&str] = &[".include_metadata", ".tls.insecure", ".tls.insecure_skip_verify"];
+    ENDINGS.iter().any(|ending| path.ends_with(ending))
+}
+
 /// Whether the key at `path` takes a text, even one that looks like a YAML list or section.
 fn is_text(path: &str) -> bool {
     const ENDINGS: &[&str] =
@@ -204,6 +213,13 @@ mod tests {
         }
         assert_eq!(providers.unset, BTreeSet::from(["D".to_owned()]));
         assert_eq!(providers.resolve(&json!({"password": "${LIST}"})).unwrap()["password"], "[a, b]");
+    }
+
+    #[test]
+    fn an_unset_switch_is_off() {
+        let file = json!({"otlp": {"tls": {"insecure": "${env:UNSET}", "ca_file": "${env:UNSET}"}}});
+        let resolved = Providers::new(&environment).resolve(&file).unwrap();
+        assert_eq!(resolved["otlp"]["tls"], json!({"insecure": false, "ca_file": ""}));
     }
 
     #[test]
