@@ -12,6 +12,7 @@ const CONNECTIONS: &str = "the agent has its own limits and timeouts for connect
 const COLLECTOR_OFF: &str = "its collector is off unless it is named, and the agent refuses that name";
 const NO_DAEMON: &str = "the agent reads cgroups and the runtime's files, not the runtime's API";
 const NO_HTTP: &str = "the agent measures these targets itself, without an HTTP request";
+const NOT_OF_LISTENERS: &str = "Alloy does not apply it to a listener either";
 const METADATA: &str = "it is about the help texts and types of metrics, and changes no sample";
 
 /// Keys by the name of their component. A name that ends in a dot stands for all that begin with it.
@@ -173,12 +174,20 @@ pub const METRICS_ENDPOINT: Harmless = &[
 pub const SYSLOG_LISTENER: Harmless = &[
     ("rfc3164_cisco_components", "the agent always recognises Cisco's headers"),
     ("rfc3164_default_to_current_year", "the agent always completes the year"),
+    ("tls_config.insecure_skip_verify", NOT_OF_LISTENERS),
+    ("tls_config.min_version", NOT_OF_LISTENERS),
+    ("tls_config.server_name", NOT_OF_LISTENERS),
     ("udp_host_cache_size", CACHE),
     ("udp_queue_size", CONNECTIONS),
 ];
 
 /// Keys of a `prometheus.scrape` whose targets are all built-in exporters.
 pub const BUILT_IN_SCRAPE: Harmless = &[
+    ("authorization", NO_HTTP),
+    ("basic_auth", NO_HTTP),
+    ("bearer_token", NO_HTTP),
+    ("bearer_token_file", NO_HTTP),
+    ("body_size_limit", NO_HTTP),
     ("clustering.enabled", "each agent measures its own host"),
     ("convert_classic_histograms_to_nhcb", "these exporters have no histograms"),
     ("enable_compression", NO_HTTP),

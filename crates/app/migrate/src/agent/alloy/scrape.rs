@@ -67,13 +67,33 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
     match built_in {
         _ if !jobs.is_empty() => network.add(keys.path(), Kind::Samples(jobs), next),
         Some(key) => {
-            keys.allow(harmless::BUILT_IN_SCRAPE);
+            take_built_in(&keys);
             return used_as(key);
         }
         // Without targets the keys have no effect, but misspelt ones are still named.
         None => drop(settings(&keys)),
     }
     used_as("prometheus.scrape_configs")
+}
+
+/// Takes the remaining keys of a component whose targets are all built-in exporters.
+fn take_built_in(keys: &Keys) {
+    const REASON: &str = "the agent does not apply this to its built-in exporters; remove the key";
+    const LIMITS: &[&str] = &[
+        "label_limit",
+        "label_name_length_limit",
+        "label_value_length_limit",
+        "sample_limit",
+        "target_limit",
+    ];
+    for key in LIMITS {
+        keys.only(key, &json!(0), REASON);
+    }
+    keys.only("extra_metrics", &json!(false), REASON);
+    keys.only("params", &json!({}), REASON);
+    // Opening the block accepts an empty one.
+    keys.section("clustering");
+    keys.allow(harmless::BUILT_IN_SCRAPE);
 }
 
 /// Takes the settings that all jobs of the component share.

@@ -196,6 +196,8 @@ fn files(block: &Block, values: &Values<'_>) -> Vec<Value> {
 
 fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
     let keys = values.keys(block);
+    // Opening the block accepts an empty one.
+    keys.section("clustering");
     let cluster = client::kubernetes(&keys);
     // The API server gives lines without the format, the name and the stream of their files.
     let common = Map::from_iter([(

@@ -612,3 +612,30 @@ prometheus.remote_write "main" {
     assert!(format!("{:?}", translation.effects).contains("cadvisor.docker.storage_duration"));
     check(settings);
 }
+
+#[test]
+fn valid_keys_without_an_effect_do_not_stop_the_start() {
+    let text = r#"
+prometheus.exporter.unix "a" { }
+prometheus.scrape "a" {
+    targets           = prometheus.exporter.unix.a.targets
+    sample_limit      = 0
+    extra_metrics     = false
+    bearer_token_file = "/token"
+    clustering { }
+    forward_to = [prometheus.remote_write.a.receiver]
+}
+loki.source.syslog "a" {
+    listener {
+        address = "127.0.0.1:1514"
+        tls_config { min_version = "TLS12" }
+    }
+    forward_to = [loki.write.a.receiver]
+}
+prometheus.remote_write "a" { endpoint { url = "http://127.0.0.1:9/api/v1/push" } }
+loki.write "a" { endpoint { url = "http://127.0.0.1:9/loki/api/v1/push" } }
+"#;
+    crate::effect::check(&translate(text, "").unwrap().effects).unwrap();
+    let limited = translate(&text.replace("= 0", "= 5"), "").unwrap();
+    assert!(crate::effect::check(&limited.effects).is_err());
+}
