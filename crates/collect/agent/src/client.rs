@@ -354,9 +354,11 @@ impl Client {
             self.note_rejection(&request, refused, status, text);
             return Vec::new();
         }
-        // A server may have stored a part of an encoded request, unless it was too large to be read.
+        // A server may have stored a part of the metrics or spans, unless the request was too large to be read. Logs of many sources
+        // share a request, so one bad record must not take the others with it.
         let is_too_large = status == 413 || text.contains("request body too large");
-        let parts = if request.encoded_bytes() == 0 || is_too_large { request.split() } else { Err(request) };
+        let parts =
+            if self.part == OutboxPart::Lines || is_too_large { request.split() } else { Err(request) };
         match parts {
             Ok((first, second)) => vec![second, first],
             Err(request) => {

@@ -119,6 +119,21 @@ async fn lines_that_the_server_wants_dropped_are_sent_once() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_otlp_logs_are_sent_again_in_halves() {
+    let directory = tempfile::tempdir().unwrap();
+    let (outbox, intake, requests) = start(directory.path(), |number, _| {
+        (if number == 0 { StatusCode::BAD_REQUEST } else { StatusCode::OK }, NO_HEADER)
+    })
+    .await;
+    // One resource with one scope and two empty records.
+    let body = bytes::Bytes::from_static(&[10, 6, 18, 4, 18, 0, 18, 0]);
+    let request = crate::outbox::SignalRequest { protocol: Protocol::OtlpLogs, tenant: None, body };
+    assert!(intake.store(Delivery::of_requests(vec![request])).await);
+    outbox.wait_until_sent(Duration::from_secs(20)).await;
+    assert_eq!(requests.len(), 3);
+}
+
 #[test]
 fn nobody_sees_the_password_of_a_server() {
     let url = "https://7:secret@logs.example/loki/api/v1/push";
