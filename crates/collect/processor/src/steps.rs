@@ -16,6 +16,7 @@ mod settings;
 mod span_logs;
 pub mod tail;
 mod transform;
+mod unused;
 mod walk;
 
 use crate::data::Telemetry;
@@ -97,6 +98,7 @@ fn build(name: &str, settings: &Settings, pods: &pods::PodTable) -> Result<Box<d
             )));
         }
     };
+    unused::take(name, settings.keys());
     Ok(processor)
 }
 

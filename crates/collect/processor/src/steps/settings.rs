@@ -20,11 +20,11 @@ impl Settings {
 
     /// Opens a section. Its findings stay in `keys`.
     pub fn open(keys: Keys) -> Self {
-        // Generated files list features that they do not use, with an empty value.
-        for (_, child) in keys.entries().iter().filter(|(_, child)| is_empty(child.peek())) {
-            child.take_all();
-        }
         Self(keys)
+    }
+
+    pub fn keys(&self) -> &Keys {
+        &self.0
     }
 
     /// Notes a failure of `read` for this section. Keys that it did not get to are not called unknown.
@@ -89,7 +89,7 @@ impl Settings {
     }
 }
 
-fn is_empty(value: &Value) -> bool {
+pub fn is_empty(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.is_empty(),
         Value::Object(keys) => keys.is_empty(),

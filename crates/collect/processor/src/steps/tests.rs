@@ -381,3 +381,22 @@ fn only_selected_pods_give_their_metadata() {
         assert_eq!(shown.contains("k8s.pod.name=shop"), is_selected, "{settings}");
     }
 }
+
+#[test]
+fn only_real_keys_may_be_unused() {
+    let starts = |name: &str, settings: Value| parse(name, &settings, &pods::PodTable::default()).is_ok();
+    let action = |key: &str, value: &Value| {
+        let mut action = json!({"key": "a", "action": "delete"});
+        action[key] = value.clone();
+        json!({"actions": [action]})
+    };
+    for unused in [json!(null), json!([]), json!({}), json!(false)] {
+        assert!(!starts("redaction", json!({"blockd_values": unused})));
+        assert!(!starts("filter", json!({"url_sanitizer": unused})));
+        assert!(!starts("attributes", action("form_context", &unused)));
+        assert!(starts("attributes", action("from_context", &unused)));
+        assert!(starts("redaction", json!({"url_sanitizer": unused, "blocked_values": null})));
+        assert!(starts("resourcedetection", json!({"disable_keep_alives": unused})));
+    }
+    assert!(!starts("redaction", json!({"url_sanitizer": {"enabled": true}})));
+}

@@ -124,5 +124,7 @@ fn with_lists(path: &str, keys: Map<String, Value>) -> Value {
             None => (name, value),
         }
     };
-    Value::Object(keys.into_iter().filter(|(_, value)| !value.is_null()).map(key).collect())
+    // A processor has to see a key without a value, to refuse it if it is unknown.
+    let is_processor = PROCESSORS.iter().any(|kind| path.split('.').next() == Some(*kind));
+    Value::Object(keys.into_iter().filter(|(_, value)| is_processor || !value.is_null()).map(key).collect())
 }

@@ -73,11 +73,7 @@ fn no_key_is_dropped_in_silence() {
         places(&file, &[], "", &mut found);
         for (indexes, path) in found.iter().filter(|(_, path)| !is_harmless(path)) {
             let attribute = (UNKNOWN.to_owned(), Expression::Literal("x".into()));
-            let mut inner = Block { name: UNKNOWN.to_owned(), ..Block::default() };
-            // Processors accept any key with an empty value, because generated files list the features that they do not use.
-            if path.starts_with("otelcol.processor.") {
-                inner.attributes.push(attribute.clone());
-            }
+            let inner = Block { name: UNKNOWN.to_owned(), ..Block::default() };
             for changed in [
                 with_change(&file, indexes, |block| block.attributes.push(attribute)),
                 with_change(&file, indexes, |block| block.blocks.push(inner)),
