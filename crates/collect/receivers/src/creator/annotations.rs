@@ -5,6 +5,7 @@
 
 use super::{Instance, TextAttributes};
 use crate::json::{items, text};
+use base::unit::{Period, SECOND_NS};
 use base::{Error, Result};
 use config::keys::Keys;
 use serde_json::{Map, Value, json};
@@ -116,23 +117,29 @@ fn log_settings(own: Map<String, Value>) -> Value {
     settings
 }
 
+/// Redirects are switched off, because they would let the pod choose any other address.
 fn scraper(kind: &str, mut settings: Map<String, Value>, address: &str) -> Result<(&'static str, Value)> {
     match kind {
         "prometheus_simple" => {
             settings.entry("endpoint").or_insert_with(|| address.into());
-            let settings = settings.into();
-            check_job(&settings, address).map(|()| ("prometheus_simple", settings))
+            let mut settings = Value::from(settings);
+            check_job(&settings, address)?;
+            settings["follow_redirects"] = false.into();
+            Ok(("prometheus_simple", settings))
         }
         "prometheus" => {
             let settings = Value::from(settings);
-            let jobs = items(&settings["config"]["scrape_configs"]);
+            let mut jobs = items(&settings["config"]["scrape_configs"]).to_vec();
             if settings != json!({"config": {"scrape_configs": jobs}}) {
                 return Err(Error::invalid(
                     "an annotation for prometheus must have only the list config.scrape_configs",
                 ));
             }
-            jobs.iter().try_for_each(|job| check_job(job, address))?;
-            Ok(("prometheus", settings))
+            for job in &mut jobs {
+                check_job(job, address)?;
+                job["follow_redirects"] = false.into();
+            }
+            Ok(("prometheus", json!({"config": {"scrape_configs": jobs}})))
         }
         _ => Err(Error::invalid(format!(
             "annotations can start prometheus and prometheus_simple, but not {kind:?}; run a Collector for it, and add it to discovery.ignore_receivers"
@@ -154,6 +161,9 @@ fn check_job(job: &Value, address: &str) -> Result<()> {
             }
             ("labels", Value::Object(labels)) => !labels.keys().any(|name| name.starts_with("__")),
             ("targets" | "static_configs" | "labels", _) => false,
+            ("collection_interval" | "scrape_interval", _) if !is_valid_interval(value) => {
+                return Err(Error::invalid(format!("{key}: in an annotation, set it to 1s or longer")));
+            }
             ("metrics_path", _) => text(value).starts_with('/'),
             ("scheme", _) => value == "http" || value == "https",
             (key, _) => SCRAPE_KEYS.contains(&key),
@@ -166,4 +176,8 @@ fn check_job(job: &Value, address: &str) -> Result<()> {
         }
     }
     Ok(())
+}
+
+fn is_valid_interval(value: &Value) -> bool {
+    config::yaml::read::<Period>(value.clone()).is_ok_and(|interval| interval.ns() >= SECOND_NS)
 }

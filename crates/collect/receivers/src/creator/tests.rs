@@ -46,6 +46,8 @@ fn annotations_read_only_the_files_of_their_container() {
 fn annotations_scrape_only_their_pod_and_without_credentials() {
     for (scraper, config, reason) in [
         ("redis", "", "redis"),
+        ("prometheus_simple", "collection_interval: 50ms", "1s or longer"),
+        ("prometheus_simple", "follow_redirects: true", "follow_redirects:"),
         ("kubeletstats", "auth_type: serviceAccount", "kubeletstats"),
         ("prometheus_simple", "endpoint: 127.0.0.1:10", "endpoint:"),
         ("prometheus_simple", "use_service_account: true", "use_service_account:"),
@@ -56,5 +58,23 @@ fn annotations_scrape_only_their_pod_and_without_credentials() {
             [("metrics/enabled", "true"), ("metrics/scraper", scraper), ("metrics/config", config)];
         let found = discover(json!({"discovery": {"enabled": true}}), &annotations);
         assert!(found.instances.is_empty() && found.errors[0].contains(reason), "{found:?}");
+    }
+}
+
+#[test]
+fn annotations_follow_no_redirects() {
+    for (scraper, config, pointer) in [
+        ("prometheus_simple", "collection_interval: 1s", "/follow_redirects"),
+        (
+            "prometheus",
+            "config: {scrape_configs: [{job_name: a}]}",
+            "/config/scrape_configs/0/follow_redirects",
+        ),
+    ] {
+        let annotations =
+            [("metrics/enabled", "true"), ("metrics/scraper", scraper), ("metrics/config", config)];
+        let found = discover(json!({"discovery": {"enabled": true}}), &annotations);
+        let settings = &found.instances["shop/web/http(9)/annotations"].settings;
+        assert_eq!(settings.pointer(pointer), Some(&Value::Bool(false)));
     }
 }
