@@ -1,7 +1,7 @@
 //! The bytes of a file or connection of a log receiver. The first byte chooses the settings.
 #![no_main]
 
-use agent::source::log_receiver::{SplitState, Splitter};
+use agent::stage::log_receiver::{SplitState, Splitter};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Some((choice, bytes)) = bytes.split_first() else { return };

@@ -16,7 +16,6 @@ mod kernel;
 pub mod kubernetes_state;
 pub mod labels;
 pub mod limits;
-pub mod log_receiver;
 mod operator;
 pub mod otlp;
 mod otlp_ports;

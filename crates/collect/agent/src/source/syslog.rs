@@ -5,10 +5,10 @@ mod message;
 
 use super::job::Job;
 use super::labels::MessageLabels;
-use super::log_receiver::{Input, SyslogInput};
 use super::stop::Stop;
 use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
+use crate::stage::log_receiver::{Input, SyslogInput};
 use agent_config::{AgentConfig, LogSourceConfig, SyslogConfig};
 use axum::serve::Listener;
 use base::{Error, Result};

@@ -2,7 +2,7 @@
 
 use super::reader::{Chunk, FileReader, ReadBuffer};
 use super::rotation::is_packed;
-use crate::source::log_receiver::{Filelog, SplitState, Token};
+use crate::stage::log_receiver::{Filelog, SplitState, Token};
 use operators::{Attributes, LogRecord, Value, text};
 use std::fs::File;
 use std::io;

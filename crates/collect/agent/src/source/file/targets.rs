@@ -5,7 +5,7 @@ use super::folders::folder_of;
 use super::pods::Pods;
 use super::position;
 use super::rotation::is_packed;
-use crate::source::log_receiver::{Filelog, Input};
+use crate::stage::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
 use config::yaml;
