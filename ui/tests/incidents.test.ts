@@ -46,7 +46,7 @@ test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, beg
 
 test('a small rate of errors that was always there is no headline', async () => {
   const { page, texts } = await openAfter(quietHour)
-  await page.getByRole('row', { name: /pricing/ }).waitFor()
+  await page.getByRole('row', { name: /^pricing [\d.]+\/s/ }).waitFor()
   await page.waitForLoadState('networkidle')
   expect(await texts()).toEqual([])
   expectNoErrors(page)
