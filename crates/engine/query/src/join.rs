@@ -4,6 +4,7 @@
 //! memory. What stays of it is a set of values ([`Keys`]) or, in PromQL, its series.
 
 mod explain;
+mod key_steps;
 
 pub use crate::shared::join::Language;
 
@@ -30,12 +31,6 @@ use futures_util::future::BoxFuture;
 use model::attribute::Value;
 use model::{Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange};
 use std::sync::Arc;
-
-/// Shortest step at which a metric query is evaluated for the values of its labels.
-const KEY_STEP_NS_MIN: i64 = 15 * SECOND_NS;
-
-/// Most steps of such a query.
-const KEY_STEPS_MAX: i64 = 1000;
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
 const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
@@ -139,12 +134,19 @@ impl Stores {
             Language::LogQl | Language::PromQl => name.to_owned(),
         });
         let names = name.as_deref().map_or(trace_id::LABELS.to_vec(), |name| vec![name]);
-        let (series, _lease) = match lines {
-            Some(LogExpr::Table(_)) => self.table_cells(text, range, scope).await?,
-            _ => self.evaluate_series(&join.query, key_steps(range), scope).await?,
+        let mut add = |(series, _lease): JoinedSeries| {
+            series.iter().try_for_each(|one| {
+                keys.insert(names.iter().find_map(|name| one.labels.get(name)).unwrap_or(""))
+            })
         };
-        for StepSeries { labels, .. } in &series {
-            keys.insert(names.iter().find_map(|name| labels.get(name)).unwrap_or(""))?;
+        if let Some(LogExpr::Table(_)) = lines {
+            add(self.table_cells(text, range, scope).await?)?;
+        } else {
+            let steps = key_steps::steps(&join.query, range, scope)?;
+            let query = key_steps::with_fixed_times(&join.query, steps)?;
+            for part in key_steps::parts(steps) {
+                add(self.evaluate_series(&query, part, scope).await?)?;
+            }
         }
         Ok(keys.build())
     }
@@ -186,9 +188,9 @@ impl Stores {
             for (name, text) in labels.filter(|(name, _)| *name != METRIC_NAME) {
                 match Value::from_label(name, text).1 {
                     Value::Array(values) => {
-                        values.into_iter().try_for_each(|one| keys.insert(&text_of(one)))?
+                        values.into_iter().try_for_each(|one| insert_attribute(&mut keys, one))?
                     }
-                    value => keys.insert(&text_of(value))?,
+                    value => insert_attribute(&mut keys, value)?,
                 }
             }
             Ok(keys.build())
@@ -394,13 +396,6 @@ fn inner_limits(scope: &JoinScope<'_>) -> Limits {
     Limits { max_query_series: 0, ..scope.limits.clone() }
 }
 
-/// Steps within `range` at which a metric query is evaluated for the values of its labels. The last one is its end.
-fn key_steps(range: TimeRange) -> Steps {
-    let (length_ns, end_ns) = (range.length_ns().max(1), range.end_ns.saturating_sub(1));
-    let step_ns = (length_ns / KEY_STEPS_MAX / SECOND_NS * SECOND_NS).max(KEY_STEP_NS_MIN);
-    Steps { start_ns: end_ns - (length_ns - 1) / step_ns * step_ns, end_ns, step_ns }
-}
-
 /// Field of spans whose values `join` compares with.
 fn span_field(join: &Join) -> Result<Field> {
     let by_trace = join.query.is_by_trace.then_some("trace:id");
@@ -425,6 +420,14 @@ fn text_of(value: Value) -> String {
         Value::Double(value) => crate::shared::go::format_g(value),
         _ => String::new(),
     }
+}
+
+/// Adds the texts that a label may have for an attribute: `1e+06` is also `1000000`.
+fn insert_attribute(keys: &mut KeysBuilder, value: Value) -> Result<()> {
+    if let Value::Double(number) = value {
+        keys.insert(&number.to_string())?;
+    }
+    keys.insert(&text_of(value))
 }
 
 /// Labels of TraceQL metrics as lines and samples have them.

@@ -1,6 +1,6 @@
 //! Explanations of queries with joins: each joined query adds its leaves to those of the query around it.
 
-use super::{Stores, check, check_range, joined_queries, key_steps, metric_query};
+use super::{Stores, check, check_range, joined_queries, metric_query};
 use crate::logql::run::explain::{ExplainedLeaf, ExplainedStage, Explanation};
 use crate::promql::parse::ast::Expr as MetricExpr;
 use crate::promql::plan::joined_query;
@@ -93,7 +93,10 @@ impl Stores {
                 JoinedInput::Values(query, outer) => {
                     let range = query.range(outer);
                     let purpose = if query.is_by_trace { "trace ids" } else { "values" };
-                    (query, outer, Steps { start_ns: range.start_ns, ..key_steps(range) }, purpose)
+                    // The step does not change what is read, and one step passes every limit on their number.
+                    let (start_ns, end_ns) = (range.start_ns, range.end_ns.saturating_sub(1));
+                    let step_ns = end_ns.saturating_sub(start_ns).max(1);
+                    (query, outer, Steps { start_ns, end_ns, step_ns }, purpose)
                 }
             };
             // The ranges of deeper queries have margins, which do not count.

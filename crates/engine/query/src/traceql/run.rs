@@ -29,7 +29,8 @@ mod trace_part;
 mod trace_reader;
 
 pub(crate) use join::explained_joins;
-pub(crate) use metrics::{NIL, aggregates};
+pub(crate) use metrics::NIL;
+pub use metrics::aggregates;
 pub use metrics::{SpanMetricsOutcome, SpanMetricsRequest};
 pub use search::{SearchOutcome, SearchRequest};
 pub use tags::{TagScope, TagsRequest};

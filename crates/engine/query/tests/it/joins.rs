@@ -491,6 +491,15 @@ fn trace_ids_are_found_in_texts() {
     {
         assert_eq!(find(text), u128::from_str_radix(id, 16).ok(), "{text}");
     }
+    for text in ["parent_trace_id=0123456789abcdef trace_id=@", "otelTraceID=@ lastTraceId=0123456789abcdef"]
+    {
+        assert_eq!(find(text), u128::from_str_radix(id, 16).ok(), "{text}");
+    }
+    assert_eq!(
+        find("traceID=123456789abcdef"),
+        Some(0x123_4567_89ab_cdef),
+        "Jaeger leaves out zeros at the front"
+    );
     for text in ["@", "grace=@", "trace_id=@0", "trace_id=@x", "trace_id@", "trace_id=4bf9", "trace"] {
         assert_eq!(find(text), None, "{text}");
     }

@@ -13,6 +13,7 @@ mod page_store;
 mod pages;
 mod parse_conformance;
 mod parse_scripts;
+mod pipelines;
 mod promql_scripts;
 mod scripts;
 mod tables;

@@ -9,7 +9,6 @@ use super::range_aggregation;
 use super::split_pipeline::SplitPipeline;
 use crate::logql::parse::ast::{Grouping, LogExpr, Stage};
 use crate::logql::plan::pushdown::Pushdown;
-use crate::logql::plan::stage::{LabelEffect, TextEffect};
 use crate::logql::plan::{Leaf, Plan};
 use crate::shared::engine::Engine;
 use crate::shared::join::{Join, JoinScope, Keys, KeysBuilder, trace_id};
@@ -113,16 +112,9 @@ impl QueryContext<'_> {
     }
 
     /// Whether trace ids have to be searched in the texts of the lines that come out of the first `stage_count` stages.
-    /// After a parser they are labels. Where they are metadata, this search spares the query to restore any text.
+    /// Where they are metadata, this search spares the query to restore any text.
     async fn has_ids_in_texts(&self, log: &LogExpr, stage_count: usize, range: TimeRange) -> Result<bool> {
         let stages = log.stages.get(..stage_count).unwrap_or_default();
-        let reads_text = |stage: &Stage| {
-            let properties = stage.properties();
-            properties.labels == LabelEffect::Extracted || properties.text != TextEffect::Unchanged
-        };
-        if stages.iter().any(reads_text) {
-            return Ok(false);
-        }
         // The error is reported when the stages are compiled.
         let Ok(pushdown) = Pushdown::new(stages) else { return Ok(false) };
         self.check_bytes_to_read(&log.matchers, range).await?;
@@ -197,8 +189,8 @@ impl Engine {
         // Times do not matter, so the store may merge all rows with equal contents.
         let grid =
             Some(TimeGrid { edge_ns: range.start_ns.saturating_sub(1), width_ns: range.length_ns().max(1) });
-        let reduction =
-            pipeline.reduction().map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
+        let reduction = pipeline.reduction().filter(|reduction| !searches_text || reduction.fields.is_none());
+        let reduction = reduction.map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
         let mut selections = context.selections(&log.matchers, &pushdown, range);
         for selection in &mut selections {
             selection.projection = if searches_text { Projection::ALL } else { pipeline.projection() };
@@ -246,7 +238,15 @@ impl RunSink for LineKeys {
                     };
                     let value =
                         self.labels.iter().find_map(|name| sample.labels.get(name).filter(|v| !v.is_empty()));
-                    if let Some(value) = value {
+                    let hides_id = |value: &str| {
+                        let is_parsed =
+                            || labels.iter().chain(row.metadata.iter()).all(|(_, stored)| stored != value);
+                        self.searches_text
+                            && !trace_id::is_id(value)
+                            && is_parsed()
+                            && trace_id::find(row.body).is_some()
+                    };
+                    if let Some(value) = value.filter(|value| !hides_id(value)) {
                         values.push_str(value);
                         ends.push(values.len());
                         continue;

@@ -247,7 +247,9 @@ impl StreamPipeline {
         let mut current = self.row(labels, row.ts_ns);
         let mut has_new_text = false;
         for operator in &self.compiled.operators {
-            let input = if has_new_text { &**text } else { row.body };
+            // A line belongs to the same trace however its text is formatted.
+            let input =
+                if has_new_text && !matches!(operator, Operator::Join(_)) { &**text } else { row.body };
             match operator.run(input, &mut current, buffers, next_text) {
                 Outcome::Drop => return None,
                 Outcome::Pass => {}

@@ -16,6 +16,9 @@ pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "Tra
 /// Part of each name after which [`find`] looks for an id.
 pub const NAME_PART: &[u8] = b"race";
 
+/// Fewest digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
+const DIGITS_MIN: usize = 12;
+
 static NAME_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(NAME_PART));
 
 /// Parses up to 32 hexadecimal digits.
@@ -36,20 +39,35 @@ fn parse_whole(digits: &[u8; 32]) -> Option<TraceId> {
     is_id.then(|| std::array::from_fn(|at| values[2 * at] << 4 | values[2 * at + 1]))
 }
 
-/// Finds the first id of 16 or 32 digits after a name such as `trace_id=`, `"traceId": "` or `traceparent: 00-`.
+/// Whether `text` is an id that [`find`] would take.
+pub fn is_id(text: &str) -> bool {
+    text.len() >= DIGITS_MIN && parse(text.as_bytes()).is_some()
+}
+
+/// Finds the first id after a name such as `trace_id=`, `"traceId": "` or `traceparent: 00-`. The end of a longer name, such as
+/// `parent_trace_id`, counts only if there is no other.
 pub fn find(text: &[u8]) -> Option<TraceId> {
-    NAME_FINDER.find_iter(text).find_map(|at| {
-        let (before, rest) = text.split_at(at);
-        before.last().filter(|first| first.eq_ignore_ascii_case(&b't'))?;
-        let rest = &rest[NAME_PART.len()..];
-        let value = match rest.strip_prefix(b"parent") {
-            Some(rest) => after_separator(rest)?.strip_prefix(b"00-")?,
-            None => after_separator(after_id_word(rest).unwrap_or(rest))?,
-        };
-        [32, 16].into_iter().find_map(|length| {
-            let (digits, rest) = value.split_at_checked(length)?;
-            rest.first().is_none_or(|next| !next.is_ascii_alphanumeric()).then(|| parse(digits))?
-        })
+    let mut of_longer_name = None;
+    for at in NAME_FINDER.find_iter(text) {
+        let [before @ .., b't' | b'T'] = &text[..at] else { continue };
+        let Some(id) = id_after_name(&text[at + NAME_PART.len()..]) else { continue };
+        if before.last().is_none_or(|last| !last.is_ascii_alphanumeric() && *last != b'_') {
+            return Some(id);
+        }
+        of_longer_name.get_or_insert(id);
+    }
+    of_longer_name
+}
+
+/// The id in the text that follows the word `trace`.
+fn id_after_name(rest: &[u8]) -> Option<TraceId> {
+    let value = match rest.strip_prefix(b"parent") {
+        Some(rest) => after_separator(rest)?.strip_prefix(b"00-")?,
+        None => after_separator(after_id_word(rest).unwrap_or(rest))?,
+    };
+    [32, 16].into_iter().chain(DIGITS_MIN..32).find_map(|length| {
+        let (digits, rest) = value.split_at_checked(length)?;
+        rest.first().is_none_or(|next| !next.is_ascii_alphanumeric()).then(|| parse(digits))?
     })
 }
 

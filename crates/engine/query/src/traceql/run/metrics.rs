@@ -149,7 +149,7 @@ fn exemplars_by_series(series: &[Series], exemplars: Vec<SpanExemplar>) -> Vec<V
 }
 
 /// Returns the aggregates of a query from left to right.
-pub(crate) fn aggregates(expr: &MetricsExpr) -> Vec<&MetricsAggregate> {
+pub fn aggregates(expr: &MetricsExpr) -> Vec<&MetricsAggregate> {
     match expr {
         MetricsExpr::Aggregate(aggregate) => vec![aggregate],
         MetricsExpr::Number(_) => Vec::new(),

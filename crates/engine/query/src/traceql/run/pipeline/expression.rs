@@ -40,7 +40,7 @@ fn is_among(value: &Value<'_>, keys: &Keys) -> bool {
         Value::Nil | Value::Opaque => false,
         Value::Text(text) => keys.contains(text),
         Value::Int(number) | Value::Duration(number) => keys.contains(&number.to_string()),
-        Value::Float(number) => keys.contains(&go::format_g(*number)),
+        Value::Float(number) => keys.contains(&go::format_g(*number)) || keys.contains(&number.to_string()),
         Value::Bool(flag) => keys.contains(&flag.to_string()),
         Value::Status(status) => keys.contains(status.text()),
         Value::Kind(kind) => keys.contains(kind.text()),

@@ -48,7 +48,8 @@ fn lookup<'q>(attributes: &'q Attributes, name: &str) -> Value<'q> {
 fn intrinsic_value<'q>(trace: &'q Trace<'_>, intrinsic: Intrinsic, at: usize) -> Value<'q> {
     let OriginSpan { span, origin } = trace.spans[at];
     match intrinsic {
-        Intrinsic::Duration => Value::Duration(span.duration_ns()),
+        // A span may end before it starts, if its clock was set back.
+        Intrinsic::Duration => Value::Duration(span.duration_ns().max(0)),
         Intrinsic::Name => text(span.name()),
         Intrinsic::Status => Value::Status(status(span.status())),
         Intrinsic::StatusMessage => text(span.status_message()),

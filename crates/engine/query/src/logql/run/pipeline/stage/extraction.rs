@@ -8,7 +8,7 @@ use super::path_expression::{Segment, parse_json_path, parse_logfmt_key};
 use super::sanitize::{sanitize_name, sanitize_value};
 use crate::logql::parse::ast::Extraction;
 use crate::logql::reserved_labels::EXTRACTED_SUFFIX;
-use crate::logql::run::pipeline::labels::{Category, Name, OwnedName};
+use crate::logql::run::pipeline::labels::{Category, OwnedName};
 use crate::logql::run::pipeline::row::Row;
 use base::Result;
 use model::fields::append_key;
@@ -175,10 +175,6 @@ impl LogfmtExtractor {
         let mut pairs = Pairs::new(text);
         while let Some(pair) = pairs.next_pair(flags) {
             let key = sanitize_name(pair.key, buffer);
-            let is_label = self.0.iter().any(|label| label.label.get().text() == key);
-            if !is_label && !row.hints.needs(row, Name::new(key)) {
-                continue;
-            }
             for label in self.0.iter().filter(|label| label.path == key) {
                 label.set(row, &sanitize_value(&pair.value));
             }

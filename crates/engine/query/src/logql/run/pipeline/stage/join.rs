@@ -1,7 +1,7 @@
 //! Joins: `| user in logql(…)`.
 
 use crate::logql::parse::ast::LineJoin;
-use crate::logql::run::pipeline::labels::OwnedName;
+use crate::logql::run::pipeline::labels::{Category, OwnedName};
 use crate::logql::run::pipeline::row::Row;
 use crate::shared::join::{Keys, trace_id, unsupported};
 use base::Result;
@@ -34,10 +34,16 @@ impl JoinFilter {
 
     /// Whether the line passes. A line without a value is in no answer.
     pub fn holds(&self, text: &[u8], row: &Row<'_>) -> bool {
-        let value = self.labels.iter().find_map(|name| row.get(name.get()).filter(|value| !value.is_empty()));
-        let is_among = match value {
-            Some(value) => self.keys.contains(value),
-            None => self.searches_text && trace_id::find(text).is_some_and(|id| self.keys.contains_id(id)),
+        let mut values = self.labels.iter().filter_map(|name| row.labels.get(row.stream, name.get()));
+        let value = values.find(|(value, _)| !value.is_empty());
+        // A parser may make the label `trace` of a stack trace, which must not hide the id.
+        let needs_text = self.searches_text
+            && value.is_none_or(|(value, category)| {
+                matches!(category, Category::Parsed) && !trace_id::is_id(value)
+            });
+        let is_among = match needs_text.then(|| trace_id::find(text)).flatten() {
+            Some(id) => self.keys.contains_id(id),
+            None => value.is_some_and(|(value, _)| self.keys.contains(value)),
         };
         is_among != self.is_negated
     }
