@@ -130,6 +130,9 @@ impl<'a> Call<'a> {
             "traceql" => return Ok(Language::Traceql),
             _ => {}
         }
+        if query.contains("__name__") && promql::parse(query).is_ok() {
+            return Ok(Language::Promql);
+        }
         let Err(lines) = logql::parse(query) else { return Ok(Language::Logql) };
         let Err(metrics) = promql::parse(query) else { return Ok(Language::Promql) };
         let Err(traces) = traceql::parse(query) else { return Ok(Language::Traceql) };

@@ -8,6 +8,7 @@ mod call;
 pub mod mcp;
 pub mod openapi;
 mod parameter;
+mod range_query;
 mod schema;
 mod tool;
 

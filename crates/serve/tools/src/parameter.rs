@@ -46,7 +46,7 @@ pub const END: Parameter = optional("end", "End of the range in RFC 3339. Defaul
 pub const LANGUAGE: Parameter = Parameter {
     name: "language",
     kind: Kind::Choice(&["logql", "promql", "traceql"]),
-    description: "Language of the query. Default: the first of these in which it is valid.",
+    description: "Language of the query. Default: the first of these in which it is valid; promql if it has __name__.",
 };
 
 impl Parameter {

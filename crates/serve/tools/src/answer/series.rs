@@ -7,11 +7,13 @@ use base::unit::{MS_NS, SECOND_NS};
 use model::TimeRange;
 use serde_json::{Map, Value, json};
 
-/// Steps at which a range is evaluated, and the values of which each is the mean of as many steps.
+/// Steps at which a range is first evaluated, and the number of means that an answer shows.
 const STEPS: i64 = 60;
 const VALUES: usize = 12;
 
 pub struct Series {
+    /// All labels in full. `labels` may be shortened, and then equal for different series.
+    pub id: String,
     pub labels: Map<String, Value>,
     /// Times in Unix nanoseconds with finite values.
     points: Vec<(i64, f64)>,
@@ -31,7 +33,11 @@ pub fn read(answer: &Value) -> Vec<Series> {
     let of_samples = items(&answer["data"]["result"]).iter().map(|series| {
         let pairs =
             items(&series["values"]).iter().chain(items(&series["histograms"])).chain([&series["value"]]);
-        Series { labels: labels(fields(&series["metric"])), points: pairs.filter_map(point).collect() }
+        Series {
+            id: series["metric"].to_string(),
+            labels: labels(fields(&series["metric"])),
+            points: pairs.filter_map(point).collect(),
+        }
     });
     let of_spans = items(&answer["series"]).iter().map(|series| {
         let point = |sample: &Value| {
@@ -40,7 +46,7 @@ pub fn read(answer: &Value) -> Vec<Series> {
             Some((integer_of(&sample["timestampMs"]).saturating_mul(MS_NS), value))
         };
         let points = items(&series["samples"]).iter().filter_map(point).collect();
-        Series { labels: attributes(&series["labels"]), points }
+        Series { id: series["labels"].to_string(), labels: attributes(&series["labels"]), points }
     });
     of_samples.chain(of_spans).collect()
 }
@@ -53,6 +59,12 @@ fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
 impl Series {
     fn values(&self) -> impl Iterator<Item = f64> {
         self.points.iter().map(|(_, value)| *value)
+    }
+
+    /// Adds the points of a later range, which may overlap.
+    pub fn append(&mut self, later: Self) {
+        let last_ns = self.points.last().map_or(i64::MIN, |point| point.0);
+        self.points.extend(later.points.into_iter().filter(|point| point.0 > last_ns));
     }
 
     pub fn mean(&self) -> Option<f64> {

@@ -4,6 +4,7 @@ use super::{Fields, Tool};
 use crate::answer::{self, fields, items, lines, number_of, rounded, second_text, series, text_of, traces};
 use crate::call::{Call, Language, ToolResult};
 use crate::parameter::{END, LANGUAGE, SINCE, START, limit, required};
+use crate::range_query;
 use crate::schema::{self, list, object, text};
 use model::TimeRange;
 use query::traceql;
@@ -38,6 +39,7 @@ fn answer_fields() -> Fields {
         ("commonLabels?", schema::labels("Labels of all these lines.")),
         ("lines?", list(lines::schema(), "The newest first.")),
         ("series?", list(series::schema(), "Those with the largest values first.")),
+        ("stepSeconds?", schema::integer("Time between the points from which the series were summed up.")),
         ("rows?", list(row, "Rows of a table.")),
         ("traces?", list(traces::schema(), "The newest first.")),
     ]
@@ -59,27 +61,13 @@ pub async fn search_traces(
     Ok(traces::read(&call.get_in("/tempo/api/search", range, &params).await?))
 }
 
-/// Runs any query but one that finds traces.
-pub async fn query_range(call: &Call<'_>, language: Language, query: &str, range: TimeRange) -> ToolResult {
-    let (path, name) = match language {
-        Language::Logql => ("/loki/api/v1/query_range", "query"),
-        Language::Promql => ("/prometheus/api/v1/query_range", "query"),
-        Language::Traceql => ("/tempo/api/metrics/query_range", "q"),
-    };
-    let mut params = vec![(name, query.to_owned()), ("step", format!("{}s", series::step_seconds(range)))];
-    if language == Language::Logql {
-        params.push(("limit", call.limit().to_string()));
-    }
-    call.get_in(path, range, &params).await
-}
-
 async fn run(call: &Call<'_>) -> ToolResult {
     let (query, language, range) = (call.text("query"), call.language()?, call.range()?);
     let mut answer = json!({"start": second_text(range.start_ns), "end": second_text(range.end_ns)});
     let (name, found) = if language == Language::Traceql && finds_traces(query) {
         ("traces", search_traces(call, query, range, call.limit()).await?)
     } else {
-        let result = query_range(call, language, query, range).await?;
+        let result = range_query::coarse(call, language, query, range).await?;
         let data = &result["data"];
         if data["resultType"] == "streams" {
             let (lines, common) = lines::with_common_labels(&lines::newest_first(&data["result"]));
@@ -88,7 +76,9 @@ async fn run(call: &Call<'_>) -> ToolResult {
         } else if data["columns"].is_object() {
             ("rows", rows(data))
         } else {
-            let mut all = series::read(&result);
+            let (mut all, step_seconds) =
+                range_query::fine_series(call, (language, query), range, &result).await;
+            answer["stepSeconds"] = step_seconds.into();
             all.sort_by(|a, b| b.size().total_cmp(&a.size()));
             call.keep(&mut all, call.limit(), "series");
             ("series", all.iter().map(|one| one.json(range)).collect())

@@ -1,12 +1,11 @@
 //! `compare`: what differs between two ranges, or between two queries.
 
-use super::ask::{finds_traces, query_range};
+use super::ask::finds_traces;
 use super::{Fields, Tool};
-use crate::answer::{
-    VALUE_CHARS_MAX, cut, integer_of, items, number_of, rounded, second_text, series, text_of,
-};
+use crate::answer::{VALUE_CHARS_MAX, cut, integer_of, items, number_of, rounded, second_text, text_of};
 use crate::call::{Call, Language, ToolResult};
 use crate::parameter::{END, LANGUAGE, SINCE, START, limit, optional, required};
+use crate::range_query;
 use crate::schema::{self, integer, list, number, number_or_null, object, text};
 use model::TimeRange;
 use model::time::rfc3339;
@@ -129,9 +128,10 @@ async fn compare_fields(
 async fn compare_series(call: &Call<'_>, language: Language, sides: [Side<'_>; 2]) -> ToolResult {
     let mut means = BTreeMap::<String, (Map<String, Value>, [Option<f64>; 2])>::new();
     for (side, (query, range)) in sides.into_iter().enumerate() {
-        for one in series::read(&query_range(call, language, query, range).await?) {
-            let (key, mean) = (Value::from(one.labels.clone()).to_string(), one.mean());
-            means.entry(key).or_insert((one.labels, [None; 2])).1[side] = mean;
+        let coarse = range_query::coarse(call, language, query, range).await?;
+        for one in range_query::fine_series(call, (language, query), range, &coarse).await.0 {
+            let mean = one.mean();
+            means.entry(one.id).or_insert((one.labels, [None; 2])).1[side] = mean;
         }
     }
     let change = |means: &[Option<f64>; 2]| (means[0].unwrap_or(0.0) - means[1].unwrap_or(0.0)).abs();

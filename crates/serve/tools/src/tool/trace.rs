@@ -38,7 +38,7 @@ fn answer_fields() -> Fields {
         ("start", text("")),
         ("durationMs", number("")),
         ("spans", list(span, "")),
-        ("lines", list(line, "Lines with the id as trace_id, the oldest first.")),
+        ("lines", list(line, "Lines with the id in their metadata or text, the oldest first.")),
     ]
 }
 
@@ -153,7 +153,7 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
 }
 
 async fn lines_of(call: &Call<'_>, id: &str, range: TimeRange) -> ToolResult<Vec<Value>> {
-    let query = format!("{{service_name=~\".+\"}} | trace_id=\"{id:0>32}\"");
+    let query = format!("{{service_name=~\".+\"}} | trace.id = \"{id:0>32}\"");
     let params = [("query", query), ("limit", LINES_MAX.to_string())];
     let answer = call.get_in("/loki/api/v1/query_range", range, &params).await?;
     let lines = lines::newest_first(&answer["data"]["result"]);
