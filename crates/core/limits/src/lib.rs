@@ -74,6 +74,8 @@ limits! {
         reduce_native_histogram_over_max_buckets: bool = true => first,
         /// Append unit and type to names of OTLP metrics, as in `requests_seconds_total`.
         otel_metric_suffixes_enabled: bool = true => first,
+        /// Keep dots and other special characters in the names of OTLP metrics and attributes, instead of replacing them with `_`.
+        otel_utf8_names_enabled: bool = false => first,
         /// OTLP resource attributes that become labels of every series, separated by commas.
         promote_otel_resource_attributes: String = String::new() => first,
         /// Keep the attributes that `job` and `instance` are made of as labels of `target_info`, too.
@@ -256,6 +258,8 @@ limits! {
         ruler_recording_rules_evaluation_enabled: bool = true => first,
         /// Evaluate the tenant's alerting rules. Without it, their alerts are resolved.
         ruler_alerting_rules_evaluation_enabled: bool = true => first,
+        /// Report rules whose selectors have stopped matching, in the rules API and with the alert `RuleBlind`.
+        ruler_blind_rule_detection_enabled: bool = true => first,
         /// Networks that the receivers of a tenant cannot reach, such as `10.0.0.0/8,fd00::/8`.
         alertmanager_receivers_firewall_block_cidr_networks: Networks = Networks::default() => first,
         /// Keep the receivers of a tenant from private, loopback and link-local addresses.

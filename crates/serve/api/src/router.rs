@@ -332,6 +332,7 @@ fn trefoil_queries() -> Table {
         .route("/trefoil/api/v1/fields", get_or_post(trefoil::fields::fields))
         .route("/trefoil/api/v1/service-map", get(trefoil::service_map::service_map))
         .route("/trefoil/api/v1/deployments", get(trefoil::deployments::list))
+        .route("/trefoil/api/v1/blind_selectors", get(trefoil::blind_selectors::list))
         .route("/trefoil/api/v1/evidence", get(trefoil::evidence::evidence))
 }
 

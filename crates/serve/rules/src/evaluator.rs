@@ -1,6 +1,7 @@
 //! Evaluation of a group: its rules one after the other, their results into the tenant's metrics, their alerts to
 //! receivers.
 
+mod blind;
 mod evidence;
 mod expansion;
 mod freeze;
@@ -26,6 +27,7 @@ use crate::shares::{CountPart, Shares, TenantShare};
 use base::metrics::Registry;
 use base::unit::Period;
 use base::{Clock, Error, ErrorKind, Pool, Result};
+use blind::BlindRules;
 use expansion::Reservation;
 use freeze::{Freeze, WriteOutage};
 use inputs::FrozenRule;
@@ -111,6 +113,7 @@ pub struct GroupEvaluator {
     announced: BTreeSet<Labels>,
     /// The alert [`GROUP_FROZEN`].
     frozen_alert: AlertTracker,
+    blind: BlindRules,
     /// [`AlertSink::destination`] after the newest evaluation.
     destination: Option<u64>,
 }
@@ -170,6 +173,7 @@ impl GroupEvaluator {
             write_outage: None,
             announced: BTreeSet::new(),
             frozen_alert: AlertTracker::default(),
+            blind: BlindRules::default(),
             destination: None,
         };
         evaluator.rules = evaluator.new_states();
@@ -252,6 +256,7 @@ impl GroupEvaluator {
         self.list_alerts();
         // It may have samples that the store has not accepted yet.
         self.recorder = previous.recorder;
+        self.blind = previous.blind.carried_over(&previous.group, &self.group);
         if self.interval_ns == previous.interval_ns {
             self.missed = previous.missed;
         }
@@ -300,6 +305,7 @@ impl GroupEvaluator {
             let now_ns = self.environment.clock.now_ns();
             self.end_restoration(now_ns);
             self.make_up_missed(now_ns).await;
+            Box::pin(self.check_blind_rules(due_ns)).await;
         };
         tokio::select! {
             () = turn => {}
@@ -372,7 +378,12 @@ impl GroupEvaluator {
             evaluated_ns: Some(ts_ns),
             seconds: started.elapsed().as_secs_f64(),
             error,
-            warning: result.ok().flatten().or_else(|| self.interval_warning()),
+            warning: result
+                .ok()
+                .flatten()
+                .or_else(|| self.interval_warning())
+                .or_else(|| self.blind.warning(at)),
+            blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
             alerts: state.iter().flat_map(|state| state.alerts.active()).cloned().collect(),
         }

@@ -54,12 +54,8 @@ impl Expression {
     /// [`base::ErrorKind::Invalid`] with the error of the most likely language.
     pub fn parse(text: &str, ambiguous: Ambiguous) -> Result<Self> {
         let with = |syntax| {
-            let language = match syntax {
-                Syntax::PromQl(_) => Language::PromQl,
-                Syntax::LogQl => Language::LogQl,
-                Syntax::TraceQl(_) => Language::TraceQl,
-            };
-            query::join::check(language, text).map(|()| Self { text: text.to_owned(), syntax })
+            let expression = Self { text: text.to_owned(), syntax };
+            query::join::check(expression.language(), text).map(|()| expression)
         };
         let promql = promql::parse(text);
         if let Ok(expr) = &promql
@@ -79,6 +75,14 @@ impl Expression {
                 Ok(TraceExpr::Metrics(expr)) if !expr.is_compare() => with(Syntax::TraceQl(Box::new(expr))),
                 traceql => Err(likely_error(text, promql_error, logql.map(drop), traceql.map(drop))),
             },
+        }
+    }
+
+    pub fn language(&self) -> Language {
+        match self.syntax {
+            Syntax::PromQl(_) => Language::PromQl,
+            Syntax::LogQl => Language::LogQl,
+            Syntax::TraceQl(_) => Language::TraceQl,
         }
     }
 

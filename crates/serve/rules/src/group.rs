@@ -1,6 +1,7 @@
 //! Groups of rules that are evaluated, with their newest results.
 
 use crate::alert::{Alert, AlertTiming};
+use crate::blind::BlindSelector;
 use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::{Statement, WAIT_FOR_CAUSE};
@@ -141,6 +142,9 @@ pub struct RuleStatus {
     /// First evaluation since which the rule is frozen, because data that it reads may be missing. `error` has the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub frozen_since_ns: Option<i64>,
+    /// Selectors of the rule that have stopped matching.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blind: Vec<BlindSelector>,
     /// Pending and firing alerts.
     pub alerts: Vec<Alert>,
 }
@@ -209,6 +213,13 @@ impl Group {
     pub fn set_alerts(&self, alerts: impl Iterator<Item = Vec<Alert>>) {
         for (rule, alerts) in Arc::make_mut(&mut self.status.lock()).rules.iter_mut().zip(alerts) {
             rule.alerts = alerts;
+        }
+    }
+
+    /// Replaces the blind selectors of all rules in the newest results.
+    pub(crate) fn set_blind(&self, blind: impl Iterator<Item = Vec<BlindSelector>>) {
+        for (rule, blind) in Arc::make_mut(&mut self.status.lock()).rules.iter_mut().zip(blind) {
+            rule.blind = blind;
         }
     }
 

@@ -5,6 +5,7 @@
 //! [`evaluator::AlertSink`].
 
 pub mod alert;
+pub mod blind;
 pub mod engines;
 pub mod evaluator;
 pub mod evidence;

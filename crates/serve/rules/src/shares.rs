@@ -16,11 +16,15 @@ const DECODINGS_MAX: usize = 2;
 /// Tenants that are kept before those without groups are removed.
 const TENANTS_MAX: usize = 1024;
 
+/// Most rules that are checked for blindness at the same time.
+const BLIND_CHECKS_MAX: usize = 2;
+
 /// Permits for the work of all tenants.
 #[derive(Debug)]
 pub struct Shares {
     evaluations: Semaphore,
     evaluations_per_tenant: usize,
+    blind_checks: Semaphore,
     decodings: Arc<Semaphore>,
     tenants: Mutex<HashMap<Tenant, Arc<TenantShare>>>,
 }
@@ -29,6 +33,7 @@ pub struct Shares {
 #[derive(Debug)]
 pub(crate) struct TenantShare {
     evaluations: Semaphore,
+    blind_check: Semaphore,
     decoding: Semaphore,
     /// One job at a time, so that slow templates do not fill the queue of the pool.
     pub templates: Semaphore,
@@ -47,6 +52,7 @@ impl Shares {
         Self {
             evaluations: Semaphore::new(evaluations),
             evaluations_per_tenant: (evaluations - evaluations.div_ceil(4)).max(1),
+            blind_checks: Semaphore::new(BLIND_CHECKS_MAX),
             decodings: Arc::new(Semaphore::new(DECODINGS_MAX)),
             tenants: Mutex::default(),
         }
@@ -59,6 +65,7 @@ impl Shares {
         }
         let new = || TenantShare {
             evaluations: Semaphore::new(self.evaluations_per_tenant),
+            blind_check: Semaphore::new(1),
             decoding: Semaphore::new(1),
             templates: Semaphore::new(1),
             alerts: Arc::default(),
@@ -66,6 +73,14 @@ impl Shares {
             records: Records::default(),
         };
         tenants.entry(tenant.clone()).or_insert_with(|| Arc::new(new())).clone()
+    }
+
+    /// Waits for the turn to check whether a rule has gone blind. Checks have permits of their own, so no evaluation waits for one.
+    pub(crate) async fn blind_check<'a>(
+        &'a self,
+        share: &'a TenantShare,
+    ) -> [Option<SemaphorePermit<'a>>; 2] {
+        [share.blind_check.acquire().await.ok(), self.blind_checks.acquire().await.ok()]
     }
 
     /// Waits until the tenant with `share` may evaluate a rule. Its own permit comes first, so that few of its rules wait in the

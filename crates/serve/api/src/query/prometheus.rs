@@ -8,7 +8,7 @@ pub mod delete_series;
 pub mod exemplars;
 pub mod federate;
 pub mod metadata;
-mod params;
+pub(crate) mod params;
 pub mod parse_query;
 pub mod query;
 pub mod remote_read;

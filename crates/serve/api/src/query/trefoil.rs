@@ -1,6 +1,7 @@
 //! Trefoil's own API, below `/trefoil/api/v1`, which the web application uses.
 
 pub mod agents;
+pub mod blind_selectors;
 pub mod deletes;
 pub mod deployments;
 pub mod detail;

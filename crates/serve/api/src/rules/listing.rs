@@ -172,6 +172,9 @@ fn rule_json(rule: &ParsedRule, status: &RuleStatus) -> Value {
         "lastEvaluation": status.evaluated_ns.map_or(NEVER.to_owned(), rfc3339),
         "type": if definition.is_alert() { "alerting" } else { "recording" },
     });
+    if !status.blind.is_empty() {
+        fields["blind"] = status.blind.iter().map(rules::blind::BlindSelector::to_json).collect();
+    }
     if let (Some(since_ns), Value::Object(fields)) = (status.frozen_since_ns, &mut fields) {
         fields.insert("frozenSince".to_owned(), rfc3339(since_ns).into());
     }

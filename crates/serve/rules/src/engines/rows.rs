@@ -3,10 +3,12 @@
 use super::{Engines, Scope, with_timeout};
 use crate::expression::{Expression, Syntax};
 use base::{ByteBudget, Result};
+use futures_util::StreamExt as _;
+use model::attribute::Value;
 use model::trace::TraceMatch;
 use model::{
-    BoxFuture, Completeness, Direction, Matcher, QueryResult, ResultStream, Signal, StreamQuery, StreamStats,
-    TimeRange,
+    BoxFuture, Completeness, Direction, Labels, LabelsBuilder, MatchOp, Matcher, Projection, QueryResult,
+    ResultStream, Selection, Signal, StreamQuery, StreamStats, TimeRange,
 };
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
@@ -73,6 +75,45 @@ impl Engines {
                 _ => Ok(Vec::new()),
             }
         })
+    }
+
+    /// Attributes of up to `count` spans of `service` and of their resources, with their names in TraceQL.
+    ///
+    /// # Errors
+    /// The errors of [`Engines::instant`].
+    pub(crate) async fn span_attributes(
+        &self,
+        scope: &Scope,
+        service: &str,
+        range: TimeRange,
+        count: usize,
+    ) -> Result<Vec<Labels>> {
+        let (limits, mut found) = (self.limits(scope), Vec::new());
+        for tenant in &scope.tenants {
+            let budget = ByteBudget::new("rule's query", limits.max_query_memory.0);
+            let mut runs = self.stores.traces.select(Selection {
+                matchers: vec![Matcher::new("resource.service.name", MatchOp::Equal, service)?],
+                projection: Projection { body: false, metadata: true },
+                direction: Direction::Backward,
+                limit_hint: Some(count),
+                row_limit: Some(count),
+                ..Selection::new(tenant.clone(), Signal::Span, range, budget)
+            });
+            while found.len() < count
+                && let Some(run) = with_timeout(&limits, async { runs.next().await.transpose() }).await?
+            {
+                for row in run.rows.rows().take(count - found.len()) {
+                    let mut attributes = LabelsBuilder::default();
+                    for (prefix, labels) in [("", run.stream.labels.as_ref()), ("span.", row.metadata)] {
+                        for (name, text) in labels.iter() {
+                            attributes.set(&format!("{prefix}{}", Value::from_label(name, text).0), text);
+                        }
+                    }
+                    found.push(attributes.build());
+                }
+            }
+        }
+        Ok(found)
     }
 
     /// The traces of a TraceQL query in `range`, the slowest of the newest ones first.

@@ -108,6 +108,7 @@ impl GroupEvaluator {
         if self.arrival.take().is_some() {
             (self.rules, self.frozen_alert) = (self.new_states(), AlertTracker::default());
             (self.needs_restoration, self.write_outage) = (true, None);
+            self.blind = Default::default();
             self.announced.clear();
             self.metrics.set_frozen(0);
             self.group.set_status(GroupStatus::default());

@@ -18,11 +18,7 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
         "" => return Err(HttpError::bad_request("service is missing; name one, as in service=cart")),
         name => Service::named(name),
     };
-    let (context, resources) = (&request.context, &request.resources);
-    let stores = PerSignal::new(|signal| request.store(signal));
-    let engines =
-        Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
-            .with_memory(resources.memory.clone());
+    let engines = engines(&request);
     let scope = Scope { tenants: request.tenants.all().to_vec(), window_ns: range.length_ns() };
     let times = FailureTimes { since_ns: range.start_ns, until_ns: range.end_ns };
     let message =
@@ -30,6 +26,14 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
     let deployment = deployments::near(&engines, &scope, &service.name, times).await?;
     let body = json!({"message": message.map(message_json), "deployment": deployment.map(deployment_json)});
     request.json_with_warnings(json_text(&body)?)
+}
+
+/// Engines of rules that read with the rights and the memory of `request`.
+pub(super) fn engines(request: &QueryRequest) -> Engines {
+    let (context, resources) = (&request.context, &request.resources);
+    let stores = PerSignal::new(|signal| request.store(signal));
+    Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
+        .with_memory(resources.memory.clone())
 }
 
 fn message_json(Message { text, query, share, before }: Message) -> Value {

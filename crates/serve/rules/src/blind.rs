@@ -1,0 +1,244 @@
+//! Blind selectors: they matched steadily for a day and have stopped, while their service goes on sending. Everything is read from
+//! the stores, so the result survives restarts and is the same for rules and dashboards. `docs/design/blind-rules.md` has the reasons.
+
+mod pauses;
+mod reader;
+mod renaming;
+mod selector;
+mod similarity;
+
+use crate::engines::{Engines, Scope};
+use crate::service::{FailureTimes, deployments};
+use base::Result;
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
+use model::labels::GoQuoted;
+use model::time::rfc3339;
+use model::{BoxFuture, TimeRange};
+use pauses::{PAUSE_NS_MAX, Pauses};
+use query::join::Language;
+use reader::Reader;
+use renaming::Change;
+use selector::Selector;
+use serde::{Deserialize, Serialize};
+
+/// Shortest silence of a blind selector.
+const SILENCE_NS_MIN: i64 = 3 * MINUTE_NS;
+
+/// Shortest silence if neither a new name nor a deployment explains it.
+const UNEXPLAINED_SILENCE_NS_MIN: i64 = 15 * MINUTE_NS;
+
+/// Time for which a selector is reported after its last match.
+const REPORT_NS: i64 = 7 * DAY_NS;
+
+/// Distance between the windows in which an old match is searched. A day of steady matches covers one of them.
+const SEARCH_STRIDE_NS: i64 = 23 * HOUR_NS;
+
+/// A selector that has gone blind.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BlindSelector {
+    pub selector: String,
+    /// Time of its last match.
+    pub since_ns: i64,
+    /// Sentences for people, with the deployment and the new name.
+    pub summary: String,
+}
+
+impl BlindSelector {
+    /// Its form in answers of the API.
+    pub fn to_json(&self) -> serde_json::Value {
+        serde_json::json!({"selector": self.selector, "since": rfc3339(self.since_ns), "summary": self.summary})
+    }
+}
+
+/// Stores and settings for a check.
+#[derive(Clone, Copy)]
+pub struct Check<'a> {
+    pub engines: &'a Engines,
+    pub scope: &'a Scope,
+    pub now_ns: i64,
+    /// Name of the alert that the query belongs to; empty for other queries.
+    pub alert: &'a str,
+    /// Whether summaries may quote a log line.
+    pub quotes_lines: bool,
+}
+
+/// State of the selectors of one query, which spares later checks most of their reading.
+#[derive(Clone, Debug, Default)]
+pub struct QueryWatch {
+    /// For each selector, its own state and that of its [broad form](Selector::broad).
+    selectors: Vec<[SelectorWatch; 2]>,
+    /// Time before which a check would find nothing new.
+    next_ns: i64,
+}
+
+#[derive(Clone, Debug, Default)]
+struct SelectorWatch {
+    /// Time up to which matches were searched.
+    searched_ns: Option<i64>,
+    last_match_ns: Option<i64>,
+    verdict: Verdict,
+}
+
+/// Meaning of the silence since the last match.
+#[derive(Clone, Debug, Default)]
+enum Verdict {
+    #[default]
+    Harmless,
+    /// It has to be examined once it is this long, in nanoseconds.
+    TooShort(i64),
+    Blind(BlindSelector),
+}
+
+impl QueryWatch {
+    pub fn is_due(&self, now_ns: i64) -> bool {
+        now_ns >= self.next_ns
+    }
+
+    /// Results of the newest check.
+    pub fn blind(&self) -> Vec<BlindSelector> {
+        let of = |watch: &SelectorWatch| match &watch.verdict {
+            Verdict::Blind(blind) => Some(blind.clone()),
+            Verdict::Harmless | Verdict::TooShort(_) => None,
+        };
+        let mut all: Vec<_> = self.selectors.iter().filter_map(|both| both.iter().find_map(of)).collect();
+        all.sort_by(|a, b| a.selector.cmp(&b.selector));
+        all.dedup_by(|a, b| a.selector == b.selector);
+        all
+    }
+
+    /// Checks the selectors of `query`, which must be the same in each call.
+    ///
+    /// # Errors
+    /// Syntax errors, and errors of the stores. Earlier results stay.
+    pub fn update<'a>(
+        &'a mut self,
+        language: Language,
+        query: &'a str,
+        check: Check<'a>,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.next_ns = check.now_ns + UNEXPLAINED_SILENCE_NS_MIN;
+            let (selectors, mut next_ns) =
+                (selector::all_of(language, query)?, check.now_ns + SILENCE_NS_MIN);
+            self.selectors.resize_with(selectors.len(), Default::default);
+            for (selector, [own, broad]) in selectors.iter().zip(&mut self.selectors) {
+                own.update(selector, check).await?;
+                // A rule that waits for a rare error is blind as well if the metric or the stream is gone.
+                let is_silent = own.last_match_ns.is_none_or(|ns| check.now_ns - ns >= SILENCE_NS_MIN);
+                match selector.broad().filter(|_| is_silent && !matches!(own.verdict, Verdict::Blind(_))) {
+                    Some(selector) => broad.update(&selector, check).await?,
+                    None => *broad = SelectorWatch::default(),
+                }
+                next_ns = next_ns.min(own.examination_ns()).min(broad.examination_ns());
+            }
+            self.next_ns = next_ns;
+            Ok(())
+        })
+    }
+}
+
+impl SelectorWatch {
+    /// Time at which the silence is to be examined, if it lasts.
+    fn examination_ns(&self) -> i64 {
+        match (self.last_match_ns, &self.verdict) {
+            (Some(last_ns), Verdict::TooShort(silence_ns)) => last_ns + silence_ns,
+            _ => i64::MAX,
+        }
+    }
+
+    async fn update(&mut self, selector: &Selector, check: Check<'_>) -> Result<()> {
+        let (reader, now_ns) = (Reader { engines: check.engines, scope: check.scope }, check.now_ns);
+        let found_ns = match self.searched_ns.filter(|ns| (0..HOUR_NS).contains(&(now_ns - ns))) {
+            // The overlap finds rows that arrive late.
+            Some(ns) => {
+                reader.last_match_ns(selector, TimeRange::new(ns - 2 * SILENCE_NS_MIN, now_ns)).await?
+            }
+            None => search_last_match_ns(reader, selector, now_ns).await?,
+        };
+        self.searched_ns = Some(now_ns);
+        if found_ns > self.last_match_ns {
+            (self.last_match_ns, self.verdict) = (found_ns, Verdict::TooShort(SILENCE_NS_MIN));
+        }
+        let Some(last_ns) = self.last_match_ns else { return Ok(()) };
+        if now_ns - last_ns > REPORT_NS {
+            self.verdict = Verdict::Harmless;
+        } else if now_ns >= self.examination_ns() {
+            self.verdict = examine(selector, last_ns, check).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Finds the end of a day of steady matches without reading the whole week.
+async fn search_last_match_ns(reader: Reader<'_>, selector: &Selector, now_ns: i64) -> Result<Option<i64>> {
+    for at in 0..=REPORT_NS / SEARCH_STRIDE_NS + 1 {
+        let end_ns = now_ns - at * SEARCH_STRIDE_NS;
+        if let Some(found_ns) =
+            reader.last_match_ns(selector, TimeRange::new(end_ns - PAUSE_NS_MAX, end_ns)).await?
+        {
+            let later = TimeRange::new(end_ns, now_ns.min(end_ns + SEARCH_STRIDE_NS));
+            return Ok(reader.last_match_ns(selector, later).await?.or(Some(found_ns)));
+        }
+    }
+    Ok(None)
+}
+
+/// Judges the silence since `last_ns`. The cheap reasons to call it harmless come first.
+async fn examine(selector: &Selector, last_ns: i64, check: Check<'_>) -> Result<Verdict> {
+    let (reader, silence_ns) =
+        (Reader { engines: check.engines, scope: check.scope }, check.now_ns - last_ns);
+    let mut pauses = Pauses::default();
+    for length_ns in [HOUR_NS, DAY_NS] {
+        let Some(read) = Pauses::read(reader, &selector.presence(), last_ns, length_ns).await? else {
+            return Ok(Verdict::Harmless);
+        };
+        pauses = read;
+        if silence_ns < 2 * pauses.usual_ns {
+            return Ok(Verdict::TooShort(2 * pauses.usual_ns));
+        }
+    }
+    let Some(Change { service, renaming }) =
+        renaming::find(reader, selector, (last_ns, check.now_ns), check.quotes_lines).await?
+    else {
+        // The service is down, and may come back with other names.
+        return Ok(Verdict::TooShort(silence_ns + silence_ns / 2));
+    };
+    let times = FailureTimes { since_ns: last_ns, until_ns: check.now_ns };
+    let deployment = deployments::near(check.engines, check.scope, &service, times).await?;
+    if !renaming.as_ref().is_some_and(|renaming| renaming.is_similar) {
+        // A counter of rare errors vanishes with each restart, until the next error.
+        let events = match selector.increase() {
+            Some(increase) => Pauses::read(reader, &increase, last_ns, DAY_NS).await?,
+            None => Some(pauses),
+        };
+        let Some(events) = events else { return Ok(Verdict::Harmless) };
+        if was_alerting(reader, check.alert, last_ns).await? {
+            return Ok(Verdict::Harmless);
+        }
+        let is_explained = deployment.is_some() || renaming.is_some();
+        let needed_ns =
+            (3 * events.longest_ns).max(if is_explained { 0 } else { UNEXPLAINED_SILENCE_NS_MIN });
+        if silence_ns < needed_ns {
+            return Ok(Verdict::TooShort(needed_ns));
+        }
+    }
+    let time = rfc3339(last_ns / MINUTE_NS * MINUTE_NS);
+    let since = deployment.map_or(time.clone(), |change| format!("{service} {} ({time})", change.version));
+    let cause = renaming.map_or(format!("{service} goes on sending other data"), |renaming| renaming.text);
+    let selector = renaming::shortened(&selector.to_string());
+    let summary = format!("Since {since}, {selector} matches nothing; {cause}.");
+    Ok(Verdict::Blind(BlindSelector { selector, since_ns: last_ns, summary }))
+}
+
+/// Whether `alert` was active shortly before `last_ns`. Then the matches were the problem, and it has ended.
+async fn was_alerting(reader: Reader<'_>, alert: &str, last_ns: i64) -> Result<bool> {
+    if alert.is_empty() {
+        return Ok(false);
+    }
+    let query = format!("count(ALERTS{{alertname={}}})", GoQuoted(alert));
+    let range = TimeRange::new(last_ns - PAUSE_NS_MAX, last_ns - MINUTE_NS);
+    Ok(!reader.active_times_ns(&(Language::PromQl, query), range).await?.is_empty())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,242 @@
+//! Finds out whether the service of a silent selector still sends, and which name has replaced the one that the selector asks for.
+//! Each condition is left out in turn, and the rows that then match are compared before and after the last match.
+
+use super::pauses::PAUSE_NS_MAX;
+use super::reader::{Fields, Reader, VALUES_MAX};
+use super::selector::{Condition, SERVICE_FIELDS, Selector, TEXT};
+use super::similarity::{similarity, words};
+use base::Result;
+use base::unit::MINUTE_NS;
+use model::labels::GoQuoted;
+use model::{MatchOp, Matcher, Signal, TimeRange};
+use query::logql::reserved_labels::ERROR_LABEL;
+use query::promql::parse::ast::METRIC_NAME;
+use std::collections::BTreeSet;
+
+/// Longest rollout, in which old and new names are sent side by side.
+const ROLLOUT_NS: i64 = 45 * MINUTE_NS;
+
+/// Least score of a similar name.
+const SIMILAR: f64 = 0.5;
+
+/// Most conditions that are left out in turn, and most old values with which each new one is compared.
+const CONDITIONS_MAX: usize = 12;
+const OLD_VALUES_MAX: usize = 5;
+
+/// Most characters of a quoted text.
+const QUOTE_CHARS_MAX: usize = 200;
+
+/// Metrics that have the labels of a service although it sends nothing: those of scrapers, alerts and recording rules.
+const METRICS_OF_OTHERS: &str = "up|scrape_.*|ALERTS.*|.*:.*|trefoil_slo_.*";
+
+/// A service that goes on sending.
+pub(super) struct Change {
+    pub service: String,
+    pub renaming: Option<Renaming>,
+}
+
+pub(super) struct Renaming {
+    /// Clause that names what is new, and when it began.
+    pub text: String,
+    /// Whether it resembles the old name, and is not merely the only new one.
+    pub is_similar: bool,
+}
+
+/// A new field, or a new value of a field.
+struct Candidate {
+    field: String,
+    value: Option<String>,
+    /// For a line, a word that earlier lines lack.
+    word: Option<String>,
+    score: f64,
+}
+
+/// Examines a selector whose last match was at `last_ns`. Returns `None` if its service is silent, too.
+pub(super) async fn find(
+    reader: Reader<'_>,
+    selector: &Selector,
+    (last_ns, now_ns): (i64, i64),
+    quotes_lines: bool,
+) -> Result<Option<Change>> {
+    let until = |end_ns: i64| TimeRange::new(end_ns - PAUSE_NS_MAX, end_ns);
+    let (last, before) = (until(last_ns + 1), until(last_ns - ROLLOUT_NS));
+    // A service that shuts down sends its last rows after the last match.
+    let after = TimeRange::new((last_ns + (now_ns - last_ns) / 2).max(now_ns - PAUSE_NS_MAX), now_ns);
+    let (service, of_service) = service_of(reader, selector, last).await?;
+    let mut sender = selector.filtered(&Condition::selects_sender);
+    sender.conditions.extend(of_service.clone());
+    if selector.signal == Signal::Sample {
+        sender.conditions.push(Condition::of_matcher(&Matcher::new(
+            METRIC_NAME,
+            MatchOp::NotRegex,
+            METRICS_OF_OTHERS,
+        )?));
+    }
+    let sends = sender.is_valid() && reader.last_match_ns(&sender, after).await?.is_some();
+    let mut best: Option<(Candidate, Selector)> = None;
+    for (field, relaxed) in relaxations(selector, of_service.as_ref(), sends.then_some(&sender)) {
+        let now = reader.fields(&relaxed, field, after).await?;
+        if now.is_empty() {
+            continue;
+        }
+        let old = reader.fields(selector, field, last).await?.remove(field).unwrap_or_default();
+        let found = candidates(field, &old, &reader.fields(&relaxed, field, before).await?, &now);
+        for candidate in found {
+            if best.as_ref().is_none_or(|(best, _)| candidate.score > best.score) {
+                best = Some((candidate, relaxed.clone()));
+            }
+        }
+    }
+    let Some((candidate, relaxed)) = best else {
+        return Ok(sends.then_some(Change { service, renaming: None }));
+    };
+    let mut when = "later";
+    for (end_ns, text) in
+        [(last_ns + MINUTE_NS + 1, "in the same minute"), (last_ns - MINUTE_NS, "shortly before")]
+    {
+        if candidate.is_among(&reader.fields(&relaxed, &candidate.field, until(end_ns)).await?) {
+            when = text;
+        }
+    }
+    let text = format!("{} began {when}", candidate.subject(selector.signal, quotes_lines));
+    Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar: candidate.score >= SIMILAR }) }))
+}
+
+/// Name of the service that sent the matches in `range`, and a condition for its rows.
+async fn service_of(
+    reader: Reader<'_>,
+    selector: &Selector,
+    range: TimeRange,
+) -> Result<(String, Option<Condition>)> {
+    let (senders, rows) = (reader.senders(selector, range).await?, reader.fields(selector, "", range).await?);
+    for field in SERVICE_FIELDS.into_iter().chain(["instance"]) {
+        let Some(values) = senders.get(field) else { continue };
+        // Of the streams of lines, only some may have had matches.
+        let has_matches = |value: &&String| rows.get(field).is_none_or(|matched| matched.contains(*value));
+        if let Some(value) = values.iter().find(has_matches) {
+            // The job of OpenTelemetry's metrics begins with the namespace.
+            let name = shortened(value.rsplit('/').next().unwrap_or(value));
+            return Ok((name, Some(Condition::equal(selector.signal, field, value)?)));
+        }
+    }
+    Ok(("its sender".to_owned(), None))
+}
+
+/// Fields that may have been renamed, each with a selector that would match the renamed rows.
+fn relaxations<'a>(
+    selector: &'a Selector,
+    of_service: Option<&Condition>,
+    sender: Option<&Selector>,
+) -> Vec<(&'a str, Selector)> {
+    let mut all = Vec::new();
+    for left_out in selector.conditions.iter().filter(|one| !one.field.is_empty()).take(CONDITIONS_MAX) {
+        let field = left_out.field.as_str();
+        let mut relaxed = selector.filtered(&|condition| condition.field != field);
+        // A service whose name has changed cannot be found by it.
+        if sender.is_some() || !left_out.selects_sender() {
+            relaxed.conditions.extend(of_service.cloned());
+        }
+        if !relaxed.is_valid() && selector.signal == Signal::Line {
+            let any = Matcher::new("service_name", MatchOp::NotEqual, "");
+            relaxed.conditions.extend(any.iter().map(Condition::of_matcher));
+        }
+        all.extend(relaxed.is_valid().then_some((field, relaxed)));
+        // A new library renames a metric together with its labels, and a new format all fields of a line.
+        if let Some(sender) = sender.filter(|_| !left_out.selects_sender()) {
+            let mut loose = sender.clone();
+            loose.conditions.extend(selector.filtered(&|stage| stage.field.is_empty()).conditions);
+            all.extend((field == METRIC_NAME || selector.signal != Signal::Sample).then_some((field, loose)));
+        }
+    }
+    all
+}
+
+/// New fields and values that may have replaced the `old` values of `field`.
+fn candidates(field: &str, old: &BTreeSet<String>, before: &Fields, now: &Fields) -> Vec<Candidate> {
+    let none = BTreeSet::new();
+    let [known, values] = [before, now].map(|fields| fields.get(field).unwrap_or(&none));
+    if field == TEXT {
+        return new_lines(old, known, values);
+    }
+    let mut found = Vec::new();
+    // An old value that still occurs was not renamed.
+    if !old.is_empty() && old.is_disjoint(values) && known.len() < VALUES_MAX {
+        let new: Vec<_> = values.difference(known).collect();
+        for value in &new {
+            let score =
+                old.iter().take(OLD_VALUES_MAX).map(|old| name_similarity(old, value)).fold(0.0, f64::max);
+            if score >= SIMILAR || new.len() == 1 || field == METRIC_NAME && score >= SIMILAR / 2.0 {
+                found.push(Candidate {
+                    field: field.to_owned(),
+                    value: Some((*value).clone()),
+                    word: None,
+                    score,
+                });
+            }
+        }
+    }
+    if !old.is_empty() && values.is_empty() {
+        for (name, values) in now.iter().filter(|(name, _)| !before.contains_key(*name)) {
+            let is_heir = name == ERROR_LABEL || !old.is_disjoint(values);
+            let score = name_similarity(field, name) + if is_heir { SIMILAR } else { 0.0 };
+            found.extend((score >= SIMILAR).then(|| Candidate {
+                field: name.clone(),
+                value: None,
+                word: None,
+                score,
+            }));
+        }
+    }
+    found
+}
+
+/// Similarity without the parts that unrelated names share.
+fn name_similarity(a: &str, b: &str) -> f64 {
+    let [a, b] = [a, b].map(|name| {
+        name.trim_end_matches("_total").trim_start_matches("span.").trim_start_matches("resource.")
+    });
+    similarity(a, b)
+}
+
+/// Lines with a new word that resemble the `old` ones more than any `known` line of another kind does.
+fn new_lines(old: &BTreeSet<String>, known: &BTreeSet<String>, lines: &BTreeSet<String>) -> Vec<Candidate> {
+    let known_words: BTreeSet<&str> = known.iter().flat_map(|line| words(line)).collect();
+    let message = |line: &str| words(line).collect::<String>();
+    let old: Vec<String> = old.iter().take(OLD_VALUES_MAX).map(|line| message(line)).collect();
+    let (mut found, mut usual_score) = (Vec::new(), 0.0f64);
+    for line in lines {
+        let score = old.iter().map(|old| similarity(old, &message(line))).fold(0.0, f64::max);
+        match words(line).find(|word| !known_words.contains(word)).map(str::to_owned) {
+            None => usual_score = usual_score.max(score),
+            word => found.push(Candidate { field: TEXT.to_owned(), value: Some(line.clone()), word, score }),
+        }
+    }
+    found.retain(|candidate| candidate.score >= SIMILAR && candidate.score > usual_score);
+    found
+}
+
+impl Candidate {
+    fn is_among(&self, fields: &Fields) -> bool {
+        fields.get(&self.field).is_some_and(|values| match (&self.word, &self.value) {
+            (Some(word), _) => values.iter().any(|line| words(line).any(|other| other == word)),
+            (None, Some(value)) => values.contains(value),
+            (None, None) => true,
+        })
+    }
+
+    fn subject(&self, signal: Signal, quotes_lines: bool) -> String {
+        match (shortened(&self.field).as_str(), self.value.as_deref().map(shortened)) {
+            (ERROR_LABEL, _) => "lines that the parser cannot read".to_owned(),
+            (TEXT, Some(line)) if quotes_lines => format!("lines such as {}", GoQuoted(&line)),
+            (TEXT, _) => "similar lines".to_owned(),
+            (METRIC_NAME, Some(name)) => name,
+            (field, Some(value)) => format!("{field}={}", GoQuoted(&value)),
+            (field, None) if signal == Signal::Span => format!("the attribute {field}"),
+            (field, None) => format!("the label {field}"),
+        }
+    }
+}
+
+pub(super) fn shortened(text: &str) -> String {
+    text.char_indices().nth(QUOTE_CHARS_MAX).map_or(text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}

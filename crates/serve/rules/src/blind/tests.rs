@@ -1,0 +1,151 @@
+use super::*;
+use crate::expression::{Ambiguous, Expression};
+use base::{Clock, Pool};
+use model::attribute::Value;
+use model::memory_store::MemoryStore;
+use model::span::{Origin, Span};
+use model::{Append as _, BatchBuilder, Labels, Limits, PerSignal, RowRef, Select, Signal, Tenant};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Time of the release, which is minute 0.
+const RELEASE_NS: i64 = 28_000_000 * MINUTE_NS;
+const BEFORE: Range<i64> = -1500..0;
+const AFTER: Range<i64> = 0..60;
+
+/// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
+/// metric counts up unless its name has `rare`.
+async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
+    let (mut span, mut origin) = (Span::default(), Origin::default());
+    let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
+    let (signal, labels) = if let [service, name, key, value] = row.split(';').collect::<Vec<_>>()[..] {
+        origin.resource.attributes = vec![("service.name".into(), Value::String(service.into()))];
+        (span.name, span.attributes) = (name.into(), vec![(key.into(), Value::String(value.into()))]);
+        (Signal::Span, origin.labels())
+    } else {
+        let matchers = query::promql::parse_selector(&selector).unwrap();
+        let labels = Labels::from_pairs(matchers.iter().map(|one| (&*one.name, &*one.value)));
+        (if text.is_empty() { Signal::Sample } else { Signal::Line }, labels)
+    };
+    let mut batch = BatchBuilder::new(Tenant::single(), signal, RELEASE_NS);
+    for minute in minutes {
+        let (ts_ns, mut body) = (RELEASE_NS + minute * MINUTE_NS, text.as_bytes().to_vec());
+        if signal == Signal::Span {
+            (span.trace_id, span.span_id, span.start_ns) = (i128::from(ts_ns).to_be_bytes(), [1; 8], ts_ns);
+            span.encode_body(&mut body);
+        } else if signal == Signal::Sample {
+            body = model::sample::float_body(if row.contains("rare") { 1.0 } else { minute as f64 }).to_vec();
+        }
+        batch.add_row(RowRef { ts_ns, body: &body, metadata: span.metadata().as_ref() });
+    }
+    batch.end_stream(labels.as_ref());
+    store.append(batch.build()).await.unwrap();
+}
+
+/// A service that sends a metric and a line until `end`, and whose version changes at minute 0 if there is a `release`.
+async fn cart(release: bool, end: i64) -> MemoryStore {
+    let store = MemoryStore::new();
+    write(&store, r#"{service_name="cart"} {"msg":"heartbeat"}"#, -90..end).await;
+    write(&store, r#"up{job="cart"}"#, -90..AFTER.end).await;
+    write(&store, r#"target_info{job="cart",service_version="1.8.0"}"#, -90..if release { 0 } else { end })
+        .await;
+    if release {
+        write(&store, r#"target_info{job="cart",service_version="1.9.0"}"#, 0..end).await;
+    }
+    store
+}
+
+/// Checks `query` at each of `minutes`, as a rule would. Returns the summaries of each minute that has some.
+async fn watch(store: &MemoryStore, query: &str, minutes: Range<i64>) -> Vec<(i64, String)> {
+    let stores = PerSignal::new(|_| -> Arc<dyn Select> { Arc::new(store.clone()) });
+    let engines =
+        Engines::new(stores, Limits::default().fixed(), Pool::new(1).unwrap(), Clock::manual(RELEASE_NS));
+    let scope = Scope { tenants: vec![Tenant::single()], window_ns: MINUTE_NS };
+    let language = Expression::parse(query, Ambiguous::LogQl).unwrap().language();
+    let (mut watch, mut found) = (QueryWatch::default(), Vec::new());
+    for minute in minutes {
+        let now_ns = RELEASE_NS + minute * MINUTE_NS + 1;
+        if watch.is_due(now_ns) {
+            let check = Check { engines: &engines, scope: &scope, now_ns, alert: "Rule", quotes_lines: true };
+            watch.update(language, query, check).await.unwrap_or_else(|error| panic!("{query}: {error}"));
+        }
+        found.extend(watch.blind().into_iter().map(|blind| (minute, blind.summary)));
+    }
+    found
+}
+
+/// Paragraphs of a query, the old row, the new row, and the name in the summary.
+const RENAMINGS: &str = include_str!("renamings.txt");
+
+#[tokio::test]
+async fn renamings_are_named_within_five_minutes() {
+    let mut wrong = Vec::new();
+    for case in RENAMINGS.split("\n\n") {
+        let [query, old, new, name] = case.lines().collect::<Vec<_>>()[..] else { panic!("{case}") };
+        let store = cart(true, AFTER.end).await;
+        write(&store, old, BEFORE).await;
+        write(&store, new, AFTER).await;
+        let found = watch(&store, query, -2..5).await;
+        let is_right = |(minute, summary): &(i64, String)| {
+            *minute > 0
+                && summary.starts_with("Since cart 1.9.0 (")
+                && summary.ends_with(&format!("; {name} began in the same minute."))
+        };
+        if !found.first().is_some_and(is_right) {
+            wrong.push(format!("{query}: {found:?}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[tokio::test]
+async fn expected_silences_are_not_blindness() {
+    let (counter, line) = (r#"errors_total{job="cart"}"#, r#"{service_name="cart"} panic"#);
+    let lines = r#"rate({service_name="cart"} |= "panic" [5m])"#;
+    for (case, query, row, minutes, end) in [
+        ("a rare error", lines, line, BEFORE.rev().step_by(50).collect::<Vec<_>>(), 60),
+        ("a burst of hours", lines, line, (-300..0).collect(), 60),
+        ("office hours", lines, line, (-2000..-1440).chain(-560..0).collect(), 60),
+        ("a daily pause", lines, line, (-1500..-1440).chain(-1400..0).chain(40..60).collect(), 60),
+        (
+            "a restart resets a counter",
+            "rate(rare_total[5m])",
+            r#"rare_total{job="cart"}"#,
+            BEFORE.collect(),
+            60,
+        ),
+        ("the service is down", "rate(errors_total[5m])", counter, BEFORE.collect(), 1),
+        ("the rule tests absence", "absent(errors_total)", counter, BEFORE.collect(), 60),
+    ] {
+        let store = cart(true, end).await;
+        write(&store, row, minutes).await;
+        assert_eq!(watch(&store, query, AFTER).await, [], "{case}");
+    }
+}
+
+#[tokio::test]
+async fn a_removed_metric_is_reported_until_it_returns_unless_the_rule_fired() {
+    let store = cart(false, AFTER.end).await;
+    write(&store, r#"waiting{job="cart",pod="a"}"#, BEFORE).await;
+    write(&store, r#"waiting{job="cart",pod="b"}"#, 30..60).await;
+    let found = watch(&store, "waiting > 5", AFTER).await;
+    assert_eq!((found[0].0, found[found.len() - 1].0), (14, 31));
+    assert!(found[0].1.ends_with(", waiting matches nothing; cart goes on sending other data."), "{found:?}");
+    write(&store, r#"ALERTS{alertname="Rule"}"#, -60..0).await;
+    assert_eq!(watch(&store, "waiting > 5", AFTER).await, []);
+}
+
+#[tokio::test]
+async fn a_new_process_finds_a_renaming_of_the_last_week() {
+    let store = cart(true, AFTER.end).await;
+    write(&store, r#"queue_len{job="cart"}"#, BEFORE).await;
+    write(&store, r#"queue_length{job="cart"}"#, (-10..12_000).step_by(5)).await;
+    for (minute, count) in [(20, 1), (1390, 1), (10_000, 1), (10_100, 0)] {
+        let found = watch(&store, "queue_len", minute..minute + 1).await;
+        assert_eq!(found.len(), count, "{minute}");
+        assert!(
+            found.iter().all(|(_, text)| text.ends_with("queue_length began shortly before.")),
+            "{found:?}"
+        );
+    }
+}

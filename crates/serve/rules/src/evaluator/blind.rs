@@ -1,0 +1,152 @@
+//! Checks in the background whether rules of a group have gone blind, and keeps the alert about them.
+
+use super::{GroupEvaluator, RULE_GROUP};
+use crate::alert::{AlertTiming, AlertTracker, Resending};
+use crate::blind::{BlindSelector, Check, QueryWatch};
+use crate::expand::{ALERT_NAME, AlertTexts};
+use crate::group::Group;
+use model::Labels;
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+use tokio::task::JoinHandle;
+
+/// Name of the alert about a blind rule.
+const RULE_BLIND: &str = "RuleBlind";
+
+/// Longest wait for a check after an evaluation. The next evaluation takes the results of a slower one.
+const WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// State of the checks of a group.
+#[derive(Default)]
+pub(super) struct BlindRules {
+    /// One for each rule.
+    watches: Vec<RuleWatch>,
+    running: Option<JoinHandle<Vec<RuleWatch>>>,
+    alerts: AlertTracker,
+}
+
+#[derive(Clone, Default)]
+struct RuleWatch {
+    query: QueryWatch,
+    /// Reason why the newest check failed.
+    error: Option<String>,
+}
+
+impl Drop for BlindRules {
+    fn drop(&mut self) {
+        self.running.iter().for_each(JoinHandle::abort);
+    }
+}
+
+impl BlindRules {
+    /// The state for a new version of the group. Rules with an unchanged expression keep theirs.
+    pub(super) fn carried_over(mut self, old: &Group, new: &Group) -> Self {
+        let known: HashMap<_, _> =
+            old.rules.iter().map(|rule| &rule.definition.expr).zip(&self.watches).collect();
+        let watches = new.rules.iter().map(|rule| match known.get(&rule.definition.expr) {
+            Some(watch) if !rule.is_paused => (*watch).clone(),
+            _ => RuleWatch::default(),
+        });
+        Self { watches: watches.collect(), running: None, alerts: std::mem::take(&mut self.alerts) }
+    }
+
+    /// Blind selectors of the rule at the position `at`.
+    pub(super) fn of_rule(&self, at: usize) -> Vec<BlindSelector> {
+        self.watches.get(at).map(|watch| watch.query.blind()).unwrap_or_default()
+    }
+
+    /// Says so if the rule at the position `at` could not be checked.
+    pub(super) fn warning(&self, at: usize) -> Option<String> {
+        Some(format!(
+            "cannot check whether the rule has gone blind: {}",
+            self.watches.get(at)?.error.as_ref()?
+        ))
+    }
+}
+
+impl GroupEvaluator {
+    /// Starts a check if one is due after the evaluation for `ts_ns`, and sends the alerts about blind rules.
+    pub(super) async fn check_blind_rules(&mut self, ts_ns: i64) {
+        let is_enabled = self.limits().ruler_blind_rule_detection_enabled;
+        self.blind
+            .watches
+            .resize_with(if is_enabled { self.group.rules.len() } else { 0 }, RuleWatch::default);
+        if self.blind.running.is_none() {
+            self.blind.running = self.start_check(self.data_ns(ts_ns));
+        }
+        let wait = Duration::from_nanos(self.interval_ns.unsigned_abs() / 4).min(WAIT_MAX);
+        if let Some(running) = &mut self.blind.running
+            && let Ok(watches) = tokio::time::timeout(wait, running).await
+        {
+            (self.blind.running, self.blind.watches) = (None, watches.unwrap_or_default());
+            self.group.set_blind(self.blind.watches.iter().map(|watch| watch.query.blind()));
+        }
+        let found = self.blind_alerts();
+        // Only two alerts with the same labels are an error.
+        let _ = self.blind.alerts.update(ts_ns, AlertTiming { hold_ns: 0, keep_firing_ns: 0 }, found);
+        let environment = &self.environment;
+        let resending =
+            Resending::new(environment.resend_ns, self.interval_ns, environment.clock.now_ns().max(ts_ns));
+        let messages =
+            self.blind.alerts.take_due(ts_ns, resending, &format!("{}/ui/alerts", environment.external.url));
+        if !messages.is_empty() {
+            environment.sink.send(&self.group.key.tenant, messages);
+        }
+    }
+
+    fn start_check(&self, now_ns: i64) -> Option<JoinHandle<Vec<RuleWatch>>> {
+        // A rule that fails says so already, and the data of a frozen one may be missing.
+        let statuses = self.group.shared_status();
+        let rules = self.group.rules.iter().zip(&statuses.rules).zip(&self.blind.watches);
+        let due = rules.map(|((rule, status), watch)| {
+            watch.query.is_due(now_ns) && status.error.is_none() && !rule.is_paused && self.is_enabled(rule)
+        });
+        let due: Vec<bool> = due.collect();
+        if !due.contains(&true) {
+            return None;
+        }
+        let (environment, group, share) = (self.environment.clone(), self.group.clone(), self.share.clone());
+        let (scope, mut watches) = (self.scope.clone(), self.blind.watches.clone());
+        Some(task::spawn_job("blind_rules", async move {
+            for ((rule, watch), is_due) in group.rules.iter().zip(&mut watches).zip(due) {
+                if !is_due {
+                    continue;
+                }
+                let _permits = environment.shares.blind_check(&share).await;
+                let (engines, quotes_lines) = (&environment.engines, environment.evidence > 0);
+                let check =
+                    Check { engines, scope: &scope, now_ns, alert: &rule.definition.alert, quotes_lines };
+                let result =
+                    watch.query.update(rule.expression.language(), &rule.expression.text, check).await;
+                watch.error = result.err().map(|error| error.to_string());
+            }
+            watches
+        }))
+    }
+
+    /// One alert for each name of a blind rule.
+    fn blind_alerts(&self) -> Vec<(AlertTexts, f64)> {
+        let mut by_name = BTreeMap::new();
+        for (at, rule) in self.group.rules.iter().enumerate() {
+            let summaries: Vec<_> = self.blind.of_rule(at).into_iter().map(|blind| blind.summary).collect();
+            if !summaries.is_empty() {
+                by_name.entry(rule.definition.name()).or_insert(summaries);
+            }
+        }
+        let alert = |(rule, summaries): (&str, Vec<String>)| {
+            let group = self.group.key.to_string();
+            let labels = [
+                (ALERT_NAME, RULE_BLIND),
+                ("rule", rule),
+                (RULE_GROUP, group.as_str()),
+                ("severity", "warning"),
+            ];
+            let summary =
+                format!("The rule {rule} no longer finds its data. Change its query, or remove it.");
+            let annotations =
+                [("description".to_owned(), summaries.join("\n")), ("summary".to_owned(), summary)];
+            (AlertTexts { labels: Labels::from_pairs(labels), annotations: annotations.into() }, 1.0)
+        };
+        by_name.into_iter().map(alert).collect()
+    }
+}
