@@ -9,6 +9,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let (tenant, limits) = (Tenant::single(), Limits::default());
     let options = TranslationOptions {
         has_suffixes: true,
+        keeps_utf8: false,
         promoted_attributes: vec!["a".to_owned()],
         has_identifying_attributes: false,
         has_scope_labels: true,

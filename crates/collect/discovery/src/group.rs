@@ -42,6 +42,18 @@ fn text(value: &Value) -> Option<String> {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
         Value::Bool(value) => Some(value.to_string()),
+        Value::Null => Some(String::new()),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn labels_stay_as_written_and_may_be_empty() {
+        let groups =
+            config::yaml::parse("- targets: [a]\n  labels:\n    version: 1.10\n    owner:\n").unwrap();
+        let targets = super::targets(&groups, ("file", "f")).unwrap();
+        assert_eq!(["version", "owner"].map(|name| targets[0].get(name).unwrap_or("")), ["1.10", ""]);
     }
 }

@@ -98,6 +98,9 @@ pub fn complete(original: &Value, file: &mut Value) {
             "limits_config.otel_metric_suffixes_enabled",
             strategy.ends_with("WithSuffixes").into(),
         );
+        if matches!(strategy, "NoTranslation" | "NoUTF8EscapingWithSuffixes") {
+            tree::set(file, "limits_config.otel_utf8_names_enabled", true.into());
+        }
     }
     // Prometheus starts without the rule files that it cannot find. A pattern may match nothing, a name may not.
     for name in file.pointer_mut("/rule_files").and_then(Value::as_array_mut).into_iter().flatten() {

@@ -216,6 +216,7 @@ impl SeriesOptions {
         let strategy = keys.text("translation_strategy").unwrap_or_default();
         let options = TranslationOptions {
             has_suffixes: naming::has_suffixes(&strategy, is_on("add_metric_suffixes", true))?,
+            keeps_utf8: false,
             promoted_attributes: Vec::new(),
             has_identifying_attributes: is_on("keep_identifying_resource_attributes", false),
             has_scope_labels: is_on("include_scope_labels", true),

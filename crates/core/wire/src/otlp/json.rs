@@ -47,7 +47,10 @@ fn resource_logs<'a>(reader: &mut Reader<'a>) -> Result<ResourceLogs<'a>, WireEr
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"resource" => resource(reader, &mut out.attributes)?,
-            b"scopeLogs" | b"scope_logs" => list(reader, &mut out.scopes, scope_logs)?,
+            b"scopeLogs"
+            | b"scope_logs"
+            | b"instrumentationLibraryLogs"
+            | b"instrumentation_library_logs" => list(reader, &mut out.scopes, scope_logs)?,
             _ => drop(reader.skip()?),
         }
     }
@@ -72,7 +75,9 @@ fn scope_logs<'a>(reader: &mut Reader<'a>) -> Result<ScopeLogs<'a>, WireError> {
     let mut out = ScopeLogs::default();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
-            b"scope" => scope(reader, &mut out.scope)?,
+            b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
+                scope(reader, &mut out.scope)?
+            }
             b"logRecords" | b"log_records" => list(reader, &mut out.records, log_record)?,
             _ => drop(reader.skip()?),
         }

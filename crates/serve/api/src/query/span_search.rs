@@ -120,6 +120,18 @@ fn condition(name: &str, value: &str) -> String {
         _ => {}
     }
     let (name, text) = (format!(".{}", quoted(name)), quoted(value));
+    // Answers show an array as JSON. TraceQL tests its elements one by one.
+    if let Ok(elements) = serde_json::from_str::<Vec<serde_json::Value>>(value)
+        && !elements.is_empty()
+        && elements.iter().all(|one| one.is_string() || one.is_boolean() || one.is_i64() || one.is_f64())
+    {
+        let has =
+            |one: &serde_json::Value| format!("{name} = {}", one.as_str().map_or(one.to_string(), quoted));
+        return format!(
+            "({name} = {text} || ({}))",
+            elements.iter().map(has).collect::<Vec<_>>().join(" && ")
+        );
+    }
     let is_typed = value.parse::<i64>().is_ok()
         || value.parse::<bool>().is_ok()
         || (value.parse::<f64>().is_ok() && value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'));

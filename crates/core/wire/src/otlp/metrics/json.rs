@@ -32,7 +32,10 @@ fn resource_metrics<'a>(reader: &mut Reader<'a>) -> Result<ResourceMetrics<'a>, 
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"resource" => resource(reader, &mut out.attributes)?,
-            b"scopeMetrics" | b"scope_metrics" => list(reader, &mut out.scopes, scope_metrics)?,
+            b"scopeMetrics"
+            | b"scope_metrics"
+            | b"instrumentationLibraryMetrics"
+            | b"instrumentation_library_metrics" => list(reader, &mut out.scopes, scope_metrics)?,
             _ => drop(reader.skip()?),
         }
     }
@@ -43,7 +46,9 @@ fn scope_metrics<'a>(reader: &mut Reader<'a>) -> Result<ScopeMetrics<'a>, WireEr
     let mut out = ScopeMetrics::default();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
-            b"scope" => scope(reader, &mut out.scope)?,
+            b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
+                scope(reader, &mut out.scope)?
+            }
             b"metrics" => list(reader, &mut out.metrics, metric)?,
             b"schemaUrl" | b"schema_url" => out.schema_url = reader.string()?,
             _ => drop(reader.skip()?),

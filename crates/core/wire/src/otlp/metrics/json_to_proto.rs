@@ -215,9 +215,13 @@ fn put_fields(
     Ok(())
 }
 
-/// Whether `name` is `camel_case` in camel case or in snake case.
+/// Whether `name` is `camel_case` in camel case or in snake case. Before OTLP 0.15, a scope was an instrumentation library.
 fn is_name(camel_case: &str, name: &[u8]) -> bool {
-    let letters = name.iter().filter(|byte| **byte != b'_');
+    let old = name
+        .strip_prefix(b"instrumentationLibrary")
+        .or_else(|| name.strip_prefix(b"instrumentation_library"));
+    let (start, rest): (&[u8], &[u8]) = old.map_or((&b""[..], name), |rest| (&b"scope"[..], rest));
+    let letters = start.iter().chain(rest).filter(|byte| **byte != b'_');
     letters.map(u8::to_ascii_lowercase).eq(camel_case.bytes().map(|byte| byte.to_ascii_lowercase()))
 }
 

@@ -17,6 +17,16 @@ pub(super) enum TypeSuffix {
     None,
 }
 
+impl TypeSuffix {
+    fn text(self, unit: &str) -> Option<&'static str> {
+        match self {
+            Self::Total => Some("total"),
+            Self::Ratio if unit == "1" => Some("ratio"),
+            Self::Ratio | Self::None => None,
+        }
+    }
+}
+
 /// Units in the notation of UCUM and their names in metrics.
 const UNITS: [(&str, &str); 26] = [
     ("d", "days"),
@@ -71,12 +81,7 @@ pub(super) fn metric_name(
     if has_suffixes {
         let unit = String::from_utf8_lossy(unit);
         add_unit(&mut tokens, &unit);
-        let suffix = match type_suffix {
-            TypeSuffix::Total => Some("total"),
-            TypeSuffix::Ratio if unit == "1" => Some("ratio"),
-            _ => None,
-        };
-        if let Some(suffix) = suffix {
+        if let Some(suffix) = type_suffix.text(&unit) {
             // The suffix stands at the end even if the name has it elsewhere.
             tokens.retain(|token| token != suffix);
             tokens.push(suffix.into());
@@ -87,6 +92,27 @@ pub(super) fn metric_name(
         out.insert(0, '_');
     }
     out.contains(|c| c != '_').then_some(out)
+}
+
+/// Name of a metric whose characters are kept. Unit and type are appended if `has_suffixes`.
+pub(super) fn utf8_metric_name(
+    name: &[u8],
+    unit: &[u8],
+    type_suffix: TypeSuffix,
+    has_suffixes: bool,
+) -> Option<String> {
+    let (name, unit) = (String::from_utf8_lossy(name), String::from_utf8_lossy(unit));
+    let mut suffixes = Vec::new();
+    if has_suffixes {
+        add_unit(&mut suffixes, &unit);
+        suffixes.extend(type_suffix.text(&unit).map(Cow::Borrowed));
+    }
+    let stem = suffixes
+        .iter()
+        .rev()
+        .fold(&*name, |name, suffix| name.strip_suffix(&format!("_{suffix}")).unwrap_or(name));
+    (!name.is_empty())
+        .then(|| suffixes.iter().fold(stem.to_owned(), |name, suffix| format!("{name}_{suffix}")))
 }
 
 /// Splits a name at all characters but letters, digits and `allowed`.
@@ -122,7 +148,10 @@ fn unit_name(unit: &str, names: &[(&str, &'static str)]) -> String {
 
 /// Name of the label for an attribute. A name that begins with a digit gets the prefix `key_`, one that begins with a single
 /// `_` gets `key`. `None` when no letter or digit remains.
-pub(super) fn label_name(name: &[u8]) -> Option<Cow<'_, [u8]>> {
+pub(super) fn label_name(name: &[u8], keeps_utf8: bool) -> Option<Cow<'_, [u8]>> {
+    if keeps_utf8 && !name.is_empty() && str::from_utf8(name).is_ok() {
+        return Some(Cow::Borrowed(name));
+    }
     let is_valid = name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
     if is_valid && name.first().is_some_and(u8::is_ascii_alphabetic) {
         return Some(Cow::Borrowed(name));

@@ -118,7 +118,7 @@ fn metric_names_end_with_unit_and_type() {
 
 #[test]
 fn attribute_names_become_label_names() {
-    let name = |name: &str| label_name(name.as_bytes()).map(|name| text(&name));
+    let name = |name: &str| label_name(name.as_bytes(), false).map(|name| text(&name));
     assert_eq!(name("http.method").as_deref(), Some("http_method"));
     assert_eq!(name("a..b").as_deref(), Some("a__b"));
     assert_eq!(name("1st").as_deref(), Some("key_1st"));
@@ -388,4 +388,41 @@ proptest! {
             }
         }
     }
+}
+
+#[test]
+fn names_can_keep_their_dots() {
+    let point =
+        json!({"asInt": "5", "timeUnixNano": "1000000", "attributes": attributes(&[("http.method", "GET")])});
+    let sum = json!({"aggregationTemporality": 2, "isMonotonic": true, "dataPoints": [point]});
+    let body = request(&[], json!([{"name": "http.time_total", "unit": "s", "sum": sum}]));
+    for (has_suffixes, name) in [(false, "http.time_total"), (true, "http.time_seconds_total")] {
+        let (lines, _) =
+            translated(&body, &TranslationOptions { has_suffixes, keeps_utf8: true, ..Default::default() });
+        assert!(lines.iter().any(|line| line.contains(name) && line.contains("http.method")), "{lines:?}");
+    }
+}
+
+#[test]
+fn the_old_name_of_scopes_is_read_in_all_signals() {
+    let decoded = |scope: &str| {
+        let body = |signal: &str, list: &str| {
+            let item = json!({"name": "a", "severityText": "b", "traceId": "1".repeat(32), "spanId": "2".repeat(16), "startTimeUnixNano": "1"});
+            let scopes = json!([{scope: {"name": "library"}, list: [item]}]);
+            json!({format!("resource{signal}"): [{format!("{scope}{signal}"): scopes}]})
+                .to_string()
+                .into_bytes()
+        };
+        let (metrics, logs, spans) =
+            (body("Metrics", "metrics"), body("Logs", "logRecords"), body("Spans", "spans"));
+        [
+            format!("{:?}", super::json::metrics(&metrics).unwrap()),
+            format!("{:?}", crate::otlp::json::logs(&logs).unwrap()),
+            format!("{:?}", crate::otlp::traces::json::traces(&spans).unwrap()),
+            text(&json_to_proto::metrics(&metrics).unwrap()),
+            text(&json_to_proto::logs(&logs).unwrap()),
+        ]
+    };
+    assert_eq!(decoded("instrumentationLibrary"), decoded("scope"));
+    assert!(decoded("unknown").iter().zip(decoded("scope")).all(|(empty, whole)| *empty != whole));
 }

@@ -10,7 +10,7 @@ mod native_histogram;
 mod target_info;
 
 use crate::error::WireError;
-use crate::otlp::metrics::name::{TypeSuffix, metric_name};
+use crate::otlp::metrics::name::{TypeSuffix, metric_name, utf8_metric_name};
 use crate::otlp::metrics::translate::exemplar::{TranslatedExemplar, translate_exemplars};
 use crate::otlp::metrics::translate::labels::{
     LabelMap, ResourceLabels, ScopeContext, new_series, scope_labels,
@@ -29,6 +29,8 @@ use model::sample::STALE_BITS;
 pub struct TranslationOptions {
     /// Whether names of metrics end with their unit and type, such as `_seconds` and `_total`.
     pub has_suffixes: bool,
+    /// Whether names of metrics and labels keep characters such as dots.
+    pub keeps_utf8: bool,
     /// Attributes of resources that become labels of all series.
     pub promoted_attributes: Vec<String>,
     /// Whether `target_info` also has the attributes that make up `job` and `instance`.
@@ -72,7 +74,8 @@ pub fn to_series(
     for resource in &metrics.resources {
         let resource_labels = ResourceLabels::new(resource, options);
         for scope in &resource.scopes {
-            let scope_labels = if options.has_scope_labels { scope_labels(scope) } else { Vec::new() };
+            let scope_labels =
+                if options.has_scope_labels { scope_labels(scope, options.keeps_utf8) } else { Vec::new() };
             let context = ScopeContext { resource_labels: &resource_labels, scope_labels: &scope_labels };
             let has_suffixes = options.has_suffixes;
             let rejected = &mut rejected;
@@ -101,7 +104,8 @@ type PointResult = Result<base::Result<()>, WireError>;
 impl<V: SeriesVisitor> Translator<'_, V> {
     fn metric(&mut self, metric: &Metric<'_>) -> Result<(), WireError> {
         let (kind, type_suffix) = types(&metric.data);
-        let name = metric_name(&metric.name, &metric.unit, type_suffix, self.has_suffixes);
+        let translate = if self.context.resource_labels.keeps_utf8 { utf8_metric_name } else { metric_name };
+        let name = translate(&metric.name, &metric.unit, type_suffix, self.has_suffixes);
         let (name, reason) = match name {
             Some(name) if is_cumulative(&metric.data) || can_add_up(&metric.data) => (name, None),
             Some(name) => (name, Some(NOT_CUMULATIVE)),

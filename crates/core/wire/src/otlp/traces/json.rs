@@ -39,7 +39,10 @@ fn resource_spans(reader: &mut Reader<'_>, traces: &mut DecodedTraces) -> Result
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"resource" => decode_resource(reader, &mut resource)?,
-            b"scopeSpans" | b"scope_spans" => {
+            b"scopeSpans"
+            | b"scope_spans"
+            | b"instrumentationLibrarySpans"
+            | b"instrumentation_library_spans" => {
                 while reader.next_element()? {
                     let scope = scope_spans(reader, &mut traces.rejected)?;
                     reader.budget.push(&mut scopes, scope)?;
@@ -71,7 +74,9 @@ fn scope_spans(reader: &mut Reader<'_>, rejected: &mut RejectedSpans) -> Result<
     let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
-            b"scope" => decode_scope(reader, &mut scope)?,
+            b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
+                decode_scope(reader, &mut scope)?
+            }
             b"spans" => {
                 while reader.next_element()? {
                     decode_span(reader)?.finish(&reader.budget, &mut spans, rejected)?;

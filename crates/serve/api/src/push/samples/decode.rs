@@ -68,6 +68,7 @@ fn translation(limits: &Limits) -> TranslationOptions {
     let promoted = limits.promote_otel_resource_attributes.split(',').map(str::trim);
     TranslationOptions {
         has_suffixes: limits.otel_metric_suffixes_enabled,
+        keeps_utf8: limits.otel_utf8_names_enabled,
         promoted_attributes: promoted.filter(|name| !name.is_empty()).map(str::to_owned).collect(),
         has_identifying_attributes: limits.otel_keep_identifying_resource_attributes,
         has_scope_labels: limits.otel_promote_scope_metadata,

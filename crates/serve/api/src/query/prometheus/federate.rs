@@ -67,7 +67,12 @@ fn text(newest: &NewestSamples, external: &BTreeMap<String, String>) -> String {
                 all.set(name, value);
             }
             let all = all.build();
-            let pairs: Vec<_> = all.iter().map(|(name, value)| (Cow::from(name), Cow::from(value))).collect();
+            let mut pairs: Vec<_> =
+                all.iter().map(|(name, value)| (Cow::from(name), Cow::from(value))).collect();
+            // Without this label, a scraper with `honor_labels` would name this server as the instance.
+            if let Err(at) = pairs.binary_search_by(|(name, _)| (**name).cmp("instance")) {
+                pairs.insert(at, ("instance".into(), "".into()));
+            }
             write_series(&mut out, metric, &pairs);
             let value = match *value {
                 f64::INFINITY => "+Inf".to_owned(),

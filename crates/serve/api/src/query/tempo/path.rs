@@ -43,12 +43,17 @@ pub fn field(name: &str) -> Field {
     Field::Attribute(Attribute { scope: Scope::Any, name })
 }
 
-/// Removes the quotes around a name such as `"a b"`, and resolves `\"` and `\\` in it.
+/// Removes the quotes around parts of a name such as `a."b c"`, and resolves `\"` and `\\` in them.
 fn unquoted(name: &str) -> String {
-    match name.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
-        Some(name) => name.replace("\\\"", "\"").replace("\\\\", "\\"),
-        None => name.to_owned(),
+    let (mut plain, mut is_quoted, mut chars) = (String::new(), false, name.chars().peekable());
+    while let Some(next) = chars.next() {
+        match next {
+            '"' => is_quoted = !is_quoted,
+            '\\' if is_quoted => plain.push(chars.next_if(|c| matches!(c, '"' | '\\')).unwrap_or(next)),
+            _ => plain.push(next),
+        }
     }
+    if is_quoted { name.to_owned() } else { plain }
 }
 
 /// Resolves percent escapes. Returns a name with an invalid escape unchanged.

@@ -69,7 +69,8 @@ async fn names_by_scope(
 ) -> HttpResult<(Vec<(&'static str, Vec<String>)>, TraceQueryStats)> {
     let scopes: Vec<TagScope> = match request.params.get("scope") {
         "" | "none" => TagScope::ALL.to_vec(),
-        INTRINSIC_SCOPE => return Ok((Vec::new(), TraceQueryStats::default())),
+        // A trace has only intrinsic fields.
+        INTRINSIC_SCOPE | "trace" => return Ok((Vec::new(), TraceQueryStats::default())),
         name => match TagScope::ALL.into_iter().find(|scope| scope.name() == name) {
             Some(scope) => vec![scope],
             None => {

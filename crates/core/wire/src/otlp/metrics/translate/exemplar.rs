@@ -27,7 +27,7 @@ pub(super) fn translate_exemplars<'a>(exemplars: &'a [PointExemplar<'_>]) -> Vec
             let texts = labels.iter().flat_map(|(name, value)| [name, value]);
             texts.map(|text| String::from_utf8_lossy(text).chars().count()).sum::<usize>()
         };
-        let attributes = to_labels(exemplar.attributes.iter()).unwrap_or_default();
+        let attributes = to_labels(exemplar.attributes.iter(), false).unwrap_or_default();
         let attributes: Vec<_> = attributes
             .into_iter()
             .filter(|(name, _)| ![&b"trace_id"[..], b"span_id"].contains(&name.as_ref()))

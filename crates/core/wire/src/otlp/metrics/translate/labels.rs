@@ -25,6 +25,8 @@ pub(super) struct ResourceLabels<'a> {
     pub instance: Option<Cow<'a, [u8]>>,
     /// [`TranslationOptions::promoted_attributes`].
     promoted: Vec<MetadataPair<'a>>,
+    /// [`TranslationOptions::keeps_utf8`].
+    pub keeps_utf8: bool,
 }
 
 impl<'a> ResourceLabels<'a> {
@@ -40,8 +42,14 @@ impl<'a> ResourceLabels<'a> {
             options.promoted_attributes.iter().any(|name| *name.as_bytes() == *pair.key)
         };
         let promoted = resource.attributes.iter().filter(is_promoted);
-        let promoted = promoted.filter_map(|pair| Some((label_name(&pair.key)?, pair.value.text())));
-        Self { job, instance: find(SERVICE_INSTANCE), promoted: promoted.collect() }
+        let promoted =
+            promoted.filter_map(|pair| Some((label_name(&pair.key, options.keeps_utf8)?, pair.value.text())));
+        Self {
+            job,
+            instance: find(SERVICE_INSTANCE),
+            promoted: promoted.collect(),
+            keeps_utf8: options.keeps_utf8,
+        }
     }
 }
 
@@ -49,12 +57,15 @@ impl<'a> ResourceLabels<'a> {
 ///
 /// # Errors
 /// The reason for which the data point is rejected: an attribute has no usable name.
-pub(super) fn to_labels<'a>(attributes: impl Iterator<Item = &'a KeyValue<'a>>) -> Result<LabelMap<'a>> {
+pub(super) fn to_labels<'a>(
+    attributes: impl Iterator<Item = &'a KeyValue<'a>>,
+    keeps_utf8: bool,
+) -> Result<LabelMap<'a>> {
     let mut sorted: Vec<_> = attributes.collect();
     sorted.sort_by(|a, b| a.key.cmp(&b.key));
     let mut out = LabelMap::new();
     for attribute in sorted {
-        let name = label_name(&attribute.key).ok_or_else(|| {
+        let name = label_name(&attribute.key, keeps_utf8).ok_or_else(|| {
             Error::invalid(format!(
                 "attribute {:?} has no usable name",
                 String::from_utf8_lossy(&attribute.key)
@@ -81,13 +92,13 @@ pub(super) struct ScopeContext<'a> {
 }
 
 /// Labels for [`TranslationOptions::has_scope_labels`].
-pub(super) fn scope_labels<'a>(metrics: &'a ScopeMetrics<'_>) -> Vec<MetadataPair<'a>> {
+pub(super) fn scope_labels<'a>(metrics: &'a ScopeMetrics<'_>, keeps_utf8: bool) -> Vec<MetadataPair<'a>> {
     let scope = &metrics.scope;
     if scope.name.is_empty() {
         return Vec::new();
     }
     let attributes = scope.attributes.iter().filter_map(|attribute| {
-        let name = label_name(&[b"otel_scope_", attribute.key.as_ref()].concat())?.into_owned();
+        let name = label_name(&[b"otel_scope_", attribute.key.as_ref()].concat(), keeps_utf8)?.into_owned();
         Some((name.into(), attribute.value.text()))
     });
     let fields: [(&[u8], &[u8]); 3] = [
@@ -104,7 +115,7 @@ impl<'a> ScopeContext<'a> {
     /// # Errors
     /// The errors of [`to_labels`].
     pub(super) fn labels(self, header: &'a PointHeader<'_>) -> Result<LabelMap<'a>> {
-        let mut out = to_labels(header.attributes.iter())?;
+        let mut out = to_labels(header.attributes.iter(), self.resource_labels.keeps_utf8)?;
         for (name, value) in &self.resource_labels.promoted {
             out.entry(Cow::Borrowed(name)).or_insert(Cow::Borrowed(value));
         }

@@ -24,3 +24,10 @@ fn newest_samples_as_text() {
          up{dc=\"eu\",instance=\"a\\\"\"} +Inf 1000\nup{dc=\"eu\",instance=\"b\"} 0 2000\n"
     );
 }
+
+#[test]
+fn a_series_without_an_instance_gets_an_empty_one() {
+    let labels = Labels::from_pairs([("__name__", "a"), ("job", "shop")]);
+    let newest = NewestSamples::from([("a".to_owned(), [(labels, (1.0, 5))].into())]);
+    assert_eq!(text(&newest, &BTreeMap::new()), "# TYPE a untyped\na{instance=\"\",job=\"shop\"} 1 5\n");
+}

@@ -31,3 +31,9 @@ fn names_of_tags() {
         assert_eq!(field(name), expected, "{name}");
     }
 }
+
+#[test]
+fn a_name_may_be_quoted_in_part() {
+    assert_eq!(unquoted(r#"ht"tp.\"met"hod"#), r#"http."method"#);
+    assert_eq!(unquoted(r#"a"b"#), r#"a"b"#);
+}
