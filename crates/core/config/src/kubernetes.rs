@@ -118,6 +118,8 @@ cluster_settings! {
         rules: RuleObjectsConfig,
         /// ConfigMaps with dashboards of Grafana.
         dashboards: DashboardObjectsConfig,
+        /// Objects of the kind AlertmanagerConfig.
+        alertmanager_configs: AlertmanagerObjectsConfig,
     }
 }
 
@@ -134,5 +136,18 @@ selection_settings! {
     pub struct DashboardObjectsConfig("grafana_dashboard") {
         /// Show each of their entries that ends with `.json` as a board.
         enabled: bool = false,
+    }
+}
+
+selection_settings! {
+    /// Objects of the kind AlertmanagerConfig.
+    pub struct AlertmanagerObjectsConfig("") {
+        /// Add their routes, receivers and inhibition rules to the Alertmanager's configuration.
+        enabled: bool = false,
+        /// `OnNamespace`: an object applies only to alerts whose label `namespace` is its own. `None`: to all alerts.
+        /// `OnNamespaceExceptForAlertmanagerNamespace`: only objects in the namespace of this pod apply to all alerts.
+        matcher_strategy: String = "OnNamespace".to_owned(),
+        /// Time after which Secrets and ConfigMaps that objects name are read again.
+        secret_refresh_interval: Period = Period::seconds(60),
     }
 }

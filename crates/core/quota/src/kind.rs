@@ -28,6 +28,8 @@ pub enum ObjectKind {
     Dashboard,
     /// An agent in the list of a tenant.
     Agent,
+    /// The report of an agent about its scrape targets.
+    TargetReport,
     /// A request for the detail that agents keep.
     DetailRequest,
     /// A request to delete rows.
@@ -89,7 +91,7 @@ pub struct ObjectLimits {
 
 impl ObjectKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::RuleGroup,
         Self::RuleAlert,
         Self::Alert,
@@ -100,6 +102,7 @@ impl ObjectKind {
         Self::Calendar,
         Self::Dashboard,
         Self::Agent,
+        Self::TargetReport,
         Self::DetailRequest,
         Self::DeleteRequest,
         Self::Deployment,
@@ -129,6 +132,7 @@ impl ObjectKind {
             Self::Calendar => ("calendar", "calendars"),
             Self::Dashboard => ("dashboard", "dashboards"),
             Self::Agent => ("agent", "agents"),
+            Self::TargetReport => ("target_report", "target reports"),
             Self::DetailRequest => ("detail_request", "requests for detail"),
             Self::DeleteRequest => ("delete_request", "delete requests"),
             Self::Deployment => ("deployment", "deployments"),
@@ -173,6 +177,7 @@ impl ObjectKind {
                 changes,
             ),
             Self::Agent => (Some(limit!(limits.max_agents_count)), Limit::fixed(32 << 10), reports),
+            Self::TargetReport => (Some(limit!(limits.max_agents_count)), large, reports),
             Self::DetailRequest => (Some(Limit::fixed(32)), small, changes),
             Self::DeleteRequest => (Some(Limit::fixed(1000)), large, changes),
             Self::Deployment => (None, large, changes),

@@ -24,6 +24,7 @@ pub mod protobuf;
 pub mod push;
 pub mod response;
 pub mod series;
+pub mod targets;
 pub mod thrift;
 pub mod zipkin;
 

@@ -29,7 +29,9 @@ impl Effect {
                 ObjectKind::RuleGroup | ObjectKind::RuleAlert | ObjectKind::AlertmanagerConfig => {
                     Permission::Rules
                 }
-                ObjectKind::Alert | ObjectKind::Agent | ObjectKind::Deployment => Permission::Push,
+                ObjectKind::Alert | ObjectKind::Agent | ObjectKind::TargetReport | ObjectKind::Deployment => {
+                    Permission::Push
+                }
                 // Whoever may silence alerts may also change who gets them.
                 ObjectKind::Silence
                 | ObjectKind::Acknowledgement
