@@ -36,7 +36,7 @@ use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use query::promql::run::sample::Value;
 use quota::{Charge, Limit, ObjectKind, Quotas, limit};
 use restore::Arrival;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -238,21 +238,17 @@ impl GroupEvaluator {
     }
 
     fn take_over(&mut self, previous: Self) {
-        fn identity(rule: &ParsedRule) -> (bool, &str, &BTreeMap<String, String>) {
-            (rule.definition.is_alert(), rule.definition.name(), &rule.definition.labels)
-        }
-        let mut states = BTreeMap::<_, VecDeque<RuleState>>::new();
-        for (rule, state) in previous.group.rules.iter().zip(previous.rules) {
-            states.entry(identity(rule)).or_default().push_back(state);
-        }
-        for (rule, state) in self.group.rules.iter().zip(&mut self.rules) {
-            if let Some(old) = states.get_mut(&identity(rule)).and_then(VecDeque::pop_front) {
+        let ids = previous.group.rules.iter().map(|rule| rule.id);
+        let (kept, removed) = self.group.match_rules(ids.zip(previous.rules));
+        for (old, state) in kept.into_iter().zip(&mut self.rules) {
+            if let Some(old) = old {
                 *state = old;
             }
         }
         (self.needs_restoration, self.arrival) = (previous.needs_restoration, previous.arrival);
         (self.write_outage, self.announced) = (previous.write_outage, previous.announced);
         (self.frozen_alert, self.destination) = (previous.frozen_alert, previous.destination);
+        self.group.inherit_status(&previous.group);
         self.list_alerts();
         // It may have samples that the store has not accepted yet.
         self.recorder = previous.recorder;
@@ -261,7 +257,7 @@ impl GroupEvaluator {
             self.missed = previous.missed;
         }
         let now_ns = self.environment.clock.now_ns();
-        for labels in states.into_values().flatten().flat_map(|state| state.series) {
+        for labels in removed.into_iter().flat_map(|state| state.series) {
             self.recorder.end_series(labels, now_ns);
         }
     }
@@ -337,7 +333,12 @@ impl GroupEvaluator {
             }
             let seconds = started.elapsed().as_secs_f64();
             self.metrics.set_evaluation(ts_ns, seconds);
-            group.set_status(GroupStatus { evaluated_ns: Some(ts_ns), seconds, rules: statuses });
+            group.set_status(GroupStatus {
+                evaluated_ns: Some(ts_ns),
+                seconds,
+                rules: statuses,
+                ..GroupStatus::default()
+            });
             if self.add_evidence(ts_ns).await {
                 self.rules.iter_mut().zip(&group.rules).for_each(|(state, rule)| state.settle(rule));
                 group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));

@@ -11,8 +11,10 @@ use model::{Labels, LabelsBuilder, Limits, Tenant};
 use parking_lot::Mutex;
 use quota::Charge;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
+use xxhash_rust::xxh3::Xxh3;
 
 /// Origin of a group. Clients of an API see and change only the groups of that API, so that synchronizing the rules of
 /// Loki does not delete those of Mimir.
@@ -102,6 +104,8 @@ pub struct Group {
 pub struct ParsedRule {
     /// Rule with the labels of its group.
     pub definition: Rule,
+    /// Hash of kind, name and labels. A rule keeps its state in a new version of its group while the hash is the same.
+    pub id: u64,
     /// Parsed expression.
     pub expression: Expression,
     /// Parsed templates of an alerting rule; `None` for a recording rule.
@@ -125,6 +129,9 @@ pub struct GroupStatus {
     pub seconds: f64,
     /// Results of the rules in their order; empty before the first evaluation.
     pub rules: Vec<RuleStatus>,
+    /// [`ParsedRule::id`] of each of these rules. Rulers of earlier releases send none.
+    #[serde(default)]
+    pub rule_ids: Vec<u64>,
 }
 
 /// Newest evaluation of a rule.
@@ -225,7 +232,33 @@ impl Group {
 
     /// Replaces the newest results.
     pub fn set_status(&self, status: GroupStatus) {
-        *self.status.lock() = Arc::new(status);
+        let rule_ids = self.rules.iter().map(|rule| rule.id).collect();
+        *self.status.lock() = Arc::new(GroupStatus { rule_ids, ..status });
+    }
+
+    /// Shows the results of `previous`, an older version of the group, until the next evaluation.
+    pub(crate) fn inherit_status(&self, previous: &Self) {
+        let status = self.align_status(previous.shared_status());
+        *self.status.lock() = status;
+    }
+
+    /// Puts results, which may belong to another version of the group, into the order of this version's rules.
+    pub fn align_status(&self, status: Arc<GroupStatus>) -> Arc<GroupStatus> {
+        let rule_ids: Vec<u64> = self.rules.iter().map(|rule| rule.id).collect();
+        if status.rule_ids.is_empty() || status.rule_ids == rule_ids {
+            return status;
+        }
+        let (rules, _) = self.match_rules(status.rule_ids.iter().copied().zip(&status.rules));
+        let rules = rules.into_iter().map(|rule| rule.cloned().unwrap_or_default()).collect();
+        Arc::new(GroupStatus { evaluated_ns: status.evaluated_ns, seconds: status.seconds, rules, rule_ids })
+    }
+
+    /// Returns for each rule the item with its id, and the items that are left. Rules with equal ids are matched in order.
+    pub(crate) fn match_rules<T>(&self, items: impl Iterator<Item = (u64, T)>) -> (Vec<Option<T>>, Vec<T>) {
+        let mut by_id = BTreeMap::<u64, VecDeque<T>>::new();
+        items.for_each(|(id, item)| by_id.entry(id).or_default().push_back(item));
+        let matched = self.rules.iter().map(|rule| by_id.get_mut(&rule.id)?.pop_front()).collect();
+        (matched, by_id.into_values().flatten().collect())
     }
 }
 
@@ -248,6 +281,7 @@ impl ParsedRule {
         let keep_firing_ns = if is_paused { 0 } else { rule.keep_firing_for.ns() };
         let expression = Expression::parse(&rule.expr, ambiguous)?;
         Ok(Self {
+            id: rule_id(&definition),
             statement: Statement::of(&expression),
             expression,
             templates,
@@ -276,4 +310,14 @@ impl ParsedRule {
         }
         labels.build()
     }
+}
+
+fn rule_id(rule: &Rule) -> u64 {
+    let mut hash = Xxh3::new();
+    let labels = rule.labels.iter().flat_map(|(name, value)| [name, value]);
+    for text in [&rule.record, &rule.alert].into_iter().chain(labels) {
+        hash.update(&(text.len() as u64).to_le_bytes());
+        hash.update(text.as_bytes());
+    }
+    hash.digest()
 }

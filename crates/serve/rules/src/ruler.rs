@@ -137,6 +137,10 @@ impl Ruler {
     pub(crate) fn set_group(&self, group: Arc<Group>) {
         let mut groups = self.groups.lock();
         let previous = groups.remove(&group.key);
+        // The new task has to wait for an evaluation in progress. The alerts stay listed meanwhile.
+        if let Some(previous) = &previous {
+            group.inherit_status(&previous.group);
+        }
         groups.insert(group.key.clone(), self.start(group, previous));
     }
 

@@ -54,7 +54,8 @@ impl Listing {
             listing.leases.push(lease);
             listing.groups.extend(rules.ruler.groups(tenant).into_iter().map(|group| ListedGroup {
                 interval_ns: group.limited_interval_ns(&limits),
-                other: others.remove(&group.key).map(Arc::new),
+                // After a change, the other ruler has another version of the group until both have read the bucket.
+                other: others.remove(&group.key).map(|status| group.align_status(Arc::new(status))),
                 group,
             }));
         }
@@ -97,7 +98,10 @@ impl ListedGroup {
     /// The newer one of the results of this process and of another one.
     fn status(&self) -> Arc<GroupStatus> {
         let own = self.group.shared_status();
-        self.other.clone().filter(|other| other.evaluated_ns > own.evaluated_ns).unwrap_or(own)
+        self.other
+            .clone()
+            .filter(|other| other.evaluated_ns > own.evaluated_ns || own.rules.is_empty())
+            .unwrap_or(own)
     }
 
     /// About a third of the charge of a group or an alert is one copy of its texts.

@@ -254,6 +254,29 @@ async fn a_group_that_changes_before_it_was_restored_is_restored_later() {
 }
 
 #[tokio::test]
+async fn a_changed_group_lists_the_results_of_its_unchanged_rules_at_once() {
+    let fixture = Fixture::new();
+    let down = "{alert: Down, expr: vector(1)}";
+    let mut old = fixture.evaluator(&format!("{{name: g, rules: [{down}]}}"), None);
+    let old_status = evaluate(&mut old, 1).await;
+    let changed = format!("{{name: g, rules: [{{alert: New, expr: up}}, {down}]}}");
+    let summary = |status: &GroupStatus| -> Vec<_> {
+        status.rules.iter().map(|rule| (rule.health(), rule.alerts.len())).collect()
+    };
+    let expected = [("unknown", 0), ("ok", 1)];
+
+    let new = fixture.evaluator(&changed, None).group.clone();
+    assert_eq!(summary(&new.align_status(Arc::new(old_status))), expected, "results of another ruler");
+    let environment = Arc::into_inner(Fixture::new().environment).unwrap();
+    let ruler = crate::Ruler::new(environment, GroupDefaults::every(15 * S));
+    ruler.set_group(old.group.clone());
+    ruler.set_group(new.clone());
+    assert_eq!(summary(&new.status()), expected, "before the new task runs");
+    ruler.shutdown();
+    assert_eq!(summary(&fixture.evaluator(&changed, Some(old)).group.status()), expected);
+}
+
+#[tokio::test]
 async fn rules_can_wait_for_late_data() {
     let delayed = Limits { ruler_evaluation_delay_duration: base::unit::Period(30 * S), ..Limits::default() };
     let memory = ByteBudget::unbounded("server's query");
