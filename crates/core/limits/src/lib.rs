@@ -150,6 +150,9 @@ limits! {
         metrics_generator_processors: Vec<String> = strings(&["service-graphs", "span-metrics"]) => first,
         /// Time between two samples of these metrics.
         metrics_generator_collection_interval: Period = Period::seconds(15) => first,
+        /// Spans that ended longer ago than this are stored, but left out of these metrics, where they would look like
+        /// current requests. 0 counts all spans.
+        metrics_generator_ingestion_time_range_slack: Period = Period::seconds(120) => first,
         /// Maximum number of series that are made of spans. The nodes of a cluster share it. What exceeds it is counted in
         /// series with `metric_overflow="true"`.
         metrics_generator_max_active_series: usize = 30_000 => first shared,

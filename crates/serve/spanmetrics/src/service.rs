@@ -38,6 +38,15 @@ static EXPIRED: Metric = Metric::counter(
     &["tenant"],
 );
 
+static DISCARDED: Metric = Metric::counter(
+    "tempo_metrics_generator_spans_discarded_total",
+    "Spans that are stored but left out of span metrics, because they ended more than metrics_generator_ingestion_time_range_slack ago.",
+    &["reason", "tenant"],
+);
+
+/// Tempo's reason in [`DISCARDED`] for late spans.
+const LATE: &str = "outside_metrics_ingestion_slack";
+
 type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 
 /// Counts spans, and writes the metrics of each tenant to its other metrics.
@@ -164,6 +173,9 @@ impl SpanMetrics {
         ];
         for (metric, count) in counters.into_iter().filter(|(_, count)| *count > 0) {
             self.registry.counter(metric, &labels).add(count as f64);
+        }
+        if counts.late_spans > 0 {
+            self.registry.counter(&DISCARDED, &[LATE, tenant.as_str()]).add(counts.late_spans as f64);
         }
     }
 }

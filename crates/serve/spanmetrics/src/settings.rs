@@ -59,6 +59,8 @@ pub struct Settings {
     pub max_series: usize,
     /// Time between two samples of a series, in nanoseconds.
     pub interval_ns: i64,
+    /// Longest time since the end of a span that is counted, in nanoseconds; 0 counts all.
+    pub slack_ns: i64,
     /// Label of exemplars with the id of the trace.
     pub trace_id_label: String,
 }
@@ -100,8 +102,14 @@ impl Settings {
             wait_ns: limits.metrics_generator_processor_service_graphs_wait.ns(),
             max_series: limits.metrics_generator_max_active_series,
             interval_ns: limits.metrics_generator_collection_interval.ns(),
+            slack_ns: limits.metrics_generator_ingestion_time_range_slack.ns(),
             trace_id_label: limits.metrics_generator_trace_id_label_name.clone(),
         }
+    }
+
+    /// Whether a span that ended at `end_ns` is too old to count at `now_ns`.
+    pub fn is_late(&self, end_ns: i64, now_ns: i64) -> bool {
+        self.slack_ns > 0 && now_ns.saturating_sub(end_ns) > self.slack_ns
     }
 
     /// Whether nothing is counted.

@@ -16,6 +16,8 @@ pub struct TenantMetrics {
     graph: ServiceGraph,
     /// Time of the last collection, or that of the start, Unix nanoseconds.
     collected_ns: i64,
+    /// See [`TenantCounts::late_spans`].
+    late_spans: u64,
     /// Buffer for keys.
     key: Vec<u8>,
 }
@@ -31,6 +33,8 @@ pub struct TenantCounts {
     pub dropped_spans: u64,
     /// Spans without a counterpart.
     pub expired_spans: u64,
+    /// Spans that were left out, because they had ended too long ago.
+    pub late_spans: u64,
 }
 
 impl TenantMetrics {
@@ -41,6 +45,7 @@ impl TenantMetrics {
             table: SeriesTable::new(instance),
             graph: ServiceGraph::default(),
             collected_ns: now_ns,
+            late_spans: 0,
             key: Vec::new(),
         }
     }
@@ -48,6 +53,7 @@ impl TenantMetrics {
     /// Takes new settings. Series with other labels or buckets cannot go on, so all begin again. With another limit they go on.
     pub fn set_settings(&mut self, settings: Settings) {
         self.settings.max_series = settings.max_series;
+        self.settings.slack_ns = settings.slack_ns;
         if settings != self.settings {
             *self = Self::new(settings, self.table.instance(), self.collected_ns);
         }
@@ -55,7 +61,7 @@ impl TenantMetrics {
 
     /// Counts the spans of `batch`.
     pub fn observe(&mut self, batch: &Batch, now_ns: i64) {
-        let Self { settings, table, graph, key, .. } = self;
+        let Self { settings, table, graph, key, late_spans, .. } = self;
         for stream in batch.streams() {
             let resource = ResourceLabels::new(stream.labels);
             if settings.target_info && settings.has_span_metrics() {
@@ -63,6 +69,10 @@ impl TenantMetrics {
             }
             for row in stream.rows() {
                 let Some(span) = SpanHead::read(row.body) else { continue };
+                if settings.is_late(row.ts_ns.saturating_add(span.duration_ns.max(0)), now_ns) {
+                    *late_spans += 1;
+                    continue;
+                }
                 if settings.has_span_metrics() {
                     observe(settings, table, &resource, (&span, &row), now_ns, key);
                 }
@@ -107,13 +117,14 @@ impl TenantMetrics {
             overflowed: std::mem::take(&mut self.table.overflowed),
             dropped_spans: std::mem::take(&mut self.graph.dropped),
             expired_spans: std::mem::take(&mut self.graph.expired),
+            late_spans: std::mem::take(&mut self.late_spans),
         };
         (batch.build(), counts)
     }
 
     /// Whether nothing is counted any more.
     pub fn is_empty(&self) -> bool {
-        self.table.len() == 0 && self.graph.is_empty()
+        self.table.len() == 0 && self.graph.is_empty() && self.late_spans == 0
     }
 }
 

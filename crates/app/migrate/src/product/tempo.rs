@@ -110,6 +110,10 @@ pub const KEYS: &Table<'_> = &[
         used_as("limits_config.metrics_generator_collection_interval"),
     ),
     (
+        "overrides.defaults.metrics_generator.ingestion_time_range_slack",
+        used_as("limits_config.metrics_generator_ingestion_time_range_slack"),
+    ),
+    (
         "overrides.defaults.metrics_generator.max_active_series",
         used_as("limits_config.metrics_generator_max_active_series"),
     ),
@@ -169,6 +173,10 @@ pub const KEYS: &Table<'_> = &[
     ("query_frontend.metrics.max_duration", used_as("limits_config.max_metrics_duration")),
     ("query_frontend.multi_tenant_queries_enabled", used_as("querier.multi_tenant_queries_enabled")),
     ("query_frontend", NOT_NEEDED),
+    (
+        "metrics_generator.metrics_ingestion_time_range_slack",
+        used_as("limits_config.metrics_generator_ingestion_time_range_slack"),
+    ),
     (
         "metrics_generator.registry.collection_interval",
         used_as("limits_config.metrics_generator_collection_interval"),

@@ -41,3 +41,20 @@ async fn metrics_are_stored_when_they_are_due() {
     metrics.flush().await;
     assert_eq!(metrics.tenants.lock().len(), 0, "a tenant without spans is forgotten");
 }
+
+#[tokio::test]
+async fn late_spans_are_left_out_and_reported() {
+    for (age_s, slack_s, is_counted) in [(120, 120, true), (121, 120, false), (9000, 0, true)] {
+        let (store, clock) = (MemoryStore::new(), Clock::manual(age_s * SECOND_NS));
+        let slack = base::unit::Period::seconds(slack_s);
+        let limits = Limits { metrics_generator_ingestion_time_range_slack: slack, ..Limits::default() };
+        let metrics =
+            SpanMetrics::new(Arc::new(store.clone()), limits.fixed(), clock, Registry::default(), None);
+        metrics.observe(&one_span("a"));
+        metrics.collect(|_, _| false).await;
+        metrics.flush().await;
+        assert_eq!(store.row_count() > 0, is_counted);
+        let counter = format!("spans_discarded_total{{reason=\"{LATE}\",tenant=\"a\"}} 1");
+        assert_eq!(metrics.registry.render().contains(&counter), !is_counted);
+    }
+}
