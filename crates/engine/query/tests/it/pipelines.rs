@@ -135,15 +135,18 @@ impl Fixture {
     fn assert_sums(&self, query: &str, by: &str, expected: &BTreeMap<String, f64>) {
         let start_ns = if query.contains("[all]") { END_NS } else { END_NS - self.length_ns };
         let query = query.replace("[all]", &format!("[{}h]", self.length_ns / HOUR_NS));
-        let mut found: BTreeMap<_, _> = match self.ask(&query, start_ns) {
+        let values: Vec<(String, f64)> = match self.ask(&query, start_ns) {
             QueryResult::Matrix(all) => {
                 all.iter().map(|one| (value(&one.labels, by), one.points[0].1)).collect()
             }
             QueryResult::Vector(all) => all.iter().map(|one| (value(&one.labels, by), one.value)).collect(),
             _ => panic!("{query}"),
         };
-        // A table has NaN for the sum of no values.
-        found.retain(|_, sum| !sum.is_nan());
+        // A table has NaN for the sum of no values. An empty label and a missing one make two series, as in Loki.
+        let mut found = BTreeMap::new();
+        for (group, sum) in values.into_iter().filter(|(_, sum)| !sum.is_nan()) {
+            *found.entry(group).or_insert(0.0) += sum;
+        }
         assert_eq!(&found, expected, "{query}");
     }
 }
