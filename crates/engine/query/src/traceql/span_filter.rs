@@ -1,6 +1,8 @@
 //! Filters in braces that decide on each span alone, without the rest of its trace.
 
-use super::parse::ast::{Expr, FieldExpr, Literal, Pipeline, SpansetExpr, Stage};
+use super::parse::ast::{
+    Comparison, Expr, Field, FieldExpr, FieldOp, Literal, Pipeline, Scope, SpansetExpr, Stage,
+};
 use super::plan::{Prefilter, filter_prefilters, is_span_local};
 use super::run::pipeline::{OriginSpan, Trace};
 use base::{Error, Result};
@@ -45,6 +47,18 @@ impl SpanFilter {
         }
     }
 
+    /// Conditions on the labels of streams of which all spans pass, if the filter only compares attributes of resources with texts.
+    pub fn whole_streams(&self) -> Option<&[Matcher]> {
+        let [Stage::Spansets(SpansetExpr::Filter(filter))] = self.pipeline.stages.as_slice() else {
+            return None;
+        };
+        // The other alternatives are for attributes that are arrays.
+        let matchers = self.prefilters.first()?.matchers.as_slice();
+        let is_exact = resource_condition_count(filter)? == matchers.len()
+            && !matchers.iter().any(Matcher::matches_empty);
+        is_exact.then_some(matchers)
+    }
+
     /// Tells for each of `rows`, which are spans of a stream with `labels`, whether it passes. Damaged rows do not.
     pub fn matches(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Vec<bool> {
         let may_match = |prefilter: &Prefilter| prefilter.matchers.iter().all(|m| m.matches_labels(labels));
@@ -69,6 +83,23 @@ impl SpanFilter {
         }
         matches
     }
+}
+
+/// Number of conditions in `resource.a = "x" && resource.b =~ "y"`; `None` for a filter of another form.
+fn resource_condition_count(filter: &FieldExpr) -> Option<usize> {
+    let field = match filter {
+        FieldExpr::Binary(binary) => match (binary.op, &binary.right) {
+            (FieldOp::And, right) => {
+                return Some(resource_condition_count(&binary.left)? + resource_condition_count(right)?);
+            }
+            (FieldOp::Compare(Comparison::Equal), FieldExpr::Literal(Literal::Text(_))) => &binary.left,
+            _ => return None,
+        },
+        FieldExpr::Match(regex) if !regex.negated => &regex.value,
+        _ => return None,
+    };
+    matches!(field, FieldExpr::Field(Field::Attribute(attribute)) if attribute.scope == Scope::Resource)
+        .then_some(1)
 }
 
 fn unsuitable() -> Error {

@@ -80,6 +80,16 @@ impl RowDeletion {
         Self { is_in_backup: true, ..self }
     }
 
+    /// The part of the deletion that takes whole streams, whose labels lists must not show.
+    pub fn of_whole_streams(&self) -> Option<Self> {
+        let matchers = match &self.condition {
+            Condition::None => self.matchers.clone(),
+            Condition::Lines(_) => return None,
+            Condition::Spans(filter) => filter.whole_streams()?.to_vec(),
+        };
+        Some(Self { tenant: self.tenant.clone(), matchers, condition: Condition::None, ..*self })
+    }
+
     /// Rows for which `is_chosen` is false, which gets their position, or that lie outside of the time range; `None` if these are
     /// all.
     fn without(

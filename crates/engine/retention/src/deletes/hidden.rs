@@ -27,9 +27,7 @@ impl VisibleRows {
     /// Deletions of whole streams for the streams of `query`.
     async fn hidden_streams(&self, query: &StreamQuery) -> Result<Deletions> {
         self.requests.refresh_if_old().await;
-        let mut deletions = self.requests.hidden(query.signal, &query.tenant, query.range)?;
-        deletions.retain(|deletion| deletion.removes_streams());
-        Ok(deletions.into())
+        Ok(self.requests.hidden_streams(query.signal, &query.tenant, query.range)?.into())
     }
 
     /// Distinct texts of the visible streams; `None` if all streams are visible.

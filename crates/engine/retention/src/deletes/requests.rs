@@ -104,6 +104,7 @@ fn is_default(signal: &Signal) -> bool {
 struct ParsedRequest {
     request: DeleteRequest,
     deletion: Arc<dyn Deletion>,
+    whole_streams: Option<Arc<dyn Deletion>>,
     /// Memory of both. Clones share it.
     _charge: Arc<Charge>,
 }
@@ -452,6 +453,24 @@ impl DeleteRequests {
         self.hiding(signal, tenant, deletion)
     }
 
+    /// Deletions whose streams lists for `signal` must not show.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before the requests were read.
+    pub fn hidden_streams(
+        &self,
+        signal: Signal,
+        tenant: &Tenant,
+        range: TimeRange,
+    ) -> Result<Vec<Arc<dyn Deletion>>> {
+        self.hiding(signal, tenant, |parsed| {
+            parsed
+                .whole_streams
+                .clone()
+                .filter(|_| range.overlaps(parsed.request.start_ns, parsed.request.end_ns - 1))
+        })
+    }
+
     /// Times until which rows of `tenant` must stay apart from later ones, ascending.
     ///
     /// # Errors
@@ -680,7 +699,8 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
     let deletion = deletion.received_until(request.received_until_ns());
     let is_restored = request.received_until_ns.is_some();
     let deletion = Arc::new(if is_restored { deletion.in_backup() } else { deletion });
-    Ok(ParsedRequest { request, deletion, _charge: Arc::new(charge) })
+    let whole_streams = deletion.of_whole_streams().map(|part| -> Arc<dyn Deletion> { Arc::new(part) });
+    Ok(ParsedRequest { request, deletion, whole_streams, _charge: Arc::new(charge) })
 }
 
 fn missing() -> Error {

@@ -48,3 +48,22 @@ fn samples_and_spans_are_chosen_by_their_languages() {
     assert!(!deletion(Signal::Span, "{ span.user = \"7\" }").unwrap().removes_streams());
     assert!(deletion(Signal::Span, "{} | rate()").is_err());
 }
+
+#[test]
+fn a_filter_on_resources_takes_whole_streams() {
+    let streams = |query| {
+        let deletion = RowDeletion::new(Signal::Span, &Tenant::single(), query, TimeRange::ALL).unwrap();
+        deletion
+            .of_whole_streams()
+            .map(|part| part.matchers.iter().map(ToString::to_string).collect::<String>())
+    };
+    assert_eq!(
+        streams(r#"{ resource.a = "x" && resource.b =~ "y+" }"#).unwrap(),
+        r#"resource.a="x"resource.b=~"y+""#
+    );
+    for query in
+        [r#"{ resource.a = "x" && status = error }"#, r#"{ resource.a =~ ".*" }"#, r#"{ span.a = "x" }"#]
+    {
+        assert_eq!(streams(query), None, "{query}");
+    }
+}
