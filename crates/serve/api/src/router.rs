@@ -424,6 +424,7 @@ fn grafana_endpoints() -> Table {
                 Removes(Dashboard),
             ),
         )
+        .route("/api/folders/id/{id}", get(grafana::folders::read_by_id))
         .route("/api/folders/{uid}/move", post(grafana::folders::relocate, Stores(Dashboard)));
     let objects = Table::new()
         .route(objects, get(grafana::objects::list).and(POST, grafana::objects::create, Stores(Dashboard)))
@@ -435,6 +436,7 @@ fn grafana_endpoints() -> Table {
                 Removes(Dashboard),
             ),
         )
+        .route("/apis/{group}/{version}/namespaces/{namespace}/search", get(grafana::search::search_objects))
         .route("/apis", get(grafana::objects::groups))
         .route("/apis/{group}/{version}", get(grafana::objects::resources));
     Table::new()

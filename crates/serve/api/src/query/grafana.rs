@@ -9,6 +9,7 @@ pub mod folders;
 pub mod objects;
 mod resource;
 pub mod search;
+mod selector;
 pub mod server;
 
 use crate::error::HttpResult;

@@ -2,14 +2,15 @@
 
 use crate::error::{HttpError, HttpResult};
 use bytes::Bytes;
-use dashboards::{Entry, Json, Kind, TenantDashboards};
+use dashboards::{Entry, Json, Kind, TenantDashboards, number_of};
 use http::StatusCode;
+use std::sync::Arc;
 
 /// Longest uid, as in Grafana.
 const UID_CHARS_MAX: usize = 40;
 
-/// Uids of one title that are numbered. Further ones are random, so that finding a free one takes a few tries.
-const NUMBERED_MAX: u32 = 5;
+/// Hexadecimal digits in the random part of a uid.
+const RANDOM_DIGITS: usize = 14;
 
 /// Checks a uid that a client has chosen.
 ///
@@ -41,21 +42,26 @@ pub async fn get(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpRes
     })
 }
 
-/// A uid for a document whose client has chosen none: the title, with a number if it is taken.
-pub async fn free_uid(documents: &TenantDashboards, kind: Kind, title: &str) -> HttpResult<String> {
-    // More of the title cannot fit, unless it is nearly all punctuation.
-    let slug = slug(&title.chars().take(10 * UID_CHARS_MAX).collect::<String>());
-    let base = if slug.is_empty() { kind.name() } else { &slug };
-    let base: String = base.chars().take(UID_CHARS_MAX - 6).collect();
-    let (mut uid, mut number) = (base.clone(), 1);
-    while documents.read(kind, &uid).await?.is_some() || find(documents, kind, &uid).await?.is_some() {
-        number += 1;
-        uid = match number <= NUMBERED_MAX {
-            true => format!("{base}-{number}"),
-            false => format!("{base}-{:05x}", rand::random::<u32>() >> 12),
-        };
+/// Draws a uid for a document whose client has chosen none. The random part keeps concurrent requests apart, also on different nodes.
+/// The hyphen keeps Terraform from taking the uid for a numeric id.
+pub fn new_uid(kind: Kind, title: &str) -> String {
+    let slug = slug(&title.chars().take(UID_CHARS_MAX - RANDOM_DIGITS - 1).collect::<String>());
+    let prefix = if slug.is_empty() { kind.name() } else { &slug };
+    format!("{prefix}-{:0RANDOM_DIGITS$x}", rand::random::<u64>() >> (64 - 4 * RANDOM_DIGITS))
+}
+
+/// Finds a folder by the numeric id that older clients use.
+///
+/// # Errors
+/// 400 if several folders have the id, which is a hash of the uid.
+pub async fn folder_by_id(documents: &TenantDashboards, id: u64) -> HttpResult<Option<Arc<Entry>>> {
+    let folders = documents.list(Kind::Folder).await?;
+    let mut found = folders.into_iter().filter(|folder| u64::from(number_of(folder.uid())) == id);
+    let first = found.next();
+    if found.next().is_some() {
+        return Err(HttpError::bad_request(format!("several folders have the id {id}; use the uid")));
     }
-    Ok(uid)
+    Ok(first)
 }
 
 /// A title as it stands in addresses.

@@ -1,6 +1,6 @@
 //! `/api/dashboards`: dashboards, as Terraform and scripts write them.
 
-use super::catalogue::{self, dashboard_of, free_uid, is_object, slug, valid_uid};
+use super::catalogue::{self, dashboard_of, is_object, new_uid, slug, valid_uid};
 use super::{json, parse, rewrite};
 use crate::audit_middleware::author_of;
 use crate::context::Context;
@@ -13,7 +13,9 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use base::ErrorKind;
 use bytes::Bytes;
-use dashboards::{Entry, FOLDER_ANNOTATION, Json, Kind, Summary, Version, name_of, number_of};
+use dashboards::{
+    Entry, FOLDER_ANNOTATION, Json, Kind, Summary, TenantDashboards, Version, name_of, number_of,
+};
 use http::StatusCode;
 use model::time::rfc3339;
 use serde_json::json;
@@ -38,14 +40,16 @@ struct SaveRequest {
     version: Option<u64>,
     has_version: bool,
     folder: String,
+    /// Numeric id of the folder, which counts only without a uid. 0 is the top level.
+    folder_id: u64,
     overwrite: bool,
     message: String,
 }
 
 impl SaveRequest {
     fn of(body: Json<'_>) -> Self {
-        let [dashboard, folder, overwrite, message] =
-            body.pick(["dashboard", "folderUid", "overwrite", "message"]);
+        let [dashboard, folder, folder_id, overwrite, message] =
+            body.pick(["dashboard", "folderUid", "folderId", "overwrite", "message"]);
         let [id, version] = dashboard.pick(["id", "version"]);
         Self {
             summary: Summary::of(dashboard),
@@ -53,8 +57,27 @@ impl SaveRequest {
             version: version.number(),
             has_version: version != Json::NULL,
             folder: folder.text().into_owned(),
+            folder_id: folder_id.number().or_else(|| folder_id.text().parse().ok()).unwrap_or(0),
             overwrite: overwrite.is_true(),
             message: message.text().into_owned(),
+        }
+    }
+
+    /// Finds the uid of the dashboard's folder, which is empty for the top level.
+    ///
+    /// # Errors
+    /// 400 if the folder does not exist.
+    async fn folder_uid(&self, documents: &TenantDashboards) -> HttpResult<String> {
+        match (self.folder.as_str(), self.folder_id) {
+            ("", 0) => Ok(String::new()),
+            ("", id) => match catalogue::folder_by_id(documents, id).await? {
+                Some(folder) => Ok(folder.uid().to_owned()),
+                None => Err(HttpError::bad_request(format!("there is no folder with the id {id}"))),
+            },
+            (uid, _) => match catalogue::find(documents, Kind::Folder, uid).await? {
+                Some(_) => Ok(uid.to_owned()),
+                None => Err(HttpError::bad_request(format!("there is no folder with the uid {uid:?}"))),
+            },
         }
     }
 
@@ -77,10 +100,9 @@ impl SaveRequest {
 }
 
 /// The document for the dashboard in a request to save it. Numbers that Grafana gives are left out.
-fn stored(body: Json<'_>, uid: &str) -> String {
-    let [dashboard, folder] = body.pick(["dashboard", "folderUid"]);
-    let (uid, folder) = (Json::quote(uid), folder.text());
-    let quoted_folder = Json::quote(&folder);
+fn stored(body: Json<'_>, uid: &str, folder: &str) -> String {
+    let dashboard = body.get("dashboard");
+    let (uid, quoted_folder) = (Json::quote(uid), Json::quote(folder));
     if is_object(dashboard) {
         let metadata = dashboard.get("metadata");
         let annotations = metadata.get("annotations").edit(&[], &[(FOLDER_ANNOTATION, &quoted_folder)]);
@@ -101,24 +123,22 @@ pub async fn save(
 ) -> HttpResult {
     let documents = context.dashboards_of(tenants.single()?)?;
     let request = parse(&body, SaveRequest::of).await?;
-    let SaveRequest { summary, folder, .. } = &request;
+    let summary = &request.summary;
     if summary.title.trim().is_empty() {
         return Err(HttpError::bad_request("a dashboard must have a title"));
     }
     let (uid, present) = match summary.uid.as_str() {
-        "" => (free_uid(&documents, Kind::Dashboard, &summary.title).await?, None),
+        "" => (new_uid(Kind::Dashboard, &summary.title), None),
         uid => (valid_uid(uid)?.to_owned(), catalogue::find(&documents, Kind::Dashboard, uid).await?),
     };
-    if !folder.is_empty() && catalogue::find(&documents, Kind::Folder, folder).await?.is_none() {
-        return Err(HttpError::bad_request(format!("there is no folder with the uid {folder:?}")));
-    }
+    let folder = request.folder_uid(&documents).await?;
     if let Some(present) = present.as_ref().filter(|_| !request.overwrite) {
         request.check_seen(present)?;
     }
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
-    let (author, own_uid) = (author_of(token, &request.message), uid.clone());
-    let content = rewrite(&documents, body, move |body| stored(body, &own_uid)).await?;
+    let (author, own_uid, own_folder) = (author_of(token, &request.message), uid.clone(), folder.clone());
+    let content = rewrite(&documents, body, move |body| stored(body, &own_uid, &own_folder)).await?;
     let version = documents.write(Kind::Dashboard, &name, Some(expected), &content, author).await?;
     json(&json!({
         "id": number_of(&uid),
@@ -184,7 +204,8 @@ fn meta(entry: &Entry, folder: Option<&Entry>, versions: &[Version]) -> String {
     meta.to_string()
 }
 
-fn time(ms: Option<i64>) -> String {
+/// Formats Unix milliseconds as Grafana does.
+pub fn time(ms: Option<i64>) -> String {
     ms.map_or_else(|| NO_TIME.to_owned(), |ms| rfc3339(ms * 1_000_000))
 }
 

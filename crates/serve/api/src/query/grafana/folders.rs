@@ -1,6 +1,6 @@
 //! `/api/folders`: folders of dashboards.
 
-use super::catalogue::{self, free_uid, slug, valid_uid};
+use super::catalogue::{self, new_uid, slug, valid_uid};
 use super::{json, parse, rewrite};
 use crate::audit_middleware::author_of;
 use crate::context::Context;
@@ -58,6 +58,19 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, RawQuery(que
 pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): Path<String>) -> HttpResult {
     let documents = context.dashboards_of(tenants.single()?)?;
     json(&described(&catalogue::get(&documents, Kind::Folder, &uid).await?.0))
+}
+
+/// Returns a folder by its numeric id.
+pub async fn read_by_id(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path(id): Path<String>,
+) -> HttpResult {
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let missing = || HttpError::new(StatusCode::NOT_FOUND, format!("there is no folder with the id {id:?}"));
+    let number = id.parse().map_err(|_| missing())?;
+    let folder = catalogue::folder_by_id(&documents, number).await?.ok_or_else(missing)?;
+    json(&described(&folder))
 }
 
 /// Checks that a folder may lie in `parent`.
@@ -146,7 +159,7 @@ pub async fn create(
     let documents = context.dashboards_of(tenants.single()?)?;
     let request = parse(&body, FolderRequest::of).await?;
     let uid = match request.uid.as_str() {
-        "" => free_uid(&documents, Kind::Folder, &request.title).await?,
+        "" => new_uid(Kind::Folder, &request.title),
         uid => valid_uid(uid)?.to_owned(),
     };
     if catalogue::find(&documents, Kind::Folder, &uid).await?.is_some() {

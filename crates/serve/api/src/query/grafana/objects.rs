@@ -1,8 +1,9 @@
-//! `/apis`: dashboards and folders as objects with metadata, like those of Kubernetes. `grafanactl` and newer resources of Terraform use
+//! `/apis`: dashboards and folders as objects with metadata, like those of Kubernetes. `gcx` and newer resources of Terraform use
 //! them. An object keeps the version of the schema in which it was written.
 
-use super::catalogue::{self, free_uid, valid_uid};
-use super::resource::{RESOURCES, Resource, SubmittedObject};
+use super::catalogue::{self, new_uid, valid_uid};
+use super::resource::{RESOURCES, Resource, SubmittedObject, with_authorship};
+use super::selector::Selector;
 use super::{folders, json, parse, rewrite};
 use crate::audit_middleware::author_of;
 use crate::context::Context;
@@ -17,7 +18,7 @@ use axum::extract::{Path, RawQuery, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use dashboards::{Author, Entry, Kind, TenantDashboards, name_of, reads_at_once};
+use dashboards::{Author, Entry, Kind, TenantDashboards, Version, name_of, reads_at_once};
 use futures_util::future::ready;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use http::StatusCode;
@@ -55,12 +56,61 @@ impl Objects {
             .await
     }
 
-    /// The object for an entry of a list; `None` if it was deleted since.
-    async fn listed(self, entry: Arc<Entry>) -> base::Result<Option<Bytes>> {
+    /// The object for a document, if its labels match.
+    async fn render_selected(
+        &self,
+        content: Bytes,
+        uid: &str,
+        revision: u64,
+        selector: Arc<Selector>,
+    ) -> base::Result<Option<Bytes>> {
+        let (resource, uid, version) = (self.resource, uid.to_owned(), self.version.clone());
+        let object =
+            rewrite(&self.documents, content, move |content| match selector.matches_labels(content) {
+                true => resource.object(content, &uid, revision, &version),
+                false => String::new(),
+            });
+        Ok(Some(object.await?).filter(|object| !object.is_empty()))
+    }
+
+    /// The object for an entry of a list; `None` if it is not selected, or was deleted since.
+    async fn listed(self, entry: Arc<Entry>, selector: Arc<Selector>) -> base::Result<Option<Bytes>> {
         let Some(document) = self.documents.read_listed(self.resource.kind, &entry).await? else {
             return Ok(None);
         };
-        self.render(document.content, entry.uid(), document.version).await.map(Some)
+        self.render_selected(document.content, entry.uid(), document.version, selector).await
+    }
+
+    /// The versions of an object, newest first. Folders and provisioned dashboards have only the present one.
+    async fn history(&self, entry: &Entry) -> base::Result<Vec<Version>> {
+        let mut versions = Vec::new();
+        if self.resource.kind == Kind::Dashboard && !entry.read_only {
+            versions = self.documents.versions(&entry.name).await?;
+        }
+        if versions.is_empty() {
+            let present = self.documents.read_listed(self.resource.kind, entry).await?;
+            versions.extend(present.map(|one| Version {
+                version: one.version,
+                content: Some(one.content),
+                ..Version::default()
+            }));
+        }
+        Ok(versions)
+    }
+
+    /// The object for a version; `None` if it is not selected, or is a deletion.
+    async fn listed_version(
+        self,
+        entry: Arc<Entry>,
+        mut version: Version,
+        selector: Arc<Selector>,
+    ) -> base::Result<Option<Bytes>> {
+        let Some(content) = version.content.take() else { return Ok(None) };
+        let Some(object) = self.render_selected(content, entry.uid(), version.version, selector).await?
+        else {
+            return Ok(None);
+        };
+        rewrite(&self.documents, object, move |object| with_authorship(object, &version)).await.map(Some)
     }
 
     /// Writes `body` over `present`, and answers with the object. A trial has no `author`, and writes nothing.
@@ -118,7 +168,7 @@ pub async fn resources(Path((group, version)): Path<(String, String)>) -> HttpRe
     }))
 }
 
-/// Lists all objects of a kind. They are read from the bucket while the client reads the answer.
+/// Lists the selected objects of a kind. They are read from the bucket while the client reads the answer.
 pub async fn list(
     State(context): State<Context>,
     tenants: Tenants,
@@ -126,10 +176,13 @@ pub async fn list(
     RawQuery(query): RawQuery,
 ) -> HttpResult {
     let objects = Objects::new(&context, &tenants, &group, version, &plural)?;
-    if matches!(Params::parse(&query.unwrap_or_default())?.get("watch"), "true" | "1") {
+    let params = Params::parse(&query.unwrap_or_default())?;
+    if matches!(params.get("watch"), "true" | "1") {
         return Err(HttpError::new(StatusCode::METHOD_NOT_ALLOWED, "objects cannot be watched; list them"));
     }
-    let entries = objects.documents.list(objects.resource.kind).await?;
+    let selector = Arc::new(Selector::parse(&params)?);
+    let mut entries = objects.documents.list(objects.resource.kind).await?;
+    entries.retain(|entry| selector.matches_fields(entry));
     let reply = list_reply(&context, &tenants, entries.len())?;
     let open = format!(
         r#"{{"kind":"{}List","apiVersion":"{}","metadata":{{"resourceVersion":"{}"}},"items":["#,
@@ -138,7 +191,19 @@ pub async fn list(
         entries.iter().map(|entry| entry.version).max().unwrap_or_default(),
     );
     let at_once = reads_at_once(entries.iter().map(|entry| entry.bytes));
-    let items = stream::iter(entries).map(move |entry| objects.clone().listed(entry)).buffered(at_once);
+    let items = match entries.first().filter(|_| selector.is_history).cloned() {
+        Some(entry) => {
+            let versions = objects.history(&entry).await?;
+            let limit = params.get("limit").parse().ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+            let render =
+                move |version| objects.clone().listed_version(entry.clone(), version, selector.clone());
+            stream::iter(versions).take(limit).then(render).boxed()
+        }
+        None => {
+            let render = move |entry| objects.clone().listed(entry, selector.clone());
+            stream::iter(entries).map(render).buffered(at_once).boxed()
+        }
+    };
     let mut separator = "";
     let items = items.try_filter_map(|item| ready(Ok(item))).map_ok(move |item| {
         stream::iter([Bytes::from(std::mem::replace(&mut separator, ",")), item].map(Ok))
@@ -176,14 +241,14 @@ pub async fn create(
     let (documents, resource) = (&objects.documents, objects.resource);
     let submitted = parse(&body, SubmittedObject::of).await?;
     let uid = match submitted.name.as_str() {
-        "" => free_uid(documents, resource.kind, &submitted.title).await?,
+        "" => new_uid(resource.kind, &submitted.title),
         uid => valid_uid(uid)?.to_owned(),
     };
     if catalogue::find(documents, resource.kind, &uid).await?.is_some() {
         let text = format!("{} {uid:?} exists already", resource.plural);
         return Err(HttpError::new(StatusCode::CONFLICT, text));
     }
-    let author = (!is_trial(query)?).then(|| author_of(token, ""));
+    let author = (!is_trial(query)?).then(|| author_of(token, &submitted.message));
     Ok((StatusCode::CREATED, objects.write(&uid, None, (body, submitted), author).await?).into_response())
 }
 
@@ -204,7 +269,7 @@ pub async fn update(
         let text = format!("somebody else changed {} {uid:?}; read it again", objects.resource.plural);
         return Err(HttpError::new(StatusCode::CONFLICT, text));
     }
-    let author = (!is_trial(query)?).then(|| author_of(token, ""));
+    let author = (!is_trial(query)?).then(|| author_of(token, &submitted.message));
     objects.write(&uid, Some(present), (body, submitted), author).await
 }
 

@@ -1,10 +1,11 @@
 //! The kinds of objects in Grafana's newer API, and the translation between an object and its stored document.
 
 use super::catalogue::{dashboard_of, is_object};
+use super::dashboards::time;
 use super::folders;
 use super::server::NAMESPACE;
 use crate::error::{HttpError, HttpResult};
-use dashboards::{FOLDER_ANNOTATION, Json, Kind};
+use dashboards::{FOLDER_ANNOTATION, Json, Kind, Version};
 use http::StatusCode;
 use serde_json::json;
 
@@ -131,6 +132,23 @@ impl Resource {
     }
 }
 
+/// Annotation with the reason for a change.
+const MESSAGE_ANNOTATION: &str = "grafana.app/message";
+
+/// Annotates an object with the time, author and message of its version.
+pub fn with_authorship(object: Json<'_>, version: &Version) -> String {
+    let metadata = object.get("metadata");
+    let (saved, by, message) =
+        (Json::quote(&time(version.saved_ms)), Json::quote(&version.by), Json::quote(&version.message));
+    let known = [
+        ("grafana.app/updatedTimestamp", saved.as_str()),
+        ("grafana.app/updatedBy", &by),
+        (MESSAGE_ANNOTATION, &message),
+    ];
+    let annotations = metadata.get("annotations").edit(&[], &known);
+    object.edit(&[], &[("metadata", &metadata.edit(&[], &[("annotations", &annotations)]))])
+}
+
 /// The fields of an object that are checked before it is written.
 pub struct SubmittedObject {
     kind: String,
@@ -138,6 +156,7 @@ pub struct SubmittedObject {
     pub title: String,
     pub folder: String,
     pub resource_version: String,
+    pub message: String,
 }
 
 impl SubmittedObject {
@@ -147,7 +166,8 @@ impl SubmittedObject {
         let [kind, name, title, folder, resource_version] =
             [kind, name, spec.get("title"), annotations.get(FOLDER_ANNOTATION), resource_version]
                 .map(|value| value.text().into_owned());
-        Self { kind, name, title, folder, resource_version }
+        let message = annotations.get(MESSAGE_ANNOTATION).text().into_owned();
+        Self { kind, name, title, folder, resource_version, message }
     }
 
     /// # Errors

@@ -1,12 +1,13 @@
-//! `/api/search`: dashboards and folders by title, tag and folder.
+//! `/api/search` and the search below `/apis`: dashboards and folders by title, tag and folder.
 
 use super::catalogue::slug;
+use super::resource::Resource;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::trefoil::documents::list_reply;
 use crate::tenant::Tenants;
-use axum::extract::{RawQuery, State};
+use axum::extract::{Path, RawQuery, State};
 use dashboards::{Entry, Kind, number_of};
 use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};
@@ -19,7 +20,7 @@ const PAGE_LENGTH: usize = 1000;
 /// Most entries of a page.
 const PAGE_LENGTH_MAX: usize = 5000;
 
-/// The entries that `page` and `limit` name.
+/// The entries that `page`, `offset` and `limit` name.
 ///
 /// # Errors
 /// 400 for numbers that are none.
@@ -31,7 +32,7 @@ pub fn page(params: &Params) -> HttpResult<Range<usize>> {
             .map_err(|_| HttpError::bad_request(format!("{name} is {text:?}, must be a whole number"))),
     };
     let length = number("limit", PAGE_LENGTH)?.clamp(1, PAGE_LENGTH_MAX);
-    let start = (number("page", 1)?.max(1) - 1).saturating_mul(length);
+    let start = (number("page", 1)?.max(1) - 1).saturating_mul(length).saturating_add(number("offset", 0)?);
     Ok(start..start.saturating_add(length))
 }
 
@@ -56,6 +57,7 @@ fn described(kind: Kind, entry: &Entry, folder: Option<&Entry>) -> Value {
         "sortMeta": 0,
     });
     if !summary.folder.is_empty() {
+        found["folderId"] = number_of(&summary.folder).into();
         found["folderUid"] = summary.folder.as_str().into();
         found["folderTitle"] = folder.map_or("", |folder| &folder.summary.title).into();
     }
@@ -77,41 +79,89 @@ pub async fn search(
         _ => documents.list(Kind::Dashboard).await?,
     };
     let reply = list_reply(&context, &tenants, folders.len() + dashboards.len())?;
-    let found = task::run_blocking(move || matching(&params, page, &folders, &dashboards)).await;
+    let found = task::run_blocking(move || matching(&params, page, &folders, &dashboards)).await?.1;
     let found = found.into_iter().map(|(kind, entry, folder)| described(kind, &entry, folder.as_deref()));
     reply.json("[", found, "]").await
+}
+
+/// Finds dashboards and folders for clients of `/apis`.
+pub async fn search_objects(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path((group, version, _namespace)): Path<(String, String, String)>,
+    RawQuery(query): RawQuery,
+) -> HttpResult {
+    Resource::of_path(&group, &version, "dashboards")?;
+    let params = Params::parse(&query.unwrap_or_default())?;
+    let page = page(&params)?;
+    let documents = context.dashboards_of(tenants.single()?)?;
+    let (folders, dashboards) = (documents.list(Kind::Folder).await?, documents.list(Kind::Dashboard).await?);
+    let reply = list_reply(&context, &tenants, folders.len() + dashboards.len())?;
+    let (total, found) = task::run_blocking(move || matching(&params, page, &folders, &dashboards)).await?;
+    let hits = found.into_iter().map(|(kind, entry, _)| {
+        json!({
+            "resource": if kind == Kind::Folder { "folders" } else { "dashboards" },
+            "name": entry.uid(),
+            "title": entry.summary.title,
+            "folder": entry.summary.folder,
+            "tags": entry.summary.tags,
+        })
+    });
+    reply.json(format!(r#"{{"totalHits":{total},"hits":["#), hits, "]}").await
 }
 
 /// An entry that a search has found, with its folder.
 type SearchHit = (Kind, Arc<Entry>, Option<Arc<Entry>>);
 
+/// Counts the entries that match, and returns one page of them. The two APIs have different names for the same parameters.
 fn matching(
     params: &Params,
     page: Range<usize>,
     folders: &[Arc<Entry>],
     dashboards: &[Arc<Entry>],
-) -> Vec<SearchHit> {
-    let wanted = params.get("query").to_lowercase();
-    let [tags, uids, inside] = ["tag", "dashboardUIDs", "folderUIDs"]
-        .map(|name| params.all(name).flat_map(|value| value.split(',')).collect::<HashSet<_>>());
+) -> HttpResult<(usize, Vec<SearchHit>)> {
+    if params.get("deleted") == "true" {
+        return Err(HttpError::bad_request("deleted dashboards cannot be searched; remove deleted=true"));
+    }
+    let wanted = params.get("query").trim_matches('*').to_lowercase();
+    let values = |names: &[&'static str]| {
+        let all = names.iter().flat_map(|name| params.all(name)).flat_map(|value| value.split(','));
+        all.filter(|value| !value.is_empty()).collect::<HashSet<_>>()
+    };
+    let (tags, uids, ids) = (values(&["tag"]), values(&["dashboardUIDs", "name"]), values(&["dashboardIds"]));
+    let (inside, inside_ids) = (values(&["folderUIDs", "folder"]), values(&["folderIds"]));
+    let id_of = |uid: &str| if uid.is_empty() { "0".to_owned() } else { number_of(uid).to_string() };
+    // No dashboard has a star.
+    let wants_starred = params.get("starred") == "true";
     let fits = |entry: &Entry| {
         let folder = if entry.summary.folder.is_empty() { "general" } else { &entry.summary.folder };
-        entry.summary.title.to_lowercase().contains(&wanted)
+        !wants_starred
+            && entry.summary.title.to_lowercase().contains(&wanted)
             && tags.iter().all(|tag| entry.summary.tags.iter().any(|own| own == tag))
             && (uids.is_empty() || uids.contains(entry.uid()))
+            && (ids.is_empty() || ids.contains(id_of(entry.uid()).as_str()))
             && (inside.is_empty() || inside.contains(folder))
+            && (inside_ids.is_empty() || inside_ids.contains(id_of(&entry.summary.folder).as_str()))
     };
     let by_uid: HashMap<_, _> = folders.iter().map(|folder| (folder.uid(), folder)).collect();
-    let shown_folders = if params.get("type") == "dash-db" { &[] } else { folders };
-    let found = shown_folders.iter().map(|entry| (Kind::Folder, entry));
-    let found =
-        found.chain(dashboards.iter().map(|entry| (Kind::Dashboard, entry))).filter(|(_, entry)| fits(entry));
+    let folders = if matches!(params.get("type"), "dash-db" | "dashboard") { &[] } else { folders };
+    let dashboards = if matches!(params.get("type"), "dash-folder" | "folder") { &[] } else { dashboards };
+    let all = folders.iter().map(|entry| (Kind::Folder, entry));
+    let all = all.chain(dashboards.iter().map(|entry| (Kind::Dashboard, entry)));
+    let mut found: Vec<_> = all.filter(|(_, entry)| fits(entry)).collect();
+    let order = |a: &Entry, b: &Entry| {
+        let (a, b) = (a.summary.title.chars(), b.summary.title.chars());
+        a.flat_map(char::to_lowercase).cmp(b.flat_map(char::to_lowercase))
+    };
+    match params.get("sort") {
+        "alpha-asc" | "title" | "name_sort" => found.sort_by(|a, b| order(a.1, b.1)),
+        "alpha-desc" | "-title" | "-name_sort" => found.sort_by(|a, b| order(b.1, a.1)),
+        _ => {}
+    }
     let folder_of = |entry: &Entry| by_uid.get(entry.summary.folder.as_str()).copied().cloned();
-    found
-        .skip(page.start)
-        .take(page.len())
-        .map(|(kind, entry)| (kind, entry.clone(), folder_of(entry)))
-        .collect()
+    let total = found.len();
+    let hits = found.into_iter().skip(page.start).take(page.len());
+    Ok((total, hits.map(|(kind, entry)| (kind, entry.clone(), folder_of(entry))).collect()))
 }
 
 /// Counts the dashboards with each tag.

@@ -44,14 +44,16 @@ async fn terraform_manages_folders_and_dashboards() {
     let (status, folder) =
         client.call("POST", "/api/folders", json!({"title": "Shop", "uid": "Team_Shop"})).await;
     assert_eq!((status, &folder["uid"], &folder["parentUid"]), (200, &json!("Team_Shop"), &json!("")));
-    let (status, inner) =
-        client.call("POST", "/api/folders", json!({"title": "Web", "parentUid": "Team_Shop"})).await;
+    let (status, inner) = client
+        .call("POST", "/api/folders", json!({"title": "Web", "uid": "web", "parentUid": "Team_Shop"}))
+        .await;
     assert_eq!((status, &inner["uid"]), (200, &json!("web")));
 
     let board =
         json!({"title": "Orders", "tags": ["shop"], "panels": [{"type": "stat"}], "schemaVersion": 39});
-    let command =
+    let mut command =
         json!({"dashboard": board, "folderUid": "Team_Shop", "message": "first", "overwrite": false});
+    command["dashboard"]["uid"] = json!("orders");
     let (status, saved) = client.call("POST", "/api/dashboards/db", command).await;
     assert_eq!((status, &saved["uid"], &saved["version"]), (200, &json!("orders"), &json!(1)));
 
@@ -229,4 +231,85 @@ async fn classic_boards_are_objects_too() {
     assert_eq!(object["metadata"]["annotations"], json!({"grafana.app/folder": "shop"}));
     let error = client.call("PUT", path, json!({"kind": "Folder"})).await;
     assert_eq!((error.0, &error.1["reason"]), (400, &json!("BadRequest")));
+}
+
+#[tokio::test]
+async fn concurrent_requests_get_distinct_uids() {
+    let client = Client::new();
+    for title in ["Overview", "Сеть", "2026", &"long".repeat(30)] {
+        let dashboard = json!({"dashboard": {"title": title}, "overwrite": true});
+        for (path, body) in [("/api/folders", json!({"title": title})), ("/api/dashboards/db", dashboard)] {
+            let calls = (0..5).map(|_| client.call("POST", path, body.clone()));
+            let mut uids = std::collections::HashSet::new();
+            for (status, answer) in futures_util::future::join_all(calls).await {
+                assert_eq!(status, 200, "{answer}");
+                let uid = answer["uid"].as_str().unwrap();
+                assert!(super::catalogue::valid_uid(uid).is_ok() && uid.parse::<u64>().is_err(), "{uid}");
+                assert!(uids.insert(uid.to_owned()), "{uid}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn numeric_ids_name_folders() {
+    let client = Client::new();
+    let id =
+        client.call("POST", "/api/folders", json!({"title": "Shop", "uid": "shop"})).await.1["id"].clone();
+    assert_eq!(client.get(&format!("/api/folders/id/{id}")).await.1["uid"], "shop");
+    for (title, folder, status) in
+        [("inside", id.clone(), 200), ("top", json!(0), 200), ("lost", json!(7), 400)]
+    {
+        let body = json!({"dashboard": {"title": title}, "folderId": folder});
+        assert_eq!(client.call("POST", "/api/dashboards/db", body).await.0, status);
+    }
+    let (_, found) = client.get(&format!("/api/search?folderIds={id}")).await;
+    assert_eq!((found.as_array().unwrap().len(), &found[0]["title"]), (1, &json!("inside")));
+}
+
+#[tokio::test]
+async fn lists_honour_selectors() {
+    let client = Client::new();
+    for (name, labels) in
+        [("a", json!({"team": "x"})), ("b", json!({"team": "y", "tier": "1"})), ("c", json!({}))]
+    {
+        let mut object = dashboard(name, name);
+        object["metadata"]["labels"] = labels;
+        client.call("POST", DASHBOARDS, object).await;
+    }
+    let mut changed = dashboard("c", "c2");
+    changed["metadata"]["annotations"]["grafana.app/message"] = json!("renamed");
+    client.call("PUT", &format!("{DASHBOARDS}/c"), changed).await;
+    let history = "labelSelector=grafana.app/get-history=true&fieldSelector=metadata.name=c";
+    for (query, expected) in [
+        ("labelSelector=team=x", "a"),
+        ("labelSelector=team!=x", "b c2"),
+        ("labelSelector=team+in+(x,+y),!tier", "a"),
+        ("labelSelector=team+notin+(x),team", "b"),
+        ("fieldSelector=metadata.name==b", "b"),
+        ("fieldSelector=metadata.name!=b,metadata.namespace=default", "a c2"),
+        (history, "c2 c"),
+    ] {
+        let (_, list) = client.get(&format!("{DASHBOARDS}?{query}")).await;
+        let titles =
+            list["items"].as_array().unwrap().iter().map(|one| one["spec"]["title"].as_str().unwrap());
+        assert_eq!(titles.collect::<Vec<_>>().join(" "), expected, "{query}");
+    }
+    let newest = client.get(&format!("{DASHBOARDS}?{history}")).await.1["items"][0]["metadata"].clone();
+    assert_eq!(
+        (&newest["generation"], &newest["annotations"]["grafana.app/message"]),
+        (&json!(2), &json!("renamed"))
+    );
+    for query in [
+        "fieldSelector=spec.x=1",
+        "labelSelector=team+in+(x",
+        "labelSelector=!team=x",
+        "labelSelector=grafana.app/get-history=true",
+        "labelSelector=grafana.app/get-trash=true",
+    ] {
+        assert_eq!(client.get(&format!("{DASHBOARDS}?{query}")).await.0, 400, "{query}");
+    }
+    let search = "/apis/dashboard.grafana.app/v0alpha1/namespaces/default/search";
+    let (_, found) = client.get(&format!("{search}?type=dashboard&folder=shop&sort=-title&limit=1")).await;
+    assert_eq!((&found["totalHits"], &found["hits"][0]["name"]), (&json!(3), &json!("c")));
 }
