@@ -69,8 +69,15 @@ impl ConsulSource {
             }
         }
         let mut request = self.client.request(Method::GET, url.as_str())?;
-        if !config.token.reveal().is_empty() {
-            request = request.header("x-consul-token", config.token.reveal());
+        // Consul prefers this header to a bearer token, which the environment must not override.
+        let bearer = config.client_options().authorization;
+        let token =
+            match bearer.credentials.reveal().is_empty() && bearer.credentials_file.as_str().is_empty() {
+                true => connect::consul_token(config.token.reveal())?,
+                false => config.token.reveal().to_owned(),
+            };
+        if !token.is_empty() {
+            request = request.header("x-consul-token", token);
         }
         json_answer(&self.client, request).await
     }

@@ -34,7 +34,7 @@ pub use identity::{Identity, IdentityOptions};
 pub use oauth::TokenSource;
 pub use packets::receive_packets;
 pub use port::PortTls;
-pub use texts::{json_text, reason, secret};
+pub use texts::{consul_token, json_text, reason, secret};
 pub use tls::{check_client_config, client_config};
 
 /// Value of an environment variable; empty if it is not set.

@@ -11,6 +11,17 @@ pub fn secret(text: &str, file: &str) -> Result<String> {
     if file.is_empty() { Ok(text.to_owned()) } else { read_secret(file) }
 }
 
+/// The ACL token for Consul: the `configured` one, or else the one that the environment names for all clients of Consul.
+///
+/// # Errors
+/// The errors of [`secret`].
+pub fn consul_token(configured: &str) -> Result<String> {
+    match configured {
+        "" => secret(&crate::variable("CONSUL_HTTP_TOKEN"), &crate::variable("CONSUL_HTTP_TOKEN_FILE")),
+        token => Ok(token.to_owned()),
+    }
+}
+
 fn read_secret(file: &str) -> Result<String> {
     let text = base::text_file::read(file);
     let text = text.map_err(|error| Error::unavailable(format!("cannot read {file}")).with_source(error))?;

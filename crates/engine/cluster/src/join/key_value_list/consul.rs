@@ -34,8 +34,9 @@ impl Consul {
     /// Sends a request for `key`, which may have parameters. `None` if there is no such key.
     async fn call(&self, method: Method, key: &str, body: String) -> Result<Option<String>> {
         let mut request = self.http.request(method, format!("{}/v1/kv/{key}", self.server)).body(body);
-        if !self.token.is_empty() {
-            request = request.header("x-consul-token", &self.token);
+        let token = connect::consul_token(&self.token)?;
+        if !token.is_empty() {
+            request = request.header("x-consul-token", token);
         }
         let response = request.send().await.map_err(|e| unavailable(&self.server, e))?;
         if response.status() == StatusCode::NOT_FOUND {
