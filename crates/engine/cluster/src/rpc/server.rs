@@ -37,8 +37,8 @@ const REQUEST_MEMORY_BYTES: u64 = 512 << 20;
 const BUSY: Refusal = Refusal { kind: ErrorKind::Busy, advice: "try again later" };
 /// Open connections of other nodes. Further ones wait.
 const CONNECTIONS_MAX: usize = 8192;
-/// Requests at the same time on one connection.
-const STREAMS_MAX: u32 = 1024;
+/// Requests at the same time on one connection. Each tail holds one, so this must exceed the number of tails that a node allows.
+const STREAMS_MAX: u32 = 16_384;
 /// Time in which a new connection must prove that it belongs to the cluster and begin a request.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after a connection could not be accepted, mostly for lack of file descriptors.
