@@ -163,16 +163,58 @@ async fn pull(module: &RemoteModule, programs: &Programs) -> Result<Update> {
     let variables = credentials(settings)?;
     // The copy is there only when it is complete.
     let folder = if module.copy.exists() { module.copy.clone() } else { module.copy.with_extension("new") };
+    if folder != module.copy && folder.exists() {
+        std::fs::remove_dir_all(&folder)?;
+    }
     std::fs::create_dir_all(&folder)?;
+    remove_stale_locks(&folder.join(".git"))?;
     let git = |arguments| git(programs, &folder, &variables, arguments);
     git(vec!["init", "--quiet"]).await?;
     let before = git(vec!["rev-parse", "HEAD"]).await.ok().filter(|_| folder == module.copy);
-    let revision = settings["revision"].as_str().unwrap_or("HEAD");
-    git(vec!["fetch", "--quiet", "--depth=1", "--", text(settings, "repository"), revision]).await?;
-    git(vec!["checkout", "--quiet", "--force", "FETCH_HEAD"]).await?;
+    let commit = fetch(programs, &folder, &variables, settings).await?;
+    git(vec!["checkout", "--quiet", "--force", commit]).await?;
     let update = Update::new(before, &git(vec!["rev-parse", "HEAD"]).await?);
     std::fs::rename(&folder, &module.copy)?;
     Ok(update)
+}
+
+/// Fetches the revision in `settings`, and returns its local name.
+async fn fetch<'s>(
+    programs: &Programs,
+    folder: &Path,
+    variables: &[(&str, String)],
+    settings: &'s Value,
+) -> Result<&'s str> {
+    let git = |arguments| git(programs, folder, variables, arguments);
+    let (repository, revision) =
+        (text(settings, "repository"), settings["revision"].as_str().unwrap_or("HEAD"));
+    let fetched = git(vec!["fetch", "--quiet", "--depth=1", "--", repository, revision]).await;
+    let is_hash = revision.len() >= 4 && revision.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if fetched.is_ok() || !is_hash {
+        return fetched.map(|_| "FETCH_HEAD");
+    }
+    // Servers do not resolve a short hash, so it is looked up in the whole history. To git, this depth means no limit.
+    if git(vec!["cat-file", "-e", revision]).await.is_err() {
+        let branches = "+refs/heads/*:refs/remotes/origin/*";
+        git(vec!["fetch", "--quiet", "--depth=2147483647", "--tags", "--force", "--", repository, branches])
+            .await?;
+    }
+    Ok(revision)
+}
+
+/// Removes the locks that a killed git has left, which would stop all updates. A younger lock may belong to a running git.
+fn remove_stale_locks(folder: &Path) -> Result<()> {
+    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+        let (path, Ok(metadata)) = (entry.path(), entry.metadata()) else { continue };
+        if metadata.is_dir() {
+            remove_stale_locks(&path)?;
+        } else if path.extension().is_some_and(|end| end == "lock")
+            && metadata.modified()?.elapsed().is_ok_and(|age| age >= GIT_TIMEOUT)
+        {
+            std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+        }
+    }
+    Ok(())
 }
 
 /// Variables for `git`, which other users of the machine cannot read as they can arguments.
@@ -318,6 +360,12 @@ mod tests {
             git(&Programs::Any, repository.path(), &[], commit).await.unwrap();
             tokio::time::sleep(Duration::from_millis(20)).await;
             assert_eq!(collected(&options).await, path);
+            let lock = crate::translate(&options).unwrap().modules[0].copy.join(".git/shallow.lock");
+            std::fs::File::create(lock).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
         }
+        let hash = git(&Programs::Any, repository.path(), &[], vec!["rev-parse", "--short", "HEAD~"]).await;
+        let revision = format!("revision = {:?}\n path =", String::from_utf8(hash.unwrap()).unwrap().trim());
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        assert_eq!(collected(&importing(dir.path(), &import.replace("path =", &revision))).await, "/a");
     }
 }
