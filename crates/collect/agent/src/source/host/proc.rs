@@ -103,7 +103,10 @@ pub fn entropy(samples: &mut Samples, host: &Host) {
 }
 
 pub fn hung_tasks(samples: &mut Samples, host: &Host) {
-    add_setting(samples, host, "node_kernel_hung_tasks", "hung_task_detect_count");
+    // The first name is node exporter's; existing rules may use the second.
+    for name in ["node_kernel_hung_tasks_total", "node_kernel_hung_tasks"] {
+        add_setting(samples, host, name, "hung_task_detect_count");
+    }
 }
 
 pub fn processes(samples: &mut Samples, host: &Host) {
