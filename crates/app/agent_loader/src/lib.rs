@@ -245,7 +245,7 @@ fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
         }));
     }
     if is_there(&POD_FOLDER) {
-        let stages = json!([{"cri": {}}, {"static_labels": with_job("pods")}]);
+        let stages = json!([{"cri": {"docker_fallback": true}}, {"static_labels": with_job("pods")}]);
         jobs.push(json!({"job_name": "pods", "kubernetes_sd_configs": [{}], "pipeline_stages": stages}));
     }
     if is_there(&DOCKER_FOLDER) {

@@ -26,6 +26,14 @@ pub fn run(config: &AgentConfig, visit: &mut dyn FnMut(Entry)) -> Result<()> {
     Ok(())
 }
 
+fn is_present(path: &std::path::Path) -> bool {
+    let exists = path.exists();
+    if !exists {
+        tracing::warn!(file = %path.display(), "the target of a link does not exist");
+    }
+    exists
+}
+
 fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut(Entry)) -> Result<()> {
     let Some(filelog) = targets.filelog() else { return Ok(()) };
     let (now_ns, mut processed) = (Clock::System.now_ns(), Vec::new());
@@ -36,7 +44,7 @@ fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut
             .flat_map(|record| as_lines(&record))
             .for_each(&mut *visit);
     };
-    for path in targets.find().keys() {
+    for path in targets.find().keys().filter(|path| is_present(path)) {
         let read = read_records(filelog, path, now_ns, &mut |record| {
             let entry =
                 Entry { record: Some(record), ..Entry::new(now_ns, String::new(), &Labels::default()) };
@@ -83,7 +91,7 @@ fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -
         of_all.add(None, Labels::from_pairs(labels.iter()));
         read(&of_all, &open)?;
     }
-    for (path, labels) in Targets::new(job)?.find() {
+    for (path, labels) in Targets::new(job)?.find().into_iter().filter(|(path, _)| is_present(path)) {
         let read_bytes = Arc::new(AtomicU64::new(0));
         read(&labels, &|visit| logfile::open(&path, encoding, &read_bytes, visit).map(drop))?;
     }

@@ -202,6 +202,8 @@ settings! {
 settings! {
     /// `cri`: reads the format of containerd and CRI-O, and joins lines that it has split.
     pub struct CriStageConfig {
+        /// Also read lines in Docker's format, for clusters in which some nodes run Docker.
+        docker_fallback: bool = false,
         /// Streams with parts of lines that are kept at the same time.
         max_partial_lines: usize = 100,
         /// Longest joined line; 0 means 256 KB.

@@ -73,6 +73,8 @@ pub struct KubernetesSource {
     pub has_original_names: bool,
     /// Whether pods have the labels of [`Cluster::with_pod_facts`].
     pub has_pod_facts: bool,
+    /// Whether pods without an address, and pods that were deleted a moment ago, have targets.
+    pub is_for_logs: bool,
     /// Pods and addresses on the nodes of its other members are left out.
     pub group: Group,
     state: Mutex<WatchState>,
@@ -107,6 +109,7 @@ impl KubernetesSource {
             role,
             has_original_names: false,
             has_pod_facts: false,
+            is_for_logs: false,
             group: Group::default(),
             state: Mutex::default(),
             changed: Arc::default(),
@@ -145,7 +148,11 @@ impl KubernetesSource {
         }
         let mut cluster = self.state.lock().cluster.clone();
         cluster.group = self.group.view();
+        cluster.is_for_logs = self.is_for_logs;
         let mut targets = cluster.targets(self.role, &self.config);
+        if self.is_for_logs {
+            targets.extend(cluster.deleted_pods(&self.config.attach_metadata));
+        }
         if self.has_pod_facts {
             targets.iter_mut().for_each(|target| *target = cluster.with_pod_facts(target));
         }
@@ -175,7 +182,7 @@ impl Source for KubernetesSource {
                 self.changed.notified().await;
                 tokio::time::sleep(CHANGE_PAUSE).await;
             } else {
-                tokio::time::sleep(RETRY_PAUSE).await;
+                tokio::time::sleep(kubernetes::jittered(RETRY_PAUSE)).await;
             }
         })
     }

@@ -63,6 +63,22 @@ impl Discovery {
         Ok(Self::watching(Vec::new(), vec![Box::new(source)]))
     }
 
+    /// Starts to look for containers that may have log files, including those of pods without an address. Pods that were deleted a
+    /// moment ago come last.
+    ///
+    /// # Errors
+    /// The errors of [`Discovery::start`].
+    pub fn of_log_files(config: &KubernetesDiscoveryConfig) -> Result<Self> {
+        let mut source = KubernetesSource::new(config)?;
+        source.is_for_logs = true;
+        Ok(Self::watching(Vec::new(), vec![Box::new(source)]))
+    }
+
+    /// Whether every place has answered at least once.
+    pub fn has_answers(&self) -> bool {
+        self.found.lock().iter().all(Option::is_some)
+    }
+
     fn watching(fixed: Vec<Labels>, sources: Vec<Box<dyn Source>>) -> Self {
         let mut found = vec![Some(fixed)];
         found.resize_with(sources.len() + 1, || None);

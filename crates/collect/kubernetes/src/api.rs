@@ -1,6 +1,6 @@
 //! Address and credentials of the API server.
 
-use base::{Error, Result};
+use base::{Backoff, Error, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use config::client::ClientOptions;
@@ -8,10 +8,13 @@ use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
 use config::{Secret, yaml};
 use connect::HttpClient;
 use connect::json_text;
-use reqwest::Url;
+use parking_lot::Mutex;
+use reqwest::header::RETRY_AFTER;
+use reqwest::{RequestBuilder, Response, Url};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Directory with the credentials of a process in the cluster.
 pub const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -21,6 +24,36 @@ pub const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Largest message of a watch. Objects have at most a few MB.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
+
+/// Longest pause that `Retry-After` can ask for.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+
+/// Most characters of a rejection that an error repeats.
+const REASON_CHARS_MAX: usize = 400;
+
+/// Varies `pause`, so that the agents of a cluster do not return together after an outage.
+pub fn jittered(pause: Duration) -> Duration {
+    Backoff::new(pause, pause).pause()
+}
+
+/// Fails if the server is silent for [`PAGE_TIMEOUT`].
+pub async fn in_time<T>(answer: impl Future<Output = T>) -> Result<T> {
+    let answer = tokio::time::timeout(PAGE_TIMEOUT, answer).await;
+    answer.map_err(|_| Error::unavailable(format!("no answer within {PAGE_TIMEOUT:?}")))
+}
+
+/// The error for a rejected request, with the server's reason. For RBAC, the reason names the account and the missing permission.
+pub async fn rejection(response: Response) -> Error {
+    let status = response.status();
+    let body = in_time(connect::read_body(response, MESSAGE_BYTES_MAX)).await.flatten().unwrap_or_default();
+    let reason = match serde_json::from_slice::<Value>(&body) {
+        Ok(object) => json_text(&object["message"]),
+        Err(_) => String::from_utf8_lossy(&body).into_owned(),
+    };
+    let reason: String = reason.trim().chars().take(REASON_CHARS_MAX).collect();
+    let colon = if reason.is_empty() { "" } else { ": " };
+    Error::unavailable(format!("server returned HTTP status {status}{colon}{reason}"))
+}
 
 /// Adds a parameter to a URL that may have some already.
 pub fn with_parameters(url: &str, parameters: &str) -> String {
@@ -70,6 +103,8 @@ pub struct Api {
     pub url: String,
     /// Empty: all namespaces.
     namespaces: Vec<String>,
+    /// End of the pause that an overloaded server has asked for.
+    paused_until: Mutex<Instant>,
 }
 
 impl Api {
@@ -88,13 +123,41 @@ impl Api {
         if config.namespaces.own_namespace {
             namespaces.push(own_namespace()?);
         }
+        // Over HTTP/2, all requests share one connection: the 101st watch or log waits for ever, and a few unread answers fill
+        // the window of all others. With HTTP/1.1, each has its own connection.
+        options.enable_http2 = false;
         // Watches last for minutes, so requests have no common timeout.
         let client = HttpClient::new(&options, None)?;
-        Ok(Self { client, url: url.trim_end_matches('/').to_owned(), namespaces })
+        Ok(Self {
+            client,
+            url: url.trim_end_matches('/').to_owned(),
+            namespaces,
+            paused_until: Mutex::new(Instant::now()),
+        })
+    }
+
+    /// Sends the request for a list, watch or log, and waits for the start of its answer. A `Retry-After` delays all later ones.
+    pub async fn open(&self, request: RequestBuilder) -> Result<Response> {
+        let pause = self.paused_until.lock().saturating_duration_since(Instant::now());
+        if !pause.is_zero() {
+            tokio::time::sleep(pause + jittered(pause / 4)).await;
+        }
+        let response = in_time(self.client.send(request)).await??;
+        let seconds = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
+        if let Some(seconds) = seconds {
+            *self.paused_until.lock() = Instant::now() + Duration::from_secs(seconds).min(RETRY_AFTER_MAX);
+        }
+        Ok(response)
+    }
+
+    /// URLs of the lists of `resource`, one for each namespace.
+    pub fn urls(&self, resource: Resource, selectors: &[KubernetesSelectorConfig]) -> Vec<String> {
+        let namespaces = self.namespaces(resource).into_iter();
+        namespaces.map(|name| self.path(resource, name.as_deref(), selectors)).collect()
     }
 
     /// Namespaces in which `resource` is listed; `None` stands for all together.
-    pub fn namespaces(&self, resource: Resource) -> Vec<Option<String>> {
+    fn namespaces(&self, resource: Resource) -> Vec<Option<String>> {
         match self.namespaces.is_empty() || !resource.has_namespace() {
             true => vec![None],
             false => self.namespaces.iter().cloned().map(Some).collect(),

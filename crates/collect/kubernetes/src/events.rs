@@ -25,7 +25,7 @@ impl ClusterEvents {
         Box::pin(async move {
             let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
             let changes = Mutex::new(objects.subscribe());
-            let tasks = objects.list_and_watch(&api, config, Resource::Events).await?;
+            let tasks = objects.list_and_watch(&api, api.urls(Resource::Events, &config.selectors)).await?;
             Ok(Self { objects, changes, _tasks: tasks })
         })
     }
@@ -33,6 +33,11 @@ impl ClusterEvents {
     /// All events that are there.
     pub fn all(&self) -> Vec<Arc<PackedObject>> {
         self.objects.all()
+    }
+
+    /// Reason for which the events of a namespace are missing.
+    pub fn error(&self) -> Option<String> {
+        self.objects.error()
     }
 
     /// Waits for news.

@@ -277,9 +277,6 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
 
     /// Reason for which a list has failed.
     pub fn error(&self) -> Option<String> {
-        self.objects.list_states().into_iter().find_map(|state| match state {
-            ListState::Failed(error) => Some(error),
-            ListState::Listed | ListState::Missing => None,
-        })
+        self.objects.error()
     }
 }

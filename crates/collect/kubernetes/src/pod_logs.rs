@@ -1,17 +1,14 @@
 //! Containers of a cluster, and their logs as the API server passes them on from the kubelets.
 
-use crate::api::{Api, Resource};
+use crate::api::{Api, Resource, rejection};
 use crate::watch::Objects;
-use base::{Error, Result};
+use base::Result;
 use config::discovery::KubernetesDiscoveryConfig;
 use connect::json_text;
 use model::{BoxFuture, Labels};
 use reqwest::{Method, Response, StatusCode};
 use std::sync::Arc;
 use tokio::sync::watch;
-
-/// Most bytes of a refusal that an error repeats.
-const REASON_BYTES_MAX: usize = 400;
 
 /// Pods that are watched until this is dropped.
 pub struct PodLogs {
@@ -34,6 +31,8 @@ pub struct LoggingContainer {
     pub name: String,
     /// Identity of its latest run.
     pub run: String,
+    /// Number of runs before the latest one.
+    pub restarts: u64,
     /// Whether its log may still grow.
     pub is_running: bool,
     /// Labels of discovery, without those of ports.
@@ -58,7 +57,7 @@ impl PodLogs {
         Box::pin(async move {
             let (api, objects) = (Arc::new(Api::new(config)?), Arc::new(Objects::default()));
             let changes = objects.subscribe();
-            let tasks = objects.list_and_watch(&api, config, Resource::Pods).await?;
+            let tasks = objects.list_and_watch(&api, api.urls(Resource::Pods, &config.selectors)).await?;
             Ok(Self { api, pods: objects, changes, _tasks: tasks })
         })
     }
@@ -94,6 +93,7 @@ impl PodLogs {
             uid,
             name: name.to_owned(),
             run: json_text(&status["containerID"]),
+            restarts: status["restartCount"].as_u64().unwrap_or(0),
             is_running,
             labels,
         })
@@ -115,16 +115,11 @@ impl PodLogs {
             let which = if run == ContainerRun::Latest { "follow" } else { "previous" };
             let since = since.map(|time| format!("&sinceTime={time}")).unwrap_or_default();
             let url = format!("{pods}/{pod}/log?container={name}&timestamps=true&{which}=true{since}");
-            let mut answer = self.api.client.send(self.api.client.request(Method::GET, &url)?).await?;
+            let answer = self.api.open(self.api.client.request(Method::GET, &url)?).await?;
             match answer.status() {
                 StatusCode::OK => Ok(Some(answer)),
                 StatusCode::BAD_REQUEST if run == ContainerRun::Previous => Ok(None),
-                status => {
-                    let text = answer.chunk().await.ok().flatten().unwrap_or_default();
-                    let text =
-                        String::from_utf8_lossy(&text[..text.len().min(REASON_BYTES_MAX)]).into_owned();
-                    Err(Error::unavailable(format!("server returned HTTP status {status}: {}", text.trim())))
-                }
+                _ => Err(rejection(answer).await),
             }
         })
     }

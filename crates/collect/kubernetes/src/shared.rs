@@ -38,15 +38,13 @@ impl SharedWatch {
     ) -> BoxFuture<'a, Result<Arc<Self>>> {
         Box::pin(async move {
             let api = &api.0;
-            let namespaces = api.namespaces(resource).into_iter();
-            let urls: Vec<_> =
-                namespaces.map(|name| api.path(resource, name.as_deref(), &config.selectors)).collect();
+            let urls = api.urls(resource, &config.selectors);
             let watch = Self::find(
                 (config.client_options(), config.kubeconfig_file.clone(), urls.clone()),
                 resource,
                 trim,
             );
-            watch.tasks.get_or_try_init(|| watch.start(api, urls)).await?;
+            watch.tasks.get_or_try_init(|| watch.objects.list_and_watch(api, urls)).await?;
             Ok(watch)
         })
     }
@@ -62,24 +60,5 @@ impl SharedWatch {
             watches.push((key, Arc::downgrade(&watch)));
             watch
         })
-    }
-
-    async fn start(&self, api: &Arc<Api>, urls: Vec<String>) -> Result<task::Group> {
-        let (mut usable, mut tasks) = (urls.len(), task::Group::new());
-        for url in urls {
-            let version = match self.objects.list(api, &url).await {
-                Ok(version) => Some(version),
-                Err(error) => {
-                    usable -= 1;
-                    if usable == 0 {
-                        return Err(error);
-                    }
-                    tracing::warn!(path = api.path_of(&url), %error, "cannot list objects of Kubernetes; trying again");
-                    None
-                }
-            };
-            self.objects.spawn_watch(&mut tasks, api, url, version);
-        }
-        Ok(tasks)
     }
 }

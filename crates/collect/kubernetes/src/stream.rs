@@ -1,48 +1,85 @@
 //! Lists and watches that yield their objects one by one.
 
-use crate::api::{Api, MESSAGE_BYTES_MAX, PAGE_TIMEOUT, with_parameters};
+use crate::api::{Api, MESSAGE_BYTES_MAX, in_time, rejection, with_parameters};
+use crate::list_splitter::ListSplitter;
 use base::{Error, Result};
-use connect::{json_text, read_json_bytes, reason};
+use connect::{json_text, reason};
 use memchr::memchr;
 use reqwest::header::ACCEPT;
 use reqwest::{Method, Response, StatusCode};
 use serde::Deserialize;
 use serde_json::Value;
-use serde_json::value::RawValue;
 use std::collections::VecDeque;
 use std::time::Duration;
 
 /// Objects in a page of a list.
 const PAGE_OBJECTS: usize = 500;
+/// Largest page that [`Pages`] holds.
+const PAGE_BYTES_MAX: usize = 256 << 20;
 /// Seconds after which the server ends a watch.
 const WATCH_SECONDS: u64 = 300;
 
-/// A page of a list. Its objects are parsed one by one, because the trees of all would take tens of MB.
+/// The page of a list that is requested.
+#[derive(Clone, Copy)]
+pub(crate) enum PageStart<'a> {
+    /// The first page from the server's cache, which spares etcd. It is not older than this version, unless that is empty.
+    Cache(&'a str),
+    /// The page that this token names; if it is empty, the first page of a consistent read.
+    Token(&'a str),
+}
+
+impl PageStart<'_> {
+    async fn request(self, api: &Api, url: &str) -> Result<Response> {
+        let start = match self {
+            Self::Cache("") => "resourceVersion=0".to_owned(),
+            Self::Cache(version) => format!("resourceVersion={version}&resourceVersionMatch=NotOlderThan"),
+            Self::Token(token) => format!("continue={token}"),
+        };
+        let url = with_parameters(url, &format!("limit={PAGE_OBJECTS}&{start}"));
+        api.open(api.client.request(Method::GET, &url)?.header(ACCEPT, "application/json")).await
+    }
+}
+
+/// A page of a list without its objects. These are parsed one by one, because the trees of all would take tens of MB.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Page {
     api_version: String,
     kind: String,
     pub metadata: Value,
-    items: Option<VecDeque<Box<RawValue>>>,
 }
 
 impl Page {
-    /// Reads the page that `token` names, or the first one; `None` for a kind that does not exist.
-    pub async fn read(api: &Api, url: &str, token: &str) -> Result<Option<Self>> {
-        let url = with_parameters(url, &format!("limit={PAGE_OBJECTS}&continue={token}"));
-        let request = api.client.request(Method::GET, &url)?.timeout(PAGE_TIMEOUT);
-        let response = api.client.send(request.header(ACCEPT, "application/json")).await?;
-        if response.status() == StatusCode::NOT_FOUND {
-            return Ok(None);
+    /// Reads a page, and passes the JSON of each object to `found`. Returns `None` for a kind that does not exist.
+    pub async fn read(
+        api: &Api,
+        url: &str,
+        start: PageStart<'_>,
+        found: &mut (dyn FnMut(&[u8]) -> Result<()> + Send),
+    ) -> Result<Option<Self>> {
+        let mut response = start.request(api, url).await?;
+        // The server does not know the version, for example because etcd was restored from a backup.
+        let is_unknown = matches!(response.status(), StatusCode::GONE | StatusCode::GATEWAY_TIMEOUT);
+        if is_unknown && matches!(start, PageStart::Cache(_)) {
+            response = PageStart::Token("").request(api, url).await?;
         }
-        serde_json::from_slice(&read_json_bytes(response).await?).map(Some).map_err(invalid_answer)
+        match response.status() {
+            StatusCode::OK => {}
+            StatusCode::NOT_FOUND => return Ok(None),
+            _ => return Err(rejection(response).await),
+        }
+        let mut splitter = ListSplitter::default();
+        while let Some(chunk) =
+            in_time(response.chunk()).await?.map_err(|error| Error::unavailable(reason(error)))?
+        {
+            splitter.push(&chunk, &mut *found)?;
+        }
+        serde_json::from_slice(splitter.envelope()).map(Some).map_err(invalid_answer)
     }
+}
 
-    pub fn next_object(&mut self) -> Result<Option<Value>> {
-        let item = self.items.as_mut().and_then(VecDeque::pop_front);
-        item.map(|item| serde_json::from_str(item.get()).map_err(invalid_answer)).transpose()
-    }
+pub(crate) fn parse_object(json: &[u8]) -> Result<Value> {
+    serde_json::from_slice(json).map_err(invalid_answer)
 }
 
 fn invalid_answer(error: serde_json::Error) -> Error {
@@ -54,13 +91,14 @@ pub struct Pages<'a> {
     api: &'a Api,
     url: String,
     page: Page,
+    items: VecDeque<Vec<u8>>,
     /// Token of the next page; `None` after the last one.
     token: Option<String>,
 }
 
 impl<'a> Pages<'a> {
     pub(crate) fn new(api: &'a Api, url: String) -> Self {
-        Self { api, url, page: Page::default(), token: Some(String::new()) }
+        Self { api, url, page: Page::default(), items: VecDeque::new(), token: Some(String::new()) }
     }
 
     /// The next object, with the `kind` and `apiVersion` that the items of a list lack.
@@ -69,7 +107,8 @@ impl<'a> Pages<'a> {
     /// [`base::ErrorKind::Unavailable`] if a request fails.
     pub async fn next_object(&mut self) -> Result<Option<Value>> {
         loop {
-            if let Some(mut object) = self.page.next_object()? {
+            if let Some(item) = self.items.pop_front() {
+                let mut object = parse_object(&item)?;
                 if let Some(fields) = object.as_object_mut() {
                     fields.entry("kind").or_insert_with(|| self.page.kind.trim_end_matches("List").into());
                     fields.entry("apiVersion").or_insert_with(|| self.page.api_version.as_str().into());
@@ -77,7 +116,17 @@ impl<'a> Pages<'a> {
                 return Ok(Some(object));
             }
             let Some(token) = &self.token else { return Ok(None) };
-            let page = Page::read(self.api, &self.url, token).await?;
+            let (mut items, mut bytes) = (VecDeque::new(), 0);
+            let mut found = |item: &[u8]| {
+                bytes += item.len();
+                if bytes > PAGE_BYTES_MAX {
+                    return Err(Error::limit(format!("a page is larger than {PAGE_BYTES_MAX} bytes")));
+                }
+                items.push_back(item.to_vec());
+                Ok(())
+            };
+            let page = Page::read(self.api, &self.url, PageStart::Token(token), &mut found).await?;
+            self.items = items;
             self.page =
                 page.ok_or_else(|| Error::unavailable("server returned HTTP status 404 Not Found"))?;
             self.token = Some(json_text(&self.page.metadata["continue"])).filter(|token| !token.is_empty());
@@ -113,10 +162,10 @@ impl Changes {
         );
         let request = api.client.request(Method::GET, &with_parameters(url, &parameters))?;
         // A connection that is silently gone must not hide changes for ever.
-        let response = api.client.send(request.timeout(Duration::from_secs(WATCH_SECONDS + 30))).await?;
+        let response = api.open(request.timeout(Duration::from_secs(WATCH_SECONDS + 30))).await?;
         match response.status() {
             StatusCode::OK | StatusCode::GONE => Ok(Self { response, buffer: Vec::new() }),
-            status => Err(Error::unavailable(format!("server returned HTTP status {}", status.as_u16()))),
+            _ => Err(rejection(response).await),
         }
     }
 

@@ -1,15 +1,14 @@
 //! Copies of objects, kept up to date by a watch.
 
-use crate::api::{Api, Resource};
+use crate::api::{Api, jittered};
 use crate::packed::PackedObject;
-use crate::stream::{Change, Changes, Page};
+use crate::stream::{Change, Changes, Page, PageStart, parse_object};
 use base::{Error, Result};
-use config::discovery::KubernetesDiscoveryConfig;
 use connect::json_text;
 use parking_lot::Mutex;
 use serde_json::Value;
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -29,6 +28,10 @@ const LIST_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Pause for those who wait for changes, because changes come in groups.
 pub const CHANGE_PAUSE: Duration = Duration::from_secs(1);
 
+/// Time for which [`Objects::recently_deleted`] has an object, and the most objects that it has.
+const DELETED_AGE_MAX: Duration = Duration::from_secs(120);
+const DELETED_OBJECTS_MAX: usize = 1000;
+
 /// The kept part of an object. Its type is erased, so that lists and watches are compiled once for all types.
 type KeptPart = Arc<dyn Any + Send + Sync>;
 
@@ -36,6 +39,8 @@ type KeptPart = Arc<dyn Any + Send + Sync>;
 pub struct Objects {
     /// By `NAMESPACE/NAME`.
     kept: Mutex<BTreeMap<String, KeptPart>>,
+    /// Oldest first; `None` unless somebody needs them.
+    deleted: Mutex<Option<VecDeque<(Instant, KeptPart)>>>,
     keep: Box<dyn Fn(Value) -> Option<KeptPart> + Send + Sync>,
     is_same: fn(&KeptPart, &KeptPart) -> bool,
     /// Result of the last list, by its URL.
@@ -73,6 +78,7 @@ impl Objects {
     ) -> Self {
         Self {
             kept: Mutex::default(),
+            deleted: Mutex::default(),
             keep: Box::new(move |object| Some(Arc::new(keep(object)?))),
             is_same: |old, new| old.downcast_ref::<T>() == new.downcast_ref::<T>(),
             lists: Mutex::default(),
@@ -95,6 +101,22 @@ impl Objects {
         self.all_as()
     }
 
+    /// Objects that were deleted a moment ago. They are remembered from the first call on.
+    pub fn recently_deleted(&self) -> Vec<Arc<PackedObject>> {
+        let mut deleted = self.deleted.lock();
+        let deleted = deleted.get_or_insert_default();
+        deleted.retain(|(time, _)| time.elapsed() < DELETED_AGE_MAX);
+        deleted.iter().filter_map(|(_, kept)| kept.clone().downcast().ok()).collect()
+    }
+
+    /// Reason for which the list of a namespace has failed.
+    pub fn error(&self) -> Option<String> {
+        self.list_states().into_iter().find_map(|state| match state {
+            ListState::Failed(error) => Some(error),
+            ListState::Listed | ListState::Missing => None,
+        })
+    }
+
     /// Like [`Objects::get`], for the type that [`Objects::keeping`] was given.
     pub(crate) fn get_as<T: Send + Sync + 'static>(&self, namespace: &str, name: &str) -> Option<Arc<T>> {
         self.kept.lock().get(&format!("{namespace}/{name}"))?.clone().downcast().ok()
@@ -110,9 +132,9 @@ impl Objects {
         self.lists.lock().values().cloned().collect()
     }
 
-    /// Lists the objects at `url`, and returns the version from which a watch can go on.
-    pub(crate) async fn list(&self, api: &Api, url: &str) -> Result<String> {
-        let (found, state, result) = match self.read_pages(api, url).await {
+    /// Lists the objects at `url` as of the version `seen` or later, and returns the version from which a watch can go on.
+    async fn list(&self, api: &Api, url: &str, seen: &str) -> Result<String> {
+        let (found, state, result) = match self.read_pages(api, url, seen).await {
             Ok(Some((found, version))) => (Some(found), ListState::Listed, Ok(version)),
             Ok(None) => {
                 let error = Error::unavailable("server returned HTTP status 404 Not Found");
@@ -138,14 +160,21 @@ impl Objects {
     }
 
     /// The objects at `url` with their version; `None` for a kind that does not exist.
-    async fn read_pages(&self, api: &Api, url: &str) -> Result<Option<(BTreeMap<String, KeptPart>, String)>> {
+    async fn read_pages(
+        &self,
+        api: &Api,
+        url: &str,
+        seen: &str,
+    ) -> Result<Option<(BTreeMap<String, KeptPart>, String)>> {
         let (mut found, mut token) = (BTreeMap::new(), String::new());
         loop {
-            let Some(mut page) = Page::read(api, url, &token).await? else { return Ok(None) };
-            while let Some(object) = page.next_object()? {
-                let (key, kept) = self.entry(object);
+            let start = if token.is_empty() { PageStart::Cache(seen) } else { PageStart::Token(&token) };
+            let mut add = |json: &[u8]| -> Result<()> {
+                let (key, kept) = self.entry(parse_object(json)?);
                 found.extend(kept.map(|kept| (key, kept)));
-            }
+                Ok(())
+            };
+            let Some(page) = Page::read(api, url, start, &mut add).await? else { return Ok(None) };
             token = json_text(&page.metadata["continue"]);
             if token.is_empty() {
                 return Ok(Some((found, json_text(&page.metadata["resourceVersion"]))));
@@ -153,18 +182,25 @@ impl Objects {
         }
     }
 
-    /// Lists the objects of `resource` in all namespaces of `config`, and watches them as long as the returned tasks are kept.
+    /// Lists the objects at `urls`, and watches them as long as the returned tasks are kept. Fails only if all lists fail: a forbidden
+    /// namespace is tried again and again, while the others have their objects.
     pub(crate) async fn list_and_watch(
         self: &Arc<Self>,
         api: &Arc<Api>,
-        config: &KubernetesDiscoveryConfig,
-        resource: Resource,
+        urls: Vec<String>,
     ) -> Result<task::Group> {
-        let mut tasks = task::Group::new();
-        for namespace in api.namespaces(resource) {
-            let url = api.path(resource, namespace.as_deref(), &config.selectors);
-            let version = self.list(api, &url).await?;
-            self.spawn_watch(&mut tasks, api, url, Some(version));
+        let (mut usable, mut tasks) = (urls.len(), task::Group::new());
+        for url in urls {
+            let version = self.list(api, &url, "").await;
+            if let Err(error) = &version {
+                let path = api.path_of(&url);
+                usable -= 1;
+                if usable == 0 {
+                    return Err(Error::unavailable(format!("cannot list {path}: {error}")));
+                }
+                tracing::warn!(path, %error, "cannot list objects of Kubernetes; trying again");
+            }
+            self.spawn_watch(&mut tasks, api, url, version.ok());
         }
         Ok(tasks)
     }
@@ -184,53 +220,59 @@ impl Objects {
     }
 
     /// Applies changes from `version` on, and announces them. Without a version, the objects are listed before. Never returns.
-    async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, mut version: Option<String>) {
-        let mut failures = 0;
+    async fn watch(self: Arc<Self>, api: Arc<Api>, url: String, version: Option<String>) {
+        let (mut failures, mut is_listed) = (0, version.is_some());
+        // The cache of another API server may lag, and a list from there must not undo changes.
+        let mut seen = version.unwrap_or_default();
         loop {
             let begin = Instant::now();
-            let result = match &version {
-                Some(version) => self.follow(&api, &url, version).await,
-                None => self.list(&api, &url).await.map(WatchEnd::Version),
+            let result = match is_listed {
+                true => self.follow(&api, &url, &mut seen).await,
+                false => self.list(&api, &url, &seen).await.map(WatchEnd::Version),
             };
             match result {
                 Ok(WatchEnd::Version(next)) => {
                     // A list says nothing about the watch, which may go on failing.
-                    failures = if version.is_some() { 0 } else { failures };
-                    if version.is_some() && begin.elapsed() < SHORT_PAUSE {
+                    failures = if is_listed { 0 } else { failures };
+                    if is_listed && begin.elapsed() < SHORT_PAUSE {
                         tokio::time::sleep(SHORT_PAUSE).await;
                     }
-                    version = Some(next);
+                    (seen, is_listed) = (next, true);
                 }
                 Ok(WatchEnd::Expired) => {
-                    version = None;
+                    is_listed = false;
                     if failures > 0 {
-                        tokio::time::sleep(RETRY_PAUSE).await;
+                        tokio::time::sleep(jittered(RETRY_PAUSE)).await;
                     }
                     failures += 1;
                 }
                 Err(error) => {
                     tracing::debug!(url, %error, "a request to Kubernetes has failed and is repeated");
                     failures += 1;
-                    let is_refused = version.is_none() && failures > FAILURES_MAX;
-                    tokio::time::sleep(if is_refused { LIST_PAUSE_MAX } else { RETRY_PAUSE }).await;
+                    if is_listed && failures == FAILURES_MAX {
+                        let path = api.path_of(&url);
+                        tracing::warn!(path, %error, "cannot watch objects of Kubernetes; changes arrive late");
+                    }
+                    let is_refused = !is_listed && failures > FAILURES_MAX;
+                    tokio::time::sleep(jittered(if is_refused { LIST_PAUSE_MAX } else { RETRY_PAUSE })).await;
                     if failures % FAILURES_MAX == 0 {
-                        version = None;
+                        is_listed = false;
                     }
                 }
             }
         }
     }
 
-    /// Applies the changes of one watch.
-    async fn follow(&self, api: &Api, url: &str, version: &str) -> Result<WatchEnd> {
-        let (mut changes, mut version) = (Changes::at_url(api, url, version).await?, version.to_owned());
+    /// Applies the changes of one watch, and advances `version` with them.
+    async fn follow(&self, api: &Api, url: &str, version: &mut String) -> Result<WatchEnd> {
+        let mut changes = Changes::at_url(api, url, version).await?;
         loop {
             match changes.next_change().await? {
                 Change::Object(kind, object) => {
-                    version = json_text(&object["metadata"]["resourceVersion"]);
+                    *version = json_text(&object["metadata"]["resourceVersion"]);
                     self.apply(&kind, object);
                 }
-                Change::End => return Ok(WatchEnd::Version(version)),
+                Change::End => return Ok(WatchEnd::Version(version.clone())),
                 Change::Expired => return Ok(WatchEnd::Expired),
             }
         }
@@ -247,6 +289,12 @@ impl Objects {
             Some(new) => self.kept.lock().insert(key, new),
             None => self.kept.lock().remove(&key),
         };
+        if let (Some(old), None, Some(deleted)) = (&old, &new, self.deleted.lock().as_mut()) {
+            if deleted.len() == DELETED_OBJECTS_MAX {
+                deleted.pop_front();
+            }
+            deleted.push_back((Instant::now(), old.clone()));
+        }
         let is_same = match (&old, &new) {
             (Some(old), Some(new)) => (self.is_same)(old, new),
             (old, new) => old.is_none() && new.is_none(),

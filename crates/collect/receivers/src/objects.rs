@@ -190,7 +190,7 @@ impl List<'_> {
             let pause = tokio::time::sleep(WATCH_PAUSE);
             if let Err(error) = self.watch(&mut version).await {
                 report(error);
-                tokio::time::sleep(RETRY_PAUSE).await;
+                tokio::time::sleep(kubernetes::jittered(RETRY_PAUSE)).await;
             }
             pause.await;
         }

@@ -76,7 +76,6 @@ async fn run(
             () = stop.wait() => break,
         };
         let events = started?;
-        job.note_start(NAME);
         follow(&events, config, labels, job, &mut stop).await;
     }
     Ok(())
@@ -98,6 +97,7 @@ async fn follow(
     let mut sent: HashSet<u64> =
         events.all().iter().map(|event| event.version).filter(|version| *version <= last).collect();
     while !stop.is_set() && job.group().is_elected() {
+        job.sources.update(&job.name, NAME, |source| source.error = events.error());
         let all = events.all();
         let mut new: Vec<_> = all.iter().filter(|event| !sent.contains(&event.version)).collect();
         new.sort_by_key(|event| event.version);
@@ -124,7 +124,12 @@ fn entry(
     labels: &MessageLabels,
     now_ns: i64,
 ) -> Option<Entry> {
-    let times = [&event["lastTimestamp"], &event["eventTime"], &event["metadata"]["creationTimestamp"]];
+    let times = [
+        &event["series"]["lastObservedTime"],
+        &event["lastTimestamp"],
+        &event["eventTime"],
+        &event["metadata"]["creationTimestamp"],
+    ];
     let time = times.iter().find_map(|time| parse_rfc3339(time.as_str()?).ok());
     let namespace = event["involvedObject"]["namespace"].as_str().or(event["metadata"]["namespace"].as_str());
     let labels = labels.apply_all(&config.labels, [("namespace", namespace.unwrap_or_default())])?;
@@ -158,7 +163,11 @@ fn fields(event: &Value) -> Vec<(&'static str, &Value)> {
         ("msg", "/message"),
     ];
     let field = |(name, path): &(&'static str, &str)| {
-        let value = event.pointer(path).filter(|value| !value.is_null() && **value != "" && **value != 0)?;
+        // Reporters that use events.k8s.io, such as the scheduler, count repetitions in `series`.
+        let repeated = event["series"].get(*name);
+        let value = repeated
+            .or(event.pointer(path))
+            .filter(|value| !value.is_null() && **value != "" && **value != 0)?;
         Some((*name, value))
     };
     FIELDS.iter().filter_map(field).collect()
@@ -201,6 +210,16 @@ mod tests {
         let expected = "name=shop-1 kind=Pod eventRV=7 sourcecomponent=kubelet sourcehost=n1 reason=Pulled type=Normal count=2 \
                         msg=\"Image \\\"a\\\" present\"";
         assert_eq!(std::mem::take(&mut entry.line), expected);
+    }
+
+    #[test]
+    fn a_repeated_event_has_its_latest_time_and_count() {
+        let mut event = event(7, "a");
+        event["series"] = json!({"count": 25, "lastObservedTime": "2024-05-01T12:00:00.000001Z"});
+        let entry =
+            entry(&event, &KubernetesEventsConfig::default(), &MessageLabels::new(&[]).unwrap(), 0).unwrap();
+        assert_eq!(entry.ts_ns, 1_714_564_800_000_001_000);
+        assert!(entry.line.ends_with("count=25 msg=a"), "{}", entry.line);
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -11,6 +11,7 @@ mod position;
 mod reader;
 mod records;
 mod rotation;
+mod search;
 mod targets;
 
 pub use containers::FileLabels;
@@ -201,7 +202,7 @@ impl FileFollower {
         let mut last_search = None;
         while !stop.is_set() {
             let age = last_search.as_ref().map_or(Duration::MAX, Instant::elapsed);
-            if age >= self.times.search || (age >= SEARCH_PAUSE && self.folders.has_changed()) {
+            if age >= self.times.search || (age >= SEARCH_PAUSE && self.needs_search()) {
                 self.search();
                 last_search = Some(Instant::now());
             }
@@ -255,34 +256,6 @@ impl FileFollower {
         self.job.clock.now_ns().saturating_sub(POSITION_NS_MAX)
     }
 
-    /// Opens files that are new, and forgets logs whose files are gone.
-    fn search(&mut self) {
-        self.folders.note_search();
-        let found = self.targets.find();
-        self.folders.watch(self.targets.folders(&found));
-        let now = Instant::now();
-        for (path, labels) in &found {
-            let log = self.logs.entry(path.clone()).or_insert_with(|| Log {
-                labels: labels.clone(),
-                current: None,
-                rotated: Vec::new(),
-                damaged: Vec::new(),
-                failure: String::new(),
-                next_look: now,
-                pause: self.times.poll_min,
-            });
-            log.labels = labels.clone();
-        }
-        let job = &self.job;
-        self.logs.retain(|path, log| {
-            let is_kept = found.contains_key(path) || log.current.is_some() || !log.rotated.is_empty();
-            if !is_kept {
-                job.sources.remove(&job.name, &path.to_string_lossy());
-            }
-            is_kept
-        });
-    }
-
     /// Reads new lines of all logs whose turn it is. Returns whether there may be more.
     async fn look_at_all(&mut self) -> bool {
         let now = Instant::now();
@@ -322,6 +295,9 @@ impl FileFollower {
     async fn look_at(&mut self, path: &Path, log: &mut Log) -> io::Result<bool> {
         if log.current.is_none() {
             self.open_log(path, log).await?;
+        }
+        if log.labels.are_pending {
+            return Ok(false);
         }
         let mut text = Vec::new();
         if let Some(current) = &mut log.current {
@@ -411,7 +387,7 @@ impl FileFollower {
     async fn open_log(&mut self, path: &Path, log: &mut Log) -> io::Result<()> {
         let file = match File::open(path) {
             Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return self.check_link(path, log),
             Err(error) => return Err(error),
         };
         let id = FileId::of(&file.metadata()?);
@@ -468,7 +444,7 @@ impl FileFollower {
         if let Some((last_id, position)) = self.last_position(path) {
             let is_restored = position.matches(file)
                 && (position.is_unique() || position::modified_ns(file) == position.read_ns)
-                && !rotation::is_rotated(path, last_id);
+                && !rotation::is_rotated(&rotation::origin(path), last_id);
             return Some(if is_restored { position.offset } else { 0 });
         }
         // A copy of a log that is about to be cut is no new log.
@@ -533,8 +509,9 @@ impl FileFollower {
         known.sort_by_key(|(_, position)| (position.order, position.read_ns));
         // A log is new since its job looks for it, and so are the files into which it was rotated.
         let since_ns = self.last_position(path).map(|(_, position)| position.read_ns);
+        let origin = rotation::origin(path);
         let state = LogState {
-            path,
+            path: &origin,
             current: (current.id, file),
             open: own.chain(others).chain(damaged).collect(),
             known,

@@ -56,7 +56,6 @@ impl Source for PodLogSource {
             started = PodLogs::start(&self.cluster) => started?,
             () = stop.wait() => return Ok(()),
         };
-        job.sources.remove(&job.name, KIND);
         Follower::new(Arc::new(pods), &self.config, &self.labels, &job).run(&mut stop).await;
         Ok(())
     }
@@ -82,6 +81,14 @@ fn cluster_of(config: &PodLogsConfig) -> KubernetesDiscoveryConfig {
     };
     cluster.namespaces.names.clone_from(&config.namespaces);
     cluster
+}
+
+/// Removes the positions of containers that are gone.
+async fn forget(job: &Job, stored: BTreeMap<String, String>) {
+    let positions: Vec<_> = stored.keys().map(|id| (job.key(KIND, id), String::new())).collect();
+    if !positions.is_empty() {
+        job.deliver(Delivery { positions, ..Delivery::default() }).await;
+    }
 }
 
 /// The log of a container that is read.
@@ -138,22 +145,27 @@ impl<'a> Follower<'a> {
     async fn run(mut self, stop: &mut Stop) {
         let (mut stored, mut changes) = (self.job.positions(KIND), self.pods.changes());
         let is_first_start = stored.is_empty();
-        let start = match self.config.start_at_end && is_first_start {
+        let mut start = match self.config.start_at_end && is_first_start {
             true => Position::at(self.job.clock.now_ns()),
             false => Position::default(),
         };
-        self.update(&mut stored, start);
-        // The containers of all other positions are gone.
-        let positions: Vec<_> = stored.keys().map(|id| (self.job.key(KIND, id), String::new())).collect();
-        if !positions.is_empty() {
-            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
-        }
+        changes.mark_changed();
         while !stop.is_set() {
-            stop.sleep(ROUND).await;
             if changes.has_changed().unwrap_or(false) {
                 changes.mark_unchanged();
-                self.update(&mut BTreeMap::new(), Position::default());
+                let error = self.pods.pods().error();
+                self.update(&mut stored, start);
+                match error {
+                    // The remaining positions may belong to the namespace that cannot be listed.
+                    Some(error) => self.job.note_error(KIND, &error),
+                    None => {
+                        self.job.sources.remove(&self.job.name, KIND);
+                        forget(self.job, std::mem::take(&mut stored)).await;
+                        start = Position::default();
+                    }
+                }
             }
+            stop.sleep(ROUND).await;
             self.store().await;
             while let Some(ended) = self.readers.try_join_next() {
                 // The position of a reader is lost with it, so the whole source starts again from the stored positions.
@@ -211,7 +223,7 @@ impl<'a> Follower<'a> {
         self.job.note_start(&name);
         let (sender, container) = watch::channel(container);
         let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
-        let reader = Reader { pods, source, container, position, events, room };
+        let reader = Reader { pods, source, container, position, events, room, restarts: None };
         let log = Log {
             id,
             name,
@@ -244,6 +256,7 @@ impl<'a> Follower<'a> {
                         tracing::warn!(container = %log.name, %error, "cannot read a log; trying again");
                     }
                 }
+                ReaderEvent::Open => job.note_start(&log.name),
                 ReaderEvent::End => log.has_ended = true,
             }
         }

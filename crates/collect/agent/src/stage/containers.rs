@@ -22,6 +22,7 @@ static CONTENT: LazyLock<Arc<str>> = LazyLock::new(|| Arc::from("content"));
 /// The stage `cri` or `docker`.
 pub struct ContainerLines {
     format: Format,
+    has_docker_fallback: bool,
     parts: Parts,
 }
 
@@ -54,13 +55,14 @@ impl ContainerLines {
             truncates: config.max_partial_line_size_truncate,
             clock: context.clock.clone(),
         };
-        Self { format, parts }
+        Self { format, has_docker_fallback: config.docker_fallback, parts }
     }
 }
 
 impl Stage for ContainerLines {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         let parsed = match self.format {
+            Format::Cri if self.has_docker_fallback && entry.line.starts_with('{') => read_docker(&mut entry),
             Format::Cri => read_cri(&mut entry),
             Format::Docker => read_docker(&mut entry),
         };

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 pub fn logging_containers(logs: &PodLogs) -> BTreeMap<String, LoggingContainer> {
     let mut cluster = Cluster::default();
     cluster.add(Resource::Pods, logs.pods().clone());
+    cluster.is_for_logs = true;
     let targets = cluster.targets(Role::Pod, &KubernetesDiscoveryConfig::default());
     let containers = targets.iter().filter_map(|target| container(logs, target));
     containers.map(|found| (format!("{}/{}", found.uid, found.name), found)).collect()

@@ -43,6 +43,8 @@ pub struct Cluster {
     kinds: BTreeMap<Resource, Arc<Objects>>,
     /// Pods and addresses on the nodes of its other members have no targets.
     pub group: GroupView,
+    /// Whether pods without an address have targets. They cannot be scraped, but they can have logs.
+    pub is_for_logs: bool,
 }
 
 /// The items of a JSON list; none for other values.
@@ -115,6 +117,12 @@ impl Cluster {
         let chosen = objects.iter().filter(|object| self.is_chosen(role, object, &config.match_expressions));
         let own = chosen.filter(|object| !self.group.is_foreign(&object.node));
         own.flat_map(|object| find(self, &object.unpack(), &config.attach_metadata)).collect()
+    }
+
+    /// The targets of pods that were deleted a moment ago.
+    pub fn deleted_pods(&self, attached: &KubernetesMetadataConfig) -> Vec<Labels> {
+        let pods = self.kinds.get(&Resource::Pods).map(|pods| pods.recently_deleted()).unwrap_or_default();
+        pods.iter().flat_map(|pod| self.pod(&pod.unpack(), attached)).collect()
     }
 
     /// Whether the labels of an object, or of the service of endpoints, meet all requirements.
@@ -280,7 +288,7 @@ impl Cluster {
 
     fn pod(&self, pod: &Value, attached: &KubernetesMetadataConfig) -> Vec<Labels> {
         let address = json_text(&pod["status"]["podIP"]);
-        if address.is_empty() {
+        if address.is_empty() && !self.is_for_logs {
             return Vec::new();
         }
         let mut common = self.common(pod, Role::Pod);

@@ -1,5 +1,6 @@
 use super::*;
 use crate::testing::serve;
+use config::discovery::KubernetesDiscoveryConfig;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// The end of a watch that gets `message`.
@@ -8,7 +9,7 @@ async fn end_after(message: &str) -> Result<WatchEnd> {
     let config =
         KubernetesDiscoveryConfig { api_server: url.clone(), ..KubernetesDiscoveryConfig::default() };
     let api = Api::new(&config).unwrap();
-    Objects::default().follow(&api, &format!("{url}/pods"), "1").await
+    Objects::default().follow(&api, &format!("{url}/pods"), &mut "1".to_owned()).await
 }
 
 #[tokio::test]
@@ -32,7 +33,7 @@ async fn long_lists_come_in_pages() {
     let config =
         KubernetesDiscoveryConfig { api_server: url.clone(), ..KubernetesDiscoveryConfig::default() };
     let (api, objects) = (Api::new(&config).unwrap(), Objects::default());
-    assert_eq!(objects.list(&api, &format!("{url}/pods")).await.unwrap(), "7");
+    assert_eq!(objects.list(&api, &format!("{url}/pods"), "").await.unwrap(), "7");
     assert_eq!(objects.all().len(), 2);
 }
 
@@ -83,4 +84,29 @@ async fn watches_that_end_at_once_are_repeated_after_a_pause() {
     let both = async { tokio::join!(answer, watching) };
     let _ = tokio::time::timeout(Duration::from_millis(500), both).await;
     assert_eq!(requests, 1);
+}
+
+#[tokio::test]
+async fn lists_use_the_cache_never_go_back_and_obey_retry_after() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/pods", listener.local_addr().unwrap());
+    let server = tokio::spawn(async move {
+        let mut asked = Vec::new();
+        for status in ["429 Too Many Requests\r\nretry-after: 1", "504 Timeout", "200 OK"] {
+            let (mut stream, mut request) = (listener.accept().await.unwrap().0, [0; 4096]);
+            let length = stream.read(&mut request).await.unwrap();
+            asked.push(String::from_utf8_lossy(&request[..length]).split(' ').nth(1).unwrap().to_owned());
+            let answer = format!("HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{{\"message\": \"why\"}}");
+            stream.write_all(answer.as_bytes()).await.unwrap();
+        }
+        asked
+    });
+    let api = Api::new(&KubernetesDiscoveryConfig { api_server: url.clone(), ..Default::default() }).unwrap();
+    let (objects, begin) = (Objects::default(), Instant::now());
+    objects.list(&api, &url, "").await.unwrap_err();
+    assert!(objects.error().unwrap().ends_with("429 Too Many Requests: why"));
+    objects.list(&api, &url, "9").await.unwrap();
+    assert!(begin.elapsed() >= Duration::from_secs(1) && objects.error().is_none());
+    let starts = ["resourceVersion=0", "resourceVersion=9&resourceVersionMatch=NotOlderThan", "continue="];
+    assert_eq!(server.await.unwrap(), starts.map(|start| format!("/pods?limit=500&{start}")));
 }

@@ -202,7 +202,7 @@ fn pods(block: &Block, values: &Values<'_>) -> Vec<Value> {
     // The API server gives lines without the format, the name and the stream of their files.
     let common = Map::from_iter([(
         "pipeline_stages".to_owned(),
-        json!([{"cri": {}}, {"labeldrop": ["filename", "stream"]}]),
+        json!([{"cri": {"docker_fallback": true}}, {"labeldrop": ["filename", "stream"]}]),
     )]);
     let names = [
         "instance",

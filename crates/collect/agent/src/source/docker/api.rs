@@ -33,7 +33,9 @@ pub struct ContainerState {
 impl Daemon {
     /// Prepares the client without connecting.
     pub fn new(config: &DockerSourceConfig) -> Result<Self> {
-        let options = config.client_options();
+        let mut options = config.client_options();
+        // Followed logs would use up the streams and the window of a shared HTTP/2 connection.
+        options.enable_http2 = false;
         let (url, client) = match config.host.split_once("://") {
             Some(("unix", path)) => {
                 ("http://docker".to_owned(), HttpClient::for_socket(&options, None, path)?)

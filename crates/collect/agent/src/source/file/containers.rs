@@ -201,34 +201,38 @@ pub fn streams_of(labels: LabelsBuilder) -> Vec<(Option<&'static str>, LabelsBui
 
 /// Labels of the lines of a file.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct FileLabels(Vec<(Option<&'static str>, Labels)>);
+pub struct FileLabels {
+    by_stream: Vec<(Option<&'static str>, Labels)>,
+    /// The API server has not named the pod yet. The file is held open, so that its lines outlast the pod, but it is not read.
+    pub(super) are_pending: bool,
+}
 
 impl FileLabels {
     /// Adds the labels of lines from `stream`; without one, those of all lines.
     pub fn add(&mut self, stream: Option<&'static str>, labels: Labels) {
         if stream.is_none() {
-            self.0.clear();
+            self.by_stream.clear();
         }
-        self.0.push((stream, labels));
+        self.by_stream.push((stream, labels));
         // Most rules do not look at the stream.
-        if let [(Some(_), first), (Some(_), second)] = self.0.as_slice()
+        if let [(Some(_), first), (Some(_), second)] = self.by_stream.as_slice()
             && first == second
         {
-            self.0 = vec![(None, first.clone())];
+            self.by_stream = vec![(None, first.clone())];
         }
     }
 
     /// Adds the labels of one of several targets that each get all lines.
     pub fn add_target(&mut self, labels: Labels) {
         let target = (None, labels);
-        if !self.0.contains(&target) {
-            self.0.push(target);
+        if !self.by_stream.contains(&target) {
+            self.by_stream.push(target);
         }
     }
 
     /// The labels of the targets behind the first one.
     pub fn copies(&self) -> impl Iterator<Item = &Labels> {
-        self.0.iter().skip(1).filter(|(stream, _)| stream.is_none()).map(|(_, labels)| labels)
+        self.by_stream.iter().skip(1).filter(|(stream, _)| stream.is_none()).map(|(_, labels)| labels)
     }
 
     /// The labels of `line`, which is in Docker's format if they differ. `None` if a rule drops its stream.
@@ -238,11 +242,11 @@ impl FileLabels {
             #[serde(borrow)]
             stream: Cow<'a, str>,
         }
-        if let [(None, labels)] | [(None, labels), (None, _), ..] = self.0.as_slice() {
+        if let [(None, labels)] | [(None, labels), (None, _), ..] = self.by_stream.as_slice() {
             return Some(labels);
         }
         let stream =
             serde_json::from_str::<Line<'_>>(line).map_or(Cow::Borrowed(STREAMS[0]), |line| line.stream);
-        self.0.iter().find(|(of, _)| *of == Some(&*stream)).map(|(_, labels)| labels)
+        self.by_stream.iter().find(|(of, _)| *of == Some(&*stream)).map(|(_, labels)| labels)
     }
 }

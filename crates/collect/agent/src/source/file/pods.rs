@@ -1,7 +1,7 @@
 //! Pods on this node. Their log files say which there are; the API server knows their labels and annotations.
 
 use super::folders::NamedFolder;
-use super::targets::PATH;
+use super::targets::{LABELS_PENDING, PATH};
 use crate::hostname::hostname;
 use agent_config::KubernetesLogsConfig;
 use base::Result;
@@ -11,6 +11,8 @@ use discovery::Discovery;
 use model::{Labels, LabelsBuilder};
 use std::collections::HashMap;
 use std::fs::{self, DirEntry};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// Time in which the API server must answer at the start. Without it, pods have only the labels in their paths.
@@ -25,6 +27,7 @@ pub struct Pods {
     config: KubernetesLogsConfig,
     directory: NamedFolder,
     discovery: Option<Discovery>,
+    waits_for_labels: AtomicBool,
 }
 
 /// Namespace, pod and container.
@@ -36,11 +39,19 @@ impl Pods {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
     pub fn new(config: &KubernetesLogsConfig) -> Result<Self> {
-        if let Some(options) = discovery_options(config) {
-            Discovery::check(&options)?;
+        if let Some(cluster) = cluster_of(config) {
+            Discovery::check(&DiscoveryOptions {
+                kubernetes_sd_configs: vec![cluster],
+                ..DiscoveryOptions::default()
+            })?;
         }
         let directory = NamedFolder::new(&config.directory);
-        Ok(Self { config: config.clone(), directory, discovery: None })
+        Ok(Self {
+            config: config.clone(),
+            directory,
+            discovery: None,
+            waits_for_labels: AtomicBool::new(false),
+        })
     }
 
     /// Begins to watch the API server, and waits a moment for its first answer.
@@ -48,8 +59,8 @@ impl Pods {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
     pub async fn watch(&mut self) -> Result<()> {
-        let Some(options) = discovery_options(&self.config) else { return Ok(()) };
-        let mut discovery = Discovery::start(&options)?;
+        let Some(cluster) = cluster_of(&self.config) else { return Ok(()) };
+        let mut discovery = Discovery::of_log_files(&cluster)?;
         if tokio::time::timeout(FIRST_ANSWER_TIMEOUT, discovery.ready()).await.is_err() {
             tracing::warn!(
                 "the Kubernetes API does not answer; pods have only the labels in their paths so far"
@@ -61,10 +72,11 @@ impl Pods {
 
     /// Labels of all containers with log files. Their folders are called `NAMESPACE_POD_UID/CONTAINER`.
     pub fn containers(&self) -> Vec<LabelsBuilder> {
+        let has_server = self.discovery.as_ref().is_some_and(Discovery::has_answers);
         let known = self.known_labels();
         let namespaces = &self.config.namespaces.names;
         let is_restricted = self.config.namespaces.own_namespace || !self.config.selectors.is_empty();
-        let mut found = Vec::new();
+        let (mut found, mut waits_for_labels) = (Vec::new(), false);
         for folder in self.directory.entries() {
             let name = folder.file_name().to_string_lossy().into_owned();
             let mut parts = name.splitn(3, '_');
@@ -76,26 +88,57 @@ impl Pods {
             }
             for container_folder in entries(folder.path()) {
                 let container = container_folder.file_name().to_string_lossy().into_owned();
-                let labels = known.get(&(namespace.to_owned(), pod.to_owned(), container.clone()));
-                if labels.is_none() && (is_restricted || (!known.is_empty() && is_new(&container_folder))) {
+                let namesakes = known.get(&(namespace.to_owned(), pod.to_owned(), container.clone()));
+                let own = namesakes.into_iter().flatten().find(|labels| has_uid(labels, uid));
+                let is_pending = own.is_none() && has_server && is_new(&container_folder);
+                waits_for_labels |= is_pending;
+                let labels = own.or_else(|| namesakes?.first().filter(|_| !is_pending));
+                if labels.is_none() && is_restricted {
                     continue;
                 }
                 let path = format!("{}/*.log", container_folder.path().display());
-                found.push(labels_of(&path, [namespace, pod, uid, &container], labels));
+                let mut labels = labels_of(&path, [namespace, pod, uid, &container], labels);
+                if is_pending {
+                    labels.set(LABELS_PENDING, "true");
+                }
+                found.push(labels);
             }
         }
+        self.waits_for_labels.store(waits_for_labels, Ordering::Relaxed);
         found
     }
 
-    /// Labels that the API server knows.
-    fn known_labels(&self) -> HashMap<ContainerKey, Labels> {
+    /// Whether [`Pods::containers`] has last seen a new pod that the API server has not named.
+    pub fn waits_for_labels(&self) -> bool {
+        self.waits_for_labels.load(Ordering::Relaxed)
+    }
+
+    /// Folders of all pods and containers. They are empty while an image is pulled.
+    pub fn folders(&self) -> Vec<PathBuf> {
+        let pods = self.directory.entries();
+        let containers = pods.iter().flat_map(|pod| entries(pod.path())).map(|container| container.path());
+        containers.chain(pods.iter().map(DirEntry::path)).collect()
+    }
+
+    /// Labels that the API server knows. A deleted pod and its successor can have the same name.
+    fn known_labels(&self) -> HashMap<ContainerKey, Vec<Labels>> {
         let targets = self.discovery.as_ref().map(Discovery::targets).unwrap_or_default();
         let key = |labels: &Labels| {
             let text = |name: &str| Some(labels.get(&format!("{META}{name}"))?.to_owned());
             Some((text("namespace")?, text("pod_name")?, text("pod_container_name")?))
         };
-        targets.into_iter().filter_map(|labels| Some((key(&labels)?, labels))).collect()
+        let mut known = HashMap::<_, Vec<_>>::new();
+        for (key, labels) in targets.into_iter().filter_map(|labels| Some((key(&labels)?, labels))) {
+            known.entry(key).or_default().push(labels);
+        }
+        known
     }
+}
+
+/// Whether the folder with `uid` belongs to a pod. The folder of a static pod has the hash of its manifest.
+fn has_uid(labels: &Labels, uid: &str) -> bool {
+    let names = ["pod_uid", "pod_annotation_kubernetes_io_config_hash"];
+    names.iter().any(|name| labels.get(&format!("{META}{name}")) == Some(uid))
 }
 
 /// Labels of a container: those that the API server knows, and those in the path of its log.
@@ -124,7 +167,7 @@ fn labels_of(
 }
 
 /// Where the API server is asked; `None` outside of a cluster, unless the settings name a server.
-fn discovery_options(config: &KubernetesLogsConfig) -> Option<DiscoveryOptions> {
+fn cluster_of(config: &KubernetesLogsConfig) -> Option<KubernetesDiscoveryConfig> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let is_named = !config.api_server.is_empty() || !config.kubeconfig_file.is_empty();
     if !is_named && variable("KUBERNETES_SERVICE_HOST").is_none() {
@@ -135,25 +178,26 @@ fn discovery_options(config: &KubernetesLogsConfig) -> Option<DiscoveryOptions> 
         let field = format!("spec.nodeName={node}");
         selectors.push(KubernetesSelectorConfig { role: "pod".to_owned(), field, label: String::new() });
     }
-    let kubernetes = KubernetesDiscoveryConfig {
+    Some(KubernetesDiscoveryConfig {
         api_server: config.api_server.clone(),
         role: "pod".to_owned(),
         kubeconfig_file: config.kubeconfig_file.clone(),
         namespaces: config.namespaces.clone(),
         selectors,
         ..with_credentials(config.client_options())
-    };
-    Some(DiscoveryOptions { kubernetes_sd_configs: vec![kubernetes], ..DiscoveryOptions::default() })
+    })
 }
 
-fn entries(folder: std::path::PathBuf) -> impl Iterator<Item = DirEntry> {
+fn entries(folder: PathBuf) -> impl Iterator<Item = DirEntry> {
     fs::read_dir(folder).into_iter().flatten().flatten()
 }
 
 /// Whether a folder was made a moment ago.
 fn is_new(folder: &DirEntry) -> bool {
-    let modified = folder.metadata().and_then(|metadata| metadata.modified()).ok();
-    modified.and_then(|time| time.elapsed().ok()).is_some_and(|age| age < LABELS_WAIT)
+    let Ok(metadata) = folder.metadata() else { return false };
+    // Each rotation modifies the folder, and some file systems know no time of creation.
+    let made = [metadata.created(), metadata.modified()].into_iter().flatten().min();
+    made.and_then(|time| time.elapsed().ok()).is_some_and(|age| age < LABELS_WAIT)
 }
 
 /// Name of the object that has made a pod: the name of the pod without its random end.
@@ -186,7 +230,7 @@ mod tests {
                 "name": "web-1", "namespace": "shop", "uid": "u1", "labels": {"app": "web"}, "annotations": {"team": "a"},
             });
             let container = json!({"name": "nginx", "ports": [{"containerPort": 80}, {"containerPort": 81}]});
-            let pod = json!({"metadata": metadata, "spec": {"containers": [container]}, "status": {"podIP": "10.0.0.1"}});
+            let pod = json!({"metadata": metadata, "spec": {"containers": [container]}});
             Json::<Value>(json!({"metadata": {"resourceVersion": "1"}, "items": [pod]}))
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -221,8 +265,9 @@ mod tests {
             "{found:?}"
         );
         add("shop_web-2_u2/nginx");
-        assert_eq!(labels(&pods).len(), 1, "a new pod waits for its labels");
+        let ready = |pods: &Pods| labels(pods).iter().filter(|text| !text.contains(LABELS_PENDING)).count();
+        assert_eq!((ready(&pods), labels(&pods).len()), (1, 2), "a new pod waits for its labels");
         let without_server = Pods::new(&config(String::new(), dir.path())).unwrap();
-        assert_eq!(labels(&without_server).len(), 2, "without a server there is nothing to wait for");
+        assert_eq!(ready(&without_server), 2, "without a server there is nothing to wait for");
     }
 }

@@ -348,6 +348,12 @@ fn number_of(path: &Path) -> Option<u64> {
     number.parse().ok().filter(|_| number.len() < 6)
 }
 
+/// The path beside which the log at `path` is rotated. Docker rotates the target of a pod's link.
+pub fn origin(path: &Path) -> PathBuf {
+    let is_link = path.is_symlink() && rotated_names(path).is_empty();
+    is_link.then(|| fs::canonicalize(path).ok()).flatten().unwrap_or_else(|| path.to_owned())
+}
+
 fn rotated_names(path: &Path) -> BTreeSet<OsString> {
     let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else { return BTreeSet::new() };
     let name = name.to_string_lossy();

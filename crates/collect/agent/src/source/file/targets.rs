@@ -21,6 +21,8 @@ use std::time::Duration;
 
 /// Label with the path or pattern of files.
 pub const PATH: &str = "__path__";
+/// Marks a container whose pod the API server has not named yet.
+pub const LABELS_PENDING: &str = "__labels_pending__";
 /// Label with a pattern of files that are left out.
 const PATH_EXCLUDE: &str = "__path_exclude__";
 /// Files in deeper folders are not found.
@@ -109,6 +111,11 @@ impl Targets {
         }
     }
 
+    /// Whether the last search has seen a new pod without its labels.
+    pub fn waits_for_labels(&self) -> bool {
+        self.pods.iter().any(Pods::waits_for_labels)
+    }
+
     /// Identity of the settings that say which files there are.
     pub fn fingerprint(&self) -> u64 {
         let config = &self.config;
@@ -138,6 +145,7 @@ impl Targets {
     fn matching_files(&self) -> FoundFiles {
         let mut found = FoundFiles::new();
         for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
+            let are_pending = labels.get(LABELS_PENDING).is_some();
             if !Relabeling::apply_to(&self.relabelings, &mut labels) {
                 continue;
             }
@@ -159,6 +167,7 @@ impl Targets {
                 }
                 let Some((path, labels)) = self.relabel_file(path, labels.clone()) else { continue };
                 let known = found.entry(path).or_default();
+                known.are_pending |= are_pending;
                 match stream {
                     None if self.config.keep_all_targets => known.add_target(labels),
                     _ => known.add(stream, labels),
@@ -200,6 +209,7 @@ impl Targets {
         folders.extend(config.kubernetes_sd_configs.iter().map(|pods| PathBuf::from(&pods.directory)));
         folders
             .extend(config.docker_sd_configs.iter().map(|containers| PathBuf::from(&containers.directory)));
+        folders.extend(self.pods.iter().flat_map(Pods::folders));
         folders.extend(found.keys().filter_map(|path| Some(path.parent()?.to_owned())));
         folders
     }
@@ -246,9 +256,13 @@ impl Targets {
             search(path, 0, &mut files);
             return files;
         }
+        // A dangling link counts, so that its user is told, unless it could displace a file in an ordering.
+        let has_ordering = self.filelog().is_some_and(|filelog| filelog.ordering.is_some());
+        let is_dangling = |path: &Path| !has_ordering && path.is_symlink() && !path.exists();
         for pattern in alternatives(pattern) {
             let matches = glob::glob(&pattern).into_iter().flatten().flatten();
-            files.extend(matches.filter(|path| path.is_file() && self.has_lines(path)));
+            files
+                .extend(matches.filter(|path| (path.is_file() && self.has_lines(path)) || is_dangling(path)));
         }
         files
     }

@@ -43,11 +43,14 @@ impl Logs {
 
     /// Starts to follow the files that `pattern` names.
     fn start(&mut self, pattern: &str) {
-        let config: LogSourceConfig = serde_json::from_value(serde_json::json!({
+        self.start_job(serde_json::json!({
             "static_configs": [{"labels": {"job": "test", "__path__": self.path(pattern)}}],
             "start_at_end": self.starts_at_end,
-        }))
-        .unwrap();
+        }));
+    }
+
+    fn start_job(&mut self, config: serde_json::Value) {
+        let config: LogSourceConfig = serde_json::from_value(config).unwrap();
         let stages: Vec<serde_json::Value> = config::yaml::from_str(&self.stages).unwrap();
         let pipeline = Pipeline::parse(&stages, &StageContext::default()).unwrap();
         let job = Arc::new(Job::new("test", pipeline, Importance::Normal, &self.context));
@@ -395,4 +398,59 @@ async fn a_file_that_may_not_be_read_shows_in_the_status() {
     assert_eq!(logs.lines(1).await, ["1"]);
     assert!(errors(&logs).is_empty());
     logs.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn links_to_docker_logs_are_reported_while_they_dangle_and_followed_through_rotation() {
+    let mut logs = Logs::new();
+    logs.stages = "[{cri: {docker_fallback: true}}]".to_owned();
+    let line = |text: &str| format!("{}\n", serde_json::json!({"log": format!("{text}\n")}));
+    std::os::unix::fs::symlink(logs.path("docker/c-json.log"), logs.path("0.log")).unwrap();
+    logs.start("*.log");
+    wait_for_source(&logs, |_, error| error.contains("docker/c-json.log, which does not exist")).await;
+    std::fs::create_dir(logs.path("docker")).unwrap();
+    logs.append("docker/c-json.log", line("1"));
+    assert_eq!(logs.lines(1).await, ["1"]);
+    logs.stop().await;
+    logs.append("docker/c-json.log", line("2"));
+    std::fs::rename(logs.path("docker/c-json.log"), logs.path("docker/c-json.log.1")).unwrap();
+    logs.append("docker/c-json.log", line("3"));
+    logs.start("*.log");
+    assert_eq!(logs.lines(2).await, ["2", "3"]);
+    logs.append("1.log", format!("2024-05-01T10:00:00Z stdout F {}", line("own")));
+    assert_eq!(logs.lines(1).await, [line("own").trim()], "the JSON of an application stays");
+    logs.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_file_of_a_pod_is_read_although_it_is_removed_before_its_labels_come() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(async { axum::serve(listener, axum::Router::new().fallback(|| async { "{}" })).await });
+    let mut logs = Logs::new();
+    std::fs::create_dir_all(logs.path("shop_job_u1/app")).unwrap();
+    logs.append("shop_job_u1/app/0.log", "1\n");
+    logs.start_job(
+        serde_json::json!({"kubernetes_sd_configs": [{"api_server": url, "directory": logs.path("")}]}),
+    );
+    wait_for_source(&logs, |lag_bytes, _| lag_bytes == Some(2)).await;
+    logs.expect_silence().await;
+    std::fs::remove_dir_all(logs.path("shop_job_u1")).unwrap();
+    assert_eq!(logs.lines(1).await, ["1"]);
+    logs.stop().await;
+}
+
+/// Waits for a source whose lag and error pass `test`.
+async fn wait_for_source(logs: &Logs, test: impl Fn(Option<u64>, &str) -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(20);
+    while !logs
+        .context
+        .sources
+        .all()
+        .into_iter()
+        .any(|source| test(source.lag_bytes, &source.error.unwrap_or_default()))
+    {
+        assert!(Instant::now() < deadline, "no source has the expected status");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
 }

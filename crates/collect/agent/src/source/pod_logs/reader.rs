@@ -9,12 +9,14 @@ use reqwest::Response;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// Most bytes that all readers of a job have handed over, and that are not in the outbox yet.
 pub const WAITING_BYTES_MAX: usize = 4 << 20;
-/// Time for the beginning of an answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// Bytes that are cut into lines at once. Hundreds of readers may each wait for room with such a piece.
+const PIECE_BYTES: usize = 16 << 10;
+/// Silence after which the log of a run that has ended is requested again, before further restarts remove it.
+const ENDED_SILENCE_MAX: Duration = Duration::from_secs(30);
 /// A silent log is asked for anew after this time, because its connection may be gone without a sign.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Pause before a log is asked for again, unless its container changes.
@@ -25,6 +27,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 pub enum ReaderEvent {
     /// The next lines, with their share of [`WAITING_BYTES_MAX`].
     Lines(Vec<Line>, OwnedSemaphorePermit),
+    /// The API server has begun to answer.
+    Open,
     /// The log cannot be read at present.
     Failure(Error),
     /// The container is gone, and its log was read as far as possible.
@@ -40,6 +44,8 @@ pub struct Reader {
     pub position: Position,
     pub events: mpsc::UnboundedSender<(SourceId, ReaderEvent)>,
     pub room: Arc<Semaphore>,
+    /// Restarts of the container before the run that was read last.
+    pub restarts: Option<u64>,
 }
 
 impl Reader {
@@ -54,7 +60,9 @@ impl Reader {
             }
             let changed = match is_complete {
                 true => self.container.changed().await,
-                false => timeout(RETRY_PAUSE, self.container.changed()).await.unwrap_or(Ok(())),
+                false => timeout(kubernetes::jittered(RETRY_PAUSE), self.container.changed())
+                    .await
+                    .unwrap_or(Ok(())),
             };
             // The name of a pod that is gone may already be that of another one.
             if changed.is_err() || self.container.has_changed().is_err() {
@@ -74,27 +82,54 @@ impl Reader {
                 other => other.map_err(Interruption::into_error)?,
             }
         }
+        self.tell(ReaderEvent::Open);
+        if self
+            .restarts
+            .replace(container.restarts)
+            .is_some_and(|read| container.restarts.saturating_sub(read) > 2)
+        {
+            let LoggingContainer { namespace, pod, name, .. } = container;
+            tracing::warn!(
+                namespace,
+                pod,
+                container = name,
+                "log lines may be lost: the container restarted several times between two reads, and the kubelet keeps only two runs"
+            );
+        }
         let Some(latest) = latest else { return Ok(()) };
         self.copy(latest, !container.is_running).await.map_err(Interruption::into_error)
     }
 
     async fn open(&self, container: &LoggingContainer, run: ContainerRun) -> Result<Option<Response>> {
         let since = self.position.since();
-        let answer = timeout(ANSWER_TIMEOUT, self.pods.open(container, run, since.as_deref())).await;
-        answer.map_err(|_| Error::unavailable(format!("no answer within {ANSWER_TIMEOUT:?}")))?
+        self.pods.open(container, run, since.as_deref()).await
     }
 
     /// Hands over the new lines of an answer. A last line without a line break is complete only if its run `has_ended`.
     async fn copy(&mut self, mut answer: Response, has_ended: bool) -> std::result::Result<(), Interruption> {
         let (mut splitter, mut resumption) = (LineSplitter::default(), Resumption::new(self.position));
+        let mut heard = Instant::now();
         loop {
-            let Ok(chunk) = timeout(SILENCE_MAX, answer.chunk()).await else { return Ok(()) };
+            let Ok(chunk) = timeout(ENDED_SILENCE_MAX, answer.chunk()).await else {
+                if has_ended {
+                    // Going on with the next run would move the position past the unread lines.
+                    let text = format!("the log of a finished run has stalled for {ENDED_SILENCE_MAX:?}");
+                    return Err(Interruption::Connection(Error::unavailable(text)));
+                }
+                if heard.elapsed() >= SILENCE_MAX || self.container.has_changed().unwrap_or(false) {
+                    return Ok(());
+                }
+                continue;
+            };
             let broken = |error| Interruption::Connection(Error::unavailable(connect::reason(error)));
             let Some(chunk) = chunk.map_err(broken)? else { break };
-            let mut new = Vec::new();
-            let split = splitter.push(&chunk, &mut |line| resumption.take(line, &mut new));
-            self.hand_over(new).await;
-            split.map_err(Interruption::Kubelet)?;
+            for piece in chunk.chunks(PIECE_BYTES) {
+                let mut new = Vec::new();
+                let split = splitter.push(piece, &mut |line| resumption.take(line, &mut new));
+                self.hand_over(new).await;
+                split.map_err(Interruption::Kubelet)?;
+            }
+            heard = Instant::now();
         }
         if let Some(last) = splitter.finish().map_err(Interruption::Kubelet)?.filter(|_| has_ended) {
             let mut new = Vec::new();

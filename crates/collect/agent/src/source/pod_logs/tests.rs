@@ -104,11 +104,12 @@ async fn api_server(runs: Runs) -> String {
         let pod = json!({
             "metadata": {"name": "web-1", "namespace": "shop", "uid": "u1"},
             "spec": {"containers": [{"name": "app"}, {"name": "late"}]},
-            "status": {"podIP": "10.0.0.1", "containerStatuses": statuses},
+            "status": {"containerStatuses": statuses},
         });
         Json(json!({"metadata": {"resourceVersion": "1"}, "items": [pod]}))
     };
-    let app = Router::new().route("/api/v1/pods", get(pods));
+    let app = Router::new().route("/api/v1/namespaces/shop/pods", get(pods));
+    let app = app.route("/api/v1/namespaces/vault/pods", get(|| async { StatusCode::FORBIDDEN }));
     let app = app.route("/api/v1/namespaces/shop/pods/web-1/log", get(log)).with_state(runs);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -117,9 +118,11 @@ async fn api_server(runs: Runs) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_line_comes_once_although_agent_and_container_restart() {
+async fn each_line_comes_once_although_agent_and_container_restart_and_a_namespace_is_forbidden() {
     let runs: Runs = Arc::new(Mutex::new(vec![vec![(1, "a"), (5, "b"), (5, "b")]]));
-    let own = PodLogsConfig { api_server: api_server(runs.clone()).await, ..PodLogsConfig::default() };
+    let namespaces = vec!["vault".to_owned(), "shop".to_owned()];
+    let own =
+        PodLogsConfig { namespaces, api_server: api_server(runs.clone()).await, ..PodLogsConfig::default() };
     let config = LogSourceConfig { kubernetes_logs: Some(own), ..LogSourceConfig::default() };
     let dir = tempfile::tempdir().unwrap();
     let context = JobContext::for_test(&dir.path().join("outbox"));
