@@ -4,6 +4,7 @@ mod compression;
 
 pub use compression::Compression;
 
+use crate::protocol::NO_EPOCH;
 use crate::protocol::codec::{Reader, Writer};
 use base::unit::MS_NS;
 use base::{Error, Result};
@@ -129,6 +130,8 @@ pub struct Batch {
     pub offset: i64,
     /// Offset behind its last record; `None` if damage has made that uncertain.
     pub end: Option<i64>,
+    /// Epoch of the leader that has appended it; negative if it has none.
+    pub leader_epoch: i32,
     /// Its records, or the damage.
     pub records: Result<Records>,
 }
@@ -205,7 +208,11 @@ impl Iterator for Batches {
         let (offset, length) = (start.i64().ok()?, start.bytes().ok()?.len());
         let bytes = self.rest.split_to(LENGTH_END + length);
         let (end, records) = self.open(&bytes, offset);
-        Some(Batch { bytes, offset, end, records })
+        let leader_epoch = match bytes[LENGTH_END..] {
+            [a, b, c, d, VERSION, ..] => i32::from_be_bytes([a, b, c, d]),
+            _ => NO_EPOCH,
+        };
+        Some(Batch { bytes, offset, end, leader_epoch, records })
     }
 }
 

@@ -1,21 +1,26 @@
 //! Requests to the brokers of a cluster, over connections that are kept.
 
+mod metadata;
+
 use crate::connection::Connection;
+use crate::log_limiter::LogLimiter;
 use crate::protocol::Request;
-use crate::protocol::log::{Layout, Metadata};
 use crate::sasl::Sasl;
 use base::{Error, Result};
 use config::client::TlsClientConfig;
 use config::kafka::{KafkaAuthenticationConfig, KafkaSaslConfig};
 use model::BoxFuture;
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 /// Time for opening a connection, and for an answer beyond the time for which the request lets the broker wait.
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Connections that are kept while no request uses them.
 const IDLE_MAX: usize = 128;
+/// Longest pause for a quota, which may have been raised meanwhile.
+const THROTTLE_MAX: Duration = Duration::from_secs(300);
 
 /// A client of one cluster.
 pub struct Client {
@@ -23,9 +28,19 @@ pub struct Client {
     id: String,
     tls: Option<TlsClientConfig>,
     sasl: Option<Sasl>,
-    /// Brokers that are asked about the cluster, the one that answered last first.
+    /// Brokers that are asked about the cluster, in the order of their turns.
     known: Mutex<Vec<String>>,
-    idle: Mutex<Vec<(String, Connection)>>,
+    epochs: Mutex<metadata::Epochs>,
+    idle: Mutex<Vec<IdleConnection>>,
+    /// Ends of the pauses that quotas impose, by broker and API. A quota on fetched bytes must not hold back heartbeats.
+    throttles: Mutex<BTreeMap<(String, i16), Instant>>,
+    warnings: LogLimiter,
+}
+
+struct IdleConnection {
+    address: String,
+    muted_until: Instant,
+    connection: Connection,
 }
 
 /// Milliseconds as requests have them.
@@ -48,7 +63,10 @@ impl Client {
             id: id.to_owned(),
             tls,
             sasl,
+            epochs: Mutex::default(),
             idle: Mutex::default(),
+            throttles: Mutex::default(),
+            warnings: LogLimiter::default(),
         })
     }
 
@@ -66,6 +84,7 @@ impl Client {
     ) -> Result<R::Answer> {
         let failed = |error: Error| Error::unavailable(format!("broker {address}: {error}"));
         let silent = |_| failed(Error::unavailable(format!("no answer to {} in time", R::NAME)));
+        self.wait_for_quota(address, R::KEY).await;
         let mut kept = self.take_idle(address);
         loop {
             let is_new = kept.is_none();
@@ -75,7 +94,9 @@ impl Client {
             };
             match timeout(TIMEOUT + wait, connection.call(request)).await.map_err(silent)? {
                 Ok(answer) => {
+                    let throttle = connection.throttle;
                     self.keep(address, connection);
+                    self.note_throttle(address, R::KEY, R::NAME, throttle);
                     return Ok(answer);
                 }
                 Err(error) if is_new => return Err(failed(error)),
@@ -85,38 +106,32 @@ impl Client {
         }
     }
 
-    /// Sends `request` to one broker after the other, until one answers.
-    pub async fn call_any<R: Request>(&self, request: &R) -> Result<R::Answer> {
-        let (known, mut first_error) = (self.known.lock().clone(), None);
-        for address in known {
-            match self.call(&address, request).await {
-                Ok(answer) => {
-                    self.known.lock().sort_by_key(|other| *other != address);
-                    return Ok(answer);
-                }
-                Err(error) => _ = first_error.get_or_insert(error),
-            }
+    /// Waits until the broker at `address` takes requests of the API `key` again.
+    pub async fn wait_for_quota(&self, address: &str, key: i16) {
+        let end = self.throttles.lock().get(&(address.to_owned(), key)).copied();
+        if let Some(end) = end.filter(|end| *end > Instant::now()) {
+            sleep_until(end).await;
         }
-        Err(first_error.unwrap_or_else(|| Error::bug("no broker is known")))
     }
 
-    /// Partitions and leaders of `topics`, or of all.
-    pub fn layout<'a>(
-        &'a self,
-        topics: Option<&'a [String]>,
-        creates_topics: bool,
-    ) -> BoxFuture<'a, Result<Layout>> {
-        Box::pin(async move {
-            let layout = self.call_any(&Metadata { topics, creates_topics }).await?;
-            let mut known = self.known.lock();
-            known.retain(|address| self.seeds.contains(address) || layout.brokers.contains(address));
-            for address in &layout.brokers {
-                if !known.contains(address) {
-                    known.push(address.clone());
-                }
-            }
-            Ok(layout)
-        })
+    fn note_throttle(&self, address: &str, key: i16, request: &str, throttle: Duration) {
+        if throttle.is_zero() {
+            return;
+        }
+        let (mut throttles, now) = (self.throttles.lock(), Instant::now());
+        throttles.retain(|_, end| *end > now);
+        throttles.insert((address.to_owned(), key), now + throttle.min(THROTTLE_MAX));
+        self.warn(&format!(
+            "Kafka broker {address} throttles {request} requests for {} ms; raise the quota of this user or client_id",
+            throttle.as_millis()
+        ));
+    }
+
+    /// Logs `message`, unless its cause was logged lately.
+    pub fn warn(&self, message: &str) {
+        if self.warnings.allows(message) {
+            tracing::warn!(client_id = %self.id, "{message:.500}");
+        }
     }
 
     fn open<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Connection>> {
@@ -131,8 +146,9 @@ impl Client {
 
     fn take_idle(&self, address: &str) -> Option<Connection> {
         let mut idle = self.idle.lock();
-        let at = idle.iter().rposition(|(other, _)| other == address)?;
-        Some(idle.remove(at).1)
+        let at =
+            idle.iter().rposition(|idle| idle.address == address && idle.muted_until <= Instant::now())?;
+        Some(idle.remove(at).connection)
     }
 
     fn keep(&self, address: &str, connection: Connection) {
@@ -140,7 +156,8 @@ impl Client {
         if idle.len() >= IDLE_MAX {
             idle.remove(0);
         }
-        idle.push((address.to_owned(), connection));
+        let muted_until = Instant::now() + connection.throttle;
+        idle.push(IdleConnection { address: address.to_owned(), muted_until, connection });
     }
 }
 

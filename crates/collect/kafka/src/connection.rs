@@ -1,11 +1,13 @@
 //! A connection to a broker, with one request at a time.
 
 use crate::protocol::codec::{Reader, Writer};
+use crate::protocol::log::Produce;
 use crate::protocol::{ApiVersions, Request};
 use base::{Error, Result};
 use config::client::TlsClientConfig;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -26,6 +28,8 @@ pub struct Connection {
     /// Versions that the broker knows, by API.
     versions: Vec<(i16, RangeInclusive<i16>)>,
     requests: i32,
+    /// Time after the last answer in which the broker reads no request, because a quota is exceeded.
+    pub throttle: Duration,
 }
 
 fn failed(error: std::io::Error) -> Error {
@@ -36,7 +40,7 @@ fn failed(error: std::io::Error) -> Error {
 }
 
 fn closed() -> Error {
-    Error::unavailable("the broker has closed the connection; if it always does, check `authentication`")
+    Error::unavailable("the broker has closed the connection")
 }
 
 impl Connection {
@@ -58,27 +62,42 @@ impl Connection {
             }
         };
         let versions = vec![(ApiVersions::KEY, ApiVersions::VERSIONS)];
-        let mut connection = Self { stream, client_id: client_id.to_owned(), versions, requests: 0 };
+        let mut connection =
+            Self { stream, client_id: client_id.to_owned(), versions, requests: 0, throttle: Duration::ZERO };
         connection.versions = connection.call(&ApiVersions).await?;
         Ok(connection)
     }
 
     /// Sends `request` in the newest version that both sides know, and reads the answer.
     pub async fn call<R: Request>(&mut self, request: &R) -> Result<R::Answer> {
+        self.throttle = Duration::ZERO;
         let known = self.versions.iter().find(|(key, _)| *key == R::KEY);
         let version = known.and_then(|(_, known)| R::VERSIONS.rev().find(|version| known.contains(version)));
         let Some(version) = version else {
-            return Err(Error::unavailable(format!(
-                "the broker does not know {} in the versions {:?}; Kafka 1.0 to 4 does",
-                R::NAME,
-                R::VERSIONS
-            )));
+            return R::fallback().ok_or_else(|| {
+                Error::unavailable(format!(
+                    "the broker does not know {} in the versions {:?}; Kafka 1.0 to 4 does",
+                    R::NAME,
+                    R::VERSIONS
+                ))
+            });
         };
         self.requests = self.requests.wrapping_add(1);
         let mut out = Writer::default();
         out.i32(0).i16(R::KEY).i16(version).i32(self.requests).text(&self.client_id);
         request.write(version, &mut out);
-        R::read(version, &mut self.exchange(out.0).await?)
+        let bytes = out.0.len();
+        let mut answer = self.exchange(out.0).await.map_err(|error| match R::KEY == Produce::KEY {
+    true => Error::unavailable(format!(
+        "the connection was lost at a request of {bytes} bytes; if it always is, lower max_message_bytes: {error}"
+    )),
+// A port with SASL answers ApiVersions, and closes the connection at the next request.
+false if self.requests <= 2 => Error::unavailable(format!("{error}; if this lasts, check `authentication`")),
+false => error,
+})?;
+        let throttle_ms = R::throttle_field(version, &answer.0).map_or(0, |field| i32::from_be_bytes(*field));
+        self.throttle = Duration::from_millis(throttle_ms.max(0) as u64);
+        R::read(version, &mut answer)
     }
 
     /// Sends a request whose first four bytes are left for its length. Returns the body of the answer.

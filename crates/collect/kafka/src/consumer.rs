@@ -3,8 +3,10 @@
 mod assign;
 mod broken;
 mod delivery;
+mod fetch;
 mod metrics;
 mod partition;
+mod position;
 mod session;
 mod topics;
 
@@ -32,6 +34,8 @@ use wire::port::{PushError, PushOutcome};
 
 /// Time that members have to finish their work and join again.
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time after which a wait is logged with its cause.
+const STALL_TIME: Duration = Duration::from_secs(20);
 /// Time for saying goodbye to the coordinator.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -182,15 +186,48 @@ impl Consumer {
         })
     }
 
+    /// Asks a broker with current metadata about `topics` for the coordinator of the group.
+    async fn find_coordinator(&self, topics: &[String]) -> Result<String> {
+        let layout = self.client.layout(Some(topics), false).await?;
+        self.client.call(&layout.source, &FindCoordinator(&self.config.group_id)).await
+    }
+
     /// Joins the next generation of the group. Returns the partitions of this member, and as the leader of the group also the sizes of
     /// the topics that it has shared out; `None` if it must join again.
     async fn join(
         &self,
+        handler: &dyn Handler,
         membership: &mut Membership,
         topics: &[String],
     ) -> Result<Option<(Assignment, assign::Sizes)>> {
-        let Membership { member, coordinator, .. } = membership;
-        *coordinator = self.client.call_any(&FindCoordinator(&member.group)).await?;
+        membership.coordinator = self.find_coordinator(topics).await?;
+        let coordinator = membership.coordinator.as_str();
+        let replacement = async {
+            loop {
+                tokio::time::sleep(STALL_TIME).await;
+                if self.find_coordinator(topics).await.is_ok_and(|current| current != coordinator) {
+                    return Error::unavailable(format!(
+                        "broker {coordinator} no longer coordinates the group"
+                    ));
+                }
+                let cause = format!(
+                    "the rebalance waits for another member of the group, or for broker {coordinator}"
+                );
+                self.note(handler, Failure::Broker, &cause);
+            }
+        };
+        tokio::select! {
+            result = self.join_at(coordinator, &mut membership.member, topics) => result,
+            error = replacement => Err(error),
+        }
+    }
+
+    async fn join_at(
+        &self,
+        coordinator: &str,
+        member: &mut Member,
+        topics: &[String],
+    ) -> Result<Option<(Assignment, assign::Sizes)>> {
         let request = JoinGroup {
             member,
             session_timeout_ms: ms(self.config.session_timeout.duration()),
@@ -209,8 +246,9 @@ impl Consumer {
         member.generation = joined.generation;
         let mut sizes = assign::Sizes::new();
         if !joined.members.is_empty() {
-            sizes
-                .extend(joined.members.iter().flat_map(|(_, topics)| topics).map(|topic| (topic.clone(), 0)));
+            sizes.extend(
+                joined.members.iter().flat_map(|member| &member.topics).map(|topic| (topic.clone(), 0)),
+            );
             let names: Vec<String> = sizes.keys().cloned().collect();
             let layout = self.client.layout(Some(&names), false).await?;
             sizes.extend(layout.topics.into_iter().map(|(name, topic)| (name, topic.leaders.len())));

@@ -9,6 +9,7 @@ mod client;
 mod connection;
 mod consumer;
 mod encoding;
+mod log_limiter;
 mod producer;
 mod protocol;
 mod sasl;

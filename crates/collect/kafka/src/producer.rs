@@ -10,8 +10,9 @@ use crate::batch::{self, Compression, HEADER_BYTES, Record};
 use crate::client::{Client, ms};
 use crate::encoding::{Encoding, check_topic, default_topic, section};
 use crate::protocol::log::{Layout, Produce};
-use crate::protocol::{Code, PartitionId};
-use base::{Backoff, Error, Result};
+use crate::protocol::{Code, PartitionId, Request as _};
+use base::unit::MS_NS;
+use base::{Backoff, Clock, Error, Result};
 use config::kafka::KafkaProducerConfig;
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -28,8 +29,8 @@ const REPLICAS_TIMEOUT: Duration = Duration::from_secs(10);
 const LAYOUT_AGE_MAX: Duration = Duration::from_secs(60);
 /// Bounds of `max_message_bytes`.
 const MESSAGE_BYTES: std::ops::RangeInclusive<u64> = 1024..=32 << 20;
-/// Bytes of batches in one request, unless a single one is larger.
-const REQUEST_BYTES: usize = 16 << 20;
+/// Bytes of a request for each partition, beside its batch.
+const PARTITION_BYTES: usize = 8;
 
 /// Data that are written.
 #[derive(Clone, Copy)]
@@ -56,7 +57,9 @@ pub struct Producer {
     client: Client,
     /// Topic of each signal, and its encoding unless the data keep theirs.
     topics: PerSignal<(String, Option<Encoding>)>,
-    compression: Compression,
+    /// The configured compression, until a broker rejects it.
+    compression: Mutex<Compression>,
+    /// Bounds a batch before compression, and all batches of a request after it.
     batch_bytes_max: usize,
     creates_topics: bool,
     layouts: Mutex<BTreeMap<String, (Instant, Arc<Layout>)>>,
@@ -115,7 +118,7 @@ impl Producer {
                 metrics: topic(Signal::Sample, &config.metrics)?,
                 traces: topic(Signal::Span, &config.traces)?,
             },
-            compression: Compression::parse(&config.compression)?,
+            compression: Mutex::new(Compression::parse(&config.compression)?),
             batch_bytes_max: bytes as usize,
             creates_topics: config.allow_auto_topic_creation,
             layouts: Mutex::default(),
@@ -136,7 +139,12 @@ impl Producer {
     ) -> BoxFuture<'a, Result<WriteOutcome>> {
         Box::pin(async move {
             let (topic, encoding) = &self.topics[data.signal()];
+            let mut has_failed = false;
             let mut fail = |error: Error| {
+                // The caller logs the start of an outage, but its cause may change.
+                if std::mem::replace(&mut has_failed, true) {
+                    self.client.warn(&format!("still cannot write to Kafka: {error}"));
+                }
                 note(&error);
                 self.layouts.lock().remove(topic);
                 tokio::time::sleep(pauses.pause())
@@ -195,18 +203,28 @@ impl Producer {
         for (partition, queue) in pending.queues.split_off(&partitions) {
             pending.queues.entry(partition % partitions).or_default().extend(queue);
         }
-        let (mut requests, mut sizes, mut result) =
-            (BTreeMap::<&str, Vec<_>>::new(), BTreeMap::new(), Ok(()));
+        let (mut leaders, mut result) = (Vec::new(), Ok(()));
         for (partition, queue) in &mut pending.queues {
             let id = PartitionId { topic: pending.topic.to_owned(), index: *partition as i32 };
-            let Some(leader) = layout.leader(&id) else {
+            let Some(leader) = layout.leader(&id).address.as_deref() else {
                 result = Err(Error::unavailable(format!("{id} has no leader")));
                 continue;
             };
-            let batches: &mut Vec<(PartitionId, Vec<u8>)> = requests.entry(leader).or_default();
-            if batches.iter().map(|(_, batch)| batch.len()).sum::<usize>() < REQUEST_BYTES {
-                let count = fitting(queue, pending.bytes_max);
-                let batch = batch::encode(&queue.make_contiguous()[..count], self.compression)?;
+            // Records get their time after this pause.
+            self.client.wait_for_quota(leader, Produce::KEY).await;
+            leaders.push((leader, id, queue));
+        }
+        let compression = *self.compression.lock();
+        let (mut requests, mut sizes) =
+            (BTreeMap::<&str, Vec<(PartitionId, Vec<u8>)>>::new(), BTreeMap::new());
+        for (leader, id, queue) in leaders {
+            let batches = requests.entry(leader).or_default();
+            let used: usize = batches.iter().map(|(_, batch)| batch.len() + PARTITION_BYTES).sum();
+            let room = self.batch_bytes_max.saturating_sub(used).min(pending.bytes_max);
+            // A record that is too large goes alone, and the broker decides.
+            let count = fitting(queue, room).max(usize::from(batches.is_empty()));
+            if count > 0 {
+                let batch = encode_now(&mut queue.make_contiguous()[..count], compression)?;
                 sizes.insert(id.clone(), (count, batch.len()));
                 batches.push((id, batch));
             }
@@ -219,7 +237,9 @@ impl Producer {
         for answer in join_all(calls).await {
             for (id, code) in answer.map_err(|error| result = Err(error)).unwrap_or_default() {
                 let Some((count, bytes)) = sizes.remove(&id) else { continue };
-                result = result.and(pending.settle(&id, code, count, bytes));
+                if !self.falls_back(code, compression) {
+                    result = result.and(pending.settle(&id, code, count, bytes));
+                }
             }
         }
         pending.queues.retain(|_, queue| !queue.is_empty());
@@ -229,15 +249,37 @@ impl Producer {
             .next()
             .map_or(Ok(()), |id| Err(Error::unavailable(format!("the broker's answer leaves out {id}"))))
     }
+
+    /// Changes to a more common compression if `code` rejects the `used` one. Azure Event Hubs takes only gzip, or none at all.
+    fn falls_back(&self, code: Code, used: Compression) -> bool {
+        if used == Compression::None
+            || !matches!(code, Code::UNSUPPORTED_FORMAT | Code::UNSUPPORTED_COMPRESSION)
+        {
+            return false;
+        }
+        let (next, name) =
+            if used == Compression::Gzip { (Compression::None, "none") } else { (Compression::Gzip, "gzip") };
+        *self.compression.lock() = next;
+        self.client
+            .warn(&format!("the Kafka broker rejects {used:?} batches; going on with `compression: {name}`"));
+        true
+    }
 }
 
-/// Number of the first records of `queue` that fit into a batch; at least one.
+/// Encodes `records` with the present time. With that of their lines or of an earlier attempt, a topic may reject them for ever.
+fn encode_now(records: &mut [Record], compression: Compression) -> Result<Vec<u8>> {
+    let now_ms = Clock::System.now_ns() / MS_NS;
+    records.iter_mut().for_each(|record| record.time_ms = now_ms);
+    batch::encode(records, compression)
+}
+
+/// Number of the first records of `queue` that fit into a batch.
 fn fitting(queue: &VecDeque<Record>, bytes_max: usize) -> usize {
     let sums = queue.iter().scan(HEADER_BYTES, |bytes, record| {
         *bytes += record.bytes();
         Some(*bytes)
     });
-    sums.take_while(|bytes| *bytes <= bytes_max).count().max(1)
+    sums.take_while(|bytes| *bytes <= bytes_max).count()
 }
 
 impl Pending<'_> {

@@ -25,6 +25,27 @@ pub trait Request: Sync {
 
     /// Reads the body of the answer.
     fn read(version: i16, answer: &mut Reader) -> Result<Self::Answer>;
+
+    /// The field of the answer with the milliseconds for which a quota mutes the connection (KIP-219).
+    fn throttle_field(_version: i16, answer: &[u8]) -> Option<&[u8; 4]> {
+        answer.first_chunk()
+    }
+
+    /// The answer to assume from a broker that lacks the request, if the client can do without it.
+    fn fallback() -> Option<Self::Answer> {
+        None
+    }
+}
+
+/// Leader epoch that is not known. Brokers before Kafka 2.1 tell none.
+pub const NO_EPOCH: i32 = -1;
+
+/// A place in a partition. An unclean election gives the same offsets to other records, so the offset alone does not identify it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Position {
+    pub offset: i64,
+    /// Leader epoch of the record before `offset`.
+    pub epoch: i32,
 }
 
 /// A partition of a topic.
@@ -53,6 +74,9 @@ impl Code {
     pub const ILLEGAL_GENERATION: Self = Self(22);
     pub const UNKNOWN_MEMBER: Self = Self(25);
     pub const REBALANCE_IN_PROGRESS: Self = Self(27);
+    pub const TOPIC_FORBIDDEN: Self = Self(29);
+    pub const UNSUPPORTED_FORMAT: Self = Self(43);
+    pub const UNSUPPORTED_COMPRESSION: Self = Self(76);
     pub const MEMBER_ID_REQUIRED: Self = Self(79);
 
     /// Turns the code into an error about `subject`, unless it is [`Code::NONE`].
@@ -61,6 +85,11 @@ impl Code {
             return Ok(());
         }
         Err(Error::unavailable(format!("{subject}: {} (error {} of Kafka)", self.meaning(), self.0)))
+    }
+
+    /// Whether the code, in an answer of the coordinator, concerns one topic and not the whole group.
+    pub fn is_about_topic(self) -> bool {
+        matches!(self, Self::UNKNOWN_TOPIC | Self::TOPIC_FORBIDDEN)
     }
 
     fn meaning(self) -> &'static str {
@@ -81,10 +110,16 @@ impl Code {
             27 => "the group shares its partitions anew",
             29 => "the user has no permission for the topic",
             30 => "the user has no permission for the group",
-            32 => "the topic does not allow the time of a record",
+            32 => {
+                "the topic does not allow the time of a record; compare the clocks of this host and the broker"
+            }
             33 => "the broker does not have this SASL mechanism",
+            43 => "the broker does not support the format or compression of the batch",
+            56 => "a disk of the broker has failed",
             58 => "the broker refuses the credentials",
+            74 | 75 | 78 => "the leader is changing",
             76 => "the broker does not have this compression",
+            81 => "the group has reached group.max.size of the brokers",
             87 => "the topic does not allow such records; a compacted one needs keys",
             _ => "the broker refuses the request",
         }
@@ -101,6 +136,10 @@ impl Request for ApiVersions {
     type Answer = Vec<(i16, RangeInclusive<i16>)>;
 
     fn write(&self, _: i16, _: &mut Writer) {}
+
+    fn throttle_field(_: i16, _: &[u8]) -> Option<&[u8; 4]> {
+        None
+    }
 
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
         answer.code()?.check(Self::NAME)?;
@@ -121,6 +160,10 @@ impl Request for SaslHandshake<'_> {
         out.text(self.0);
     }
 
+    fn throttle_field(_: i16, _: &[u8]) -> Option<&[u8; 4]> {
+        None
+    }
+
     fn read(_: i16, answer: &mut Reader) -> Result<()> {
         let code = answer.code()?;
         code.check(format_args!("SASL, of which the broker has {:?}", answer.array(Reader::text)?))
@@ -138,6 +181,10 @@ impl Request for SaslAuthenticate<'_> {
 
     fn write(&self, _: i16, out: &mut Writer) {
         out.bytes(self.0.as_bytes());
+    }
+
+    fn throttle_field(_: i16, _: &[u8]) -> Option<&[u8; 4]> {
+        None
     }
 
     fn read(_: i16, answer: &mut Reader) -> Result<String> {

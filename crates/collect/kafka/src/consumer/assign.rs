@@ -1,7 +1,7 @@
 //! Shares partitions among the members of a group, which the leader of the group does for all.
 
 use crate::protocol::PartitionId;
-use crate::protocol::group::Assignment;
+use crate::protocol::group::{Assignment, Subscription};
 use base::{Error, Result};
 use std::collections::BTreeMap;
 
@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 pub type Sizes = BTreeMap<String, usize>;
 
 /// A group needs one name that all members offer. With these, members can replace those of Promtail, Alloy and the Collector one by one.
-/// The sticky ones are served as `roundrobin`: a member has no state that would make a partition worth keeping.
-const NAMES: [&str; 4] = ["roundrobin", "range", "sticky", "cooperative-sticky"];
+/// `sticky` is served as `roundrobin`: its members give up all partitions before they join.
+const NAMES: [&str; 4] = ["roundrobin", "range", "sticky", COOPERATIVE];
+const COOPERATIVE: &str = "cooperative-sticky";
 
 /// Names of the assignors, `preferred` first.
 pub fn offered(preferred: &str) -> Result<Vec<&'static str>> {
@@ -22,46 +23,71 @@ pub fn offered(preferred: &str) -> Result<Vec<&'static str>> {
     Ok(names)
 }
 
-/// Gives each partition to one of the `members` that read its topic.
-pub fn assign(
-    assignor: &str,
-    mut members: Vec<(String, Vec<String>)>,
-    sizes: &Sizes,
-) -> Vec<(String, Assignment)> {
-    members.sort_unstable();
-    let mut shares = vec![Assignment::new(); members.len()];
-    for (topic, size) in sizes {
-        let readers: Vec<usize> = (0..members.len()).filter(|at| members[*at].1.contains(topic)).collect();
+/// A partition that is being assigned. The numbers are indexes of members.
+struct Slot<'r> {
+    id: PartitionId,
+    /// Members that subscribe to its topic.
+    readers: &'r [usize],
+    /// Members that still read it.
+    owners: Vec<usize>,
+    target: Option<usize>,
+}
+
+/// Gives each partition to one of the `members` that read its topic. In a cooperative group, a partition that must move goes to nobody:
+/// its owner then commits it and joins again, and the next round assigns it.
+pub fn assign(assignor: &str, mut members: Vec<Subscription>, sizes: &Sizes) -> Vec<(String, Assignment)> {
+    members.sort_unstable_by(|a, b| a.member_id.cmp(&b.member_id));
+    let mut owners: BTreeMap<PartitionId, Vec<usize>> = BTreeMap::new();
+    for (at, member) in members.iter().enumerate().filter(|_| assignor == COOPERATIVE) {
+        member.owned.iter().for_each(|(id, ())| owners.entry(id.clone()).or_default().push(at));
+    }
+    let readers_of =
+        |topic: &String| (0..members.len()).filter(|at| members[*at].topics.contains(topic)).collect();
+    let readers: Vec<Vec<usize>> = sizes.keys().map(readers_of).collect();
+    let mut slots = Vec::new();
+    for ((topic, size), readers) in sizes.iter().zip(&readers) {
         for index in 0..*size {
-            let reader = match assignor {
-                "range" => readers.get(index * readers.len() / size),
-                _ => readers.iter().min_by_key(|at| shares[**at].len()),
+            let id = PartitionId { topic: topic.clone(), index: index as i32 };
+            let owners = owners.remove(&id).unwrap_or_default();
+            let target = match assignor {
+                "range" => readers.get(index * readers.len() / size).copied(),
+                _ => owners.iter().copied().find(|owner| readers.contains(owner)),
             };
-            if let Some(at) = reader {
-                shares[*at].push((PartitionId { topic: topic.clone(), index: index as i32 }, ()));
-            }
+            slots.push(Slot { id, readers, owners, target });
         }
     }
-    members.into_iter().map(|(id, _)| id).zip(shares).collect()
+    if assignor != "range" {
+        balance(&mut slots, members.len());
+    }
+    let mut shares = vec![Assignment::new(); members.len()];
+    for slot in slots {
+        if let Some(at) = slot.target.filter(|at| slot.owners.iter().all(|owner| owner == at)) {
+            shares[at].push((slot.id, ()));
+        }
+    }
+    members.into_iter().map(|member| member.member_id).zip(shares).collect()
+}
+
+/// Moves partitions to the readers with the fewest, until no move evens out the shares. Partitions without an owner move first.
+fn balance(slots: &mut [Slot<'_>], members: usize) {
+    let mut loads = vec![0usize; members];
+    slots.iter().filter_map(|slot| slot.target).for_each(|at| loads[at] += 1);
+    let mut pass = |moves_owned: bool| {
+        let mut has_moved = false;
+        for slot in slots.iter_mut().filter(|slot| moves_owned || slot.owners.is_empty()) {
+            let Some(least) = slot.readers.iter().copied().min_by_key(|at| loads[*at]) else { continue };
+            if slot.target.is_none_or(|at| loads[at] > loads[least] + 1) {
+                if let Some(former) = slot.target.replace(least) {
+                    loads[former] -= 1;
+                }
+                loads[least] += 1;
+                has_moved = true;
+            }
+        }
+        has_moved
+    };
+    while pass(false) || pass(true) {}
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_partition_goes_to_one_member_that_reads_its_topic() {
-        let sizes = Sizes::from([("a".to_owned(), 5), ("b".to_owned(), 1), ("unread".to_owned(), 2)]);
-        let member =
-            |id: &str, topics: &[&str]| (id.to_owned(), topics.iter().map(|name| name.to_string()).collect());
-        for (assignor, expected) in
-            [("range", ["a0 a1 a2", "a3 a4 b0"]), ("sticky", ["a0 a2 a4", "a1 a3 b0"])]
-        {
-            let shares = assign(assignor, vec![member("2", &["a", "b"]), member("1", &["a"])], &sizes);
-            let text = |(_, share): &(String, Assignment)| {
-                share.iter().map(|(id, ())| format!("{}{}", id.topic, id.index)).collect::<Vec<_>>().join(" ")
-            };
-            assert_eq!(shares.iter().map(text).collect::<Vec<_>>(), expected);
-        }
-    }
-}
+mod tests;

@@ -1,12 +1,9 @@
 //! Metrics of a consumer, and its log of failures.
 
+use crate::log_limiter::LogLimiter;
 use crate::protocol::PartitionId;
 use base::metrics::{Counter, Gauge, Metric, Registry};
-use parking_lot::Mutex;
-use std::time::{Duration, Instant};
 
-/// Time between two lines in the log about failures of one kind.
-const LOG_INTERVAL: Duration = Duration::from_secs(10);
 const GROUP: &[&str] = &["group"];
 const TOPIC: &[&str] = &["group", "topic"];
 const PARTITION: &[&str] = &["group", "topic", "partition"];
@@ -74,8 +71,9 @@ pub struct Metrics {
     pub partitions: Gauge,
     pub leaderless: Gauge,
     pub rebalances: Counter,
-    /// By [`Failure`], each with the time at which it was logged last.
-    errors: [(Counter, Mutex<Option<Instant>>); 2],
+    /// By [`Failure`].
+    errors: [Counter; 2],
+    warnings: LogLimiter,
 }
 
 pub struct PartitionMetrics {
@@ -96,8 +94,8 @@ impl Metrics {
             partitions: registry.gauge(&PARTITIONS, &[group]),
             leaderless: registry.gauge(&LEADERLESS, &[group]),
             rebalances: registry.counter(&REBALANCES, &[group]),
-            errors: ["broker", "store"]
-                .map(|cause| (registry.counter(&ERRORS, &[group, cause]), Mutex::default())),
+            errors: ["broker", "store"].map(|cause| registry.counter(&ERRORS, &[group, cause])),
+            warnings: LogLimiter::default(),
         }
     }
 
@@ -116,11 +114,8 @@ impl Metrics {
     }
 
     pub fn note(&self, failure: Failure, error: &str) {
-        let (count, logged) = &self.errors[failure as usize];
-        count.inc();
-        let mut logged = logged.lock();
-        if logged.is_none_or(|logged| logged.elapsed() >= LOG_INTERVAL) {
-            *logged = Some(Instant::now());
+        self.errors[failure as usize].inc();
+        if self.warnings.allows(error) {
             tracing::warn!(group = %self.group, error = %format_args!("{error:.500}"), "records wait in Kafka; trying again");
         }
     }

@@ -1,16 +1,19 @@
 //! Stores the records of one partition in their order, and moves its offset behind what is stored.
 
+use super::STALL_TIME;
 use super::delivery::Delivery;
 use super::metrics::{Failure, PartitionMetrics};
+use super::position::{self, position_text};
 use super::session::Session;
 use crate::batch::{Batches, Record};
 use crate::encoding::{ENCODING_HEADER, Encoding, TENANT_HEADER};
-use crate::protocol::PartitionId;
-use crate::protocol::log::PartitionData;
+use crate::protocol::log::{EpochQuery, Leader, PartitionData};
+use crate::protocol::{NO_EPOCH, PartitionId, Position};
 use base::unit::MS_NS;
-use base::{Clock, Error, Result};
+use base::{Backoff, Clock, Error, Result};
 use model::{Signal, Tenant};
 use parking_lot::Mutex;
+use std::time::Instant;
 use wire::port::{PushError, PushOutcome};
 
 /// Bytes of records that are stored at once.
@@ -30,12 +33,17 @@ pub struct Partition {
 
 #[derive(Default)]
 pub struct State {
-    /// Address of the leader.
-    pub leader: Option<String>,
-    /// Offset of the first record that is not stored; `None` until the start is known.
-    pub offset: Option<i64>,
-    /// Offset that this session has committed.
-    pub committed: Option<i64>,
+    pub leader: Leader,
+    /// Position of the first record that is not stored; `None` until the start is known.
+    pub position: Option<Position>,
+    /// Position that this session has committed.
+    pub committed: Option<Position>,
+    /// End of the pause after a failure, and the pauses after further ones.
+    pub pause: Option<(Instant, Backoff)>,
+    /// Epoch of the leader whose log is known to contain `position`.
+    validated_epoch: Option<i32>,
+    /// Time since which an open transaction has held back all new records.
+    blocked_since: Option<Instant>,
     end: i64,
     /// Rows and records that were stored lately.
     rows: f64,
@@ -44,11 +52,6 @@ pub struct State {
 
 /// The session has ended before all records were stored.
 struct SessionEnd;
-
-/// Text that says how far `session` has stored a partition.
-pub fn position_text(session: u64, offset: i64) -> String {
-    format!("{session:x} {offset}")
-}
 
 impl State {
     fn rows_per_record(&self) -> f64 {
@@ -62,17 +65,15 @@ impl Partition {
     pub fn new(
         id: PartitionId,
         (signal, encoding): (Signal, Encoding),
-        (committed, text): (i64, String),
+        (committed, text): (Position, String),
         known: &[Option<String>],
         metrics: PartitionMetrics,
     ) -> Self {
         let (session, rows) = text.split_once(' ').unwrap_or_default();
-        let positions = known.iter().flatten().filter_map(|position| position.split_once(' '));
-        let later = positions.filter(|(of, _)| *of == session).filter_map(|(_, offset)| offset.parse().ok());
-        let offset = (committed >= 0).then(|| later.fold(committed, i64::max));
+        let position = (committed.offset >= 0).then(|| position::latest(committed, session, known));
         let rows = rows.parse().ok().filter(|rows: &f64| rows.is_normal() && *rows > 0.0);
         let state = State {
-            offset,
+            position,
             rows: rows.unwrap_or(0.0),
             records: rows.map_or(0.0, |_| 1.0),
             ..State::default()
@@ -87,45 +88,101 @@ impl Partition {
         }
     }
 
+    pub fn position(&self) -> Option<Position> {
+        self.state.lock().position
+    }
+
     pub fn offset(&self) -> Option<i64> {
-        self.state.lock().offset
+        self.position().map(|position| position.offset)
     }
 
     pub fn leader(&self) -> Option<String> {
-        self.state.lock().leader.clone()
+        self.state.lock().leader.address.clone()
     }
 
-    /// The offset with its text, if it is not committed yet.
-    pub fn to_commit(&self, session: u64) -> Option<(i64, String)> {
+    pub fn set_leader(&self, leader: &Leader) {
+        let mut state = self.state.lock();
+        if state.leader != *leader {
+            (state.leader, state.pause) = (leader.clone(), None);
+        }
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.state.lock().pause.as_ref().is_some_and(|(end, _)| *end > Instant::now())
+    }
+
+    /// Offset and leader epoch of the next fetch, once the position is committed and validated.
+    pub fn to_fetch(&self) -> Option<(i64, i32)> {
         let state = self.state.lock();
-        let offset = state.offset.filter(|_| state.offset != state.committed)?;
+        let epoch = state.validated_epoch.filter(|epoch| *epoch == state.leader.epoch)?;
+        Some((state.committed.and(state.position)?.offset, epoch))
+    }
+
+    /// Returns the query that a new leader must answer before the next fetch, if one is needed.
+    pub fn begin_validation(&self) -> Option<EpochQuery> {
+        let mut state = self.state.lock();
+        let (Position { offset, epoch }, current) = (state.position?, state.leader.epoch);
+        if state.leader.address.is_none() || state.validated_epoch == Some(current) {
+            return None;
+        }
+        if (0..current).contains(&epoch) {
+            return Some(EpochQuery { current, earlier: epoch });
+        }
+        if (0..epoch).contains(&current) {
+            tracing::warn!(
+                topic = %self.id.topic, partition = self.id.index, offset,
+                "the leader epoch has fallen; if the topic was created anew, reset the offsets of the group"
+            );
+        }
+        (state.position, state.validated_epoch) = (Some(Position { offset, epoch: current }), Some(current));
+        None
+    }
+
+    /// Goes back to `end`, where the leader of `epoch` ends the epoch of the position, if the position is behind it.
+    pub fn end_validation(&self, session: &Session<'_>, epoch: i32, end: Option<Position>) {
+        let offset = self.offset().unwrap_or(0);
+        if let Some(end) = end.filter(|end| (0..offset).contains(&end.offset)) {
+            tracing::warn!(
+                group = %session.member.group, topic = %self.id.topic, partition = self.id.index, offset = end.offset,
+                records = offset - end.offset,
+                "Kafka has truncated records that were already read, as after an unclean leader election; resuming where the logs diverge"
+            );
+            self.move_to(session, end);
+        }
+        self.state.lock().validated_epoch = Some(epoch);
+    }
+
+    /// The position with its text, if it is not committed yet.
+    pub fn to_commit(&self, session: u64) -> Option<(Position, String)> {
+        let state = self.state.lock();
+        let position = state.position.filter(|_| state.position != state.committed)?;
         let rows = if state.rows > 0.0 { state.rows_per_record() } else { 0.0 };
-        Some((offset, format!("{session:x} {rows:.2}")))
+        Some((position, format!("{session:x} {rows:.2}")))
     }
 
     /// Notes the offset behind the last record.
     pub fn note_end(&self, end: i64) {
         let mut state = self.state.lock();
         state.end = end;
-        let lag = state.offset.map_or(0, |offset| end.saturating_sub(offset).max(0));
+        let lag = state.position.map_or(0, |position| end.saturating_sub(position.offset).max(0));
         self.metrics.lag_records.set(lag as f64);
         if lag == 0 {
             self.metrics.lag_seconds.set(0.0);
         }
     }
 
-    fn move_to(&self, session: &Session<'_>, offset: i64) {
+    fn move_to(&self, session: &Session<'_>, position: Position) {
         let mut state = self.state.lock();
-        state.offset = Some(offset);
+        state.position = Some(position);
         let end = state.end;
         drop(state);
         self.note_end(end);
         session.progress.notify_one();
     }
 
-    fn advance(&self, session: &Session<'_>, offset: i64) {
-        if self.offset() < Some(offset) {
-            self.move_to(session, offset);
+    fn advance(&self, session: &Session<'_>, position: Position) {
+        if self.offset() < Some(position.offset) {
+            self.move_to(session, position);
         }
     }
 
@@ -153,7 +210,7 @@ impl Partition {
                 self.id
             )));
         }
-        self.move_to(session, earliest);
+        self.move_to(session, Position { offset: earliest, epoch: NO_EPOCH });
         Ok(())
     }
 
@@ -161,6 +218,7 @@ impl Partition {
     pub async fn store_all(&self, session: &Session<'_>, fetched: PartitionData) -> Result<()> {
         self.note_end(fetched.end);
         let (start, has_bytes) = (self.offset(), !fetched.batches.is_empty());
+        self.watch_transaction(session, fetched.has_open_transaction && start >= Some(fetched.end));
         let result = self.store_batches(session, Batches::new(fetched.batches, fetched.aborted)).await;
         match result.is_ok() && has_bytes && self.offset() == start {
             true => Err(Error::unavailable(format!(
@@ -171,12 +229,31 @@ impl Partition {
         }
     }
 
+    fn watch_transaction(&self, session: &Session<'_>, is_blocked: bool) {
+        let mut state = self.state.lock();
+        state.blocked_since = is_blocked.then(|| state.blocked_since.unwrap_or_else(Instant::now));
+        if state.blocked_since.take_if(|since| since.elapsed() >= STALL_TIME).is_some() {
+            drop(state);
+            session
+                .consumer
+                .client
+                .warn(&format!("{}: records wait behind an open transaction of a producer", self.id));
+        }
+    }
+
     async fn store_batches(&self, session: &Session<'_>, batches: Batches) -> Result<(), SessionEnd> {
         let mut next = self.offset().unwrap_or(0);
-        let (mut records, mut bytes) = (Vec::new(), 0);
+        let (mut records, mut bytes, mut epoch) = (Vec::new(), 0, NO_EPOCH);
+        let leader_epoch = self.state.lock().validated_epoch.unwrap_or(NO_EPOCH);
         for batch in batches {
             if batch.end.is_some_and(|end| end <= next) {
                 continue;
+            }
+            // No checksum covers the epoch of a batch.
+            let batch_epoch = batch.leader_epoch.min(leader_epoch);
+            if batch_epoch != epoch {
+                self.store_records(session, epoch, &std::mem::take(&mut records)).await?;
+                (bytes, epoch) = (0, batch_epoch);
             }
             let (all, mut damage) =
                 batch.records.map_or_else(|error| (None, Some(error)), |all| (Some(all), None));
@@ -191,24 +268,29 @@ impl Partition {
                     Err(error) => damage = Some(error),
                 }
                 if bytes >= DELIVERY_BYTES {
-                    self.store_records(session, &std::mem::take(&mut records)).await?;
+                    self.store_records(session, epoch, &std::mem::take(&mut records)).await?;
                     bytes = 0;
                 }
             }
             if let Some(error) = damage {
-                self.store_records(session, &std::mem::take(&mut records)).await?;
+                self.store_records(session, epoch, &std::mem::take(&mut records)).await?;
                 self.keep_aside(session, next.max(batch.offset), &batch.bytes, &error).await?;
             }
             // Compaction and transactions leave offsets without records.
             next = next.max(batch.end.unwrap_or_else(|| next.max(batch.offset).saturating_add(1)));
         }
-        self.store_records(session, &records).await?;
-        self.advance(session, next);
+        self.store_records(session, epoch, &records).await?;
+        self.advance(session, Position { offset: next, epoch });
         Ok(())
     }
 
-    /// Stores `records`, of which neighbours with the same headers go together.
-    async fn store_records(&self, session: &Session<'_>, records: &[Record]) -> Result<(), SessionEnd> {
+    /// Stores `records` of one leader `epoch`, of which neighbours with the same headers go together.
+    async fn store_records(
+        &self,
+        session: &Session<'_>,
+        epoch: i32,
+        records: &[Record],
+    ) -> Result<(), SessionEnd> {
         let is_alike = |a: &Record, b: &Record| {
             a.headers == b.headers
                 || [ENCODING_HEADER, TENANT_HEADER].iter().all(|name| a.header(name) == b.header(name))
@@ -228,7 +310,7 @@ impl Partition {
                 && (self.signal != Signal::Sample || session.handler.merges_samples(tenant.as_ref()));
             let mut open: Vec<&[Record]> = run.chunks(if is_merged { run.len() } else { 1 }).rev().collect();
             while let Some(records) = open.pop() {
-                let end = records[records.len() - 1].offset.saturating_add(1);
+                let end = Position { offset: records[records.len() - 1].offset.saturating_add(1), epoch };
                 let delivery = Delivery {
                     topic: &self.id.topic,
                     partition: self.id.index,
@@ -247,7 +329,8 @@ impl Partition {
                         continue;
                     }
                     Err(error) => {
-                        self.keep_aside(session, end - 1, &records[0].value, &error.message()).await?
+                        self.keep_aside(session, records[0].offset, &records[0].value, &error.message())
+                            .await?
                     }
                 }
                 self.advance(session, end);
@@ -282,7 +365,17 @@ impl Partition {
                 let age_ms = (Clock::System.now_ns() / MS_NS - first.time_ms).max(0);
                 self.metrics.lag_seconds.set(age_ms as f64 / 1000.0);
             }
-            let error = match session.handler.store(delivery).await {
+            let mut storing = session.handler.store(delivery);
+            let result = loop {
+                match tokio::time::timeout(STALL_TIME, &mut storing).await {
+                    Ok(result) => break result,
+                    Err(_) => session.note(
+                        Failure::Store,
+                        &format_args!("{}: the store or disk buffer is slow or full", self.id),
+                    ),
+                }
+            };
+            let error = match result {
                 Err(error) if matches!(error.status.as_u16(), 400 | 413 | 422) => return Ok(Err(error)),
                 Err(error) => error,
                 // Some streams are stored. Repeating them changes nothing.

@@ -2,24 +2,24 @@
 
 use super::assign::Sizes;
 use super::metrics::Failure;
-use super::partition::{Partition, position_text};
+use super::partition::Partition;
+use super::position::position_text;
 use super::{Consumer, Handler, Membership, backoff};
-use crate::client::ms;
 use crate::protocol::group::{Heartbeat, Member, OffsetCommit, OffsetFetch};
-use crate::protocol::log::{End, Fetch, Layout, ListOffsets};
+use crate::protocol::log::{End, Layout, ListOffsets};
 use crate::protocol::{Code, PartitionId};
 use base::{Error, Result};
-use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::{Pin, pin};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
 /// Time between two looks at topics and leaders while nothing fails.
 const LAYOUT_INTERVAL: Duration = Duration::from_secs(5);
-/// The same with patterns, for which brokers describe all their topics.
+/// Time between two searches for topics that match a pattern, for which brokers describe all their topics.
 const PATTERN_INTERVAL: Duration = Duration::from_secs(30);
 /// Shortest time between two looks.
 const LAYOUT_PAUSE: Duration = Duration::from_millis(500);
@@ -43,19 +43,22 @@ pub struct Session<'c> {
     coordinator: String,
     /// The topics of this member, and for the leader of the group those of all. It joins again when they change.
     sizes: Sizes,
-    partitions: BTreeMap<PartitionId, Partition>,
-    ending: watch::Sender<bool>,
+    pub partitions: BTreeMap<PartitionId, Partition>,
+    pub ending: watch::Sender<bool>,
     /// Notified when a leader may have changed.
-    leader_change: Notify,
-    turns: Semaphore,
+    pub leader_change: Notify,
+    pub turns: Semaphore,
+    last_search: Mutex<Instant>,
 }
 
-/// Looks up the topics of `consumer` and the `others`. Returns also the number of partitions of each.
-async fn look_up(consumer: &Consumer, others: &Sizes) -> Result<(Layout, Sizes)> {
+/// Looks up the topics of `consumer` and the `others`; new matches of patterns only if it `searches`.
+/// Returns also the number of partitions of each.
+async fn look_up(consumer: &Consumer, others: &Sizes, searches: bool) -> Result<(Layout, Sizes)> {
     let mut sizes: Sizes =
         consumer.topics.names().into_iter().chain(others.keys().cloned()).map(|name| (name, 0)).collect();
     let names: Vec<String> = sizes.keys().cloned().collect();
-    let layout = consumer.client.layout((!consumer.topics.has_patterns()).then_some(&names), false).await?;
+    let needs_all = searches && consumer.topics.has_patterns();
+    let layout = consumer.client.layout((!needs_all).then_some(&names), false).await?;
     for (name, topic) in &layout.topics {
         if sizes.contains_key(name) || consumer.topics.content(name).is_some() {
             sizes.insert(name.clone(), topic.leaders.len());
@@ -71,9 +74,11 @@ impl<'c> Session<'c> {
         handler: &'c dyn Handler,
         membership: &mut Membership,
     ) -> Result<Option<Self>> {
-        let (_, mut sizes) = look_up(consumer, &Sizes::new()).await?;
+        let (_, mut sizes) = look_up(consumer, &Sizes::new(), true).await?;
         let topics: Vec<String> = sizes.keys().cloned().collect();
-        let Some((assignment, shared)) = consumer.join(membership, &topics).await? else { return Ok(None) };
+        let Some((assignment, shared)) = consumer.join(handler, membership, &topics).await? else {
+            return Ok(None);
+        };
         sizes.extend(shared);
         let Membership { member, coordinator, positions } = membership;
         let mut committed = BTreeMap::new();
@@ -85,11 +90,23 @@ impl<'c> Session<'c> {
         for (id, ()) in assignment {
             let Some(content) = consumer.topics.content(&id.topic) else { continue };
             let known = [positions.get(&id).cloned(), handler.position(&id.topic, id.index)];
-            let commit = committed
+            let (code, position, text) = committed
                 .remove(&id)
                 .ok_or_else(|| Error::unavailable(format!("the coordinator leaves out {id}")))?;
-            let partition =
-                Partition::new(id.clone(), content, commit, &known, consumer.metrics.of_partition(&id));
+            match code.check(&id) {
+                // The size of the topic changes when it becomes visible, which ends the session.
+                Err(error) if code.is_about_topic() => {
+                    consumer.note(handler, Failure::Broker, &error);
+                    sizes.insert(id.topic, 0);
+                    continue;
+                }
+                result => result?,
+            }
+            let metrics = consumer.metrics.of_partition(&id);
+            let partition = Partition::new(id.clone(), content, (position, text), &known, metrics);
+            if let Some(position) = partition.position() {
+                consumer.client.note_epoch(&id, position.epoch);
+            }
             partitions.insert(id, partition);
         }
         let session = Self {
@@ -104,9 +121,10 @@ impl<'c> Session<'c> {
             ending: watch::Sender::new(false),
             leader_change: Notify::new(),
             turns: Semaphore::new(PARTITIONS_AT_ONCE),
+            last_search: Mutex::new(Instant::now()),
         };
         // Positions of this session count only beside a commit of it.
-        if !session.commit(session.partitions.values()).await? {
+        if !session.commit(session.partitions.values().collect()).await? {
             return Ok(None);
         }
         consumer.metrics.rebalances.inc();
@@ -132,7 +150,7 @@ impl<'c> Session<'c> {
             _ = timeout(END_TIMEOUT, reading).await;
         }
         // If it fails, the records are read again.
-        _ = timeout(END_TIMEOUT, self.commit(self.partitions.values())).await;
+        _ = timeout(END_TIMEOUT, self.commit(self.partitions.values().collect())).await;
         result
     }
 
@@ -143,7 +161,7 @@ impl<'c> Session<'c> {
         let position = |(id, partition): (PartitionId, Partition)| {
             partition.metrics.lag_records.set(0.0);
             partition.metrics.lag_seconds.set(0.0);
-            Some((id, position_text(self.id, partition.offset()?)))
+            Some((id, position_text(self.id, partition.position()?)))
         };
         self.partitions.into_iter().filter_map(position).collect()
     }
@@ -166,6 +184,18 @@ impl<'c> Session<'c> {
         self.consumer.note(self.handler, failure, error);
     }
 
+    /// Reports the failure of one partition, and leaves it out of the next requests.
+    pub fn pause(&self, partition: &Partition, error: &Error) {
+        if partition.is_paused() {
+            return;
+        }
+        self.note(Failure::Broker, error);
+        self.leader_change.notify_one();
+        let mut state = partition.state.lock();
+        let mut pauses = state.pause.take().map_or_else(backoff, |(_, pauses)| pauses);
+        state.pause = Some((Instant::now() + pauses.pause(), pauses));
+    }
+
     async fn send_heartbeats(&self) -> Result<()> {
         loop {
             sleep(self.consumer.config.heartbeat_interval.duration()).await;
@@ -179,7 +209,7 @@ impl<'c> Session<'c> {
     async fn commit_progress(&self) -> Result<()> {
         loop {
             self.progress.notified().await;
-            if !self.commit(self.partitions.values()).await? {
+            if !self.commit(self.partitions.values().collect()).await? {
                 return Ok(());
             }
             sleep(COMMIT_PAUSE).await;
@@ -187,20 +217,23 @@ impl<'c> Session<'c> {
     }
 
     /// Commits the offsets of those `partitions` that have moved. Returns whether this is still a member of the group.
-    async fn commit(&self, partitions: impl IntoIterator<Item = &Partition>) -> Result<bool> {
+    pub async fn commit(&self, partitions: Vec<&Partition>) -> Result<bool> {
         let moved = |partition: &Partition| Some((partition.id.clone(), partition.to_commit(self.id)?));
-        let offsets: Vec<_> = partitions.into_iter().filter_map(moved).collect();
+        let mut offsets: Vec<_> = partitions.into_iter().filter_map(moved).collect();
+        offsets.sort_unstable_by(|a, b| a.0.cmp(&b.0));
         if offsets.is_empty() {
             return Ok(true);
         }
         let request = OffsetCommit { member: &self.member, offsets: &offsets };
-        for (_, code) in self.consumer.client.call(&self.coordinator, &request).await? {
-            if !self.consumer.is_member(code)? {
-                return Ok(false);
+        let codes = BTreeMap::from_iter(self.consumer.client.call(&self.coordinator, &request).await?);
+        for (id, (position, _)) in &offsets {
+            let (partition, code) =
+                (&self.partitions[id], codes.get(id).copied().unwrap_or(Code::UNKNOWN_TOPIC));
+            match code.check(id) {
+                Ok(()) => partition.state.lock().committed = Some(*position),
+                Err(error) if code.is_about_topic() => self.pause(partition, &error),
+                Err(_) => return self.consumer.is_member(code),
             }
-        }
-        for (id, (offset, _)) in &offsets {
-            self.partitions[id].state.lock().committed = Some(*offset);
         }
         Ok(true)
     }
@@ -235,11 +268,13 @@ impl<'c> Session<'c> {
     async fn find_leaders(&self, at_once: bool) -> bool {
         if !at_once {
             sleep(LAYOUT_PAUSE).await;
-            let interval =
-                if self.consumer.topics.has_patterns() { PATTERN_INTERVAL } else { LAYOUT_INTERVAL };
-            _ = timeout(interval, self.leader_change.notified()).await;
+            _ = timeout(LAYOUT_INTERVAL, self.leader_change.notified()).await;
         }
-        let (layout, sizes) = match look_up(self.consumer, &self.sizes).await {
+        let searches = self.last_search.lock().elapsed() >= PATTERN_INTERVAL;
+        if searches {
+            *self.last_search.lock() = Instant::now();
+        }
+        let (layout, sizes) = match look_up(self.consumer, &self.sizes, searches).await {
             Ok(found) => found,
             Err(error) => {
                 self.note(Failure::Broker, &error);
@@ -259,134 +294,22 @@ impl<'c> Session<'c> {
         }
         let mut leaderless = 0;
         for (id, partition) in &self.partitions {
-            let leader = layout.leader(id).map(str::to_owned);
-            if leader.is_none() {
+            let leader = layout.leader(id);
+            if leader.address.is_none() {
                 leaderless += 1;
                 self.note(Failure::Broker, &format_args!("{id} has no leader; the others are read"));
                 self.leader_change.notify_one();
             }
-            partition.state.lock().leader = leader;
+            partition.set_leader(leader);
         }
         self.consumer.metrics.leaderless.set(f64::from(leaderless));
         sizes == self.sizes
     }
 
-    fn led_by<'s>(&'s self, address: &'s str) -> impl Iterator<Item = &'s Partition> {
+    pub fn led_by<'s>(&'s self, address: &'s str) -> impl Iterator<Item = &'s Partition> {
         self.partitions
             .values()
-            .filter(move |partition| partition.state.lock().leader.as_deref() == Some(address))
-    }
-
-    /// Reads from the broker at `address` while it leads a partition. Returns the address.
-    async fn read_from(&self, address: String) -> String {
-        let mut pauses = backoff();
-        for round in 0.. {
-            if self.is_ending() || self.led_by(&address).next().is_none() {
-                break;
-            }
-            // The reader of the former leader may still be storing records of a partition.
-            let (mut partitions, claims): (Vec<_>, Vec<_>) = self
-                .led_by(&address)
-                .filter_map(|partition| Some((partition, partition.reader.try_lock().ok()?)))
-                .unzip();
-            // A broker fills its answer from the first partitions.
-            let first = round % partitions.len().max(1);
-            partitions.rotate_left(first);
-            let result = self.read_once(&address, &partitions).await;
-            drop(claims);
-            if let Err(error) = &result {
-                self.note(Failure::Broker, error);
-                self.leader_change.notify_one();
-            }
-            match result {
-                Ok(true) => pauses.reset(),
-                _ => _ = self.unless_ending(sleep(pauses.pause())).await,
-            }
-        }
-        address
-    }
-
-    /// Fetches and stores records of `partitions`. Returns whether the next request can follow at once.
-    async fn read_once(&self, address: &str, partitions: &[&Partition]) -> Result<bool> {
-        self.find_starts(address, partitions).await?;
-        let mut offsets: Vec<_> = partitions
-            .iter()
-            .filter_map(|partition| Some((partition.id.clone(), partition.offset()?)))
-            .collect();
-        let Some(first_topic) = offsets.first().map(|(id, _)| id.topic.clone()) else { return Ok(false) };
-        offsets.sort_by_key(|(id, _)| id.topic != first_topic);
-        let (config, wait) = (&self.consumer.config, self.consumer.config.max_fetch_wait.duration());
-        let request =
-            Fetch { offsets: &offsets, wait_ms: ms(wait), bytes_max: config.max_fetch_size.0 as i32 };
-        let Some(answer) =
-            self.unless_ending(self.consumer.client.call_waiting(address, &request, wait)).await
-        else {
-            return Ok(true);
-        };
-        let mut answer = BTreeMap::from_iter(answer?);
-        let fetched: Vec<_> = partitions
-            .iter()
-            .filter_map(|partition| Some((*partition, answer.remove(&partition.id)?)))
-            .collect();
-        let has_records = fetched.iter().any(|(_, fetched)| !fetched.batches.is_empty());
-        let mut work = Vec::new();
-        for (partition, fetched) in fetched {
-            work.push(async move {
-                if fetched.code == Code::OFFSET_OUT_OF_RANGE {
-                    let earliest = self.offset_at(address, partition, End::Earliest).await?;
-                    partition.move_inside(
-                        self,
-                        earliest,
-                        self.offset_at(address, partition, End::Latest).await?,
-                    )?;
-                    return Ok(());
-                }
-                fetched.code.check(&partition.id)?;
-                let _turn = self.turns.acquire().await;
-                partition.store_all(self, fetched).await
-            });
-        }
-        let results: Vec<Result<()>> = join_all(work).await;
-        let is_stored = has_records && results.iter().any(Result::is_ok);
-        match results.into_iter().find_map(Result::err) {
-            // One partition that fails does not slow down the others.
-            Some(error) if is_stored => {
-                self.note(Failure::Broker, &error);
-                self.leader_change.notify_one();
-                Ok(true)
-            }
-            Some(error) => Err(error),
-            None => Ok(true),
-        }
-    }
-
-    /// Finds and commits the first offset of partitions that the group has never read. Without the commit a crash would let `latest`
-    /// skip records, and records that Kafka removes would not be missed.
-    async fn find_starts(&self, address: &str, partitions: &[&Partition]) -> Result<()> {
-        for partition in partitions.iter().copied() {
-            if partition.state.lock().committed.is_some() {
-                continue;
-            }
-            if partition.offset().is_none() {
-                match self.offset_at(address, partition, self.consumer.initial_offset).await {
-                    Ok(offset) => partition.state.lock().offset = Some(offset),
-                    Err(error) => {
-                        self.note(Failure::Broker, &error);
-                        self.leader_change.notify_one();
-                    }
-                }
-            }
-            if !self.commit([partition]).await? {
-                self.ending.send_replace(true);
-            }
-        }
-        Ok(())
-    }
-
-    async fn offset_at(&self, address: &str, partition: &Partition, end: End) -> Result<i64> {
-        let answer = self.consumer.client.call(address, &ListOffsets(&[(partition.id.clone(), end)])).await?;
-        let (code, offset) = answer.first().map_or((Code::UNKNOWN_TOPIC, 0), |(_, found)| *found);
-        code.check(&partition.id).map(|()| offset.max(0))
+            .filter(move |partition| partition.state.lock().leader.address.as_deref() == Some(address))
     }
 
     /// Keeps the metrics of lag current. Never returns.

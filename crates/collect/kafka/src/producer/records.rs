@@ -4,8 +4,7 @@ use super::Outgoing;
 use super::divide::{Shape, divide};
 use crate::batch::{HEADER_BYTES, Record, headers};
 use crate::encoding::{ENCODING_HEADER, Encoding, TIME_HEADER};
-use base::unit::MS_NS;
-use base::{Clock, Error, Result};
+use base::{Error, Result};
 use bytes::Bytes;
 use model::Signal;
 use model::stream::fingerprint;
@@ -22,8 +21,6 @@ pub struct Records<'a> {
     signal: Signal,
     encoding: Encoding,
     headers: Vec<(&'a str, &'a str)>,
-    /// Time of all records. With that of old lines, brokers would refuse them or remove them at once.
-    time_ms: i64,
 }
 
 fn invalid(error: WireError) -> Error {
@@ -40,7 +37,7 @@ impl<'a> Records<'a> {
             (Outgoing::Otlp(..), _) => Encoding::OtlpProto,
         };
         let headers = [&[(ENCODING_HEADER, encoding.name())], headers].concat();
-        Self { signal: data.signal(), encoding, headers, time_ms: Clock::System.now_ns() / MS_NS }
+        Self { signal: data.signal(), encoding, headers }
     }
 
     /// The records of `data`, each with one of the `partitions`. Each fits into a batch of `bytes_max`, unless a single row is larger.
@@ -125,17 +122,12 @@ impl<'a> Records<'a> {
     }
 
     fn record(&self, value: Vec<u8>) -> Record {
-        Record {
-            time_ms: self.time_ms,
-            value: value.into(),
-            headers: headers(&self.headers),
-            ..Record::default()
-        }
+        Record { value: value.into(), headers: headers(&self.headers), ..Record::default() }
     }
 
     fn raw_line(&self, line: &[u8], ts_ns: i64) -> Record {
         let headers = headers(&[&self.headers[..], &[(TIME_HEADER, &ts_ns.to_string())]].concat());
-        Record { time_ms: self.time_ms, value: Bytes::copy_from_slice(line), headers, ..Record::default() }
+        Record { value: Bytes::copy_from_slice(line), headers, ..Record::default() }
     }
 }
 

@@ -149,14 +149,21 @@ impl Reader {
 
     /// Reads what [`Writer::partitions`] writes.
     pub fn partitions<T>(&mut self, read: impl Fn(&mut Self) -> Result<T>) -> Result<Vec<(PartitionId, T)>> {
+        self.partitions_with_index(|item| Ok((item.i32()?, read(item)?)))
+    }
+
+    /// Reads partitions whose index is not their first field. `read` returns it.
+    pub fn partitions_with_index<T>(
+        &mut self,
+        read: impl Fn(&mut Self) -> Result<(i32, T)>,
+    ) -> Result<Vec<(PartitionId, T)>> {
         let mut all = Vec::new();
         self.array(|topic| {
             let name = topic.topic()?;
-            all.extend(
-                topic.array(|item| {
-                    Ok((PartitionId { topic: name.clone(), index: item.i32()? }, read(item)?))
-                })?,
-            );
+            all.extend(topic.array(|item| {
+                let (index, item) = read(item)?;
+                Ok((PartitionId { topic: name.clone(), index }, item))
+            })?);
             if all.len() > ITEMS_MAX as usize { Err(damaged()) } else { Ok(()) }
         })?;
         Ok(all)

@@ -2,7 +2,7 @@
 
 use super::codec::{Reader, Writer};
 use super::log::address;
-use super::{Code, PartitionId, Request};
+use super::{Code, NO_EPOCH, PartitionId, Position, Request};
 use base::Result;
 use bytes::Bytes;
 use std::ops::RangeInclusive;
@@ -60,8 +60,17 @@ pub struct Generation {
     pub generation: i32,
     pub assignor: String,
     pub member_id: String,
-    /// Ids and topics of all members. Only the leader of the group gets them.
-    pub members: Vec<(String, Vec<String>)>,
+    /// All members. Only the leader of the group gets them.
+    pub members: Vec<Subscription>,
+}
+
+/// The request of one member, as the leader of the group sees it.
+#[derive(Clone, Debug)]
+pub struct Subscription {
+    pub member_id: String,
+    pub topics: Vec<String>,
+    /// Partitions that the member goes on reading during the rebalance (KIP-429). This client gives up all before it joins.
+    pub owned: Assignment,
 }
 
 impl Request for JoinGroup<'_> {
@@ -83,7 +92,16 @@ impl Request for JoinGroup<'_> {
         let (_leader, member_id) = (answer.text()?, answer.text()?);
         let members = answer.array(|member| {
             let (id, mut subscription) = (member.text()?, Reader(member.bytes()?));
-            Ok((id, subscription.skip(2)?.array(Reader::topic)?))
+            let (version, topics) = (subscription.i16()?, subscription.array(Reader::topic)?);
+            let mut owned = Assignment::new();
+            if version >= 1 {
+                let _user_data = subscription.bytes()?;
+                // Some clients name version 1 and leave its field out.
+                if !subscription.0.is_empty() {
+                    owned = subscription.partitions(|_| Ok(()))?;
+                }
+            }
+            Ok(Subscription { member_id: id, topics, owned })
         })?;
         Ok(Generation { code, generation, assignor, member_id, members })
     }
@@ -162,19 +180,28 @@ impl Request for LeaveGroup<'_> {
 /// Stores the offsets at which a group goes on, each with a text.
 pub struct OffsetCommit<'a> {
     pub member: &'a Member,
-    pub offsets: &'a [(PartitionId, (i64, String))],
+    pub offsets: &'a [(PartitionId, (Position, String))],
 }
 
 impl Request for OffsetCommit<'_> {
     const NAME: &'static str = "OffsetCommit";
     const KEY: i16 = 8;
-    const VERSIONS: RangeInclusive<i16> = 3..=3;
+    const VERSIONS: RangeInclusive<i16> = 3..=6;
     type Answer = Vec<(PartitionId, Code)>;
 
-    fn write(&self, _: i16, out: &mut Writer) {
-        let retention_of_broker = -1;
-        self.member.write(out).i64(retention_of_broker);
-        out.partitions(self.offsets, |out, (offset, text)| _ = out.i64(*offset).text(text));
+    fn write(&self, version: i16, out: &mut Writer) {
+        self.member.write(out);
+        if version < 5 {
+            let retention_of_broker = -1;
+            out.i64(retention_of_broker);
+        }
+        out.partitions(self.offsets, |out, (position, text)| {
+            out.i64(position.offset);
+            if version >= 6 {
+                out.i32(position.epoch);
+            }
+            out.text(text);
+        });
     }
 
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
@@ -191,18 +218,19 @@ pub struct OffsetFetch<'a> {
 impl Request for OffsetFetch<'_> {
     const NAME: &'static str = "OffsetFetch";
     const KEY: i16 = 9;
-    const VERSIONS: RangeInclusive<i16> = 3..=3;
-    type Answer = Vec<(PartitionId, (i64, String))>;
+    const VERSIONS: RangeInclusive<i16> = 3..=5;
+    type Answer = Vec<(PartitionId, (Code, Position, String))>;
 
     fn write(&self, _: i16, out: &mut Writer) {
         out.text(self.group).partitions(self.partitions, |_, ()| {});
     }
 
-    fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
+    fn read(version: i16, answer: &mut Reader) -> Result<Self::Answer> {
         let offsets = answer.skip(4)?.partitions(|partition| {
-            let committed = (partition.i64()?, partition.text()?);
-            partition.code()?.check(Self::NAME)?;
-            Ok(committed)
+            let offset = partition.i64()?;
+            let epoch = if version >= 5 { partition.i32()? } else { NO_EPOCH };
+            let text = partition.text()?;
+            Ok((partition.code()?, Position { offset, epoch }, text))
         })?;
         answer.code()?.check(Self::NAME)?;
         Ok(offsets)

@@ -1,7 +1,7 @@
 //! Requests about topics and their records.
 
 use super::codec::{Reader, Writer};
-use super::{Code, PartitionId, Request};
+use super::{Code, NO_EPOCH, PartitionId, Position, Request};
 use base::Result;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ pub struct Metadata<'a> {
 /// Brokers and topics of a cluster.
 #[derive(Debug, Default)]
 pub struct Layout {
+    /// Address of the broker that has answered.
+    pub source: String,
     /// Addresses of all brokers.
     pub brokers: Vec<String>,
     pub topics: BTreeMap<String, TopicLayout>,
@@ -32,13 +34,33 @@ pub struct Layout {
 #[derive(Debug)]
 pub struct TopicLayout {
     pub code: Code,
-    /// Address of the leader of each partition, if it has one.
-    pub leaders: Vec<Option<String>>,
+    /// Leader of each partition.
+    pub leaders: Vec<Leader>,
+}
+
+/// The leader of a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leader {
+    /// `None` while no broker leads the partition.
+    pub address: Option<String>,
+    /// Rises with each election.
+    pub epoch: i32,
+}
+
+static NO_LEADER: Leader = Leader { address: None, epoch: NO_EPOCH };
+
+impl Default for Leader {
+    fn default() -> Self {
+        NO_LEADER.clone()
+    }
 }
 
 impl Layout {
-    pub fn leader(&self, id: &PartitionId) -> Option<&str> {
-        self.topics.get(&id.topic)?.leaders.get(usize::try_from(id.index).ok()?)?.as_deref()
+    pub fn leader(&self, id: &PartitionId) -> &Leader {
+        self.topics
+            .get(&id.topic)
+            .and_then(|topic| topic.leaders.get(id.index as usize))
+            .unwrap_or(&NO_LEADER)
     }
 }
 
@@ -51,7 +73,7 @@ pub fn address(answer: &mut Reader) -> Result<String> {
 impl Request for Metadata<'_> {
     const NAME: &'static str = "Metadata";
     const KEY: i16 = 3;
-    const VERSIONS: RangeInclusive<i16> = 1..=4;
+    const VERSIONS: RangeInclusive<i16> = 1..=7;
     type Answer = Layout;
 
     fn write(&self, version: i16, out: &mut Writer) {
@@ -79,14 +101,29 @@ impl Request for Metadata<'_> {
             let mut partitions = topic.skip(1)?.array(|partition| {
                 // The code also tells of replicas that are down, which is no concern of a client.
                 let (index, leader) = (partition.skip(2)?.i32()?, partition.i32()?);
+                let epoch = if version >= 7 { partition.i32()? } else { NO_EPOCH };
                 let (_replicas, _in_sync) = (partition.array(Reader::i32)?, partition.array(Reader::i32)?);
-                Ok((index, leader))
+                if version >= 5 {
+                    let _offline = partition.array(Reader::i32)?;
+                }
+                Ok((index, leader, epoch))
             })?;
             partitions.sort_unstable();
-            let leaders = partitions.iter().map(|(_, leader)| brokers.get(leader).cloned()).collect();
+            let leaders = partitions
+                .iter()
+                .map(|(_, id, epoch)| Leader { address: brokers.get(id).cloned(), epoch: *epoch })
+                .collect();
             Ok((name, TopicLayout { code, leaders }))
         })?;
-        Ok(Layout { brokers: brokers.into_values().collect(), topics: topics.into_iter().collect() })
+        Ok(Layout {
+            source: String::new(),
+            brokers: brokers.into_values().collect(),
+            topics: topics.into_iter().collect(),
+        })
+    }
+
+    fn throttle_field(version: i16, answer: &[u8]) -> Option<&[u8; 4]> {
+        answer.first_chunk().filter(|_| version >= 3)
     }
 }
 
@@ -115,11 +152,16 @@ impl Request for Produce<'_> {
             Ok(code)
         })
     }
+
+    fn throttle_field(_: i16, answer: &[u8]) -> Option<&[u8; 4]> {
+        answer.last_chunk()
+    }
 }
 
 /// Asks for the records from an offset of each of some partitions.
 pub struct Fetch<'a> {
-    pub offsets: &'a [(PartitionId, i64)],
+    /// Each offset with the current leader epoch. A broker in another epoch rejects the partition.
+    pub offsets: &'a [(PartitionId, (i64, i32))],
     pub wait_ms: i32,
     pub bytes_max: i32,
 }
@@ -129,6 +171,8 @@ pub struct PartitionData {
     pub code: Code,
     /// Offset behind the last record that can be read.
     pub end: i64,
+    /// Whether an open transaction holds back records from `end` on.
+    pub has_open_transaction: bool,
     /// Producer and first offset of the transactions that were aborted.
     pub aborted: Vec<(i64, i64)>,
     /// Batches, of which the last may be cut off.
@@ -147,10 +191,10 @@ impl Request for Fetch<'_> {
             let (no_session, last_epoch) = (0, -1);
             out.i32(no_session).i32(last_epoch);
         }
-        out.partitions(self.offsets, |out, offset| {
-            let (any_leader_epoch, no_log_start) = (-1, -1);
+        out.partitions(self.offsets, |out, (offset, leader_epoch)| {
+            let no_log_start = -1;
             if version >= 9 {
-                out.i32(any_leader_epoch);
+                out.i32(*leader_epoch);
             }
             out.i64(*offset);
             if version >= 5 {
@@ -175,7 +219,13 @@ impl Request for Fetch<'_> {
             partition.skip(if version >= 5 { 8 } else { 0 })?;
             let aborted = partition.array(|aborted| Ok((aborted.i64()?, aborted.i64()?)))?;
             let end = if stable >= 0 { stable } else { high_watermark };
-            Ok(PartitionData { code, end, aborted, batches: partition.bytes()? })
+            Ok(PartitionData {
+                code,
+                end,
+                has_open_transaction: end < high_watermark,
+                aborted,
+                batches: partition.bytes()?,
+            })
         })
     }
 }
@@ -202,5 +252,39 @@ impl Request for ListOffsets<'_> {
 
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
         answer.skip(4)?.partitions(|partition| Ok((partition.code()?, partition.skip(8)?.i64()?)))
+    }
+}
+
+/// The epochs in an [`OffsetForLeaderEpoch`].
+pub struct EpochQuery {
+    /// Epoch of the leader that is asked.
+    pub current: i32,
+    /// Epoch whose end is wanted.
+    pub earlier: i32,
+}
+
+/// Asks where an earlier leader epoch ends in the log of each of some partitions. The offset is negative if the leader cannot tell.
+pub struct OffsetForLeaderEpoch<'a>(pub &'a [(PartitionId, EpochQuery)]);
+
+impl Request for OffsetForLeaderEpoch<'_> {
+    const NAME: &'static str = "OffsetForLeaderEpoch";
+    const KEY: i16 = 23;
+    // Brokers without this version answer only other brokers.
+    const VERSIONS: RangeInclusive<i16> = 3..=3;
+    type Answer = Vec<(PartitionId, (Code, Position))>;
+
+    fn write(&self, _: i16, out: &mut Writer) {
+        out.i32(CLIENT).partitions(self.0, |out, epochs| _ = out.i32(epochs.current).i32(epochs.earlier));
+    }
+
+    fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
+        answer.skip(4)?.partitions_with_index(|partition| {
+            let (code, index) = (partition.code()?, partition.i32()?);
+            Ok((index, (code, Position { epoch: partition.i32()?, offset: partition.i64()? })))
+        })
+    }
+
+    fn fallback() -> Option<Self::Answer> {
+        Some(Vec::new())
     }
 }
