@@ -10,6 +10,8 @@ mod mimir;
 mod prometheus;
 mod tempo;
 
+pub(crate) use prometheus::lift_limits as lift_prometheus_limits;
+
 pub use prometheus::{DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, keep_by_size_only, named_file};
 
 use crate::effect::{KeyEffect, ignored};

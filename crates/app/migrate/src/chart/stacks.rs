@@ -1,5 +1,8 @@
 //! Values for the charts that watch a whole cluster, kube-prometheus-stack and k8s-monitoring, as values for the agent and the server.
 
+mod limits;
+mod objects;
+
 use super::{Chart, TranslatedValues};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, at, is_empty, take};
@@ -7,7 +10,9 @@ use crate::walk::{Table, Translation, Walk};
 use serde_json::{Value, json};
 
 /// Keys of which each tells values for kube-prometheus-stack.
-const PROMETHEUS_STACK_KEYS: [&str; 9] = [
+const PROMETHEUS_STACK_KEYS: [&str; 11] = [
+    "/prometheus/additionalServiceMonitors",
+    "/prometheus/additionalPodMonitors",
     "/kube-prometheus-stack",
     "/prometheus/prometheusSpec",
     "/prometheusOperator",
@@ -25,6 +30,8 @@ const SPEC: &str = "prometheus.prometheusSpec";
 const NO_OPERATOR: KeyEffect = not_needed("the agents and the server read the operator's objects themselves");
 const OWN_NAMES: KeyEffect = not_needed("the release gives the names");
 const CONTROL_PLANE: KeyEffect = ignored("add a job to agent.scrapeConfigs, or keep its ServiceMonitor");
+const LINKS: KeyEffect = ignored("links lead to ingress.host, or to config.ruler.external_url");
+const NO_EXPORTER: KeyEffect = not_needed("the agents make these series, so the exporter has no pods");
 const NO_PROTECTION: KeyEffect = refused(
     "the server would be open to everybody; set config.trefoil.require_token and config.server.http_tls_config, and remove the key",
 );
@@ -32,7 +39,6 @@ const NO_PROTECTION: KeyEffect = refused(
 const PROMETHEUS_STACK: &Table<'_> = &[
     ("nameOverride|fullnameOverride|namespaceOverride|kubeVersionOverride", OWN_NAMES),
     ("commonLabels", used_as("commonLabels")),
-    ("extraManifests", used_as("extraObjects")),
     ("crds", not_needed("the chart defines the kinds that the cluster lacks")),
     ("global.imageRegistry", used_as("global.imageRegistry")),
     ("global.imagePullSecrets", used_as("image.pullSecrets")),
@@ -52,6 +58,18 @@ const PROMETHEUS_STACK: &Table<'_> = &[
         ignored("mount templates with extraVolumes, and name them in alertmanager.templates"),
     ),
     ("alertmanager", not_needed("the server notifies receivers itself")),
+    (
+        "alertmanager.alertmanagerSpec.alertmanagerConfigMatcherStrategy.type",
+        used_as("agent.operator.alertmanagerConfigs.matcherStrategy"),
+    ),
+    ("alertmanager.alertmanagerSpec.web", NO_PROTECTION),
+    ("alertmanager.alertmanagerSpec.externalUrl", LINKS),
+    (
+        "alertmanager.tplConfig",
+        refused(
+            "the chart does not expand Helm templates in routes and receivers; write them out, and remove the key",
+        ),
+    ),
     ("alertmanager.templateFiles", ignored("mount templates with extraVolumes")),
     (
         "alertmanager.stringConfig",
@@ -67,6 +85,28 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ),
     ("alertmanager.alertmanagerSpec.secrets|configMaps", ignored("mount them with extraVolumes")),
     ("grafana", not_needed("the web application shows dashboards; a Grafana of your own can ask the server")),
+    (
+        "grafana.dashboards",
+        refused(
+            "these dashboards would be missing; put them into ConfigMaps with the label grafana_dashboard, and remove the key",
+        ),
+    ),
+    (
+        "grafana.dashboardsConfigMaps",
+        refused(
+            "these dashboards would be missing; name the ConfigMaps in the value boards, and remove the key",
+        ),
+    ),
+    (
+        "grafana.alerting",
+        refused(
+            "Grafana's own alerts would not be evaluated; keep a Grafana for them or write them as rules, and remove the key",
+        ),
+    ),
+    (
+        "grafana.defaultDashboardsEnabled",
+        ignored("the stack's dashboards are shown as long as their ConfigMaps exist"),
+    ),
     ("grafana.sidecar.dashboards.enabled", used_as("agent.dashboards.enabled")),
     ("grafana.sidecar.dashboards.label", used_as("agent.dashboards.selector")),
     ("kubeApiServer.enabled", used_as("agent.apiServer.enabled")),
@@ -74,12 +114,34 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("kubelet.serviceMonitor.cAdvisor", used_as("agent.containers.enabled")),
     ("kubeStateMetrics.enabled", used_as("agent.state.enabled")),
     ("nodeExporter.enabled", used_as("agent.machine.enabled")),
-    ("kube-state-metrics", not_needed("an agent makes these series")),
     (
-        "kube-state-metrics.metricLabelsAllowlist",
-        ignored("set agent.config.kubernetes_state.metric_labels_allowlist"),
+        "kube-state-metrics",
+        ignored("an agent makes the default series; agent.config.kubernetes_state has its settings"),
     ),
-    ("prometheus-node-exporter", not_needed("the agents make these series")),
+    (
+        "kube-state-metrics.image|resources|nodeSelector|affinity|priorityClassName|podLabels|podAnnotations|service|rbac|releaseLabel|namespaceOverride|tolerations|replicas",
+        NO_EXPORTER,
+    ),
+    (
+        "kube-state-metrics.customResourceState.enabled",
+        refused(
+            "the agent makes no series of custom resources; install kube-state-metrics by its own chart, which the agent then scrapes, and remove the key",
+        ),
+    ),
+    (
+        "kube-state-metrics.collectors|collectorsExtra|namespaces|namespacesDenylist|metricAllowlist|metricDenylist",
+        refused(
+            "the agent would make other series; set resources and namespaces in agent.config.kubernetes_state, or install kube-state-metrics by its own chart, and remove the key",
+        ),
+    ),
+    (
+        "prometheus-node-exporter",
+        ignored("the agents make the default series; agent.config.host_metrics has their settings"),
+    ),
+    (
+        "prometheus-node-exporter.image|resources|nodeSelector|affinity|priorityClassName|podLabels|podAnnotations|service|rbac|releaseLabel|namespaceOverride",
+        NO_EXPORTER,
+    ),
     ("prometheus-node-exporter.tolerations", used_as("agent.tolerations")),
     ("kubeControllerManager|kubeScheduler|kubeProxy|kubeEtcd|coreDns|kubeDns", CONTROL_PLANE),
     ("prometheus.enabled", KeyEffect::Used),
@@ -91,7 +153,39 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("prometheus.prometheusSpec.web", NO_PROTECTION),
     ("prometheus.prometheusSpec.scrapeInterval", used_as("agent.interval")),
     ("prometheus.prometheusSpec.scrapeTimeout", used_as("agent.config.prometheus.global.scrape_timeout")),
-    ("prometheus.prometheusSpec.sampleLimit", used_as("agent.config.prometheus.global.sample_limit")),
+    ("prometheus.prometheusSpec.evaluationInterval", used_as("config.ruler.evaluation_interval")),
+    (
+        "prometheus.prometheusSpec.ruleQueryOffset",
+        used_as("config.limits_config.ruler_evaluation_delay_duration"),
+    ),
+    (
+        "prometheus.prometheusSpec.enforcedNamespaceLabel",
+        used_as("agent.config.prometheus_operator.enforced_namespace_label"),
+    ),
+    (
+        "prometheus.prometheusSpec.ignoreNamespaceSelectors",
+        used_as("agent.config.prometheus_operator.ignore_namespace_selectors"),
+    ),
+    ("prometheus.prometheusSpec.additionalAlertManagerConfigs", used_as("config.alerting.alertmanagers")),
+    ("prometheus.prometheusSpec.query.timeout", used_as("config.limits_config.query_timeout")),
+    ("prometheus.prometheusSpec.query.lookbackDelta", used_as("config.querier.lookback_delta")),
+    ("prometheus.prometheusSpec.externalUrl", LINKS),
+    (
+        "prometheus.prometheusSpec.alertingEndpoints|additionalAlertManagerConfigsSecret",
+        refused(
+            "these Alertmanagers would get no alerts; write them into config.alerting.alertmanagers with the keys of Prometheus, and remove the key",
+        ),
+    ),
+    (
+        "prometheus.prometheusSpec.additionalAlertRelabelConfigs|additionalAlertRelabelConfigsSecret",
+        refused(
+            "alerts would keep their labels; for other Alertmanagers set config.alerting.alert_relabel_configs, and remove the key",
+        ),
+    ),
+    (
+        "prometheus.prometheusSpec.overrideHonorLabels",
+        refused("targets could still set their own labels; use enforcedNamespaceLabel, and remove the key"),
+    ),
     ("prometheus.prometheusSpec.externalLabels", used_as("agent.config.prometheus.global.external_labels")),
     ("prometheus.prometheusSpec.externalLabels.cluster", used_as("agent.cluster")),
     ("prometheus.prometheusSpec.additionalScrapeConfigs", used_as("agent.scrapeConfigs")),
@@ -120,7 +214,7 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("prometheus.prometheusSpec.thanos", ignored("name the object store in bucket")),
     ("prometheus.prometheusSpec.secrets|configMaps", ignored("mount them with agent.extraVolumes")),
     (
-        "prometheus.prometheusSpec.remoteWrite",
+        "prometheus.prometheusSpec.remoteWrite|additionalRemoteWrite",
         refused(
             "these servers would get no samples; write them into config.remote_write with the keys of Prometheus, and remove the key",
         ),
@@ -252,15 +346,18 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
     let mut own =
         TranslatedValues { chart: Chart::PrometheusStack, values: tree::empty(), effects: Vec::new() };
     take_selectors(&mut file, &mut own);
-    take_rules(&mut file, &mut own);
-    let jobs = format!("{SPEC}.additionalScrapeConfigs");
-    if let Some(text) = tree::text(&file, &jobs).map(str::to_owned) {
-        take(&mut file, &jobs);
+    take_allowlists(&mut file, &mut own);
+    objects::take_all(&mut file, &mut own);
+    limits::take_scrape_limits(&mut file, &mut own);
+    for key in ["additionalScrapeConfigs", "additionalAlertManagerConfigs"] {
+        let path = format!("{SPEC}.{key}");
+        let Some(text) = tree::text(&file, &path).filter(|text| !text.is_empty()).map(str::to_owned) else {
+            continue;
+        };
+        take(&mut file, &path);
         match config::yaml::parse(&text) {
-            Ok(list @ Value::Array(_)) if !text.contains("{{") => tree::set(&mut file, &jobs, list),
-            _ => own
-                .effects
-                .push((jobs, refused("the text is a template, or no list; write the jobs as a list"))),
+            Ok(list @ Value::Array(_)) if !text.contains("{{") => tree::set(&mut file, &path, list),
+            _ => own.effects.push((path, refused("the text is a template, or no list; write it as a list"))),
         }
     }
     tree::remove_empty(&mut file);
@@ -274,7 +371,18 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
     tree::set(values, "config.compactor.retention_enabled", true.into());
     if let Some(creates) = at(values, "agent.rules.alerts").cloned() {
         tree::set(values, "agent.rules.records", creates);
+        tree::set(values, "agent.rules.trefoil", true.into());
     }
+    tree::set_default(values, "config.ruler.evaluation_interval", "30s".into());
+    if let Some(labels) = at(&file, &format!("{SPEC}.externalLabels")) {
+        tree::set(values, "config.global.external_labels", labels.clone());
+    }
+    let enforced = format!("{SPEC}.enforcedNamespaceLabel");
+    if at(&file, &enforced).is_some() {
+        let reason = "in rules: scraped series get the label, but a PrometheusRule can read all namespaces";
+        translated.effects.push((enforced, ignored(reason)));
+    }
+    limits::lift(values);
     if at(values, "alertmanager").is_some() {
         // Helm adds these values to those of the chart, whose routes end at a receiver that does nothing.
         tree::set_default(values, "alertmanager.route.receiver", "null".into());
@@ -285,19 +393,14 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
 
 /// Moves the selectors of the operator's objects from `file` into `own`.
 fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
+    take_selector_pair(
+        file,
+        own,
+        "alertmanager.alertmanagerSpec.alertmanagerConfig",
+        "config.trefoil.kubernetes.alertmanager_configs",
+    );
     for (kind, place) in SELECTED {
-        for (key, target) in [("Selector", "selector"), ("NamespaceSelector", "namespace_selector")] {
-            let (path, target) = (format!("{SPEC}.{kind}{key}"), format!("{place}.{target}"));
-            let Some(selector) = take(file, &path).filter(|selector| !is_empty(selector)) else { continue };
-            let effect = match selector_text(&selector) {
-                Some(text) => {
-                    tree::set(&mut own.values, &target, text.into());
-                    KeyEffect::UsedAs(target.into())
-                }
-                None => refused("this is no selector of labels, or a template"),
-            };
-            own.effects.push((path, effect));
-        }
+        take_selector_pair(file, own, &format!("{SPEC}.{kind}"), place);
         let path = format!("{SPEC}.{kind}SelectorNilUsesHelmValues");
         if let Some(uses_release) = take(file, &path) {
             let effect = match tree::is_off(&uses_release) {
@@ -308,6 +411,22 @@ fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
             };
             own.effects.push((path, effect));
         }
+    }
+}
+
+/// Moves the selectors for objects and for their namespaces, whose paths begin with `prefix`, to the section `place`.
+fn take_selector_pair(file: &mut Value, own: &mut TranslatedValues, prefix: &str, place: &str) {
+    for (key, target) in [("Selector", "selector"), ("NamespaceSelector", "namespace_selector")] {
+        let (path, target) = (format!("{prefix}{key}"), format!("{place}.{target}"));
+        let Some(selector) = take(file, &path).filter(|selector| !is_empty(selector)) else { continue };
+        let effect = match selector_text(&selector) {
+            Some(text) => {
+                tree::set(&mut own.values, &target, text.into());
+                KeyEffect::UsedAs(target.into())
+            }
+            None => refused("this is no selector of labels, or a template"),
+        };
+        own.effects.push((path, effect));
     }
 }
 
@@ -336,41 +455,33 @@ fn selector_text(selector: &Value) -> Option<String> {
     Some(parts.join(",")).filter(|text| is_known && !text.contains("{{"))
 }
 
-/// Moves the user's rules from `file` into a ConfigMap of `own`.
-fn take_rules(file: &mut Value, own: &mut TranslatedValues) {
-    const NAME: &str = "additional-rules";
-    let mut files = serde_json::Map::new();
-    for path in ["additionalPrometheusRulesMap", "additionalPrometheusRules"] {
-        let named: Vec<(String, Value)> = match take(file, path) {
-            Some(Value::Object(rules)) => rules.into_iter().collect(),
-            Some(Value::Array(rules)) => (1..).map(|number| format!("rules-{number}")).zip(rules).collect(),
-            _ => continue,
+/// Moves the lists of kube-state-metrics such as `pods=[app,team]` from `file` into `own`.
+fn take_allowlists(file: &mut Value, own: &mut TranslatedValues) {
+    for (key, target) in [("metricLabelsAllowlist", "labels"), ("metricAnnotationsAllowList", "annotations")]
+    {
+        let path = format!("kube-state-metrics.{key}");
+        let Some(list) = take(file, &path).filter(|list| !is_empty(list)) else { continue };
+        let effect = match allowlist(&list) {
+            Some(names) => {
+                let target = format!("agent.config.kubernetes_state.metric_{target}_allowlist");
+                tree::set(&mut own.values, &target, names);
+                KeyEffect::UsedAs(target.into())
+            }
+            None => refused("write a list of texts such as pods=[app,team]"),
         };
-        for (name, rules) in named {
-            let others = rules
-                .as_object()
-                .into_iter()
-                .flatten()
-                .filter(|(key, _)| !["groups", "name"].contains(&key.as_str()));
-            own.effects.extend(
-                others.map(|(key, _)| (format!("{path}.{name}.{key}"), ignored("only the groups are read"))),
-            );
-            // JSON is YAML. Helm reads further objects as templates, and so must be told to leave those of alerts alone.
-            let text = json!({"groups": rules["groups"]}).to_string().replace("{{", "{{`{{`}}");
-            files.insert(format!("{name}.yaml"), text.into());
+        own.effects.push((path, effect));
+    }
+}
+
+fn allowlist(list: &Value) -> Option<Value> {
+    let mut kinds = serde_json::Map::new();
+    for item in list.as_array()? {
+        for entry in item.as_str()?.trim().split_terminator(']') {
+            let (kind, names) = entry.trim_start_matches([',', ' ']).split_once("=[")?;
+            kinds.insert(kind.to_owned(), names.split_terminator(',').map(str::trim).collect());
         }
-        own.effects.push((path.to_owned(), used_as("rules")));
     }
-    if files.is_empty() {
-        return;
-    }
-    let mut objects =
-        take(file, "extraManifests").and_then(|list| list.as_array().cloned()).unwrap_or_default();
-    // The ConfigMap is one text, because Helm folds long lines when it writes an object, also in the middle of an action.
-    let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME}, "data": files});
-    objects.push(object.to_string().into());
-    tree::set(&mut own.values, "extraObjects", objects.into());
-    tree::set(&mut own.values, "rules.fake", json!([NAME]));
+    Some(kinds.into())
 }
 
 /// Whether a value of k8s-monitoring, or one below it, has rules that choose or change data.

@@ -67,6 +67,21 @@ fn has_size(file: &Value, path: &str) -> bool {
     size.is_some_and(|size| size.0 > 0)
 }
 
+/// Lifts the limits of tenants that Prometheus does not have, unless `file` sets them.
+pub fn lift_limits(file: &mut Value) {
+    for (key, value) in [
+        ("limits_config.max_global_series_per_user", Value::from(0)),
+        ("limits_config.max_label_names_per_metric_series", 1000.into()),
+        ("limits_config.max_label_value_length", (1 << 20).into()),
+        ("limits_config.cardinality_limit", 0.into()),
+        ("limits_config.max_query_length", "0s".into()),
+        ("limits_config.query_timeout", "2m".into()),
+        ("limits_config.max_label_names_per_info_series", 1000.into()),
+    ] {
+        set_default(file, key, value);
+    }
+}
+
 /// Adds Prometheus' defaults: it has one port, keeps samples for 15 days and has no limits for tenants.
 pub fn complete(original: &Value, file: &mut Value) {
     let limits_size = has_size(original, "storage.tsdb.retention.size");
@@ -79,15 +94,10 @@ pub fn complete(original: &Value, file: &mut Value) {
         ("compactor.retention_enabled", true.into()),
         ("trefoil.enable_admin_api", false.into()),
         (RETENTION_PERIOD, if limits_size { "0s" } else { DEFAULT_PERIOD }.into()),
-        ("limits_config.max_global_series_per_user", 0.into()),
-        ("limits_config.max_label_names_per_metric_series", 1000.into()),
-        ("limits_config.max_label_value_length", (1 << 20).into()),
-        ("limits_config.cardinality_limit", 0.into()),
-        ("limits_config.max_query_length", "0s".into()),
-        ("limits_config.query_timeout", "2m".into()),
     ] {
         set_default(file, key, value);
     }
+    lift_limits(file);
     if let Some(names) = original.pointer("/otlp/promote_resource_attributes").and_then(Value::as_array) {
         let names: Vec<_> = names.iter().filter_map(Value::as_str).collect();
         tree::set(file, "limits_config.promote_otel_resource_attributes", names.join(",").into());

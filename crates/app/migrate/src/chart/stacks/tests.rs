@@ -32,6 +32,14 @@ fn prometheus_becomes_agents_and_a_server() {
         ),
         ("config.trefoil.kubernetes.rules.namespace_selector", json!("rules=true")),
         ("config.limits_config.compactor_blocks_retention_period", json!("30d")),
+        ("config.global.external_labels", json!({"cluster": "eu", "env": "prod"})),
+        ("config.ruler.evaluation_interval", json!("45s")),
+        ("config.trefoil.kubernetes.alertmanager_configs.selector", json!("routes=teams")),
+        ("agent.operator.alertmanagerConfigs.matcherStrategy", json!("None")),
+        (
+            "agent.config.kubernetes_state.metric_labels_allowlist",
+            json!({"pods": ["app", "team"], "nodes": ["*"]}),
+        ),
         ("persistence.size", json!("100Gi")),
         ("alertmanager.route.receiver", json!("team")),
         ("rules.fake", json!(["additional-rules"])),
@@ -61,10 +69,31 @@ fn values_that_protect_or_send_data_are_refused() {
     for text in [
         "prometheus: {prometheusSpec: {remoteWrite: [{url: a}]}}",
         "prometheus: {prometheusSpec: {ruleSelector: {matchLabels: {release: '{{ .Release.Name }}'}}}}",
+        "prometheus: {prometheusSpec: {alertingEndpoints: [{name: a}]}}",
+        "prometheus: {prometheusSpec: {enforcedSampleLimit: 1000}}",
+        "prometheus: {additionalPodMonitors: [{selector: {}}]}",
+        "{kubeEtcd: {}, grafana: {dashboards: {default: {a: {gnetId: 1}}}}}",
+        "{kubeEtcd: {}, kube-state-metrics: {customResourceState: {enabled: true}}}",
+        "{kubeEtcd: {}, kube-state-metrics: {metricLabelsAllowlist: [pods]}}",
         "alertmanager: {alertmanagerSpec: {configSecret: own}}",
         "{cluster: {name: a}, destinations: [], podLogs: {enabled: true, extraLogProcessingStages: 'stage.drop {}'}}",
     ] {
         let effects = translate(&config::yaml::parse(text).unwrap()).effects;
         assert!(crate::effect::check(&effects).is_err(), "{text}: {effects:?}");
     }
+}
+
+#[test]
+fn only_the_limits_of_the_stack_remain() {
+    let spec = json!({"sampleLimit": false, "targetLimit": 0, "labelLimit": 50, "resources": {"limits": {"cpu": "100m"}}});
+    let values = translate(&json!({"prometheus": {"prometheusSpec": spec}})).values;
+    assert_eq!(
+        values["agent"]["config"]["prometheus"]["global"],
+        json!({"label_limit": 50, "body_size_limit": "0B"})
+    );
+    assert_eq!(values["config"]["limits_config"]["max_global_series_per_user"], 0);
+    assert_eq!(
+        values["resources"],
+        json!({"limits": {"cpu": "100m", "memory": null}, "requests": {"cpu": "100m"}})
+    );
 }

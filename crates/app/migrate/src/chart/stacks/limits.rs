@@ -1,0 +1,52 @@
+//! Limits of a release that replaces kube-prometheus-stack: it has those of the stack, and no others.
+
+use crate::chart::TranslatedValues;
+use crate::effect::{KeyEffect, not_needed};
+use crate::tree::{self, at, take};
+use serde_json::Value;
+
+/// Limits of scrapes: the stack's default for monitors, its upper bound for them, and the key of the agent.
+const SCRAPE_LIMITS: [(&str, &str, &str); 6] = [
+    ("sampleLimit", "enforcedSampleLimit", "sample_limit"),
+    ("targetLimit", "enforcedTargetLimit", "target_limit"),
+    ("labelLimit", "enforcedLabelLimit", "label_limit"),
+    ("labelNameLengthLimit", "enforcedLabelNameLengthLimit", "label_name_length_limit"),
+    ("labelValueLengthLimit", "enforcedLabelValueLengthLimit", "label_value_length_limit"),
+    ("bodySizeLimit", "enforcedBodySizeLimit", "body_size_limit"),
+];
+
+/// Moves the limits of scrapes from `file` into `own`. The stack writes "no limit" as `false`, 0 or an empty text.
+pub fn take_scrape_limits(file: &mut Value, own: &mut TranslatedValues) {
+    for (default, enforced, target) in SCRAPE_LIMITS {
+        for key in [default, enforced] {
+            let path = format!("prometheus.prometheusSpec.{key}");
+            let Some(limit) = take(file, &path) else { continue };
+            let effect = if limit == 0 || tree::is_off(&limit) {
+                not_needed("it sets no limit")
+            } else if key == enforced {
+                KeyEffect::Refused(format!("a monitor could set a higher limit; if a default is enough, rename the key to {default}").into())
+            } else {
+                let target = format!("agent.config.prometheus.global.{target}");
+                tree::set(&mut own.values, &target, limit);
+                KeyEffect::UsedAs(target.into())
+            };
+            own.effects.push((path, effect));
+        }
+    }
+}
+
+/// Lifts the limits of Trefoil and of its chart that `values` do not set.
+pub fn lift(values: &mut Value) {
+    let mut config = take(values, "config").unwrap_or_else(tree::empty);
+    crate::product::lift_prometheus_limits(&mut config);
+    tree::set(values, "config", config);
+    tree::set_default(values, "agent.config.prometheus.global.body_size_limit", "0B".into());
+    // Helm merges resources with those of the chart, and Kubernetes rejects a request above its limit. Null removes a default.
+    for resource in ["cpu", "memory"] {
+        if let Some(limit) = at(values, &format!("resources.limits.{resource}")).cloned() {
+            tree::set_default(values, &format!("resources.requests.{resource}"), limit);
+        }
+    }
+    tree::set_default(values, "resources.limits.memory", Value::Null);
+    tree::set_default(values, "agent.resources.limits.memory", Value::Null);
+}
