@@ -121,6 +121,8 @@ agent:
     namespaces: []
     # Namespaces whose pods are not read.
     excludeNamespaces: []
+    # Folder into which the files of /var/log/pods link on nodes that run Docker. Empty: it is not mounted.
+    dockerDirectory: /var/lib/docker/containers
     # Further changes of the labels of containers, in the form of `relabel_configs`.
     relabelConfigs: []
     # Stages for all lines, in the form of `pipeline_stages`.
@@ -159,7 +161,7 @@ agent:
     enabled: false
   # Jobs in the form of Prometheus' `scrape_configs`. Their targets are divided among the agents.
   scrapeConfigs: []
-  # Objects of the Prometheus operator: ServiceMonitor, PodMonitor, Probe, ScrapeConfig and PrometheusRule.
+  # Objects of the Prometheus operator: ServiceMonitor, PodMonitor, Probe, ScrapeConfig, PrometheusRule and AlertmanagerConfig.
   operator:
     # Follows them.
     enabled: true
@@ -170,7 +172,17 @@ agent:
     selector: ""
     # Labels that PrometheusRules must have. Empty: all.
     ruleSelector: ""
-    # Namespaces in which the agents may read the Secrets and ConfigMaps that monitors name. [ALL]: everywhere.
+    # Routes and receivers of teams, which the server adds to those in `alertmanager`.
+    alertmanagerConfigs:
+      # Follows them.
+      enabled: true
+      # Labels that AlertmanagerConfigs must have. Empty: all.
+      selector: ""
+      # `OnNamespace`: an object gets only the alerts of its namespace. `None`: all alerts.
+      # `OnNamespaceExceptForAlertmanagerNamespace`: only objects in the namespace of the release get all.
+      matcherStrategy: OnNamespace
+    # Namespaces in which Secrets and ConfigMaps may be read: by the agents for monitors, and by the server for AlertmanagerConfigs.
+    # [ALL]: everywhere.
     secretNamespaces: []
     # Modules in the form of blackbox_exporter, beside http_2xx and tcp_connect. With them the agents make the probes of a Probe whose
     # prober is not there.
@@ -183,8 +195,10 @@ agent:
     selector: grafana_dashboard
   # Rules about the cluster, which the server evaluates.
   rules:
-    # Alerts about nodes, workloads and volumes.
+    # Alerts about nodes, workloads and volumes, and `TargetDown` and `Watchdog`.
     alerts: true
+    # Alerts about Trefoil's servers and agents, such as a limit that is reached or a monitor that is left out. `auto`: as `alerts`.
+    trefoil: auto
     # Series that the dashboards of kubernetes-mixin read. Turn them off if PrometheusRules of kube-prometheus-stack make them.
     records: true
   # OTLP for the pods of each node, at the service RELEASE-agent.
@@ -238,7 +252,7 @@ agent:
   # Places of these volumes, in the form of a container's `volumeMounts`.
   extraVolumeMounts: []
 
-# Processor time and memory of each pod of mode `single`.
+# Processor time and memory of each pod of mode `single`. The limits on series, streams and ingest rates follow the memory limit.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 4Gi}
@@ -327,7 +341,7 @@ ingress:
   className: ""
   # Annotations of the Ingress.
   annotations: {}
-  # Host name under which clients come. Empty: any.
+  # Host name under which clients come, and to which links in notifications lead. Empty: any.
   host: ""
   # Secret with the certificate of `host`. Empty: no TLS.
   tlsSecret: ""
@@ -375,7 +389,7 @@ monitoring:
   serviceMonitor: false
   # Scrapes all pods directly. Use one of both.
   podMonitor: false
-  # Alerts, each with what to do.
+  # The alerts on the servers as a PrometheusRule, for another Prometheus. `agent.rules.trefoil` has the server evaluate them itself.
   rules: false
   # ConfigMap with dashboards, found by Grafana's sidecar.
   dashboards: false

@@ -41,6 +41,8 @@ def text(values: Object) -> str:
     """One YAML stream of all objects, without what only Helm needs."""
     objects = [found for found in render(values, namespace="trefoil") if not is_hook(found)]
     for found in objects:
+        # Kustomize or `kubectl --namespace` chooses it.
+        del found["metadata"]["namespace"]
         template = found.get("spec", {}).get("template", {"metadata": {}})
         for metadata in (found["metadata"], template["metadata"]):
             for label in ("helm.sh/chart", "app.kubernetes.io/managed-by"):

@@ -17,6 +17,9 @@ FIXED = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates
 
 
 def fixed(objects: list[Object]) -> list[Object]:
+    for claim in (claim for found in workloads(objects) for claim in found["spec"].get("volumeClaimTemplates", [])):
+        # The API server has added these to the claims of the first chart.
+        assert (claim.pop("apiVersion"), claim.pop("kind")) == ("v1", "PersistentVolumeClaim")
     return [
         {"kind": found["kind"], "name": found["metadata"]["name"]}
         | {field: found["spec"][field] for field in FIXED if field in found["spec"]}

@@ -65,7 +65,8 @@ groups:
       - alert: PodsUnschedulable
         expr: |
           count by (cluster, namespace, workload) (
-            kube_pod_status_unschedulable * on (cluster, namespace, pod) group_left (workload) namespace_pod:kube_pod_owner:workload
+            (kube_pod_status_unschedulable unless on (cluster, namespace, pod) kube_pod_status_reason{reason="SchedulingGated"} == 1)
+              * on (cluster, namespace, pod) group_left (workload) namespace_pod:kube_pod_owner:workload
           )
         for: 10m
         labels: {severity: warning}

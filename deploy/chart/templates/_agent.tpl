@@ -45,8 +45,8 @@ app.kubernetes.io/component: agent
 the server requires tokens: name a Secret with the key `token` in agent.tokenSecret
 {{- else if and (or $tls.cert_file $tls.cert) (not $client.tls_config) (not $client.url) -}}
 the server has a certificate: name its authority in agent.client.tls_config.ca_file, and mount it with agent.extraVolumes
-{{- else if and .Values.multiTenant $hasOwnRules (or $agent.rules.alerts $agent.rules.records) -}}
-the rules of tenants come from a folder of your own: set agent.rules.alerts and agent.rules.records to false
+{{- else if and .Values.multiTenant $hasOwnRules (or $agent.rules.alerts $agent.rules.records (include "trefoil.hasOwnAlerts" .)) -}}
+the rules of tenants come from a folder of your own: set agent.rules.alerts, agent.rules.records and agent.rules.trefoil to false
 {{- end }}
 {{- end }}
 
@@ -100,12 +100,34 @@ the rules of tenants come from a folder of your own: set agent.rules.alerts and 
 {{- end }}
 {{- end }}
 
+{{- /* "true" when the values ask for the alerts on Trefoil itself. */}}
+{{- define "trefoil.hasOwnAlerts" -}}
+{{- $wish := toString (dig "trefoil" "auto" .Values.agent.rules) }}
+{{- if or (eq $wish "true") (and (eq $wish "auto") .Values.agent.rules.alerts) }}true{{ end }}
+{{- end }}
+
+{{- /* How the agents scrape the servers: by a "monitor" or by a "job". Empty if they lack the token or the CA for it. */}}
+{{- define "trefoil.serverScrape" -}}
+{{- $config := .Values.config | default dict }}
+{{- $tls := dig "server" "http_tls_config" dict $config }}
+{{- if and (or .Values.monitoring.serviceMonitor .Values.monitoring.podMonitor) .Values.agent.operator.enabled }}monitor
+{{- else if not (or $tls.cert_file $tls.cert (dig "trefoil" "require_token" false $config)) }}job
+{{- end }}
+{{- end }}
+
 {{- /* Files with the rules about the cluster that the server evaluates, separated by spaces. */}}
 {{- define "trefoil.clusterRuleFiles" -}}
 {{- if and (include "trefoil.hasAgent" .) (include "trefoil.hasServer" .) }}
 {{- $files := list }}
-{{- range $kind, $isOn := .Values.agent.rules }}
-{{- if $isOn }}{{ $files = append $files (printf "kubernetes-%s.yaml" $kind) }}{{ end }}
+{{- $agent := .Values.agent }}
+{{- if $agent.rules.alerts }}{{ $files = list "kubernetes-alerts.yaml" "general-alerts.yaml" }}{{ end }}
+{{- if $agent.rules.records }}{{ $files = append $files "kubernetes-records.yaml" }}{{ end }}
+{{- if include "trefoil.hasOwnAlerts" . }}
+{{- $files = append $files "agent-alerts.yaml" }}
+{{- /* The PrometheusRule of monitoring.rules has the same alerts, but a selector may hide it from the server. */}}
+{{- $isSelective := or $agent.operator.ruleSelector (dig "trefoil" "kubernetes" "rules" dict (.Values.config | default dict)) }}
+{{- $followsObject := and .Values.monitoring.rules $agent.operator.enabled (not $isSelective) }}
+{{- if and (include "trefoil.serverScrape" .) (not $followsObject) }}{{ $files = append $files "rules.yaml" }}{{ end }}
 {{- end }}
 {{- join " " $files }}
 {{- end }}
@@ -132,6 +154,12 @@ the rules of tenants come from a folder of your own: set agent.rules.alerts and 
 {{- with .Values.agent }}
 {{- if .operator.enabled }}
 rules: {enabled: true, selector: {{ .operator.ruleSelector | default "" | quote }}}
+{{- end }}
+{{- with and .operator.enabled (.operator.alertmanagerConfigs).enabled .operator.alertmanagerConfigs }}
+alertmanager_configs:
+  enabled: true
+  selector: {{ .selector | default "" | quote }}
+  matcher_strategy: {{ .matcherStrategy | default "OnNamespace" | quote }}
 {{- end }}
 {{- if .dashboards.enabled }}
 dashboards: {enabled: true, selector: {{ .dashboards.selector | default "" | quote }}}

@@ -243,9 +243,7 @@ pipeline_stages:
     # With one port for the pod, all its containers are one target.
     - {regex: container, action: labeldrop}
 {{- end }}
-{{- $isOpen := not (or (include "trefoil.isTls" .) (dig "trefoil" "require_token" false (.Values.config | default dict))) }}
-{{- $isMonitored := or .Values.monitoring.serviceMonitor .Values.monitoring.podMonitor }}
-{{- if and (include "trefoil.hasServer" .) $isOpen (not $isMonitored) }}
+{{- if and (include "trefoil.hasServer" .) (eq "job" (include "trefoil.serverScrape" .)) }}
 - job_name: trefoil
   kubernetes_sd_configs: [{role: pod, namespaces: {own_namespace: true}, {{ $ownNode }}}]
   relabel_configs:

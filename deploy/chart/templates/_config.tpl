@@ -25,6 +25,39 @@
 {{- toYaml $storage }}
 {{- end }}
 
+{{- /* URL of the Ingress or HTTPRoute; empty if neither names one host. A route does not tell whether its gateway has TLS. */}}
+{{- define "trefoil.externalUrl" -}}
+{{- $urls := list }}
+{{- with .Values.ingress }}
+{{- if and .enabled .host }}{{ $urls = append $urls (printf "%s://%s" (ternary "http" "https" (empty .tlsSecret)) .host) }}{{ end }}
+{{- end }}
+{{- if .Values.httpRoute.enabled }}
+{{- range .Values.httpRoute.hostnames }}{{ $urls = append $urls (print "https://" .) }}{{ end }}
+{{- end }}
+{{- $url := "" }}
+{{- range $urls }}{{ if not (or $url (contains "*" .)) }}{{ $url = . }}{{ end }}{{ end }}
+{{- with $url }}{{ . }}{{ dig "server" "http_path_prefix" "" ($.Values.config | default dict) }}{{ end }}
+{{- end }}
+
+{{- /* The section `ruler`: links and labels of alerts. With several tenants, not every alert is about the agents' cluster. */}}
+{{- define "trefoil.ruler" -}}
+{{- $config := .Values.config | default dict }}
+{{- with include "trefoil.externalUrl" . }}
+external_url: {{ quote . }}
+{{- end }}
+{{- if and (include "trefoil.hasAgent" .) (not .Values.multiTenant) (not (hasKey ($config.ruler | default dict) "external_labels")) }}
+{{- $labels := dict }}
+{{- with .Values.agent.cluster }}{{ $_ := set $labels "cluster" (toString .) }}{{ end }}
+{{- range $name, $value := dig "prometheus" "global" "external_labels" dict (.Values.agent.config | default dict) }}
+{{- /* The server lacks the environment variables of the agents. */}}
+{{- if not (contains "$" (toString $value)) }}{{ $_ := set $labels $name $value }}{{ end }}
+{{- end }}
+{{- if $labels }}
+external_labels: {{ mustMergeOverwrite $labels (dig "global" "external_labels" dict $config) | toJson }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* Trefoil's configuration: what the chart knows, then the user's keys. */}}
 {{- define "trefoil.config" -}}
 {{- $cluster := include "trefoil.isCluster" . }}
@@ -54,12 +87,15 @@
 {{- end }}
 {{- if .Values.boards }}{{ $_ := set $trefoil "boards_directory" (include "trefoil.boardsFolder" .) }}{{ end }}
 {{- with include "trefoil.followed" . | fromYaml }}{{ $_ := set $trefoil "kubernetes" . }}{{ end }}
+{{- $limits := ternary dict (include "trefoil.limits" . | fromYaml) (not (empty .Values.multiTenant)) }}
 {{- if and (include "trefoil.hasAgent" .) .Values.agent.otlp.enabled }}
 {{- /* Otherwise only the series `target_info` would say which pod has sent a metric in OTLP. */}}
 {{- $names := list "k8s.cluster.name" "k8s.namespace.name" "k8s.pod.name" }}
 {{- range .Values.agent.fromPods }}{{ $names = concat $names (keys (. | default dict) | sortAlpha) }}{{ end }}
-{{- $_ := set $own "limits_config" (dict "promote_otel_resource_attributes" (join "," $names)) }}
+{{- $_ := set $limits "promote_otel_resource_attributes" (join "," $names) }}
 {{- end }}
+{{- with $limits }}{{ $_ := set $own "limits_config" . }}{{ end }}
+{{- with include "trefoil.ruler" . | fromYaml }}{{ $_ := set $own "ruler" . }}{{ end }}
 {{- if $trefoil }}{{ $_ := set $own "trefoil" $trefoil }}{{ end }}
 {{- $config := mustMergeOverwrite $own (deepCopy .Values.config) }}
 {{- with include "trefoil.clusterRulesFolder" . }}

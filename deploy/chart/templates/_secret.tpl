@@ -15,6 +15,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
   # Pods that still run need the secret after an uninstall, and the next installation must have the same one.
   annotations: {helm.sh/resource-policy: keep}
@@ -30,6 +31,7 @@ data:
 {{- define "trefoil.secretJobMetadata" -}}
 metadata:
   name: {{ include "trefoil.name" . }}-secret
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade

@@ -3,12 +3,17 @@
 {{- $root := .root }}
 {{- $name := include "trefoil.name" $root }}
 {{- if ne .role "trefoil" }}{{ $name = printf "%s-%s" $name .role }}{{ end }}
+{{- /* Pods of a StatefulSet have a label with its name and 11 more characters, and a label has at most 63. */}}
+{{- if and .isStored (gt (len $name) 52) }}
+{{- fail (printf "the StatefulSet %s could create no pod, because its name has %d characters and the limit is 52: use a shorter release name, or set fullnameOverride" $name (len $name)) }}
+{{- end }}
 {{- $hasVolume := and .isStored $root.Values.persistence.enabled }}
 {{- include "trefoil.addCommon" . }}
 apiVersion: apps/v1
 kind: {{ ternary "StatefulSet" "Deployment" .isStored }}
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $root.Release.Namespace }}
   labels: {{ include "trefoil.labels" $root | nindent 4 }}
     app.kubernetes.io/component: {{ .role }}
 spec:
@@ -25,7 +30,10 @@ spec:
   podManagementPolicy: Parallel
   {{- if $hasVolume }}
   volumeClaimTemplates:
-    - metadata: {name: data}
+    # The API server adds apiVersion and kind. Without them, Argo CD reports the release as out of sync.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $root.Values.persistence.storageClass }}
@@ -53,6 +61,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $root.Release.Namespace }}
   labels: {{ include "trefoil.labels" $root | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -68,6 +77,7 @@ apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $root.Release.Namespace }}
   labels: {{ include "trefoil.labels" $root | nindent 4 }}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ $name }}}

@@ -4,6 +4,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "trefoil.serviceAccount" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
@@ -16,6 +17,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
 spec:
   podSelector:
@@ -48,6 +50,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
   {{- with .Values.ingress.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
@@ -75,6 +78,7 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
 spec:
   parentRefs: {{ required "httpRoute.parentRefs is missing: name the gateway" .Values.httpRoute.parentRefs | toYaml | nindent 4 }}
@@ -91,6 +95,7 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: GRPCRoute
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
 spec:
   parentRefs: {{ required "grpcRoute.parentRefs is missing: name the gateway" .Values.grpcRoute.parentRefs | toYaml | nindent 4 }}
@@ -111,6 +116,9 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Role
 metadata:
   name: {{ $name }}
+  {{- if not $scope }}
+  namespace: {{ quote $.Release.Namespace }}
+  {{- end }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
 rules:
   - {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch]}
@@ -119,6 +127,9 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}RoleBinding
 metadata:
   name: {{ $name }}
+  {{- if not $scope }}
+  namespace: {{ quote $.Release.Namespace }}
+  {{- end }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $name }}}
 subjects:

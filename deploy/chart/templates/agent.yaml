@@ -8,6 +8,7 @@
 {{- $folders := dict }}
 {{- if $hasHost }}
 {{- if $agent.logs.enabled }}{{ $_ := set $folders "logs" (list "/var/log/pods" "/var/log/pods") }}{{ end }}
+{{- with and $agent.logs.enabled $agent.logs.dockerDirectory }}{{ $_ := set $folders "docker-logs" (list . .) }}{{ end }}
 {{- if $agent.machine.enabled }}{{ $_ := set $folders "root" (list "/" "/host/root") }}{{ end }}
 {{- if or $agent.machine.enabled $agent.containers.enabled }}
 {{- $_ := set $folders "proc" (list "/proc" "/host/proc") }}
@@ -18,7 +19,9 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
+  annotations: {trefoil.io/crds: separate}
 data:
   agent.yaml: | {{ $config | nindent 4 }}
 ---
@@ -26,6 +29,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
 spec:
   selector:
@@ -120,6 +124,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
 spec:
   # Only the agent of its own node knows the pod that sends.
@@ -136,6 +141,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
 spec:
   podSelector:
@@ -157,6 +163,7 @@ apiVersion: v1
 kind: ResourceQuota
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
 spec:
   hard: {pods: 100k}
@@ -169,6 +176,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "trefoil.name" $ }}-cluster-rules
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" $ | nindent 4 }}
 data:
   {{- range splitList " " . }}

@@ -76,6 +76,15 @@ subjects:
 {{- if .Values.agent.operator.enabled }}
 - {apiGroups: [monitoring.coreos.com], resources: [prometheusrules], verbs: [list, watch]}
 {{- end }}
+{{- if (include "trefoil.followed" . | fromYaml).alertmanager_configs }}
+- {apiGroups: [monitoring.coreos.com], resources: [alertmanagerconfigs], verbs: [list, watch]}
+{{- if has "ALL" (.Values.agent.operator.secretNamespaces | default list) }}
+- {apiGroups: [""], resources: [configmaps, secrets], verbs: [get]}
+{{- end }}
+{{- end }}
+{{- if contains "namespace_selector" (toJson ((.Values.config).trefoil).kubernetes) }}
+- {apiGroups: [""], resources: [namespaces], verbs: [list, watch]}
+{{- end }}
 {{- if .Values.agent.dashboards.enabled }}
 - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]}
 {{- end }}
@@ -90,6 +99,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $account }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
   {{- with $agent.serviceAccount.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
@@ -107,12 +117,17 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $monitors.account }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.agent.labels" . | nindent 4 }}
 automountServiceAccountToken: false
 {{ include "trefoil.role" (merge (dict "name" (print $name "-monitors")) $monitors) }}
 {{- range without ($agent.operator.secretNamespaces | default list | uniq) "ALL" }}
 {{- $secrets := `- {apiGroups: [""], resources: [configmaps, secrets], verbs: [get]}` }}
 {{ include "trefoil.role" (merge (dict "name" (print $name "-secrets") "namespace" . "rules" $secrets) $own) }}
+{{- if (include "trefoil.followed" $ | fromYaml).alertmanager_configs }}
+{{- $role := printf "%s-%s-secrets" $.Release.Namespace (include "trefoil.name" $) }}
+{{ include "trefoil.role" (dict "root" $ "account" (include "trefoil.serviceAccount" $) "name" $role "namespace" . "rules" $secrets) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if include "trefoil.followed" . }}

@@ -39,6 +39,10 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
+  {{- with include "trefoil.afterDefinition" (dict "root" . "kind" "ServiceMonitor") }}
+  annotations: {{ . | nindent 4 }}
+  {{- end }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
@@ -56,6 +60,10 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
+  {{- with include "trefoil.afterDefinition" (dict "root" . "kind" "PodMonitor") }}
+  annotations: {{ . | nindent 4 }}
+  {{- end }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
@@ -70,6 +78,10 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
+  {{- with include "trefoil.afterDefinition" (dict "root" . "kind" "PrometheusRule") }}
+  annotations: {{ . | nindent 4 }}
+  {{- end }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec: {{ .Files.Get "monitoring/rules.yaml" | nindent 2 }}
@@ -80,6 +92,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "trefoil.name" . }}-dashboards
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     grafana_dashboard: "1"
 data: {{ (.Files.Glob "monitoring/*.json").AsConfig | nindent 2 }}

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "trefoil.name" . }}
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     app.kubernetes.io/component: clients
     {{- with .Values.service.labels }}{{ toYaml . | nindent 4 }}{{ end }}
@@ -31,6 +32,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "trefoil.name" . }}-members
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ include "trefoil.labels" . | nindent 4 }}
     app.kubernetes.io/component: members
 spec:

@@ -11,6 +11,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "trefoil.name" . }}-test
+  namespace: {{ quote $.Release.Namespace }}
   labels:
     {{- include "trefoil.testLabels" . | nindent 4 }}
     {{- include "trefoil.commonLabels" . | nindent 4 }}

@@ -58,6 +58,13 @@ data:
     ingester:
       wal:
         flush_on_shutdown: true
+    limits_config:
+      cardinality_limit: 1200000
+      ingestion_burst_size_mb: 64
+      ingestion_rate_mb: 32
+      max_global_series_per_user: 1000000
+      max_global_streams_per_user: 100000
+      max_query_series: 10000
     memberlist:
       join_members:
       - dns+trefoil-members.trefoil.svc:7946
@@ -140,7 +147,9 @@ spec:
   serviceName: trefoil-members
   podManagementPolicy: Parallel
   volumeClaimTemplates:
-  - metadata:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
       name: data
     spec:
       accessModes:
@@ -156,7 +165,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: cd65ecc92c0530c9a4a2443b79dc9ff9e5e2216484dc5d106c6c0a50143210ea
+        checksum/config: 734e18fbf89b30b3dd8ff1e7698d2176f82df5bed7117449800a41e2ce4b80c1
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false

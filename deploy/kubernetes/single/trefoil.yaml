@@ -48,6 +48,13 @@ data:
     auth_enabled: false
     common:
       path_prefix: /data
+    limits_config:
+      cardinality_limit: 1200000
+      ingestion_burst_size_mb: 64
+      ingestion_rate_mb: 32
+      max_global_series_per_user: 1000000
+      max_global_streams_per_user: 100000
+      max_query_series: 10000
     runtime_config:
       file: /etc/trefoil/runtime.yaml
   runtime.yaml: |
@@ -118,7 +125,9 @@ spec:
   serviceName: trefoil-members
   podManagementPolicy: Parallel
   volumeClaimTemplates:
-  - metadata:
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
       name: data
     spec:
       accessModes:
@@ -134,7 +143,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: 28e5d03b7e8755d038d08fb8658092a9d3fd08f704fc6d4816156164597392a7
+        checksum/config: dfacf0ef56cfb780603eb815ca19059cd4f43663647b69810c68af6ba34ed310
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false

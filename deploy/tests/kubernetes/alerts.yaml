@@ -193,3 +193,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: 'ALERTS{alertname="KubernetesStateMissing", alertstate="firing", severity="critical"}', value: 1}
+  - name: a scheduling gate holds a pod on purpose
+    interval: 1m
+    input_series:
+      - {series: 'kube_pod_owner{namespace="shop", pod="a"}', values: 1x40}
+      - {series: 'kube_pod_status_unschedulable{namespace="shop", pod="a"}', values: 1x40}
+      - {series: 'kube_pod_status_reason{namespace="shop", pod="a", reason="SchedulingGated"}', values: 1x20 0x20}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PodsUnschedulable", alertstate="firing", severity="warning", namespace="shop", workload="a"}', value: 1}

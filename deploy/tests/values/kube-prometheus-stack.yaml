@@ -1,7 +1,11 @@
 nodeExporter: {enabled: false}
 kubeEtcd: {enabled: false}
 grafana: {adminPassword: secret}
+kube-state-metrics: {metricLabelsAllowlist: ["pods=[app,team],nodes=[*]"]}
 alertmanager:
+  alertmanagerSpec:
+    alertmanagerConfigSelector: {matchLabels: {routes: teams}}
+    alertmanagerConfigMatcherStrategy: {type: None}
   config:
     route: {receiver: team}
     receivers: [{name: team, webhook_configs: [{url: "http://team"}]}]
@@ -12,7 +16,14 @@ additionalPrometheusRulesMap:
         rules:
           - {alert: ShopDown, expr: 'up{job="shop"} == 0', annotations: {summary: "{{ $labels.instance }} does not answer"}}
 prometheus:
+  additionalServiceMonitors: [{name: shop, additionalLabels: {release: kps}, selector: {}, endpoints: [{port: http}]}]
   prometheusSpec:
+    sampleLimit: false
+    labelLimit: 60
+    evaluationInterval: 45s
+    enforcedNamespaceLabel: namespace
+    additionalAlertManagerConfigs: [{static_configs: [{targets: ["127.0.0.1:9"]}]}]
+    resources: {requests: {memory: 8Gi}}
     retention: 30d
     scrapeInterval: 20s
     externalLabels: {cluster: eu, env: prod}

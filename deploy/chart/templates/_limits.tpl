@@ -1,0 +1,45 @@
+{{- /* A quantity of Kubernetes, such as 1.5Gi, 4G or 4e9, in MiB. */}}
+{{- define "trefoil.mebibytes" -}}
+{{- $text := toString . }}
+{{- $unit := regexFind "[a-zA-Z]*$" $text }}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- if not (hasKey $units $unit) }}{{ fail (printf "resources: %q is no amount of memory; write it as 4Gi or 512Mi" $text) }}{{ end }}
+{{- divf (mulf (trimSuffix $unit $text) (get $units $unit)) 1048576 | int64 }}
+{{- end }}
+
+{{- /*
+Limits of a tenant that follow the memory of one pod that stores data. They do not grow with the number of pods: the others take
+over the series of a pod that is down, and scaling must not restart them. A limit is never set below the program's default.
+*/}}
+{{- define "trefoil.limits" -}}
+{{- $resources := .Values.resources | default dict }}
+{{- if eq .Values.mode "distributed" }}{{ $resources = dig "ingester" "resources" dict .Values.roles }}{{ end }}
+{{- $mebibytes := max 4096 (include "trefoil.mebibytes" (($resources.requests).memory | default 0)) }}
+{{- with ($resources.limits).memory }}{{ $mebibytes = include "trefoil.mebibytes" . | int64 }}{{ end }}
+{{- range $name, $limit := include "trefoil.limitTable" . | fromYaml }}
+{{- $value := div (mul $limit.perGiB $mebibytes) 1024 }}
+{{- if and (gt $value (int64 $limit.default)) (not (hasKey (($.Values.config).limits_config | default dict) $name)) }}
+{{ $name }}: {{ $value }}{{ $limit.unit }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "trefoil.limitTable" -}}
+max_global_series_per_user: {perGiB: 250000, default: 150000}
+# A query can count all series, with the reserve of a fifth.
+cardinality_limit: {perGiB: 300000, default: 150000}
+max_global_streams_per_user: {perGiB: 25000, default: 5000}
+ingestion_rate_mb: {perGiB: 8, default: 4}
+ingestion_burst_size_mb: {perGiB: 16, default: 6}
+max_query_series: {perGiB: 2500, default: 500}
+max_query_memory: {perGiB: 256, default: 1024, unit: MiB}
+{{- end }}
+
+{{- /* Limits of single tenants. Where tenants share the memory, only the agents' tenant gets limits for a whole cluster. */}}
+{{- define "trefoil.runtimeConfig" -}}
+{{- $own := dict }}
+{{- if and .Values.multiTenant (include "trefoil.hasAgent" .) }}
+{{- $own = dict "overrides" (dict (toString .Values.agent.tenant) (include "trefoil.limits" . | fromYaml)) }}
+{{- end }}
+{{- mustMergeOverwrite $own (deepCopy (.Values.runtimeConfig | default dict)) | toYaml }}
+{{- end }}
