@@ -9,7 +9,7 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     let range = TimeRange::new(1_770_000_000_000_000_000, 1_800_000_000_000_000_000);
     let as_event = format!("BEGIN:VCALENDAR\nBEGIN:VEVENT\n{text}\nEND:VEVENT\nEND:VCALENDAR\n");
     for text in [text, &as_event] {
-        for one in occurrences(text, &TimeZone::UTC, range, 1000).unwrap_or_default() {
+        for one in occurrences(text.as_bytes(), &TimeZone::UTC, range, 1000).unwrap_or_default() {
             assert!(one.starts_ns < one.ends_ns);
         }
     }

@@ -35,6 +35,7 @@ const NEEDS: &[(&str, When)] = &[
     ("root", When::AsRoot),
     ("a user who cannot read every file", When::WithFilePermissions),
     ("the shared test data", When::ByHand),
+    ("public calendars", When::ByHand),
     ("Loki's test scripts", When::ByHand),
     ("Prometheus' test scripts", When::ByHand),
     ("a Kafka broker", When::ByHand),

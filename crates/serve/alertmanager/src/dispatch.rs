@@ -36,6 +36,31 @@ impl GroupId {
         GROUP_BYTES + (self.receiver.len() + self.route.len() + self.labels.bytes().len()) as u64
     }
 
+    /// The group of `receiver` that is displayed as `key` and has an alert with `labels`.
+    pub fn from_key(receiver: &str, key: &str, labels: &Labels) -> Option<Self> {
+        // Labels are displayed in order, so each one that the group has makes a longer end of the key match.
+        let (mut rest, mut pairs) = (key.strip_suffix('}')?, Vec::new());
+        for pair in labels.iter().collect::<Vec<_>>().into_iter().rev() {
+            let text = Labels::from_pairs([pair]).to_string();
+            let before = rest.strip_suffix(text.strip_prefix('{')?.strip_suffix('}')?);
+            if let Some(before) = before.filter(|before| before.ends_with(['{', ',', ' '])) {
+                rest = before.trim_end_matches([',', ' ']);
+                pairs.push(pair);
+            }
+        }
+        let route = rest.strip_suffix(":{")?.to_owned();
+        Some(Self {
+            receiver: receiver.to_owned(),
+            route,
+            labels: Labels::from_pairs(pairs.into_iter().rev()),
+        })
+    }
+
+    /// Whether the routes below `root` put an alert with `labels` into this group.
+    pub fn gets(&self, root: &Route, labels: &Labels) -> bool {
+        root.matching(labels).into_iter().any(|route| Self::of(route, labels) == *self)
+    }
+
     /// The group of an alert with `labels` on `route`.
     fn of(route: &Route, labels: &Labels) -> Self {
         Self {
@@ -55,6 +80,8 @@ pub struct DueGroup {
     pub route: Arc<Route>,
     /// All alerts of the group, sorted by labels.
     pub alerts: Vec<Arc<Alert>>,
+    /// Alerts that were notified in this group, and that changed routes have put elsewhere.
+    pub departed: Vec<Arc<Alert>>,
 }
 
 /// Alerts of a group.
@@ -65,6 +92,10 @@ pub struct AlertGroup {
     /// Route with the timing of the group.
     pub route: Arc<Route>,
     alerts: BTreeMap<Labels, Arc<Alert>>,
+    /// See [`DueGroup::departed`]. Later messages about these alerts do not arrive here.
+    departed: BTreeMap<Labels, Arc<Alert>>,
+    /// Whether the group was made for departed alerts, with the root in place of its route.
+    is_retired: bool,
     /// Memory of the alerts, which a notification copies.
     alerts_bytes: u64,
     next_ns: i64,
@@ -72,6 +103,11 @@ pub struct AlertGroup {
 }
 
 impl AlertGroup {
+    /// All alerts, with the departed ones.
+    pub fn into_alerts(self) -> Vec<Arc<Alert>> {
+        self.alerts.into_values().chain(self.departed.into_values()).collect()
+    }
+
     /// Alerts sorted by labels, from the first one after `labels` on.
     pub fn alerts_after(&self, labels: Option<&Labels>) -> impl Iterator<Item = &Arc<Alert>> + use<'_> {
         let start = labels.map_or(Bound::Unbounded, Bound::Excluded);
@@ -173,6 +209,9 @@ impl Dispatcher {
                 result = result.and(made);
                 continue;
             };
+            if std::mem::take(&mut group.is_retired) {
+                (group.route, group.has_been_notified) = (shared_route(&mut self.routes, route), false);
+            }
             if !group.has_been_notified && due_ns(route) < group.next_ns {
                 self.queues.set_due(group, due_ns(route));
             }
@@ -181,6 +220,49 @@ impl Dispatcher {
             group.alerts_bytes -= older.map_or(0, |older| older.memory_bytes());
         }
         result
+    }
+
+    /// Keeps an alert in the group `id` of an earlier configuration, so that the recipients of that group learn of its end.
+    ///
+    /// # Errors
+    /// The limit that keeps it out of the group.
+    pub fn insert_departed(
+        &mut self,
+        root: &Route,
+        id: &GroupId,
+        alert: &Arc<Alert>,
+        now_ns: i64,
+    ) -> Result<()> {
+        let is_new = !self.groups.contains_key(id);
+        match self.groups.get(id) {
+            Some(group) if group.departed.contains_key(&alert.labels) => return Ok(()),
+            Some(_) => self.charge.grow(MEMBER_BYTES)?,
+            None => self.add_group(id.clone(), root)?,
+        }
+        if let Some(group) = self.groups.get_mut(id) {
+            group.departed.insert(alert.labels.clone(), alert.clone());
+            group.alerts_bytes += alert.memory_bytes();
+            if is_new {
+                group.is_retired = true;
+                self.queues.set_due(group, now_ns);
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes a departed alert whose end nobody waits for.
+    pub fn remove_departed(&mut self, id: &GroupId, labels: &Labels) {
+        if let Some(group) = self.groups.get_mut(id)
+            && let Some(alert) = group.departed.remove(labels)
+        {
+            group.alerts_bytes -= alert.memory_bytes();
+            self.charge.shrink(MEMBER_BYTES);
+        }
+    }
+
+    /// The groups, which are no longer charged.
+    pub fn into_groups(self) -> impl Iterator<Item = AlertGroup> {
+        self.groups.into_values()
     }
 
     /// Adds an empty group, with the memory for its first alert.
@@ -196,11 +278,12 @@ impl Dispatcher {
             "the number of alert groups",
         )?;
         self.charge.grow(id.memory_bytes() + MEMBER_BYTES)?;
-        let shared = self.routes.entry(std::ptr::from_ref(route).addr());
         let mut group = AlertGroup {
             id: Arc::new(id),
-            route: shared.or_insert_with(|| Arc::new(route.without_children())).clone(),
+            route: shared_route(&mut self.routes, route),
             alerts: BTreeMap::new(),
+            departed: BTreeMap::new(),
+            is_retired: false,
             alerts_bytes: 0,
             next_ns: i64::MAX,
             has_been_notified: false,
@@ -245,7 +328,10 @@ impl Dispatcher {
             while count < count_max
                 && let Some((_, id)) = queue.first().filter(|(next_ns, _)| *next_ns <= now_ns).cloned()
             {
-                let group = self.groups.get_mut(&id).filter(|group| !group.alerts.is_empty());
+                let group = self
+                    .groups
+                    .get_mut(&id)
+                    .filter(|group| !group.alerts.is_empty() || !group.departed.is_empty());
                 if group.as_ref().is_some_and(|group| !admit(receiver, group.alerts_bytes)) {
                     break;
                 }
@@ -259,7 +345,8 @@ impl Dispatcher {
                 group.next_ns = now_ns.saturating_add(group.route.group_interval.ns());
                 group.has_been_notified = true;
                 let alerts = group.alerts.values().cloned().collect();
-                due.push(DueGroup { id: GroupId::clone(&id), route: group.route.clone(), alerts });
+                let departed = group.departed.values().cloned().collect();
+                due.push(DueGroup { id: GroupId::clone(&id), route: group.route.clone(), alerts, departed });
                 queue.insert((group.next_ns, id));
             }
         }
@@ -302,6 +389,13 @@ impl Dispatcher {
         let start = first.map_or(Bound::Unbounded, Bound::Included);
         self.groups.range::<GroupId, _>((start, Bound::Unbounded)).map(|(_, group)| group)
     }
+}
+
+fn shared_route(routes: &mut HashMap<usize, Arc<Route>>, route: &Route) -> Arc<Route> {
+    routes
+        .entry(std::ptr::from_ref(route).addr())
+        .or_insert_with(|| Arc::new(route.without_children()))
+        .clone()
 }
 
 #[cfg(test)]

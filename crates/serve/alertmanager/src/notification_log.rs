@@ -31,6 +31,9 @@ const HELD_STREAM: &str = "trefoil/held-notifications";
 /// [`Notification::status`] of alerts that wait for their cause.
 pub const HELD: &str = "held";
 
+/// [`Notification::status`] of an entry without a message: a former recipient has yet to learn of the end of these alerts.
+pub const STILL_OPEN: &str = "open";
+
 /// Memory for reading the log.
 const READ_BYTES_MAX: u64 = 256 << 20;
 
@@ -63,6 +66,12 @@ pub struct Notification {
     /// Receiver and group.
     #[serde(flatten)]
     pub key: NotificationKey,
+    /// Receiver of the route, if its schedule or escalation led to another one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub via: String,
+    /// Whether it is for a former recipient, and so has only a part of the group.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_follow_up: bool,
     /// `firing` or `resolved`; `test` for a test of the receiver, [`HELD`] for alerts that were held back.
     pub status: String,
     /// Fingerprints of the alerts that were firing.

@@ -1,11 +1,13 @@
 //! On-call schedules: people take turns, and a receiver with a schedule passes its notifications on to the one whose shift it is.
 
 pub mod calendar;
+pub(crate) mod title;
 
 use crate::interval::zone;
 use base::unit::{DAY_NS, MINUTE_NS, Period};
 use base::{Error, Result};
 use jiff::civil::DateTime;
+use jiff::fmt::temporal::Pieces;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -75,6 +77,33 @@ pub struct Override {
     pub person: String,
     pub starts_ns: i64,
     pub ends_ns: i64,
+    /// Level of a shift from a calendar. People whose shifts have the same level are on call together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level: Option<u16>,
+}
+
+impl ScheduleConfig {
+    /// The zone of the schedule, and the beginning on its clock. Without a location, the zone is the one that `starts` names.
+    fn beginning(&self) -> Result<(TimeZone, DateTime)> {
+        let text = self.starts.trim();
+        let invalid = |_: jiff::Error| {
+            Error::invalid(format!("starts is {text:?}, but must be a time such as 2026-01-05 09:00"))
+        };
+        let pieces = Pieces::parse(text).map_err(invalid)?;
+        let written = pieces.date().to_datetime(pieces.time().unwrap_or_default());
+        // An unknown name in brackets must not keep a stored configuration from loading.
+        let own_zone =
+            pieces.to_time_zone().ok().flatten().or(pieces.to_numeric_offset().map(TimeZone::fixed));
+        let location = zone(&self.location)?;
+        match own_zone {
+            None => Ok((location, written)),
+            Some(own) if self.location.is_empty() => Ok((own, written)),
+            Some(own) => {
+                let starts = location.to_datetime(own.to_timestamp(written).map_err(invalid)?);
+                Ok((location, starts))
+            }
+        }
+    }
 }
 
 impl Schedule {
@@ -86,46 +115,36 @@ impl Schedule {
         if config.people.is_empty() {
             return Err(Error::invalid("a schedule needs people, a list with names of receivers"));
         }
-        let starts: DateTime = config.starts.trim().parse().map_err(|_| {
-            let text = &config.starts;
-            Error::invalid(format!("starts is {text:?}, but must be a time such as 2026-01-05 09:00"))
-        })?;
+        let (zone, starts) = config.beginning()?;
         let shift_minutes = config.shift.map_or(7 * DAY_NS, Period::ns) / MINUTE_NS;
         if shift_minutes < 1 {
             return Err(Error::invalid("shift must be at least a minute"));
         }
         let shared_people = config.people.iter().map(|name| name.as_str().into()).collect();
-        Ok(Self {
-            people: config.people.clone(),
-            shared_people,
-            starts,
-            shift_minutes,
-            zone: zone(&config.location)?,
-        })
+        Ok(Self { people: config.people.clone(), shared_people, starts, shift_minutes, zone })
     }
 
     /// Shifts that overlap the time from `start_ns` to `end_ns`, with those who stand in. Of several `overrides` for one time the last
-    /// counts.
+    /// counts, with all of its level.
     pub fn shifts<'a>(
         &self,
-        overrides: impl IntoIterator<Item = &'a Override, IntoIter: DoubleEndedIterator>,
+        overrides: impl IntoIterator<Item = &'a Override>,
         start_ns: i64,
         end_ns: i64,
     ) -> Vec<Shift> {
         let (mut shifts, mut taken) = (Vec::new(), Periods::default());
         // The last override wins, so each gets what the later ones have left.
-        for entry in
-            overrides.into_iter().rev().filter(|entry| entry.starts_ns < end_ns && entry.ends_ns > start_ns)
-        {
-            let Override { starts_ns, ends_ns, .. } = *entry;
-            let shift = Shift {
-                person: entry.person.as_str().into(),
-                starts_ns,
-                ends_ns,
-                override_id: entry.id.clone(),
-            };
-            taken.add_free_parts(&shift, &mut shifts);
-            taken.insert(starts_ns, ends_ns);
+        let overrides: Vec<_> = overrides
+            .into_iter()
+            .filter(|entry| entry.starts_ns < end_ns && entry.ends_ns > start_ns)
+            .collect();
+        for peers in overrides.chunk_by(|one, next| one.level.is_some() && one.level == next.level).rev() {
+            for entry in peers {
+                let Override { starts_ns, ends_ns, .. } = **entry;
+                let (person, override_id) = (entry.person.as_str().into(), entry.id.clone());
+                taken.add_free_parts(&Shift { person, starts_ns, ends_ns, override_id }, &mut shifts);
+            }
+            peers.iter().for_each(|entry| taken.insert(entry.starts_ns, entry.ends_ns));
         }
         for turn in self.turns(start_ns, end_ns).take(SHIFTS_MAX) {
             taken.add_free_parts(&turn, &mut shifts);
@@ -141,10 +160,14 @@ impl Schedule {
         first_left_out.is_some_and(|shift| shift.starts_ns < end_ns)
     }
 
-    /// Name of the receiver that gets notifications at `now_ns`.
-    pub fn person_at(&self, overrides: &[Override], now_ns: i64) -> Option<String> {
+    /// Names of the receivers that are on call at `now_ns`.
+    pub fn people_at<'a>(
+        &self,
+        overrides: impl IntoIterator<Item = &'a Override>,
+        now_ns: i64,
+    ) -> Vec<String> {
         let shifts = self.shifts(overrides, now_ns, now_ns.saturating_add(1));
-        shifts.into_iter().next().map(|shift| shift.person.to_string())
+        shifts.iter().map(|shift| shift.person.to_string()).collect()
     }
 
     /// The usual turns from shortly before `start_ns` until `end_ns`.

@@ -13,11 +13,13 @@ mod lists;
 mod notifier;
 mod on_call;
 mod own_config;
+mod recipients;
 mod replay;
 mod setup;
 mod silences;
 mod snapshot;
 mod startup;
+mod undelivered;
 
 pub use crate::receiver::{Attachment, Letter};
 pub use acknowledgements::Acknowledgement;
@@ -42,6 +44,7 @@ use parking_lot::Mutex;
 use quota::{ObjectKind, Quotas};
 use serde::{Deserialize, Serialize};
 use startup::Readiness;
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -134,6 +137,8 @@ struct State {
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
+    /// Time of the last report of a skipped recipient, by the receivers of this configuration.
+    skips_reported_ns: HashMap<String, i64>,
     tenant: Tenant,
     quotas: Quotas,
 }
@@ -154,6 +159,7 @@ impl State {
             has_whole_log: false,
             regrouping: None,
             refusals: admission::Refusals::default(),
+            skips_reported_ns: HashMap::new(),
             tenant: tenant.clone(),
             quotas: quotas.clone(),
         }

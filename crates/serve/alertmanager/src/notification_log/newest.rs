@@ -5,10 +5,12 @@
 
 use super::{KnownAlert, Notification, NotificationKey, Reason};
 use crate::alert::Alert;
+use crate::dispatch::GroupId;
 use crate::memory::Memory;
 use base::unit::Period;
 use quota::Charge;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Memory that the log may take even if the alerts of its tenant have used up theirs.
@@ -17,6 +19,9 @@ const ALLOWANCE_BYTES_MIN: u64 = 4 << 20;
 /// Memory of an entry besides its lists, and of a map with few texts.
 const ENTRY_BYTES: u64 = 288;
 const MAP_BYTES: u64 = 560;
+
+/// Memory of a [`Delegation`] besides its texts, with its place in the index.
+const DELEGATION_BYTES: usize = 160;
 
 /// Hashes of receiver, group and integration. The key of a group can be as long as the labels of an alert.
 type Key = [u64; 3];
@@ -46,8 +51,16 @@ fn is_subset(texts: &BTreeSet<String>, known: &[u64]) -> bool {
     numbers(texts).iter().all(|number| known.binary_search(number).is_ok())
 }
 
+/// The receiver of a route, and the one that was notified for it.
+#[derive(Debug)]
+struct Delegation {
+    via: String,
+    receiver: String,
+}
+
 #[derive(Debug, Default)]
 struct Entry {
+    delegation: Option<Box<Delegation>>,
     sent_ns: i64,
     /// Sorted fingerprints.
     firing: Box<[u64]>,
@@ -63,7 +76,14 @@ struct Entry {
 
 impl Entry {
     fn of(sent_ns: i64, notification: &mut Notification) -> Self {
+        let delegation = (!notification.via.is_empty()).then(|| {
+            Box::new(Delegation {
+                via: notification.via.clone(),
+                receiver: notification.key.receiver.clone(),
+            })
+        });
         Self {
+            delegation,
             sent_ns,
             firing: numbers(&notification.firing),
             resolved: numbers(&notification.resolved),
@@ -76,10 +96,12 @@ impl Entry {
         let lists = 8 * (self.firing.len() + self.resolved.len() + self.since_ns.len());
         let texts: usize = self.memory.iter().map(|(name, text)| name.len() + text.len() + 96).sum();
         let restored = self.restored.as_deref().map_or(0, |(key, alerts)| {
-            let names = key.receiver.len() + key.integration.len();
+            let names = key.receiver.len() + key.integration.len() + key.group.len();
             names as u64 + alerts.iter().map(|alert| alert.renewed(0).memory_bytes()).sum::<u64>()
         });
-        ENTRY_BYTES + (lists + texts) as u64 + restored + if texts > 0 { MAP_BYTES } else { 0 }
+        let delegation =
+            self.delegation.as_ref().map_or(0, |one| DELEGATION_BYTES + one.via.len() + one.receiver.len());
+        ENTRY_BYTES + (lists + texts + delegation) as u64 + restored + if texts > 0 { MAP_BYTES } else { 0 }
     }
 }
 
@@ -96,6 +118,8 @@ pub struct NotificationLog {
     entries: BTreeMap<Key, Entry>,
     /// Whether an entry has firing alerts, its time and its key: the order in which entries are forgotten.
     order: BTreeSet<(bool, i64, Key)>,
+    /// Keys of the entries with a [`Delegation`], by the hash of their group.
+    delegated: BTreeSet<(u64, Key)>,
     bytes: u64,
     allowance_bytes: u64,
     /// Entries with firing alerts that were forgotten, or restored without their alerts, since the last look.
@@ -107,7 +131,15 @@ impl NotificationLog {
     /// An empty log whose memory goes to `charge`.
     pub fn new(charge: Charge) -> Self {
         let (entries, order) = (BTreeMap::new(), BTreeSet::new());
-        Self { entries, order, bytes: 0, allowance_bytes: ALLOWANCE_BYTES_MIN, losses: 0, charge }
+        Self {
+            entries,
+            order,
+            delegated: BTreeSet::new(),
+            bytes: 0,
+            allowance_bytes: ALLOWANCE_BYTES_MIN,
+            losses: 0,
+            charge,
+        }
     }
 
     /// Why `next` must be sent at `now_ns`: something has changed since the last notification, or it was sent
@@ -162,17 +194,23 @@ impl NotificationLog {
     }
 
     /// Takes the alerts that receivers knew as firing when the log was read, if `is_in_use` holds for the receiver and its
-    /// integration.
+    /// integration. They come with the group in which they were sent.
     pub fn take_firing_alerts(
         &mut self,
         is_in_use: impl Fn(&NotificationKey) -> bool,
         now_ns: i64,
-    ) -> Vec<Alert> {
+    ) -> Vec<(Option<Arc<GroupId>>, Alert)> {
         let mut alerts = Vec::new();
         for entry in self.entries.values_mut().filter(|entry| entry.restored.is_some()) {
             self.bytes -= entry.memory_bytes();
             if let Some(restored) = entry.restored.take().filter(|restored| is_in_use(&restored.0)) {
-                alerts.extend(restored.1.iter().map(|alert| alert.renewed(now_ns)));
+                let (key, known) = *restored;
+                let receiver = entry.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
+                let group = known
+                    .first()
+                    .and_then(|alert| GroupId::from_key(receiver, &key.group, &alert.labels))
+                    .map(Arc::new);
+                alerts.extend(known.iter().map(|alert| (group.clone(), alert.renewed(now_ns))));
             }
             self.bytes += entry.memory_bytes();
         }
@@ -225,6 +263,22 @@ impl NotificationLog {
         })
     }
 
+    /// Names of the receivers that may have been notified of `group`.
+    pub fn recipients<'a>(&'a self, group: &'a GroupId) -> BTreeSet<&'a str> {
+        let hash = hash(&group.to_string());
+        let keys = self.delegated.range((hash, [0; 3])..=(hash, [u64::MAX; 3]));
+        let delegations = keys.filter_map(|(_, key)| self.entries.get(key)?.delegation.as_deref());
+        delegations.map(|delegation| delegation.receiver.as_str()).chain([group.receiver.as_str()]).collect()
+    }
+
+    /// The time of the last notification of `group` to an integration, and its sorted firing alerts, if it had any.
+    pub fn open(&self, group: &GroupId, receiver: &str, integration: &str) -> Option<(i64, &[u64])> {
+        let last = self.entries.get(&[hash(receiver), hash(&group.to_string()), hash(integration)])?;
+        // Routes with equal matchers share the key of a group.
+        let via = last.delegation.as_ref().map_or(receiver, |delegation| delegation.via.as_str());
+        (via == group.receiver && !last.firing.is_empty()).then_some((last.sent_ns, &last.firing[..]))
+    }
+
     /// Facts that the integration noted at its last notification.
     pub fn memory(&self, key: &NotificationKey) -> Memory {
         self.entries.get(&key_of(key)).map(|last| last.memory.clone()).unwrap_or_default()
@@ -238,10 +292,11 @@ impl NotificationLog {
     /// The same for a notification from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
         let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
-        self.set_ringing(ringing_key(&notification.key.group), entry.firing.clone(), sent_ns);
+        if !notification.is_follow_up {
+            self.set_ringing(ringing_key(&notification.key.group), entry.firing.clone(), sent_ns);
+        }
         if !notification.alerts.is_empty() {
-            let names = NotificationKey { group: String::new(), ..notification.key };
-            entry.restored = Some(Box::new((names, notification.alerts)));
+            entry.restored = Some(Box::new((notification.key, notification.alerts)));
             let replaced_bytes = self.entries.get(&key).map_or(0, Entry::memory_bytes);
             let bytes = self.bytes - replaced_bytes + entry.memory_bytes();
             if bytes > self.allowance_bytes && self.charge.resize(bytes).is_err() {
@@ -258,6 +313,7 @@ impl NotificationLog {
             self.remove(&key);
             self.bytes += entry.memory_bytes();
             self.order.insert((!entry.firing.is_empty(), entry.sent_ns, key));
+            self.delegated.extend(entry.delegation.is_some().then_some((key[1], key)));
             self.entries.insert(key, entry);
         }
         while self.bytes > self.allowance_bytes
@@ -273,6 +329,7 @@ impl NotificationLog {
 
     fn remove(&mut self, key: &Key) {
         if let Some(entry) = self.entries.remove(key) {
+            self.delegated.remove(&(key[1], *key));
             self.order.remove(&(!entry.firing.is_empty(), entry.sent_ns, *key));
             self.bytes -= entry.memory_bytes();
         }

@@ -1,19 +1,20 @@
 //! Reads the events of a calendar in iCalendar (RFC 5545), as calendar programs, Grafana OnCall and Opsgenie export shifts.
 
-use crate::interval::zone;
+mod event;
+mod recurrence;
+mod syntax;
+mod zones;
+
 use base::{Error, Result};
-use jiff::civil::{Date, DateTime, Weekday};
+use event::{DAY, Event};
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use jiff::{Span, ToSpan as _, Zoned};
 use model::TimeRange;
-use std::collections::BTreeSet;
+use recurrence::Budget;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-
-/// Most days that are looked at for all repeated events of a calendar.
-const DAYS_MAX: usize = 2_000_000;
-
-/// Days of the week as rules name them, from Monday.
-const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
+use zones::{EPOCH, Zones};
 
 /// One occurrence of an event. Times are Unix nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,258 +25,136 @@ pub struct Occurrence {
     pub ends_ns: i64,
 }
 
-/// A line of a calendar: `DTSTART;TZID=Europe/Berlin:20260105T090000`.
-struct Property<'a> {
-    name: String,
-    parameters: &'a str,
-    value: &'a str,
-}
-
-/// Properties of an event.
-struct Event<'a>(Vec<Property<'a>>);
-
-/// Days on which an event is repeated.
-struct Repetition {
-    is_weekly: bool,
-    interval: i64,
-    weekdays: Vec<Weekday>,
-    week_start: Weekday,
-    count: usize,
-    until_ns: i64,
-}
-
-/// The occurrences of all events in `text` that overlap `range`, at most `limit`. Times without a zone are in `default_zone`.
+/// The occurrences of all events in `file` that overlap `range`, at most `limit`. Times without a zone are in `default_zone`.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] for a text that is no calendar, with the event that cannot be read, and beyond `limit`.
+/// [`base::ErrorKind::Invalid`] for a file that is no calendar, with the event that cannot be read, and beyond `limit`.
 pub fn occurrences(
-    text: &str,
+    file: &[u8],
     default_zone: &TimeZone,
     range: TimeRange,
     limit: usize,
 ) -> Result<Vec<Occurrence>> {
-    let text =
-        text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace("\n ", "").replace("\n\t", "");
-    let events = events(&text)?;
-    let in_event = |event: &Event<'_>, error| Error::invalid(format!("event {:?}: {error}", event.summary()));
-    // An event with this property takes the place of one occurrence of the repeated event with the same identity.
-    let mut replaced = BTreeSet::new();
-    for event in &events {
-        let times = event.times("RECURRENCE-ID", default_zone).map_err(|error| in_event(event, error))?;
-        let uid = uid_hash(event);
-        replaced.extend(times.iter().map(|time| (uid, time_ns(time))));
+    let (text, mut budget) = (syntax::unfold(file), Budget::default());
+    let components = syntax::components(&text)?;
+    let [start, end] =
+        [range.start_ns, range.end_ns].map(|ns| EPOCH.saturating_add(SignedDuration::from_nanos(ns)));
+    let zones = Zones::new(&components, default_zone, end.saturating_add(DAY * 366), &mut budget);
+    let (mut by_uid, mut positions) = (BTreeMap::<usize, Vec<Event<'_>>>::new(), HashMap::new());
+    for (at, component) in components.iter().enumerate().filter(|(_, one)| one.is("VEVENT")) {
+        let event =
+            Event::parse(component, &zones).map_err(|error| in_event(&component.text("SUMMARY"), &error))?;
+        let first = match component.value("UID") {
+            "" => at,
+            uid => *positions.entry(uid).or_insert(at),
+        };
+        by_uid.entry(first).or_default().push(event);
     }
-    let (mut found, mut days_left) = (Vec::new(), DAYS_MAX);
-    for event in events.iter().filter(|event| !event.value("STATUS").eq_ignore_ascii_case("CANCELLED")) {
-        let (uid, summary) = (uid_hash(event), Arc::<str>::from(event.summary()));
-        let is_original = event.value("RECURRENCE-ID").is_empty();
-        let periods =
-            event.periods(default_zone, range, &mut days_left).map_err(|error| in_event(event, error))?;
-        let periods = periods
-            .into_iter()
-            .filter(|(starts_ns, _)| !(is_original && replaced.contains(&(uid, *starts_ns))));
-        let occurrence = |(starts_ns, ends_ns)| Occurrence { summary: summary.clone(), starts_ns, ends_ns };
-        found.extend(periods.map(occurrence).take(limit.saturating_add(1)));
-        if found.len() > limit {
-            return Err(Error::invalid(format!(
-                "the calendar has more than {limit} shifts; let its events end earlier"
-            )));
-        }
-    }
-    Ok(found)
+    let mut expansion = Expansion { zones, budget, start, end, limit, found: Vec::new() };
+    by_uid.values().try_for_each(|events| expansion.add_events(events))?;
+    Ok(expansion.found)
 }
 
-/// Stands for the identity of `event`, which can be long and is compared for each occurrence.
-fn uid_hash(event: &Event<'_>) -> u128 {
-    xxhash_rust::xxh3::xxh3_128(event.value("UID").as_bytes())
+fn in_event(summary: &str, error: &Error) -> Error {
+    Error::invalid(format!("event {summary:?}: {error}"))
 }
 
-fn events(text: &str) -> Result<Vec<Event<'_>>> {
-    let properties: Vec<_> = text.lines().filter_map(property).collect();
-    let is = |property: Option<&Property<'_>>, name: &str| {
-        property
-            .is_some_and(|property| property.name == name && property.value.eq_ignore_ascii_case("VCALENDAR"))
-    };
-    // A file that is cut off would take shifts away.
-    if !is(properties.first(), "BEGIN") || !is(properties.last(), "END") {
-        return Err(Error::invalid("a calendar is an .ics file from BEGIN:VCALENDAR to END:VCALENDAR"));
-    }
-    let (mut events, mut open) = (Vec::new(), Vec::new());
-    for property in properties {
-        match property.name.as_str() {
-            "BEGIN" => {
-                let is_event = property.value.eq_ignore_ascii_case("VEVENT");
-                open.push(is_event.then(Vec::new));
-            }
-            "END" => events.extend(open.pop().flatten().map(Event)),
-            _ => {
-                if let Some(Some(own)) = open.last_mut() {
-                    own.push(property);
-                }
-            }
-        }
-    }
-    Ok(events)
+/// Collects the occurrences between two times in UTC.
+struct Expansion {
+    zones: Zones,
+    budget: Budget,
+    start: DateTime,
+    end: DateTime,
+    limit: usize,
+    found: Vec<Occurrence>,
 }
 
-fn property(line: &str) -> Option<Property<'_>> {
-    let mut is_quoted = false;
-    let (head, value) = line.split_once(|c| {
-        is_quoted ^= c == '"';
-        c == ':' && !is_quoted
-    })?;
-    let (name, parameters) = head.split_once(';').unwrap_or((head, ""));
-    Some(Property { name: name.trim().to_ascii_uppercase(), parameters, value: value.trim() })
-}
+/// The events that change a series, by the beginning that each replaces.
+type Changes<'a> = BTreeMap<DateTime, &'a Event<'a>>;
 
-impl<'a> Event<'a> {
-    fn value(&self, name: &str) -> &'a str {
-        self.0.iter().find(|property| property.name == name).map_or("", |property| property.value)
-    }
-
-    fn summary(&self) -> String {
-        self.value("SUMMARY").replace("\\n", " ").replace('\\', "")
-    }
-
-    /// All times in the properties `name`.
-    fn times(&self, name: &str, default_zone: &TimeZone) -> Result<Vec<Zoned>> {
-        let mut times = Vec::new();
-        for property in self.0.iter().filter(|property| property.name == name) {
-            let named = property.parameters.split(';').find_map(|parameter| parameter.strip_prefix("TZID="));
-            let own_zone = named.map(|name| zone(name.trim_matches('"'))).transpose()?;
-            for text in property.value.split(',') {
-                times.push(time(text, own_zone.as_ref().unwrap_or(default_zone))?);
+impl Expansion {
+    /// Adds the `events` of one UID.
+    fn add_events(&mut self, events: &[Event<'_>]) -> Result<()> {
+        let mut series: Vec<_> = events.iter().filter(|event| event.replaces.is_none()).collect();
+        let newest = series.iter().map(|event| event.version).max();
+        // Scripts give one UID to different shifts, so all events of the newest version count.
+        series.retain(|event| Some(event.version) == newest);
+        let mut changes = Changes::new();
+        for event in events {
+            let Some(moment) = &event.replaces else { continue };
+            let time = series.first().map_or_else(|| moment.utc(), |first| first.occurrence_at(moment));
+            if changes.get(&time).is_none_or(|known| known.version <= event.version) {
+                changes.insert(time, event);
             }
         }
-        Ok(times)
-    }
-
-    /// Beginnings and ends of the occurrences that overlap `range`.
-    fn periods(
-        &self,
-        default_zone: &TimeZone,
-        range: TimeRange,
-        days_left: &mut usize,
-    ) -> Result<Vec<(i64, i64)>> {
-        let first =
-            self.times("DTSTART", default_zone)?.pop().ok_or_else(|| Error::invalid("it has no DTSTART"))?;
-        let length = self.length(&first, default_zone)?;
-        let mut starts = match self.value("RRULE") {
-            "" => vec![first],
-            rule => Repetition::parse(rule, &first)?.starts(&first, range.end_ns, days_left)?,
-        };
-        starts.extend(self.times("RDATE", default_zone)?);
-        let excepted: BTreeSet<i64> = self.times("EXDATE", default_zone)?.iter().map(time_ns).collect();
-        let period = |start: &Zoned| {
-            // A shift ends at the same time of the day also after a change of the clocks.
-            let end = start.datetime().checked_add(length).ok()?.to_zoned(start.time_zone().clone()).ok()?;
-            Some((time_ns(start), time_ns(&end)))
-        };
-        let is_wanted = |(starts_ns, ends_ns): &(i64, i64)| {
-            starts_ns < ends_ns
-                && *starts_ns < range.end_ns
-                && *ends_ns > range.start_ns
-                && !excepted.contains(starts_ns)
-        };
-        Ok(starts.iter().filter_map(period).filter(is_wanted).collect())
-    }
-
-    /// Length on the clock. An event without an end lasts a day.
-    fn length(&self, first: &Zoned, default_zone: &TimeZone) -> Result<Span> {
-        let length = match (self.times("DTEND", default_zone)?.pop(), self.value("DURATION")) {
-            (Some(end), _) => {
-                first.datetime().until(end.with_time_zone(first.time_zone().clone()).datetime())
-            }
-            (None, "") => Ok(1.day()),
-            (None, text) => text.parse(),
-        };
-        length.map_err(|error| Error::invalid(format!("its end cannot be read: {error}")))
-    }
-}
-
-impl Repetition {
-    /// Parses `FREQ=WEEKLY;INTERVAL=2;BYDAY=MO,TU` for an event that begins at `first`.
-    fn parse(rule: &str, first: &Zoned) -> Result<Self> {
-        let unknown = |part: &str| {
-            Error::invalid(format!(
-                "RRULE has {part}, but only FREQ=DAILY and FREQ=WEEKLY with INTERVAL, COUNT, UNTIL, BYDAY and WKST are understood"
-            ))
-        };
-        if !rule.contains("FREQ=") {
-            return Err(unknown("no FREQ"));
+        if !series.is_empty() && series.iter().all(|event| event.is_cancelled) {
+            return Ok(());
         }
-        let mut parsed = Self {
-            is_weekly: false,
-            interval: 1,
-            weekdays: Vec::new(),
-            week_start: Weekday::Monday,
-            count: usize::MAX,
-            until_ns: i64::MAX,
-        };
-        for part in rule.split(';').filter(|part| !part.is_empty()) {
-            let weekday = |name: &str| {
-                let at = WEEKDAYS.iter().position(|known| *known == name).ok_or_else(|| unknown(part))?;
-                Ok(Weekday::Monday.wrapping_add(at as i64))
-            };
-            let number = |text: &str| {
-                text.parse::<u16>().ok().filter(|number| *number > 0).ok_or_else(|| unknown(part))
-            };
-            match part.split_once('=').ok_or_else(|| unknown(part))? {
-                ("FREQ", "DAILY") => parsed.is_weekly = false,
-                ("FREQ", "WEEKLY") => parsed.is_weekly = true,
-                ("INTERVAL", text) => parsed.interval = number(text)?.into(),
-                ("COUNT", text) => parsed.count = number(text)?.into(),
-                ("UNTIL", text) => {
-                    let text = if text.contains('T') { text.to_owned() } else { format!("{text}T235959") };
-                    parsed.until_ns = time_ns(&time(&text, first.time_zone())?);
-                }
-                ("BYDAY", names) => {
-                    parsed.weekdays =
-                        names.split(',').take(WEEKDAYS.len()).map(weekday).collect::<Result<_>>()?
-                }
-                ("WKST", name) => parsed.week_start = weekday(name)?,
-                _ => return Err(unknown(part)),
-            }
+        let exceptions =
+            series.iter().flat_map(|event| event.exceptions.iter().map(|one| event.occurrence_at(one)));
+        let exceptions: BTreeSet<DateTime> = exceptions.collect();
+        for event in &series {
+            self.add_series(event, &changes, &exceptions)?;
         }
-        if parsed.is_weekly && parsed.weekdays.is_empty() {
-            parsed.weekdays.push(first.weekday());
+        for (_, event) in changes.iter().filter(|(time, _)| !exceptions.contains(*time)) {
+            self.add(event, event.length.period(event.start.local, &event.start.zone))?;
         }
-        Ok(parsed)
+        Ok(())
     }
 
-    /// Beginnings from `first` until `end_ns`.
-    fn starts(&self, first: &Zoned, end_ns: i64, days_left: &mut usize) -> Result<Vec<Zoned>> {
-        let days_before = i64::from(first.weekday().since(self.week_start));
-        let mut starts = Vec::new();
-        for (days, day) in (0..).zip(first.datetime().series(1.day())) {
-            let too_long = || Error::invalid("the events are repeated too often; let them begin later");
-            *days_left = days_left.checked_sub(1).ok_or_else(too_long)?;
-            let period = if self.is_weekly { (days + days_before) / 7 } else { days };
-            if period % self.interval != 0
-                || !(self.weekdays.is_empty() || self.weekdays.contains(&day.weekday()))
-            {
+    /// Adds the occurrences of `series` that are neither deleted nor replaced.
+    fn add_series(
+        &mut self,
+        series: &Event<'_>,
+        changes: &Changes<'_>,
+        exceptions: &BTreeSet<DateTime>,
+    ) -> Result<()> {
+        self.budget.spend(changes.len())?;
+        let (mut moves, mut margin) = (BTreeMap::new(), series.length.total().abs());
+        for (time, event) in changes.iter().filter(|(_, event)| event.changes_future) {
+            let distance = event.start.on_clock_of(&series.start).duration_since(*time);
+            margin = margin.max(distance.abs() + event.length.total().abs());
+            moves.insert(*time, (distance, *event));
+        }
+        // No clock is two days from UTC.
+        margin += DAY * 2;
+        let window = self.start.saturating_sub(margin)..=self.end.saturating_add(margin);
+        let starts = series.starts(&window, &self.zones, &mut self.budget);
+        let zone = &series.start.zone;
+        for (time, length) in starts.map_err(|error| in_event(&series.summary, &error))? {
+            if exceptions.contains(&time) || changes.contains_key(&time) {
                 continue;
             }
-            let Ok(start) = day.to_zoned(first.time_zone().clone()) else { break };
-            if starts.len() == self.count || time_ns(&start) > self.until_ns.min(end_ns) {
-                break;
+            match moves.range(..time).next_back() {
+                Some((_, (distance, event))) => {
+                    self.add(event, event.length.period(time.saturating_add(*distance), zone))?
+                }
+                None => self.add(series, length.period(time, zone))?,
             }
-            starts.push(start);
         }
-        Ok(starts)
+        Ok(())
     }
-}
 
-/// Parses `20260105`, `20260105T090000`, or `20260105T090000Z` for UTC.
-fn time(text: &str, zone: &TimeZone) -> Result<Zoned> {
-    let (local, zone) = text.strip_suffix('Z').map_or((text, zone.clone()), |local| (local, TimeZone::UTC));
-    let time = local.parse::<DateTime>().or_else(|_| local.parse::<Date>().map(DateTime::from));
-    time.and_then(|time| time.to_zoned(zone))
-        .map_err(|_| Error::invalid(format!("{text:?} is no time such as 20260105T090000Z")))
-}
-
-fn time_ns(time: &Zoned) -> i64 {
-    time.timestamp().as_nanosecond().clamp(i64::MIN.into(), i64::MAX.into()) as i64
+    fn add(&mut self, event: &Event<'_>, (start, end): (DateTime, DateTime)) -> Result<()> {
+        if event.is_cancelled || start.min(end) >= self.end || start.max(end) <= self.start {
+            return Ok(());
+        }
+        if event.length.total().is_negative() {
+            return Err(in_event(&event.summary, &Error::invalid("it ends before it begins")));
+        }
+        let [starts_ns, ends_ns] = [start, end]
+            .map(|time| time.duration_since(EPOCH).as_nanos().clamp(i64::MIN.into(), i64::MAX.into()) as i64);
+        if starts_ns < ends_ns {
+            self.found.push(Occurrence { summary: event.summary.clone(), starts_ns, ends_ns });
+        }
+        if self.found.len() > self.limit {
+            return Err(Error::invalid(format!(
+                "the calendar has more than {} shifts; let its events end earlier",
+                self.limit
+            )));
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -40,11 +40,11 @@ fn people_take_turns_at_the_same_time_of_the_day() {
         // Before the first shift the order goes on backwards.
         ("2026-03-16T07:59:59Z", "ben"),
     ] {
-        assert_eq!(weekly.person_at(&[], ns(time)).as_deref(), Some(person), "{time}");
+        assert_eq!(weekly.people_at(&[], ns(time)), [person], "{time}");
     }
     let nights = schedule("{people: [day, night], starts: '2026-01-01 08:00', shift: 12h}").unwrap();
-    assert_eq!(nights.person_at(&[], ns("2026-02-03T19:59:59Z")).as_deref(), Some("day"));
-    assert_eq!(nights.person_at(&[], ns("2026-02-03T20:00:00Z")).as_deref(), Some("night"));
+    assert_eq!(nights.people_at(&[], ns("2026-02-03T19:59:59Z")), ["day"]);
+    assert_eq!(nights.people_at(&[], ns("2026-02-03T20:00:00Z")), ["night"]);
 }
 
 #[test]
@@ -56,6 +56,7 @@ fn others_can_stand_in() {
         person: person.to_owned(),
         starts_ns: ns(start),
         ends_ns: ns(end),
+        level: None,
     };
     let overrides = [
         entry("1", "carla", "2026-03-01T12:00:00Z", "2026-03-02T06:00:00Z"),
@@ -70,7 +71,7 @@ fn others_can_stand_in() {
         ("ben", "2026-03-02T06:00:00Z", "2026-03-03T00:00:00Z"),
     ]);
     assert_eq!(texts(&found), expected);
-    let person = |time: &str| schedule.person_at(&overrides, ns(time)).unwrap();
+    let person = |time: &str| schedule.people_at(&overrides, ns(time)).concat();
     assert_eq!(person("2026-03-01T12:00:00Z"), "carla");
     assert_eq!(person("2026-03-02T05:59:59Z"), "carla");
     assert_eq!(person("2026-03-02T06:00:00Z"), "ben");
@@ -123,6 +124,7 @@ fn shifts_are_those_of_the_naive_algorithm() {
                 person: "c".to_owned(),
                 starts_ns,
                 ends_ns,
+                level: None,
             }
         });
         let overrides: Vec<_> = overrides.collect();
@@ -133,4 +135,17 @@ fn shifts_are_those_of_the_naive_algorithm() {
     assert!(
         !schedule.has_too_many_turns(hour(0), hour(4900)) && schedule.has_too_many_turns(hour(0), hour(5100))
     );
+}
+
+#[test]
+fn the_offset_of_the_beginning_counts() {
+    for (keys, expected) in [
+        ("starts: '2026-01-05T09:00:00+05:00'", "2026-07-06T04:00:00Z"),
+        ("starts: '2026-01-05T09:00:00Z'", "2026-07-06T09:00:00Z"),
+        ("starts: '2026-01-05T09:00:00+05:00', location: Europe/Berlin", "2026-07-06T03:00:00Z"),
+    ] {
+        let now_ns = ns("2026-07-07T00:00:00Z");
+        let shifts = schedule(&format!("{{people: [a], {keys}}}")).unwrap().shifts(&[], now_ns, now_ns + 1);
+        assert_eq!(rfc3339(shifts[0].starts_ns), expected, "{keys}");
+    }
 }

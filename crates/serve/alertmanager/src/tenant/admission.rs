@@ -3,7 +3,7 @@
 use super::inhibition::Inhibitors;
 use super::{Alertmanager, AlertmanagerState, PostedAlert, State};
 use crate::alert::Alert;
-use crate::dispatch::Dispatcher;
+use crate::dispatch::{AlertGroup, Dispatcher};
 use crate::notification_log::{self, Notification, NotificationKey};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
@@ -31,6 +31,8 @@ const REFUSAL_ENTRY_INTERVAL_NS: i64 = MINUTE_NS;
 #[derive(Debug, Default)]
 pub(super) struct Regrouping {
     last: Option<Labels>,
+    /// Groups of earlier configurations that have yet to be searched for departed alerts.
+    earlier: Vec<AlertGroup>,
     problems: Problems,
 }
 
@@ -153,7 +155,7 @@ impl AlertmanagerState {
             };
             let alerts = state.log.take_firing_alerts(is_in_use, now_ns);
             let (mut problems, total) = (Problems::default(), alerts.len());
-            for alert in alerts {
+            for (group, alert) in alerts {
                 let labels = alert.labels.clone();
                 let taken = match state.alerts.get(&labels).cloned() {
                     None => state.admit(alert, &limits, now_ns, true),
@@ -164,7 +166,12 @@ impl AlertmanagerState {
                     }
                     Some(_) => Ok(()),
                 };
-                if let Err(error) = taken {
+                let setup = state.setup().clone();
+                let group = group.filter(|group| !group.gets(&setup.config.route, &labels));
+                let kept = group.zip(state.alerts.get(&labels).cloned()).map_or(Ok(()), |(group, alert)| {
+                    state.dispatcher.insert_departed(&setup.config.route, &group, &alert, now_ns)
+                });
+                if let Err(error) = taken.and(kept) {
                     problems.add(error, labels);
                 }
                 MutexGuard::bump(&mut state);
@@ -182,7 +189,7 @@ impl AlertmanagerState {
 
 impl State {
     /// Stores a message about an alert and puts the alert into its groups. `is_known` says that receivers know it already.
-    fn admit(&mut self, alert: Alert, limits: &Limits, now_ns: i64, is_known: bool) -> Result<()> {
+    pub(super) fn admit(&mut self, alert: Alert, limits: &Limits, now_ns: i64, is_known: bool) -> Result<()> {
         let older = self.alerts.get(&alert.labels).cloned();
         let mut alert = Arc::new(match &older {
             Some(older) => alert.following(older),
@@ -291,15 +298,20 @@ impl State {
 
     /// Makes all groups again, after a change of the configuration. With many alerts, the notifier does most of that.
     pub(super) fn regroup(&mut self, now_ns: i64) {
-        self.dispatcher = Dispatcher::new(&self.quotas, &self.tenant);
+        let mut earlier = self.regrouping.take().unwrap_or_default().earlier;
+        earlier.extend(
+            std::mem::replace(&mut self.dispatcher, Dispatcher::new(&self.quotas, &self.tenant))
+                .into_groups(),
+        );
+        self.skips_reported_ns.clear();
         self.inhibitors = Inhibitors::new(self.quotas.charge(&self.tenant, ObjectKind::Alert));
-        self.regrouping = Some(Regrouping::default());
+        self.regrouping = Some(Regrouping { earlier, ..Regrouping::default() });
         self.continue_regrouping(now_ns);
     }
 
     /// Puts the next alerts into the groups of a changed configuration.
     pub(super) fn continue_regrouping(&mut self, now_ns: i64) {
-        let Some(Regrouping { last, mut problems }) = self.regrouping.take() else { return };
+        let Some(Regrouping { last, mut earlier, mut problems }) = self.regrouping.take() else { return };
         let setup = self.setup().clone();
         let alerts: Vec<_> = self.alerts.after(last.as_ref()).take(BATCH).cloned().collect();
         for alert in &alerts {
@@ -308,15 +320,34 @@ impl State {
                 problems.add(error, alert.labels.clone());
             }
         }
-        match alerts.get(BATCH - 1) {
-            Some(last) => self.regrouping = Some(Regrouping { last: Some(last.labels.clone()), problems }),
-            None => self.report(
-                &problems,
-                self.alerts.count(),
-                now_ns,
-                "some alerts have no room in the groups of the new configuration",
-            ),
+        // The new groups come first, in case there is no room for all.
+        let mut count = alerts.len();
+        while count < BATCH
+            && let Some(group) = earlier.pop()
+        {
+            count += self.keep_departed(group, &mut problems, now_ns).max(1);
         }
+        if count >= BATCH {
+            let last = alerts.last().map(|alert| alert.labels.clone()).or(last);
+            self.regrouping = Some(Regrouping { last, earlier, problems });
+        } else {
+            let consequence = "some alerts have no room in the groups of the new configuration";
+            self.report(&problems, self.alerts.count(), now_ns, consequence);
+        }
+    }
+
+    /// Keeps the notified alerts of an earlier `group` that the routes now put elsewhere. Returns the number of all its alerts.
+    fn keep_departed(&mut self, group: AlertGroup, problems: &mut Problems, now_ns: i64) -> usize {
+        let (id, setup) = (group.id.clone(), self.setup().clone());
+        let (open, alerts, root) = (self.open_alerts(&id), group.into_alerts(), &setup.config.route);
+        for alert in
+            alerts.iter().filter(|alert| open.contains(&alert.fingerprint()) && !id.gets(root, &alert.labels))
+        {
+            if let Err(error) = self.dispatcher.insert_departed(root, &id, alert, now_ns) {
+                problems.add(error, alert.labels.clone());
+            }
+        }
+        alerts.len()
     }
 
     /// Tells the operator and the tenant of problems that no sender hears of.

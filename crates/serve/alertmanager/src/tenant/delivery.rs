@@ -1,10 +1,12 @@
 //! Notification of a group: who must be told, and repeated attempts to do so.
 
+mod follow_up;
 mod limits;
 
 pub(super) use limits::DeliveryState;
 
 use super::notifier::Flight;
+use super::recipients::Recipients;
 use super::{Alertmanager, AlertmanagerState, Setup};
 use crate::alert::Alert;
 use crate::dispatch::{DueGroup, GroupId};
@@ -16,7 +18,7 @@ use crate::route::Route;
 use base::metrics::Metric;
 use base::unit::MINUTE_NS;
 use base::{Backoff, Error, ErrorKind, Result};
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use model::{BoxFuture, Labels};
 use std::sync::Arc;
 use std::time::Duration;
@@ -79,6 +81,16 @@ struct Target<'a> {
     reason: Reason,
 }
 
+/// State that the notifications of one group share.
+struct Attempts<'a> {
+    setup: &'a Setup,
+    group: &'a DueGroup,
+    /// End of the retries.
+    deadline: Instant,
+    /// Each entry of the log names all alerts of the group, so only one is made at a time.
+    logging: tokio::sync::Mutex<()>,
+}
+
 impl AlertmanagerState {
     /// Message about `alerts` of a group.
     pub(super) fn message(
@@ -103,13 +115,13 @@ impl AlertmanagerState {
         Message { route_labels: setup.templates.route_labels(&route.labels, &message), ..message }
     }
 
-    /// Notifies `receivers` of `group`, which was due at `now_ns`, about those of its `alerts` that nothing silences.
+    /// Notifies `recipients` of `group`, which was due at `now_ns`, about those of its `alerts` that nothing silences.
     pub(super) async fn notify(
         self: Arc<Self>,
         setup: Arc<Setup>,
         group: DueGroup,
         alerts: Vec<Alert>,
-        receivers: Vec<String>,
+        recipients: Recipients,
         flight: Flight,
         now_ns: i64,
     ) {
@@ -117,33 +129,39 @@ impl AlertmanagerState {
             return;
         }
         let mut is_complete = true;
-        if !alerts.is_empty() {
+        if !alerts.is_empty() || !group.departed.is_empty() {
+            let message = self.message(&setup, &group.id, &group.route, alerts, now_ns);
             // Many groups can be due at once. The state of a delivery is boxed, so that those which only wait to begin stay small.
-            is_complete = Box::pin(self.deliver(&setup, &group, alerts, &receivers, flight, now_ns)).await;
+            is_complete = Box::pin(self.deliver(&setup, &group, &message, &recipients.names, flight)).await;
+            if !is_complete || !recipients.skipped.is_empty() {
+                Box::pin(self.check_delivery(&setup, &group, &message.alerts, &recipients, now_ns)).await;
+            }
         }
         if is_complete {
             self.state.lock().dispatcher.remove_resolved(&group.id, &group.alerts, now_ns);
         }
     }
 
-    /// Returns whether all `receivers` know everything about `alerts` now.
+    /// Returns whether all `receivers` know everything in `message` now, and former recipients the ends in it.
     async fn deliver(
         &self,
         setup: &Setup,
         group: &DueGroup,
-        alerts: Vec<Alert>,
+        message: &Message,
         receivers: &[String],
         flight: Flight,
-        now_ns: i64,
     ) -> bool {
-        let message = &self.message(setup, &group.id, &group.route, alerts, now_ns);
         let targets = self.targets(setup, message, receivers, &group.route);
-        if targets.is_empty() {
+        let former = self.former_targets(setup, &group.id, receivers);
+        if targets.is_empty() && former.is_empty() {
             return true;
         }
-        // The group and the message each have the alerts.
-        let alerts_bytes = 2 * (message.text_bytes() + message.alerts.len() * size_of::<Alert>());
-        let bytes = alerts_bytes + message.route_labels.bytes().len() + targets.len() * DELIVERY_BYTES;
+        // The group, the message and each follow-up have the alerts.
+        let alerts_bytes =
+            (2 + former.len()) * (message.text_bytes() + message.alerts.len() * size_of::<Alert>());
+        let bytes = alerts_bytes
+            + message.route_labels.bytes().len()
+            + (targets.len() + former.len()) * DELIVERY_BYTES;
         // With room for its retries, a group no longer holds up the others of its receiver. Without, each integration still gets one
         // attempt, so that one that is down keeps no message from the healthy ones and from the escalation.
         let (_room, _flight, retry_time) = match self.delivery.admit(&group.id.receiver, bytes) {
@@ -152,18 +170,18 @@ impl AlertmanagerState {
                 (Some(room), None, group.route.group_interval.duration())
             }
             Err(error) => {
-                if self.delivery.should_report(now_ns) {
+                if self.delivery.should_report(message.now_ns) {
                     tracing::warn!(tenant = %self.tenant, receiver = group.id.receiver, %error, "notifications are not retried");
                 }
                 (None, Some(flight), Duration::ZERO)
             }
         };
         let deadline = Instant::now() + retry_time;
-        // Each entry of the log names all alerts of the group, so only one is made at a time.
-        let logging = &tokio::sync::Mutex::new(());
-        let deliveries =
-            targets.iter().map(|target| self.notify_one(setup, target, message, group, deadline, logging));
-        join_all(deliveries).await.into_iter().all(|is_sent| is_sent)
+        let attempts = &Attempts { setup, group, deadline, logging: tokio::sync::Mutex::new(()) };
+        let deliveries = join_all(targets.iter().map(|target| self.notify_one(attempts, target, message)));
+        let follow_ups = join_all(former.iter().map(|target| self.follow_up(attempts, target, message)));
+        let (delivered, followed_up) = join(deliveries, follow_ups).await;
+        delivered.into_iter().chain(followed_up).all(|is_sent| is_sent)
     }
 
     /// The integrations of `receivers` that do not know `message` yet, or must hear it again.
@@ -204,15 +222,8 @@ impl AlertmanagerState {
     }
 
     /// Sends `message` to `target`. Returns whether it knows everything now.
-    async fn notify_one(
-        &self,
-        setup: &Setup,
-        target: &Target<'_>,
-        message: &Message,
-        group: &DueGroup,
-        deadline: Instant,
-        logging: &tokio::sync::Mutex<()>,
-    ) -> bool {
+    async fn notify_one(&self, attempts: &Attempts<'_>, target: &Target<'_>, message: &Message) -> bool {
+        let Attempts { group, deadline, .. } = *attempts;
         // The previous notification of this group may still be on its way, and make this one needless.
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(deadline), self.delivery.in_order(&key)).await
@@ -227,14 +238,25 @@ impl AlertmanagerState {
             &group.route,
         );
         let Some(reason) = reason else { return true };
-        let target = &Target { reason, ..*target };
+        self.send_and_log(attempts, &Target { reason, ..*target }, message, false).await
+    }
+
+    /// Sends `message` if `target` wants it, and notes the result. Returns whether it succeeded.
+    async fn send_and_log(
+        &self,
+        attempts: &Attempts<'_>,
+        target: &Target<'_>,
+        message: &Message,
+        is_follow_up: bool,
+    ) -> bool {
+        let Attempts { setup, group, deadline, .. } = *attempts;
         let (mut sent, mut memory) = (None, Memory::new());
         if target.integration.sends_resolved || message.is_firing() {
             memory = self.state.lock().log.memory(&target.key(message));
             sent = Some(self.send(setup, target, message, Some(&group.id), &mut memory, deadline).await);
         }
-        let _logging = logging.lock().await;
-        let mut entry = Notification { memory, ..target.entry(message) };
+        let _logging = attempts.logging.lock().await;
+        let mut entry = Notification { memory, is_follow_up, ..target.entry(message) };
         match sent {
             None => entry.reason.clear(),
             Some(Ok(answer)) => entry.answer = answer,
@@ -378,6 +400,9 @@ impl Target<'_> {
     fn entry(&self, message: &Message) -> Notification {
         let mut entry = notification(self.integration, message);
         (entry.key, entry.reason) = (self.key(message), self.reason.name().to_owned());
+        if self.receiver != message.receiver {
+            entry.via.clone_from(&message.receiver);
+        }
         if !self.integration.sends_resolved {
             entry.ended.clear();
         }

@@ -1,5 +1,6 @@
 //! Escalation: further receivers are told of alerts that nobody acknowledges.
 
+use super::recipients::Recipients;
 use super::{AlertmanagerState, Setup, State};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
@@ -11,7 +12,7 @@ use model::Labels;
 const ACKNOWLEDGE_URL: &str = "acknowledge_url";
 
 impl State {
-    /// Names of the receivers that are told of `alerts`, all that ring in `group` at `now_ns`: its own, whoever is on call, and the
+    /// The receivers that are told of `alerts`, all that ring in `group` at `now_ns`: its own, whoever is on call, and the
     /// steps of the escalation that are reached. Lets the group be due when the next step is.
     pub(super) fn receivers_to_tell(
         &mut self,
@@ -20,33 +21,39 @@ impl State {
         group: &GroupId,
         alerts: &[Alert],
         now_ns: i64,
-    ) -> Vec<String> {
-        let mut receivers = setup.receivers_of(&group.receiver, overrides, now_ns);
-        let steps = setup.config.receivers.get(&group.receiver).map_or(&[][..], |own| &own.escalation);
-        if steps.is_empty() {
-            return receivers;
-        }
-        let key = group.to_string();
-        let (ended, firing): (Vec<&Alert>, Vec<&Alert>) =
-            alerts.iter().partition(|alert| alert.is_resolved(now_ns));
-        let rung_ns = self.log.ring(&key, &firing, now_ns);
-        let unanswered =
-            firing.iter().zip(rung_ns).filter(|(alert, _)| self.acknowledgement(alert).is_none());
-        let since_ns = unanswered.map(|(_, rung_ns)| rung_ns).min();
+    ) -> Recipients {
+        let (mut recipients, is_vacant) = setup.duty(&group.receiver, overrides, now_ns);
+        // A vacant place passes its time on to the next step.
+        let mut vacancy = is_vacant.then_some((now_ns, &group.receiver));
+        let mut steps: Vec<_> =
+            setup.config.receivers.get(&group.receiver).into_iter().flat_map(|own| &own.escalation).collect();
+        steps.sort_by_key(|step| step.after.ns());
+        let since_ns = if steps.is_empty() { None } else { self.unanswered_since_ns(group, alerts, now_ns) };
         for step in steps {
-            let due_ns = since_ns.map_or(i64::MAX, |since_ns| since_ns.saturating_add(step.after.ns()));
+            let own_ns = since_ns.map_or(i64::MAX, |since_ns| since_ns.saturating_add(step.after.ns()));
+            let (due_ns, place) = vacancy.take().unwrap_or((own_ns, &step.receiver));
             if due_ns > now_ns {
                 self.dispatcher.hasten(group, due_ns);
+                recipients.has_next_step = true;
+                break;
             }
-            for receiver in setup.receivers_of(&step.receiver, overrides, now_ns) {
-                // Whoever was woken learns of the end, also after an acknowledgement.
-                let is_told = due_ns <= now_ns || self.log.knows_any(&receiver, &key, &ended);
-                if is_told && !receivers.contains(&receiver) {
-                    receivers.push(receiver);
-                }
-            }
+            let (more, is_vacant) = setup.duty(&step.receiver, overrides, now_ns);
+            recipients.add(more);
+            vacancy = is_vacant.then_some((due_ns, place));
         }
-        receivers
+        if let Some((_, place)) = vacancy {
+            recipients.add(setup.last_resort(place, overrides, now_ns));
+        }
+        recipients
+    }
+
+    /// Notes that `alerts` are those of `group`, and returns since when one of them has fired without an acknowledgement.
+    fn unanswered_since_ns(&mut self, group: &GroupId, alerts: &[Alert], now_ns: i64) -> Option<i64> {
+        let firing: Vec<&Alert> = alerts.iter().filter(|alert| !alert.is_resolved(now_ns)).collect();
+        let rung_ns = self.log.ring(&group.to_string(), &firing, now_ns);
+        let unanswered =
+            firing.iter().zip(rung_ns).filter(|(alert, _)| self.acknowledgement(alert).is_none());
+        unanswered.map(|(_, rung_ns)| rung_ns).min()
     }
 
     /// Whether somebody takes care of all alerts that fire in `message`.

@@ -2,7 +2,7 @@
 
 use super::Alertmanager;
 use crate::matchers::Matchers;
-use crate::notification_log::{Notification, newest, visit};
+use crate::notification_log::{Notification, STILL_OPEN, newest, visit};
 use base::unit::DAY_NS;
 use base::{ByteBudget, Result};
 use model::{BoxFuture, Labels, TimeRange};
@@ -80,7 +80,10 @@ impl HistoryFilter {
 
 /// Whether there was something to tell: an end that the receiver does not want to know is only noted.
 fn is_message(notification: &Notification) -> bool {
-    !notification.answer.is_empty() || !notification.error.is_empty() || !notification.firing.is_empty()
+    notification.status != STILL_OPEN
+        && (!notification.answer.is_empty()
+            || !notification.error.is_empty()
+            || !notification.firing.is_empty())
 }
 
 fn alerts(notification: &Notification) -> impl Iterator<Item = &Labels> {

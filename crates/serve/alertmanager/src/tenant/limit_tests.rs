@@ -188,13 +188,14 @@ async fn compiled_expressions_are_charged_and_stored_silences_load_beyond_the_li
 async fn the_document_keeps_overrides_by_hand_behind_imported_ones() {
     let alertmanager = started(Limits::default(), u64::MAX).await;
     let (schedule, person) = ("shop".to_owned(), "anna".to_owned());
-    let entry = Override { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + S };
+    let entry =
+        Override { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + S, level: None };
     let id = alertmanager.add_override(entry.clone()).await.unwrap();
     let calendar = |events: usize, count: usize| {
         let event = format!(
-            "BEGIN:VEVENT\nSUMMARY:ben\nDTSTART:20231114T220000Z\nRRULE:FREQ=DAILY;COUNT={count}\nEND:VEVENT\n"
+            "BEGIN:VEVENT\nSUMMARY:ben\nDTSTART:20231114T220000Z\nDURATION:P1D\nRRULE:FREQ=DAILY;COUNT={count}\nEND:VEVENT\n"
         );
-        format!("BEGIN:VCALENDAR\n{}END:VCALENDAR", event.repeat(events))
+        format!("BEGIN:VCALENDAR\n{}END:VCALENDAR", event.repeat(events)).into_bytes()
     };
     for _ in 0..2 {
         assert_eq!(alertmanager.import_calendar("shop", &calendar(1, 300)).await.unwrap(), 300);

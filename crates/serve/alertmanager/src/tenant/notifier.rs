@@ -2,7 +2,9 @@
 //! memory of the notifications under way within bounds.
 
 use super::causes::AllWaiting;
+use super::recipients::Recipients;
 use super::{AlertmanagerState, Setup};
+use crate::alert::Alert;
 use crate::dispatch::DueGroup;
 use crate::notification_log::{self, Notification};
 use crate::schedule::Override;
@@ -176,7 +178,7 @@ impl AlertmanagerState {
     fn begin(
         self: &Arc<Self>,
         setup: &Arc<Setup>,
-        group: DueGroup,
+        mut group: DueGroup,
         is_suppressed: &[bool],
         flight: Flight,
         round: &mut Round,
@@ -184,21 +186,65 @@ impl AlertmanagerState {
         let now_ns = round.now_ns;
         let active = group.alerts.iter().zip(is_suppressed).filter(|(_, is_suppressed)| !**is_suppressed);
         let active: Vec<_> = active.map(|(alert, _)| alert).collect();
-        let (alerts, held) = round.waiting.choose(self, &group.id.receiver, &active);
+        let (mut alerts, held) = round.waiting.choose(self, &group.id.receiver, &active);
+        let ends = self.take_owed_ends(&mut group, is_suppressed, now_ns);
+        if !ends.is_empty() {
+            alerts.extend(ends);
+            alerts.sort_by(|one, other| one.labels.cmp(&other.labels));
+        }
         let is_muted = setup.is_muted(&group.route, now_ns);
         let mut state = self.state.lock();
         let overrides = round.overrides.get_or_insert_with(|| state.overrides.in_force(now_ns));
         let ringing = if is_muted { &[][..] } else { &alerts };
-        let receivers = state.receivers_to_tell(setup, overrides, &group.id, ringing, now_ns);
+        let mut recipients = Recipients::default();
+        if !group.alerts.is_empty() {
+            recipients = state.receivers_to_tell(setup, overrides, &group.id, ringing, now_ns);
+        }
+        // Only follow-ups list the departed alerts, without which the group would seem to be resolved.
+        if !group.departed.is_empty() && alerts.iter().all(|alert| alert.is_resolved(now_ns)) {
+            recipients.names.clear();
+        }
         let entries = state.new_held(&group.id, held, now_ns);
         drop(state);
         self.log_later(entries);
         if !is_muted {
             task::spawn_job(
                 "notification",
-                self.clone().notify(setup.clone(), group, alerts, receivers, flight, now_ns),
+                self.clone().notify(setup.clone(), group, alerts, recipients, flight, now_ns),
             );
         }
+    }
+
+    /// Returns the suppressed and departed alerts of `group` that have ended and that a recipient knows as firing. The group keeps
+    /// the departed alerts that fire and are not suppressed.
+    fn take_owed_ends(&self, group: &mut DueGroup, is_suppressed: &[bool], now_ns: i64) -> Vec<Alert> {
+        let ended = group
+            .alerts
+            .iter()
+            .zip(is_suppressed)
+            .filter(|(alert, is_suppressed)| **is_suppressed && alert.is_resolved(now_ns));
+        let mut ends: Vec<Alert> = ended.map(|(alert, _)| Alert::clone(alert)).collect();
+        if ends.is_empty() && group.departed.is_empty() {
+            return ends;
+        }
+        let (mut state, mut firing) = (self.state.lock(), Vec::new());
+        let open = state.open_alerts(&group.id);
+        ends.retain(|alert| open.contains(&alert.fingerprint()));
+        for alert in std::mem::take(&mut group.departed) {
+            match state.alerts.get(&alert.labels).cloned() {
+                _ if !open.contains(&alert.fingerprint()) => {
+                    state.dispatcher.remove_departed(&group.id, &alert.labels)
+                }
+                Some(newest) if !newest.is_resolved(now_ns) => firing.push(newest),
+                Some(newest) => ends.push(Alert::clone(&newest)),
+                None => ends.push(Alert { ends_ns: alert.ends_ns.min(now_ns), ..Alert::clone(&alert) }),
+            }
+        }
+        drop(state);
+        let is_suppressed = self.are_suppressed(&firing.iter().collect::<Vec<_>>(), now_ns);
+        let active = firing.into_iter().zip(is_suppressed).filter(|(_, is_suppressed)| !is_suppressed);
+        group.departed = active.map(|(alert, _)| alert).collect();
+        ends
     }
 
     fn log_later(self: &Arc<Self>, entries: Vec<Notification>) {

@@ -4,12 +4,13 @@ use super::documents::new_id;
 use super::lists::{Document, Edit, Items, List, from_json};
 use super::{Alertmanager, Setup, State};
 use crate::schedule::calendar::{self, Occurrence};
+use crate::schedule::title::{People, split_level};
 use crate::schedule::{Override, Shift};
 use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
 use model::{BoxFuture, TimeRange};
 use quota::{Limit, ObjectKind};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 pub(super) const OVERRIDES: List<Overrides> =
@@ -17,6 +18,9 @@ pub(super) const OVERRIDES: List<Overrides> =
 
 /// Time from now on for which shifts are taken from a calendar.
 const CALENDAR_NS: i64 = 366 * DAY_NS;
+
+/// Most shifts of one level at a time. Each shift of a higher level splits all of them.
+const PEERS_MAX: i32 = 50;
 
 /// Beginning of the identities of overrides from a calendar.
 const IMPORTED: &str = "calendar-";
@@ -108,13 +112,13 @@ impl Items for Overrides {
 }
 
 impl Overrides {
-    /// The override that counts at `now_ns`, for each schedule that has one.
+    /// The overrides that include `now_ns`, in their order.
     pub(super) fn in_force(&self, now_ns: i64) -> Vec<Override> {
-        let mut last = BTreeMap::new();
-        for entry in self.value.iter().filter(|entry| (entry.starts_ns..entry.ends_ns).contains(&now_ns)) {
-            last.insert(&entry.schedule, entry);
-        }
-        last.into_values().cloned().collect()
+        self.value
+            .iter()
+            .filter(|entry| (entry.starts_ns..entry.ends_ns).contains(&now_ns))
+            .cloned()
+            .collect()
     }
 }
 
@@ -128,6 +132,8 @@ pub struct OnCallList {
     names: std::vec::IntoIter<String>,
     start_ns: i64,
     end_ns: i64,
+    /// People who have left keep only the shifts that ended before this time.
+    now_ns: i64,
 }
 
 impl OnCallList {
@@ -149,6 +155,7 @@ impl OnCallList {
         }
         let own = &self.by_schedule[self.by_schedule.partition_point(|at| name_at(at) < name)..];
         let own = own[..own.partition_point(|at| name_at(at) == name)].iter().map(|at| &self.overrides[*at]);
+        let own = own.filter(|entry| entry.ends_ns <= self.now_ns || self.setup.is_person(&entry.person));
         Ok(OnCall {
             name: name.to_owned(),
             people: schedule.people.clone(),
@@ -177,7 +184,15 @@ impl Alertmanager {
         let setup = self.setup();
         let overrides = self.shared.state.lock().overrides.value.clone();
         let names = setup.config.schedules.keys().cloned().collect::<Vec<_>>().into_iter();
-        Ok(OnCallList { setup, overrides, by_schedule: Vec::new(), names, start_ns, end_ns })
+        Ok(OnCallList {
+            setup,
+            overrides,
+            by_schedule: Vec::new(),
+            names,
+            start_ns,
+            end_ns,
+            now_ns: self.shared.environment.clock.now_ns(),
+        })
     }
 
     /// Lets a person stand in, and returns the identity of the override.
@@ -190,10 +205,7 @@ impl Alertmanager {
             if !setup.config.schedules.contains_key(&entry.schedule) {
                 return Err(no_schedule(&entry.schedule));
             }
-            let is_person = |name: &str| {
-                setup.config.receivers.get(name).is_some_and(|receiver| receiver.schedule.is_none())
-            };
-            if !is_person(&entry.person) {
+            if !setup.is_person(&entry.person) {
                 let text = format!("{:?} cannot stand in: there is no receiver of this name", entry.person);
                 return Err(Error::invalid(text));
             }
@@ -231,7 +243,7 @@ impl Alertmanager {
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] for an unknown schedule; [`ErrorKind::Invalid`] with the event that cannot be used; errors of the bucket.
-    pub fn import_calendar<'a>(&'a self, name: &'a str, text: &'a str) -> BoxFuture<'a, Result<usize>> {
+    pub fn import_calendar<'a>(&'a self, name: &'a str, file: &'a [u8]) -> BoxFuture<'a, Result<usize>> {
         Box::pin(async move {
             let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
             let limits = self.shared.environment.quotas.limits(&self.shared.tenant);
@@ -239,9 +251,9 @@ impl Alertmanager {
                 .limits(&limits)
                 .count
                 .map_or(usize::MAX, |limit| limit.value as usize);
-            let (schedule, text) = (name.to_owned(), text.to_owned());
+            let (schedule, file) = (name.to_owned(), file.to_vec());
             let imported =
-                task::run_blocking(move || overrides_in(&text, &setup, &schedule, now_ns, count_max)).await?;
+                task::run_blocking(move || overrides_in(&file, &setup, &schedule, now_ns, count_max)).await?;
             self.add_overrides(&imported, Some(name)).await?;
             Ok(imported.len())
         })
@@ -279,22 +291,23 @@ impl Alertmanager {
     }
 }
 
-/// The shifts of the calendar `text` as overrides of the schedule `name`.
+/// The shifts of the calendar `file` as overrides of the schedule `name`.
 fn overrides_in(
-    text: &str,
+    file: &[u8],
     setup: &Setup,
     name: &str,
     now_ns: i64,
     count_max: usize,
 ) -> Result<Vec<Override>> {
     let schedule = setup.config.schedules.get(name).ok_or_else(|| no_schedule(name))?;
-    let people = setup.config.receivers.iter().filter(|(_, receiver)| receiver.schedule.is_none());
-    let people: Vec<(&str, String)> = people.map(|(name, _)| (name.as_str(), words(name))).collect();
+    let people =
+        People::new(setup.config.receivers.keys().map(String::as_str).filter(|name| setup.is_person(name)));
     let events =
-        calendar::occurrences(text, &schedule.zone, TimeRange::new(now_ns, now_ns + CALENDAR_NS), count_max)?;
+        calendar::occurrences(file, &schedule.zone, TimeRange::new(now_ns, now_ns + CALENDAR_NS), count_max)?;
     let mut overrides = Vec::with_capacity(events.len());
     for occurrences in events.chunk_by(|one, next| Arc::ptr_eq(&one.summary, &next.summary)) {
-        let person = person_in(&occurrences[0].summary, &people, &schedule.people)?;
+        let (level, title) = split_level(&occurrences[0].summary);
+        let person = person_in(title.trim(), &people, &schedule.people)?;
         // Each occurrence gets a copy of the names, so they are checked before.
         let bytes = (name.len() + person.len()) as u64;
         if !NAMES_BYTES_MAX.allows(bytes) {
@@ -309,8 +322,11 @@ fn overrides_in(
             person: person.to_owned(),
             starts_ns,
             ends_ns,
+            level: Some(level),
         }));
     }
+    overrides.sort_by_key(|entry| entry.level);
+    check_peers(&overrides)?;
     Ok(overrides)
 }
 
@@ -318,28 +334,30 @@ fn no_schedule(name: &str) -> Error {
     Error::new(ErrorKind::Missing, format!("there is no schedule {name:?}"))
 }
 
-/// The words of `text`, each between spaces.
-fn words(text: &str) -> String {
-    format!(" {} ", text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), " "))
+fn check_peers(overrides: &[Override]) -> Result<()> {
+    let changes = overrides
+        .iter()
+        .flat_map(|entry| [(entry.level, entry.starts_ns, 1), (entry.level, entry.ends_ns, -1)]);
+    let (mut changes, mut peers) = (changes.collect::<Vec<_>>(), 0);
+    changes.sort_unstable();
+    for (_, time_ns, change) in changes {
+        peers += change;
+        if peers > PEERS_MAX {
+            let time = model::time::rfc3339(time_ns);
+            return Err(Error::invalid(format!(
+                "more than {PEERS_MAX} shifts overlap at {time}; check the ends of the events"
+            )));
+        }
+    }
+    Ok(())
 }
 
-/// The only one of `usual` people, or else of all `people`, whose name stands in `title` as a whole word. `people` come with their
-/// [`words`].
-fn person_in<'a>(title: &str, people: &[(&'a str, String)], usual: &[String]) -> Result<&'a str> {
-    let in_title = words(title);
-    let (mut named, others): (Vec<&str>, Vec<&str>) = people
-        .iter()
-        .filter(|(_, words)| in_title.contains(words))
-        .map(|(name, _)| *name)
-        .partition(|name| usual.iter().any(|one| one == *name));
-    if named.is_empty() {
-        named = others;
-    }
-    match named[..] {
-        [person] => Ok(person),
-        _ => Err(Error::invalid(format!(
-            "the title of the event {title:?} must name one receiver, such as {}",
-            usual.join(" or ")
-        ))),
-    }
+/// The only one of `people` whom `title` names. The `usual` ones are examples for the error.
+fn person_in<'a>(title: &str, people: &People<'a>, usual: &[String]) -> Result<&'a str> {
+    let hint = match &people.named_in(title)[..] {
+        [person] => return Ok(*person),
+        [] => format!("such as {}", usual.join(" or ")),
+        several => format!("but names {}", several.join(" and ")),
+    };
+    Err(Error::invalid(format!("the title of the event {title:?} must name one receiver, {hint}")))
 }

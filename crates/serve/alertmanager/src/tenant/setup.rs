@@ -4,7 +4,6 @@ use crate::author::Author;
 use crate::config::{Config, PROBLEMS_MAX, not_allowed, size};
 use crate::message::Templates;
 use crate::receiver::Integration;
-use crate::schedule::Override;
 use base::{Error, Result};
 use config::yaml;
 use model::Tenant;
@@ -236,15 +235,6 @@ impl Setup {
     /// Receivers by name, with their integrations.
     pub fn receivers(&self) -> impl Iterator<Item = (&str, &[Integration])> {
         self.receivers.iter().map(|(name, integrations)| (name.as_str(), integrations.as_slice()))
-    }
-
-    /// Names of the receivers that get notifications for `receiver` at `now_ns`: itself, and whoever is on call for it.
-    pub(super) fn receivers_of(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> Vec<String> {
-        let schedule = self.config.schedules.get(receiver);
-        let overrides: Vec<Override> =
-            overrides.iter().filter(|entry| entry.schedule == receiver).cloned().collect();
-        let person = schedule.and_then(|schedule| schedule.person_at(&overrides, now_ns));
-        [receiver.to_owned()].into_iter().chain(person).collect()
     }
 
     /// Whether any receiver notifies somebody.

@@ -390,6 +390,7 @@ async fn notifications_go_to_whoever_is_on_call() {
         person: "anna".to_owned(),
         starts_ns: START,
         ends_ns: START + 3600 * S,
+        level: None,
     };
     let id = alertmanager.add_override(entry.clone()).await.unwrap();
     pass_interval(&alertmanager);
@@ -427,14 +428,23 @@ async fn a_calendar_replaces_the_earlier_one_and_leaves_other_overrides() {
     let import = async |title: &str| {
         let event =
             format!("BEGIN:VEVENT\nSUMMARY:{title}\nDTSTART:20231114T220000Z\nDURATION:PT3H\nEND:VEVENT");
-        alertmanager.import_calendar("shop", &format!("BEGIN:VCALENDAR\n{event}\nEND:VCALENDAR")).await
+        alertmanager
+            .import_calendar("shop", format!("BEGIN:VCALENDAR\n{event}\nEND:VCALENDAR").as_bytes())
+            .await
     };
     let people = || {
         let schedules: Vec<_> = alertmanager.on_call(START, START + 12 * 3600 * S).unwrap().collect();
         schedules[0].shifts.iter().map(|shift| shift.person.to_string()).collect::<Vec<_>>()
     };
     let (schedule, person) = ("shop".to_owned(), "carla".to_owned());
-    let entry = Override { id: String::new(), schedule, person, starts_ns: START, ends_ns: START + 600 * S };
+    let entry = Override {
+        id: String::new(),
+        schedule,
+        person,
+        starts_ns: START,
+        ends_ns: START + 600 * S,
+        level: None,
+    };
     alertmanager.add_override(entry).await.unwrap();
     assert_eq!(import("On call - Ben - shop").await.unwrap(), 1);
     assert_eq!(people(), ["carla", "ben", "anna"]);

@@ -97,7 +97,7 @@ pub async fn add_override(
     let OverrideBody { person, start, end } = serde_json::from_slice(&body)
         .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))?;
     let (starts_ns, ends_ns) = (parse_rfc3339(&start)?, parse_rfc3339(&end)?);
-    let replacement = Override { id: String::new(), schedule, person, starts_ns, ends_ns };
+    let replacement = Override { id: String::new(), schedule, person, starts_ns, ends_ns, level: None };
     let id = alertmanager(&context, &tenants).await?.add_override(replacement).await?;
     Ok(json_response(&json!({ "id": id })))
 }
@@ -135,7 +135,7 @@ pub async fn import_calendar(
     body: Bytes,
 ) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let shifts = alertmanager.import_calendar(&schedule, &String::from_utf8_lossy(&body)).await?;
+    let shifts = alertmanager.import_calendar(&schedule, &body).await?;
     Ok(json_response(&json!({ "shifts": shifts })))
 }
 
@@ -161,7 +161,8 @@ fn calendar_parts(
     let events = shifts.into_iter().map(move |shift| {
         vec![
             "BEGIN:VEVENT".to_owned(),
-            format!("UID:{}-{}@trefoil", time(shift.starts_ns), escaped(&name)),
+            // Several overrides can begin at once.
+            format!("UID:{}-{}{}@trefoil", time(shift.starts_ns), escaped(&name), shift.override_id),
             format!("DTSTAMP:{}", time(now_ns)),
             format!("DTSTART:{}", time(shift.starts_ns)),
             format!("DTEND:{}", time(shift.ends_ns)),

@@ -54,7 +54,8 @@ async fn parsed<T: DeserializeOwned + Send + 'static>(body: Bytes) -> HttpResult
 
 /// `GET /trefoil/api/v1/alertmanager`: the configuration in force.
 pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(access): Secrets) -> HttpResult {
-    let config = alertmanager(&context, &tenants).await?.editable_config(access).await?;
+    let alertmanager = alertmanager(&context, &tenants).await?;
+    let config = alertmanager.editable_config(access).await?;
     let answer = move || {
         json_response(&json!({
             "text": config.files.alertmanager_config,
@@ -64,6 +65,7 @@ pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(acces
             "canChange": context.config().alertmanager.enable_api,
             "file": context.config().alertmanager.fallback_config_file,
             "problems": config.setup.problems(),
+            "onCallProblems": alertmanager.on_call_problems(),
             "routing": routing_json(&config.setup, None, context.clock().now_ns()),
         }))
     };
@@ -111,7 +113,15 @@ fn routing_json(setup: &Setup, labels: Option<&Labels>, now_ns: i64) -> Value {
             })
         });
         let people = config.schedules.get(name).map(|schedule| &schedule.people);
-        json!({"name": name, "people": people, "integrations": integrations.collect::<Value>()})
+        let steps = config.receivers.get(name).into_iter().flat_map(|receiver| &receiver.escalation);
+        let steps = steps.map(|step| json!({"after": step.after.to_string(), "receiver": step.receiver}));
+        json!({
+            "name": name,
+            "people": people,
+            "escalation": steps.collect::<Value>(),
+            "discards": setup.discards(name),
+            "integrations": integrations.collect::<Value>(),
+        })
     });
     let intervals = config.intervals.iter().map(|(name, intervals)| {
         json!({

@@ -134,7 +134,7 @@ impl DeliveryState {
     }
 
     /// Whether a group without room is written to the log. One in a second is.
-    pub(super) fn should_report(&self, now_ns: i64) -> bool {
+    pub(in crate::tenant) fn should_report(&self, now_ns: i64) -> bool {
         let reported_ns = &mut self.waiting.lock().reported_ns;
         let is_due = reported_ns.is_none_or(|reported_ns| now_ns - reported_ns >= SECOND_NS);
         if is_due {

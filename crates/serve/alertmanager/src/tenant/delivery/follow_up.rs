@@ -1,0 +1,95 @@
+//! Follow-ups: whoever was notified of an alert learns of its end, also after a handover, an acknowledgement or a change of the
+//! routes. A follow-up has only the alerts that its recipient knows already.
+
+use super::{Attempts, Target, latest_start};
+use crate::alert::Alert;
+use crate::dispatch::GroupId;
+use crate::message::Message;
+use crate::notification_log::{Notification, Reason, STILL_OPEN};
+use crate::tenant::{AlertmanagerState, Setup, State};
+use base::unit::DAY_NS;
+use std::collections::HashSet;
+
+/// Age at which the entry of a former recipient is written again, so that it outlasts the retention of the log.
+const RENEWAL_NS: i64 = DAY_NS;
+
+impl State {
+    /// Fingerprints of the alerts of `group` whose end an existing integration has yet to hear.
+    pub(in crate::tenant) fn open_alerts(&self, group: &GroupId) -> HashSet<u64> {
+        let mut open = HashSet::new();
+        for receiver in self.log.recipients(group) {
+            for integration in self.setup().receivers.get(receiver).into_iter().flatten() {
+                open.extend(
+                    self.log
+                        .open(group, receiver, &integration.name)
+                        .into_iter()
+                        .flat_map(|(_, firing)| firing.iter().copied()),
+                );
+            }
+        }
+        open
+    }
+}
+
+impl AlertmanagerState {
+    /// The integrations that know firing alerts of `group`, and belong to none of its `current` recipients.
+    pub(super) fn former_targets<'a>(
+        &self,
+        setup: &'a Setup,
+        group: &GroupId,
+        current: &[String],
+    ) -> Vec<Target<'a>> {
+        let (state, mut targets) = (self.state.lock(), Vec::new());
+        let known =
+            state.log.recipients(group).into_iter().filter_map(|name| setup.receivers.get_key_value(name));
+        for (receiver, integrations) in known.filter(|(name, _)| !current.contains(name)) {
+            let open = integrations.iter().filter(|one| state.log.open(group, receiver, &one.name).is_some());
+            targets.extend(open.map(|integration| Target { receiver, integration, reason: Reason::Unknown }));
+        }
+        targets
+    }
+
+    /// Tells a former recipient of the alerts in `message` that have ended. Returns whether it knows of all ends now.
+    pub(super) async fn follow_up(
+        &self,
+        attempts: &Attempts<'_>,
+        target: &Target<'_>,
+        message: &Message,
+    ) -> bool {
+        let (Attempts { setup, group, deadline, .. }, now_ns) = (attempts, message.now_ns);
+        let key = target.key(message);
+        let Ok(_order) = tokio::time::timeout_at(latest_start(*deadline), self.delivery.in_order(&key)).await
+        else {
+            return false;
+        };
+        let open = self
+            .state
+            .lock()
+            .log
+            .open(&group.id, &key.receiver, &key.integration)
+            .map(|(ns, firing)| (ns, firing.to_vec()));
+        let Some((sent_ns, known)) = open.filter(|(sent_ns, _)| *sent_ns <= now_ns) else { return true };
+        let all = message.alerts.iter().chain(group.departed.iter().map(|alert| &**alert));
+        let alerts: Vec<Alert> =
+            all.filter(|alert| known.binary_search(&alert.fingerprint()).is_ok()).cloned().collect();
+        let ended = alerts.iter().filter(|alert| alert.is_resolved(now_ns)).count();
+        if alerts.is_empty() || (ended == 0 && now_ns - sent_ns < RENEWAL_NS) {
+            return true;
+        }
+        let message = &self.message(setup, &group.id, &group.route, alerts, now_ns);
+        if message.is_firing() && (ended == 0 || !target.integration.sends_resolved) {
+            let memory = self.state.lock().log.memory(&key);
+            let entry = Notification {
+                status: STILL_OPEN.to_owned(),
+                is_follow_up: true,
+                memory,
+                ..target.entry(message)
+            };
+            self.state.lock().log.insert(now_ns, entry.clone());
+            self.log(&entry).await;
+            return true;
+        }
+        let reason = if message.is_firing() { Reason::SomeResolved } else { Reason::AllResolved };
+        self.send_and_log(attempts, &Target { reason, ..*target }, message, true).await
+    }
+}

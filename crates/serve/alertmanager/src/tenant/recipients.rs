@@ -1,0 +1,117 @@
+//! The people behind a receiver, and who takes their place when they cannot be notified.
+
+use super::Setup;
+use crate::schedule::Override;
+
+/// Words in the name of a receiver which say that it is empty on purpose.
+const DISCARD_WORDS: [&str; 14] = [
+    "null",
+    "devnull",
+    "blackhole",
+    "none",
+    "nobody",
+    "nowhere",
+    "noop",
+    "void",
+    "empty",
+    "discard",
+    "drop",
+    "ignore",
+    "mute",
+    "silence",
+];
+
+/// The receivers that get the notifications of a group.
+#[derive(Debug, Default)]
+pub(super) struct Recipients {
+    pub names: Vec<String>,
+    /// Receivers that should be notified, but have no usable integration or no longer exist.
+    pub skipped: Vec<String>,
+    /// Whether a step of the escalation is still to come.
+    pub has_next_step: bool,
+}
+
+impl Recipients {
+    pub fn add(&mut self, other: Self) {
+        for (own, more) in [(&mut self.names, other.names), (&mut self.skipped, other.skipped)] {
+            for name in more {
+                if !own.contains(&name) {
+                    own.push(name);
+                }
+            }
+        }
+    }
+}
+
+impl Setup {
+    /// Whether the receiver `name` has a usable integration of its own.
+    pub(super) fn is_reachable(&self, name: &str) -> bool {
+        self.receivers.get(name).is_some_and(|all| all.iter().any(|one| one.problem.is_none()))
+    }
+
+    /// Whether the receiver `name` is empty on purpose, like `null` for a watchdog alert.
+    pub fn discards(&self, name: &str) -> bool {
+        let is_discard = |word: &str| DISCARD_WORDS.iter().any(|known| word.eq_ignore_ascii_case(known));
+        self.receivers.get(name).is_some_and(Vec::is_empty)
+            && self
+                .config
+                .receivers
+                .get(name)
+                .is_some_and(|own| own.schedule.is_none() && own.escalation.is_empty())
+            && name.split(|c: char| !c.is_alphanumeric()).any(is_discard)
+    }
+
+    /// Whether `name` is a receiver that can have a shift.
+    pub(super) fn is_person(&self, name: &str) -> bool {
+        self.config.receivers.get(name).is_some_and(|receiver| receiver.schedule.is_none())
+    }
+
+    /// Whether notifications for `person` end where they are meant to.
+    pub(super) fn can_take_shift(&self, person: &str) -> bool {
+        self.is_person(person) && (self.is_reachable(person) || self.discards(person))
+    }
+
+    /// The recipients for `receiver` at `now_ns`: itself, and whoever is on call for it. The flag says that its place is vacant.
+    pub(super) fn duty(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> (Recipients, bool) {
+        let mut found = Recipients { names: vec![receiver.to_owned()], ..Recipients::default() };
+        let Some(schedule) = self.config.schedules.get(receiver) else {
+            // A receiver that has nothing but an escalation delays its alerts on purpose.
+            let is_delay = self.receivers.get(receiver).is_some_and(Vec::is_empty)
+                && self.config.receivers.get(receiver).is_some_and(|own| !own.escalation.is_empty());
+            let is_vacant = !is_delay && !self.can_take_shift(receiver);
+            found.skipped.extend(is_vacant.then(|| receiver.to_owned()));
+            return (found, is_vacant);
+        };
+        let own = overrides.iter().filter(|entry| entry.schedule == receiver);
+        let mut people = schedule.people_at(own.clone(), now_ns);
+        if !people.iter().all(|person| self.can_take_shift(person)) {
+            people.extend(schedule.people_at(own.filter(|entry| self.can_take_shift(&entry.person)), now_ns));
+        }
+        let (names, skipped): (Vec<_>, Vec<_>) =
+            people.into_iter().partition(|person| self.can_take_shift(person));
+        let is_vacant = names.is_empty();
+        found.add(Recipients { names, skipped, has_next_step: false });
+        (found, is_vacant)
+    }
+
+    /// Names of the receivers that get notifications for `receiver` at `now_ns`, without its escalation.
+    pub(super) fn receivers_of(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> Vec<String> {
+        self.duty(receiver, overrides, now_ns).0.names
+    }
+
+    /// The recipients for a vacant schedule that no step fills: the next person of its rotation, or else the default receiver.
+    pub(super) fn last_resort(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> Recipients {
+        let Some(schedule) = self.config.schedules.get(receiver) else { return Recipients::default() };
+        let usual = schedule.people_at(&[], now_ns);
+        let mut rotation =
+            schedule.people.iter().skip_while(|person| !usual.contains(person)).chain(&schedule.people);
+        let names = match rotation.find(|person| self.is_reachable(person)) {
+            Some(person) => vec![person.clone()],
+            None => self.receivers_of(&self.config.route.receiver, overrides, now_ns),
+        };
+        Recipients { names, ..Recipients::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests;

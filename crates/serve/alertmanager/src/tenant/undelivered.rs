@@ -1,0 +1,155 @@
+//! Tells the operator of recipients that were skipped, and raises an alert when alerts reach nobody.
+
+use super::history::RULE_LABEL;
+use super::recipients::Recipients;
+use super::{Alertmanager, AlertmanagerState, PostedAlert, Setup};
+use crate::alert::Alert;
+use crate::config::PROBLEMS_MAX;
+use crate::dispatch::DueGroup;
+use crate::notification_log;
+use base::unit::{HOUR_NS, MINUTE_NS};
+use model::Labels;
+use std::collections::BTreeSet;
+
+/// Name of the built-in alert.
+pub(super) const UNDELIVERED: &str = "TrefoilAlertsUndelivered";
+
+/// Alerts that need no recipient. The built-in one would otherwise keep itself firing.
+const EXEMPT: [&str; 4] = [UNDELIVERED, "Watchdog", "DeadMansSwitch", "InfoInhibitor"];
+
+/// Age from which an alert counts as undelivered while its notifications fail.
+const FAILURE_GRACE_NS: i64 = 5 * MINUTE_NS;
+
+/// Least time between two reports about one receiver.
+const REPORT_INTERVAL_NS: i64 = HOUR_NS;
+
+impl AlertmanagerState {
+    /// Checks after a delivery that somebody knows the `alerts` of `group` that were firing at `due_ns`.
+    pub(super) async fn check_delivery(
+        &self,
+        setup: &Setup,
+        group: &DueGroup,
+        alerts: &[Alert],
+        recipients: &Recipients,
+        due_ns: i64,
+    ) {
+        let now_ns = self.environment.clock.now_ns();
+        let mut firing = alerts.iter().filter(|alert| {
+            !alert.is_resolved(due_ns) && !EXEMPT.contains(&alert.labels.get(RULE_LABEL).unwrap_or_default())
+        });
+        // A server without any integration only lists its alerts, and the UI says so.
+        let Some(example) = firing.clone().next().filter(|_| setup.has_integrations()) else { return };
+        let Recipients { names, skipped, has_next_step } = recipients;
+        let reachable: Vec<&str> =
+            names.iter().map(String::as_str).filter(|name| setup.is_reachable(name)).collect();
+        if !skipped.is_empty() {
+            let others = if reachable.is_empty() { "nobody".to_owned() } else { reachable.join(", ") };
+            let problem = format!("{}; its alerts go to {others}", setup.why_skipped(&skipped[0]));
+            self.report_skipped(&group.id.receiver, example, problem, now_ns).await;
+        }
+        if *has_next_step {
+            return;
+        }
+        if reachable.is_empty() {
+            if let Some(name) = skipped.first() {
+                self.raise_undelivered(group, example, &setup.why_skipped(name), now_ns);
+            }
+            return;
+        }
+        let (key, state) = (group.id.to_string(), self.state.lock());
+        let unknown = firing.find(|alert| {
+            alert.starts_ns <= now_ns - FAILURE_GRACE_NS
+                && state.acknowledgement(alert).is_none()
+                && !reachable.iter().any(|name| state.log.knows_any(name, &key, &[*alert]))
+        });
+        drop(state);
+        if let Some(alert) = unknown {
+            self.raise_undelivered(
+                group,
+                alert,
+                "all its notifications fail; the notification history has the errors",
+                now_ns,
+            );
+        }
+    }
+
+    async fn report_skipped(&self, receiver: &str, example: &Alert, problem: String, now_ns: i64) {
+        {
+            let mut state = self.state.lock();
+            if state.skips_reported_ns.get(receiver).is_some_and(|ns| now_ns - ns < REPORT_INTERVAL_NS) {
+                return;
+            }
+            state.skips_reported_ns.insert(receiver.to_owned(), now_ns);
+        }
+        tracing::warn!(tenant = %self.tenant, receiver, problem, "a recipient of alerts cannot be notified");
+        let mut entry = notification_log::refused(&example.labels, problem);
+        receiver.clone_into(&mut entry.key.receiver);
+        self.log(&entry).await;
+    }
+
+    fn raise_undelivered(&self, group: &DueGroup, example: &Alert, cause: &str, now_ns: i64) {
+        let receiver = group.id.receiver.as_str();
+        let summary = format!("Alerts for the receiver {receiver} reach nobody");
+        let name = example.labels.get(RULE_LABEL).unwrap_or("An alert");
+        let description = format!("{name} is firing, but {cause}.");
+        let alert = PostedAlert {
+            labels: Labels::from_pairs([
+                (RULE_LABEL, UNDELIVERED),
+                ("receiver", receiver),
+                ("severity", "warning"),
+            ]),
+            annotations: Labels::from_pairs([
+                ("description", description.as_str()),
+                ("summary", summary.as_str()),
+            ]),
+            generator_url: self.environment.external_url.clone(),
+            ..PostedAlert::default()
+        };
+        // The next delivery begins within one interval, and its retries take another.
+        let valid_ns = group.route.group_interval.ns().min(notification_log::RETENTION_NS) * 2 + MINUTE_NS;
+        let limits = self.environment.quotas.limits(&self.tenant);
+        if let Err(error) = self.state.lock().admit(alert.complete(now_ns, valid_ns), &limits, now_ns, false)
+            && self.delivery.should_report(now_ns)
+        {
+            tracing::error!(tenant = %self.tenant, receiver, %error, "alerts reach nobody, and there is no room for {UNDELIVERED}");
+        }
+        self.has_changed.notify_one();
+    }
+}
+
+impl Setup {
+    fn why_skipped(&self, name: &str) -> String {
+        match self.is_person(name) {
+            true => format!(
+                "the receiver {name:?} has no usable integration (add one, or name it \"null\" to discard alerts)"
+            ),
+            false => format!(
+                "the receiver {name:?} has an override but no longer exists (delete the override, or import the calendar again)"
+            ),
+        }
+    }
+}
+
+impl Alertmanager {
+    /// People in rotations, escalations and present or future overrides who will be skipped.
+    pub fn on_call_problems(&self) -> Vec<String> {
+        let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
+        let (overrides, schedules) =
+            (self.shared.state.lock().overrides.value.clone(), &setup.config.schedules);
+        let coming = overrides
+            .iter()
+            .filter(|entry| entry.ends_ns > now_ns && schedules.contains_key(&entry.schedule));
+        let mut duties: BTreeSet<_> = coming.map(|entry| (&entry.schedule, &entry.person)).collect();
+        for (name, receiver) in &setup.config.receivers {
+            let steps =
+                receiver.escalation.iter().map(|step| &step.receiver).filter(|step| setup.is_person(step));
+            let people = receiver.schedule.iter().flat_map(|schedule| &schedule.people);
+            duties.extend(steps.chain(people).map(|person| (name, person)));
+        }
+        let skipped = duties.into_iter().filter(|(_, person)| !setup.can_take_shift(person));
+        skipped
+            .take(PROBLEMS_MAX)
+            .map(|(name, person)| format!("{name}: {}", setup.why_skipped(person)))
+            .collect()
+    }
+}
