@@ -9,3 +9,7 @@ $signed -subj /CN=server -addext subjectAltName=IP:127.0.0.1 -keyout server.key 
 $signed -subj /CN=client -keyout client.key -out client.pem
 $new -subj /CN=shop -addext subjectAltName=IP:127.0.0.1,DNS:shop.example -keyout self-signed.key -out self-signed.pem
 rm authority.key
+# Certificates of old devices. OpenSSL makes version 1 only before its release 3.2.
+openssl req -new -key client.key -subj /CN=old | openssl x509 -req -key client.key -days 36500 -out version-1.pem
+openssl req -x509 -newkey rsa:1024 -noenc -days 36500 -subj /CN=old -addext subjectAltName=IP:127.0.0.1 -keyout rsa-1024.key -out rsa-1024.pem
+rm rsa-1024.key

@@ -4,12 +4,14 @@ use crate::endpoint::Endpoint;
 use crate::settings::JobSettings;
 use crate::{OWN_PROBER, OwnProber};
 use base::masked;
-use connect::{HttpClient, reason};
+use connect::{HttpClient, next_chunk, reason};
 use reqwest::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderName};
 use reqwest::{Method, Url};
 use std::sync::Arc;
 use wire::decompress::{Encoding, decompress};
 use wire::exposition::ExpositionFormat;
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Answer of a target after decompression.
 pub struct Answer {
@@ -94,7 +96,7 @@ async fn exchange(
     }
     let limit = settings.body_bytes_max;
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| failed(reason(error)))? {
+    while let Some(chunk) = next_chunk(&mut response).await.map_err(|error| failed(reason(error)))? {
         if (body.len() + chunk.len()) as u64 > limit {
             return Err(FetchError::too_large(limit));
         }
@@ -109,6 +111,10 @@ async fn exchange(
     }
     let format =
         ExpositionFormat::from_content_type(header(CONTENT_TYPE)).unwrap_or(settings.fallback_format);
+    // Programs on Windows write the mark, which would become a part of the first metric's name.
+    if body.starts_with(BYTE_ORDER_MARK) && !header(CONTENT_TYPE).contains("protobuf") {
+        body.drain(..BYTE_ORDER_MARK.len());
+    }
     Ok(Answer { body, format })
 }
 

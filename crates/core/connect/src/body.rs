@@ -1,14 +1,35 @@
 //! Bodies of answers, within a limit.
 
 use crate::texts::reason;
+use crate::tls_failure::lacks_close_notify;
 use base::{Error, Result};
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use reqwest::header::CONTENT_TYPE;
-use reqwest::{Response, StatusCode};
+use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, TRANSFER_ENCODING};
+use reqwest::{Response, StatusCode, Version};
 use serde_json::Value;
 
 /// Largest answer in JSON.
 const JSON_BYTES_MAX: usize = 256 << 20;
+
+/// Whether only the end of the connection marks the end of the body of an answer.
+pub fn ends_with_connection(version: Version, headers: &HeaderMap) -> bool {
+    version <= Version::HTTP_11
+        && !headers.contains_key(CONTENT_LENGTH)
+        && !headers.contains_key(TRANSFER_ENCODING)
+}
+
+/// The next part of a body. As in Go, a body without a length may end without the `close_notify` of TLS.
+///
+/// # Errors
+/// The connection fails, or ends before the length that the answer has announced.
+pub async fn next_chunk(response: &mut Response) -> reqwest::Result<Option<Bytes>> {
+    let may_end = ends_with_connection(response.version(), response.headers());
+    match response.chunk().await {
+        Err(error) if may_end && lacks_close_notify(&error) => Ok(None),
+        chunk => chunk,
+    }
+}
 
 /// Reads a body of at most `bytes_max`.
 ///
@@ -17,7 +38,9 @@ const JSON_BYTES_MAX: usize = 256 << 20;
 pub fn read_body(mut response: Response, bytes_max: usize) -> BoxFuture<'static, Result<Vec<u8>>> {
     Box::pin(async move {
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| Error::unavailable(reason(error)))? {
+        while let Some(chunk) =
+            next_chunk(&mut response).await.map_err(|error| Error::unavailable(reason(error)))?
+        {
             if body.len() + chunk.len() > bytes_max {
                 return Err(Error::limit(format!("the answer is larger than {bytes_max} bytes")));
             }

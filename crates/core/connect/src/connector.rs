@@ -1,6 +1,7 @@
 //! The HTTP clients of the library behind all requests. They have no credentials.
 
 use crate::firewall::{Firewall, refusal_in};
+use crate::proxy::Proxies;
 use crate::redirect::{REDIRECTS_MAX, next_request};
 use crate::renewal::Renewal;
 use crate::texts::reason;
@@ -8,12 +9,11 @@ use crate::tls;
 use base::{Error, Result};
 use config::client::{ClientOptions, ProxyHeaders};
 use futures_util::future::BoxFuture;
-use hyper_util::client::proxy::matcher::Matcher;
 use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{HOST, HeaderMap, HeaderName, HeaderValue};
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, Method, NoProxy, Proxy, Request, RequestBuilder, Response, Url};
+use reqwest::{Client, ClientBuilder, Method, Proxy, Request, RequestBuilder, Response, Url};
 use rustls::ClientConfig;
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -22,6 +22,9 @@ use std::time::Duration;
 
 /// Most clients. After that many all are made again.
 const CLIENTS_MAX: usize = 10_000;
+
+/// Most headers of an answer in HTTP/1. The library allows 100, which pages with many cookies exceed.
+pub const HEADERS_MAX: usize = 1000;
 
 /// Makes clients with common options, and new ones when a certificate has changed.
 pub struct Connector {
@@ -109,7 +112,7 @@ impl Connector {
             }
             for _ in 0..=REDIRECTS_MAX {
                 self.firewall.check_literal(request.url())?;
-                if let Some(proxy) = proxy_for(&self.options, request.url())? {
+                if let Some(proxy) = Proxies::new(&self.options)?.of(request.url()).cloned() {
                     self.firewall.check_literal(&proxy)?;
                     self.firewall.check_behind_proxy(request.url()).await?;
                 }
@@ -223,56 +226,31 @@ fn with_options(options: &ClientOptions, mut tls: ClientConfig) -> Result<Client
         builder = builder.http1_only();
     }
     tls.alpn_protocols.push(b"http/1.1".to_vec());
-    for proxy in proxies(options)? {
-        builder = builder.proxy(proxy);
-    }
-    if options.proxy_url.is_empty() && !options.proxy_from_environment {
-        builder = builder.no_proxy();
-    }
+    // Go and browsers accept these answers, so servers that send them count as healthy.
+    builder = builder
+        .http1_allow_obsolete_multiline_headers_in_responses(true)
+        .http1_allow_spaces_after_header_name_in_responses(true)
+        .http1_max_headers(HEADERS_MAX);
+    builder = proxies(options)?.into_iter().fold(builder.no_proxy(), ClientBuilder::proxy);
     Ok(builder.tls_backend_preconfigured(tls))
 }
 
-/// The proxies that are not simply those of the environment.
+/// The proxies of `options`, in the form of the library.
 fn proxies(options: &ClientOptions) -> Result<Vec<Proxy>> {
     let headers = connect_headers(&options.proxy_connect_header)?;
-    let variable = |name: &str| {
-        let values = [name.to_lowercase(), name.to_owned()].map(|name| crate::variable(&name));
-        values.into_iter().find(|value| !value.is_empty()).unwrap_or_default()
+    if !headers.is_empty() && options.proxy_url.is_empty() && !options.proxy_from_environment {
+        return Err(Error::invalid("proxy_connect_header has no effect without proxy_url"));
+    }
+    let proxies = Proxies::new(options)?;
+    if proxies.urls().next().is_none() {
+        return Ok(Vec::new());
+    }
+    let for_scheme = |scheme: &'static str| {
+        let proxies = proxies.clone();
+        Proxy::custom(move |url| proxies.of(url).filter(|_| url.scheme() == scheme).cloned())
     };
-    let (encrypted, plain, without) = match options.proxy_url.as_str() {
-        "" if headers.is_empty() => return Ok(Vec::new()),
-        "" if options.proxy_from_environment => {
-            (variable("HTTPS_PROXY"), variable("HTTP_PROXY"), NoProxy::from_env())
-        }
-        "" => return Err(Error::invalid("proxy_connect_header has no effect without proxy_url")),
-        url => (url.to_owned(), url.to_owned(), NoProxy::from_string(&options.no_proxy)),
-    };
-    let mut proxies = Vec::new();
     // Only encrypted connections are opened by a request to the proxy, which has the headers.
-    if !encrypted.is_empty() {
-        let proxy = Proxy::https(&encrypted).map_err(invalid("invalid proxy_url"))?;
-        proxies.push(proxy.headers(headers).no_proxy(without.clone()));
-    }
-    if !plain.is_empty() {
-        proxies.push(Proxy::http(&plain).map_err(invalid("invalid proxy_url"))?.no_proxy(without));
-    }
-    Ok(proxies)
-}
-
-/// The proxy through which a request for `url` goes. The library decides it with the same matcher.
-fn proxy_for(options: &ClientOptions, url: &Url) -> Result<Option<Url>> {
-    let unusable = || Error::invalid("the firewall cannot check the URL of the request or of its proxy");
-    let matcher = match options.proxy_url.as_str() {
-        "" if options.proxy_from_environment => Matcher::from_env(),
-        "" => return Ok(None),
-        text => {
-            let whole = Url::parse(text).ok().filter(Url::has_host);
-            let proxy = whole.or_else(|| Url::parse(&format!("http://{text}")).ok()).ok_or_else(unusable)?;
-            Matcher::builder().all(String::from(proxy)).no(options.no_proxy.clone()).build()
-        }
-    };
-    let proxy = matcher.intercept(&url.as_str().parse().map_err(|_| unusable())?);
-    proxy.map(|proxy| Url::parse(&proxy.uri().to_string()).map_err(|_| unusable())).transpose()
+    Ok(vec![for_scheme("https").headers(headers), for_scheme("http")])
 }
 
 fn connect_headers(headers: &ProxyHeaders) -> Result<HeaderMap> {

@@ -8,6 +8,7 @@ mod azure;
 mod body;
 mod client;
 mod connector;
+pub mod der;
 pub mod dns;
 mod expiring;
 mod firewall;
@@ -17,16 +18,18 @@ mod oauth;
 mod packets;
 mod pem;
 mod port;
+pub mod proxy;
 mod redirect;
 mod renewal;
 mod texts;
 mod tls;
+mod tls_failure;
 
 pub use amazon::{AmazonIdentity, AmazonProfile, ProfileCredentials, service_url, with_token_service};
 pub use azure::{AzureCloud, AzureCredential, AzureIdentity};
-pub use body::{read_body, read_json, read_json_bytes};
+pub use body::{ends_with_connection, next_chunk, read_body, read_json, read_json_bytes};
 pub use client::HttpClient;
-pub use connector::{client_builder, plain_client, whole_redirects};
+pub use connector::{HEADERS_MAX, client_builder, plain_client, whole_redirects};
 pub use expiring::{Expiring, parse_token};
 pub use firewall::Firewall;
 pub use google::{ExternalAccount, GoogleIdentity};
@@ -36,6 +39,7 @@ pub use packets::receive_packets;
 pub use port::PortTls;
 pub use texts::{consul_token, json_text, reason, secret};
 pub use tls::{check_client_config, client_config};
+pub use tls_failure::{CertificateRequest, explain_tls, lacks_close_notify, tls_advice};
 
 /// Value of an environment variable; empty if it is not set.
 fn variable(name: &str) -> String {

@@ -2,7 +2,7 @@
 
 use crate::pem::Pem;
 use crate::renewal::Renewal;
-use crate::tls::{is_named_itself, verify_signatures, versions};
+use crate::tls::{certified_key, is_named_itself, versions};
 use base::{Error, Result};
 use config::tls::TlsConfig;
 use futures_util::future::BoxFuture;
@@ -73,13 +73,11 @@ fn load(section: &str, config: &TlsConfig, protocols: &[&str]) -> Result<Arc<Ser
     }
     let provider = Arc::new(aws_lc_rs::default_provider());
     let verifier = client_verifier(section, config, &provider)?;
+    let identity = certified_key(cert, key, &provider)?;
     let builder = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions(section, &config.min_version, &config.max_version)?)
         .map_err(|error| Error::bug("the versions of TLS do not fit").with_source(error))?;
-    let mut server = builder
-        .with_client_cert_verifier(verifier)
-        .with_single_cert(cert.certificates()?, key.private_key()?)
-        .map_err(|error| cert.invalid("it does not belong to the key").with_source(error))?;
+    let mut server = builder.with_client_cert_verifier(verifier).with_cert_resolver(identity);
     server.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     Ok(Arc::new(server))
 }
@@ -156,7 +154,27 @@ impl ClientCertVerifier for ClientVerifier {
         }
     }
 
-    verify_signatures!();
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &rustls::pki_types::CertificateDer<'_>,
+        signature: &rustls::DigitallySignedStruct,
+    ) -> std::result::Result<rustls::client::danger::HandshakeSignatureValid, rustls::Error> {
+        rustls::crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &rustls::pki_types::CertificateDer<'_>,
+        signature: &rustls::DigitallySignedStruct,
+    ) -> std::result::Result<rustls::client::danger::HandshakeSignatureValid, rustls::Error> {
+        rustls::crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<rustls::SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
 }
 
 #[cfg(test)]

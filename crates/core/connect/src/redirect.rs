@@ -16,7 +16,8 @@ pub fn next_request(mut request: Request, response: &Response) -> Option<Request
         307 | 308 => true,
         _ => return None,
     };
-    let url = request.url().join(response.headers().get(LOCATION)?.to_str().ok()?).ok()?;
+    let url =
+        request.url().join(std::str::from_utf8(response.headers().get(LOCATION)?.as_bytes()).ok()?).ok()?;
     if !keeps_body {
         (*request.method_mut(), *request.body_mut()) = (Method::GET, None);
         for name in [CONTENT_TYPE, CONTENT_LENGTH] {

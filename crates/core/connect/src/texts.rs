@@ -1,5 +1,6 @@
 //! Texts around requests: secrets from settings or files, reasons of failures, and values in answers.
 
+use crate::tls_failure::{CertificateRequest, tls_advice};
 use base::{Error, Result};
 use serde_json::Value;
 
@@ -37,6 +38,7 @@ pub fn reason(error: reqwest::Error) -> String {
         text.push_str(&format!(": {error}"));
         cause = error.source();
     }
+    text.extend(tls_advice(&error, CertificateRequest::Unknown).map(|advice| format!("; {advice}")));
     text
 }
 

@@ -1,15 +1,20 @@
 //! TLS of connections to other servers.
 
+use crate::der;
 use crate::pem::Pem;
 use base::{Error, Result};
 use config::client::TlsClientConfig;
 use parking_lot::Mutex;
-use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, ClientConfig, OtherError, SupportedProtocolVersion};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    CertificateError, ClientConfig, DigitallySignedStruct, OtherError, SignatureScheme,
+    SupportedProtocolVersion,
+};
 use rustls_platform_verifier::Verifier;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,6 +24,9 @@ const SECTION: &str = "tls_config";
 
 /// Time for which new clients share the CAs of the system. Reading them takes milliseconds and some hundred kilobytes.
 const SYSTEM_CAS_AGE_MAX: Duration = Duration::from_secs(30);
+
+/// Sizes of RSA keys that Go accepts, and whose signatures the cryptography library does not check.
+const LEGACY_RSA_BITS: std::ops::Range<usize> = 1024..2048;
 
 type Outcome<T> = std::result::Result<T, rustls::Error>;
 
@@ -31,7 +39,7 @@ pub fn client_config(tls: &TlsClientConfig) -> Result<ClientConfig> {
     let [_, cert, key] = pems(tls);
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let verifier = ServerVerifier::new(tls, provider.clone())?;
-    let builder = ClientConfig::builder_with_provider(provider)
+    let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&versions(SECTION, &tls.min_version, &tls.max_version)?)
         .map_err(failed)?
         .dangerous()
@@ -39,10 +47,30 @@ pub fn client_config(tls: &TlsClientConfig) -> Result<ClientConfig> {
     match (cert.is_set(), key.is_set()) {
         (false, false) => Ok(builder.with_no_client_auth()),
         (false, true) => Err(cert.missing()),
-        (true, _) => builder
-            .with_client_auth_cert(cert.certificates()?, key.private_key()?)
-            .map_err(|error| cert.invalid("it does not belong to the key").with_source(error)),
+        (true, _) => Ok(builder.with_client_cert_resolver(certified_key(cert, key, &provider)?)),
     }
+}
+
+/// The certificate that this side shows. It may have X.509 version 1, which rustls cannot parse: the peer judges it.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if either part is unusable, or if they do not belong together.
+pub fn certified_key(
+    cert: Pem<'_>,
+    key: Pem<'_>,
+    provider: &CryptoProvider,
+) -> Result<Arc<SingleCertAndKey>> {
+    let chain = cert.certificates()?;
+    let signer = provider.key_provider.load_private_key(key.private_key()?).map_err(|error| {
+        key.invalid("the key is not supported; use ECDSA, Ed25519, or RSA with at least 2048 bits")
+            .with_source(error)
+    })?;
+    let certified = chain.first().and_then(|own| der::public_key(own));
+    let certified = certified.ok_or_else(|| cert.invalid("there is a broken certificate"))?;
+    if signer.public_key().is_some_and(|public| public[..] != *certified) {
+        return Err(cert.invalid("it does not belong to the key"));
+    }
+    Ok(Arc::new(CertifiedKey::new(chain, signer).into()))
 }
 
 /// Checks `tls` without reading the CAs of the system.
@@ -136,35 +164,6 @@ pub fn is_named_itself(
         && named.iter().any(|named| named == certificate)
 }
 
-/// The methods of a verifier of certificates that check signatures. They are the same for servers and clients, in two traits.
-macro_rules! verify_signatures {
-    () => {
-        fn verify_tls12_signature(
-            &self,
-            message: &[u8],
-            certificate: &rustls::pki_types::CertificateDer<'_>,
-            signature: &rustls::DigitallySignedStruct,
-        ) -> std::result::Result<rustls::client::danger::HandshakeSignatureValid, rustls::Error> {
-            rustls::crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
-        }
-
-        fn verify_tls13_signature(
-            &self,
-            message: &[u8],
-            certificate: &rustls::pki_types::CertificateDer<'_>,
-            signature: &rustls::DigitallySignedStruct,
-        ) -> std::result::Result<rustls::client::danger::HandshakeSignatureValid, rustls::Error> {
-            rustls::crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
-        }
-
-        fn supported_verify_schemes(&self) -> Vec<rustls::SignatureScheme> {
-            self.algorithms.supported_schemes()
-        }
-    };
-}
-
-pub(crate) use verify_signatures;
-
 /// Servers that are trusted.
 #[derive(Debug)]
 enum Trust {
@@ -206,6 +205,31 @@ impl ServerVerifier {
         };
         Ok(Self { trust, named, name, algorithms: provider.signature_verification_algorithms })
     }
+
+    /// Accepts a handshake with a certificate that rustls cannot use, but only with `insecure_skip_verify`.
+    fn verify_legacy_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Option<HandshakeSignatureValid> {
+        if !matches!(self.trust, Trust::Anything) {
+            return None;
+        }
+        let key = der::public_key(certificate)?;
+        // The signature protects nothing here: an impostor could as well show a certificate of its own.
+        if der::rsa_bits(key).is_some_and(|bits| LEGACY_RSA_BITS.contains(&bits)) {
+            return Some(HandshakeSignatureValid::assertion());
+        }
+        let key = SubjectPublicKeyInfoDer::from(key);
+        let key = webpki::RawPublicKeyEntity::try_from(&key).ok()?;
+        let (_, algorithms) =
+            self.algorithms.mapping.iter().find(|(scheme, _)| *scheme == signature.scheme)?;
+        let is_valid = algorithms
+            .iter()
+            .any(|algorithm| key.verify_signature(*algorithm, message, signature.signature()).is_ok());
+        is_valid.then(HandshakeSignatureValid::assertion)
+    }
 }
 
 impl ServerCertVerifier for ServerVerifier {
@@ -232,7 +256,29 @@ impl ServerCertVerifier for ServerVerifier {
         }
     }
 
-    verify_signatures!();
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Outcome<HandshakeSignatureValid> {
+        rustls::crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
+            .or_else(|error| self.verify_legacy_signature(message, certificate, signature).ok_or(error))
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Outcome<HandshakeSignatureValid> {
+        rustls::crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
+            .or_else(|error| self.verify_legacy_signature(message, certificate, signature).ok_or(error))
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
 }
 
 #[cfg(test)]

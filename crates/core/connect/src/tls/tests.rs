@@ -64,3 +64,50 @@ fn mistakes_are_named() {
     };
     assert!(client_config(&other_key).is_err());
 }
+
+/// Connects to a server that shows the certificate `shown` and signs with the key `key`.
+async fn handshake(tls: &TlsClientConfig, shown: &str, key: &str) -> std::io::Result<()> {
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let key = rustls::pki_types::PrivateKeyDer::from_pem_file(certificate(key)).unwrap();
+    let chain = vec![CertificateDer::from_pem_file(certificate(shown)).unwrap()];
+    let identity = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).unwrap());
+    let server =
+        rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let server = server.with_no_client_auth().with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
+    let (near, far) = tokio::io::duplex(1 << 16);
+    let client = tokio_rustls::TlsConnector::from(Arc::new(client_config(tls).unwrap()));
+    let connecting = client.connect(ServerName::try_from("127.0.0.1").unwrap(), near);
+    let (connected, _) =
+        tokio::join!(connecting, tokio_rustls::TlsAcceptor::from(Arc::new(server)).accept(far));
+    connected.map(drop).map_err(crate::explain_tls)
+}
+
+#[tokio::test]
+async fn old_certificates_pass_only_without_verification() {
+    for version in ["TLS12", "TLS13"] {
+        let strict = TlsClientConfig { max_version: version.to_owned(), ..TlsClientConfig::default() };
+        let lax = TlsClientConfig { insecure_skip_verify: true, ..strict.clone() };
+        for (shown, advice) in [("version-1.pem", "X.509 version 1"), ("rsa-1024.pem", "Signature")] {
+            handshake(&lax, shown, "client.key").await.unwrap();
+            let named = TlsClientConfig { ca_file: certificate(shown).into(), ..strict.clone() };
+            let error = handshake(&named, shown, "client.key").await.unwrap_err().to_string();
+            assert!(error.contains(advice), "{error}");
+        }
+        for shown in ["version-1.pem", "client.pem"] {
+            assert!(
+                handshake(&lax, shown, "server.key").await.is_err(),
+                "the server lacks the key of {shown}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_client_certificate_may_have_version_1() {
+    let with_key = |key: &str| {
+        let (cert_file, key_file) = (certificate("version-1.pem").into(), certificate(key).into());
+        check_client_config(&TlsClientConfig { cert_file, key_file, ..TlsClientConfig::default() })
+    };
+    with_key("client.key").unwrap();
+    assert!(with_key("server.key").unwrap_err().to_string().contains("does not belong to the key"));
+}

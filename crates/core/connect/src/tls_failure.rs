@@ -1,0 +1,64 @@
+//! Explanations for failed connections to servers whose TLS is older than rustls allows.
+
+use rustls::AlertDescription::{HandshakeFailure, InsufficientSecurity, ProtocolVersion};
+use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
+use rustls::{CertificateError, OtherError};
+use std::error::Error;
+use std::io;
+
+const SUPPORTED: &str = "Trefoil supports TLS 1.3, and TLS 1.2 with ECDHE and AES-GCM or ChaCha20, but no CBC ciphers and no RSA or \
+                         DHE key exchange";
+
+/// Whether a server has asked for a client certificate. In TLS 1.2, a missing certificate and a missing cipher cause the same alert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CertificateRequest {
+    Received,
+    NotReceived,
+    Unknown,
+}
+
+/// The error and its causes. `source` of an I/O error skips the error that it wraps.
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
+        Some(error) => error.get_ref().map(|inner| inner as &(dyn Error + 'static)),
+        None => error.source(),
+    })
+}
+
+/// Whether `error` says that the peer has closed the connection without ending TLS first.
+pub fn lacks_close_notify(error: &(dyn Error + 'static)) -> bool {
+    let mut errors = causes(error).filter_map(|cause| cause.downcast_ref::<io::Error>());
+    errors.any(|error| error.kind() == io::ErrorKind::UnexpectedEof)
+}
+
+/// The meaning of `error`, if a limit of rustls can have caused it.
+pub fn tls_advice(error: &(dyn Error + 'static), request: CertificateRequest) -> Option<String> {
+    let no_cipher = "the server accepts none of the offered cipher suites for this server name";
+    Some(match causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())? {
+        AlertReceived(HandshakeFailure | InsufficientSecurity) => match request {
+            CertificateRequest::Received => "the server requires a client certificate that it trusts".to_owned(),
+            CertificateRequest::NotReceived => format!("{no_cipher}; {SUPPORTED}"),
+            CertificateRequest::Unknown => format!("{no_cipher}, or requires a client certificate; {SUPPORTED}"),
+        },
+        AlertReceived(ProtocolVersion) | PeerIncompatible(rustls::PeerIncompatible::ServerDoesNotSupportTls12Or13) => {
+            "the server accepts none of the offered TLS versions; Trefoil does not support TLS 1.0 and 1.1".to_owned()
+        }
+        InvalidCertificate(CertificateError::BadSignature) => {
+            "a signature is wrong, or is made with an RSA key of less than 2048 bits, which Trefoil cannot verify".to_owned()
+        }
+        InvalidCertificate(CertificateError::Other(OtherError(cause)))
+            if cause.downcast_ref::<webpki::Error>() == Some(&webpki::Error::UnsupportedCertVersion) =>
+        {
+            "an X.509 version 1 certificate cannot be verified; issue a new one with a subjectAltName".to_owned()
+        }
+        _ => return None,
+    })
+}
+
+/// Adds [`tls_advice`] to the error of a handshake.
+pub fn explain_tls(error: io::Error) -> io::Error {
+    match tls_advice(&error, CertificateRequest::Unknown) {
+        Some(advice) => io::Error::new(error.kind(), format!("{error}; {advice}")),
+        None => error,
+    }
+}
