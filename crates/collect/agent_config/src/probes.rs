@@ -5,6 +5,8 @@ use base::setting::settings;
 use base::unit::{ByteSize, MINUTE_NS, Period};
 use config::alerting::RelabelConfig;
 use config::client::{TlsClientConfig, client_settings};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 settings! {
@@ -113,13 +115,15 @@ with_address_choice! {
         #[serde(serialize_with = "config::headers::serialize")]
         headers: TextMap = TextMap::default(),
         /// Body of the request.
-        body: String = String::new(),
+        body: Payload = Payload::default(),
         /// File with the body of the request.
         body_file: String = String::new(),
         /// Largest answer after decompression. 0: 16 MB if it is searched or decompressed, else any.
         body_size_limit: ByteSize = ByteSize(0),
         /// Compression that the answer must have: `gzip`, `deflate` or `identity`.
         compression: String = String::new(),
+        /// HTTP/3 is not supported. A module that sets this is loaded, but each use of it is an error.
+        enable_http3: bool = false,
         /// Older form of `follow_redirects: false`.
         no_follow_redirects: bool = false,
         /// Fail if the last answer came over TLS.
@@ -171,12 +175,12 @@ settings! {
     pub struct QueryResponseConfig {
         /// Read lines until one matches this regular expression.
         expect: String = String::new(),
-        /// Read exactly these bytes.
-        expect_bytes: String = String::new(),
+        /// Read exactly these bytes: a text, `!!binary …` or `{base64: …}`.
+        expect_bytes: Payload = Payload::default(),
         /// Labels of `probe_expect_info`, each with `name` and `value`. Values can use the groups of `expect`.
         labels: Vec<ExpectLabelConfig> = Vec::new(),
-        /// Send this line, which can use the groups of `expect` as `${1}`.
-        send: String = String::new(),
+        /// Send this line, which can use the groups of `expect` as `${1}`. It has the forms of `expect_bytes`.
+        send: Payload = Payload::default(),
         /// Go on with TLS.
         starttls: bool = false,
     }
@@ -262,6 +266,38 @@ with_address_choice! {
         tls: bool = false,
         /// TLS of the connection.
         tls_config: TlsClientConfig = TlsClientConfig::default(),
+    }
+}
+
+/// Bytes that a probe sends or expects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged, try_from = "Value")]
+pub enum Payload {
+    Text(String),
+    Binary { base64: String },
+}
+
+impl Default for Payload {
+    fn default() -> Self {
+        Self::Text(String::new())
+    }
+}
+
+impl TryFrom<Value> for Payload {
+    type Error = &'static str;
+
+    fn try_from(value: Value) -> Result<Self, Self::Error> {
+        match value {
+            Value::Null => Ok(Self::default()),
+            Value::String(text) => Ok(Self::Text(text)),
+            Value::Bool(_) | Value::Number(_) => Ok(Self::Text(value.to_string())),
+            _ => {
+                let only = value.as_object().filter(|keys| keys.len() == 1);
+                let digits = only.and_then(|keys| keys.get("base64")?.as_str());
+                let binary = digits.map(|digits| Self::Binary { base64: digits.to_owned() });
+                binary.ok_or("expected a text, !!binary or {base64: TEXT}")
+            }
+        }
     }
 }
 

@@ -2,10 +2,15 @@
 
 use crate::{Report, failed};
 use base::{Error, Result};
+use futures_util::future::{BoxFuture, select_ok};
 use std::net::{IpAddr, SocketAddr};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpSocket, TcpStream};
+
+/// Most addresses of a host that are tried, and the time between the starts of two attempts.
+const ADDRESSES_MAX: u32 = 16;
+const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// A connection, with or without TLS.
 pub type Stream = Box<dyn Duplex>;
@@ -35,9 +40,8 @@ impl AddressChoice {
     }
 
     /// The address of `host`.
-    pub async fn look_up(&self, host: &str) -> Result<IpAddr> {
-        let found = tokio::net::lookup_host((without_brackets(host), 0)).await;
-        let found: Vec<IpAddr> = found.map_err(failed("no address"))?.map(|address| address.ip()).collect();
+    async fn look_up(&self, host: &str) -> Result<IpAddr> {
+        let found = all_addresses(host).await?;
         let preferred = found.iter().find(|address| address.is_ipv4() == self.prefers_ip4);
         let chosen = preferred.or(found.first().filter(|_| self.has_fallback));
         chosen
@@ -69,6 +73,23 @@ impl AddressChoice {
         Ok(address)
     }
 
+    /// Connects to the first of `addresses` that answers. A silent address delays the next one only briefly, as in RFC 8305.
+    pub async fn connect_to_any(&self, addresses: &[IpAddr], port: u16) -> Result<Stream> {
+        let mut attempts: Vec<BoxFuture<'_, Result<Stream>>> = Vec::new();
+        for (turn, &address) in (0..ADDRESSES_MAX).zip(addresses) {
+            attempts.push(Box::pin(async move {
+                if turn > 0 {
+                    tokio::time::sleep(ATTEMPT_DELAY * turn).await;
+                }
+                self.connect((address, port).into()).await
+            }));
+        }
+        if attempts.is_empty() {
+            return Err(Error::unavailable("no address"));
+        }
+        Ok(select_ok(attempts).await?.0)
+    }
+
     /// Connects by TCP.
     pub async fn connect(&self, address: SocketAddr) -> Result<Stream> {
         let connecting = async {
@@ -82,6 +103,12 @@ impl AddressChoice {
         };
         Ok(Box::new(connecting.await.map_err(failed("no connection"))?))
     }
+}
+
+/// The addresses of `host`, in the order that the system prefers.
+pub async fn all_addresses(host: &str) -> Result<Vec<IpAddr>> {
+    let found = tokio::net::lookup_host((without_brackets(host), 0)).await;
+    Ok(found.map_err(failed("no address"))?.map(|address| address.ip()).collect())
 }
 
 /// FNV-1a, by which blackbox exporter shows that an address has changed.

@@ -1,9 +1,10 @@
 //! The fields of a certificate (RFC 5280) that probes show. Nothing here decides whether it is trusted.
 
+use connect::der::{VERSION, first, values};
+
 /// Tags of DER.
 const BOOLEAN: u8 = 0x01;
 const UTC_TIME: u8 = 0x17;
-const VERSION: u8 = 0xa0;
 const EXTENSIONS: u8 = 0xa3;
 const DNS_NAME: u8 = 0x82;
 
@@ -55,29 +56,6 @@ impl Certificate {
             host_names: extensions.and_then(host_names).unwrap_or_default(),
         })
     }
-}
-
-/// Tags and contents of the values that follow each other in `bytes`, up to a damaged one.
-fn values(mut bytes: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
-    std::iter::from_fn(move || {
-        let ([tag, short], rest) = bytes.split_first_chunk()?;
-        let (length, rest) = match *short {
-            0..=0x7f => (usize::from(*short), rest),
-            0x81..=0x83 => {
-                let (digits, rest) = rest.split_at_checked(usize::from(short & 0x7f))?;
-                (digits.iter().fold(0, |length, digit| length << 8 | usize::from(*digit)), rest)
-            }
-            _ => return None,
-        };
-        let content;
-        (content, bytes) = rest.split_at_checked(length)?;
-        Some((*tag, content))
-    })
-}
-
-/// The content of the first value.
-fn first(bytes: &[u8]) -> Option<&[u8]> {
-    Some(values(bytes).next()?.1)
 }
 
 /// The identifier at the beginning of `bytes`, and the value that it names.

@@ -2,25 +2,26 @@
 
 mod answer;
 mod connection;
+mod cookies;
 
 pub use connection::exchange;
 
 use crate::address::{AddressChoice, host_and_port};
 use crate::tls::{Session, Tls};
-use crate::{AllowedTargets, Report, failed};
+use crate::{AllowedTargets, Report, failed, payload_bytes};
 use agent_config::HttpProbeConfig;
 use answer::AnswerConditions;
 use base::{Error, Result};
 use bytes::Bytes;
 use config::client::{ClientOptions, TlsClientConfig};
 use connect::HttpClient;
-use connection::{Connection, Proxies};
+use connection::{Connection, Proxies, is_socks};
+use cookies::CookieJar;
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response};
 use reqwest::Url;
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 const PHASES: &str = "probe_http_duration_seconds";
@@ -31,6 +32,7 @@ pub struct HttpProbe {
     config: HttpProbeConfig,
     method: Method,
     headers: HeaderMap,
+    body: Vec<u8>,
     addresses: AddressChoice,
     tls: Tls,
     proxies: Proxies,
@@ -48,8 +50,7 @@ struct Hop {
     address: Option<IpAddr>,
     /// Whether it goes to the host of the target, and as safely. Only then does it have the credentials and names of the module.
     is_at_target: bool,
-    /// Cookies of its host by their names.
-    cookies: BTreeMap<String, String>,
+    cookies: CookieJar,
 }
 
 /// The beginning of an answer.
@@ -61,12 +62,13 @@ struct Reply {
 
 impl HttpProbe {
     pub fn new(config: &HttpProbeConfig) -> Result<Self> {
-        let method = Method::try_from(config.method.as_str());
+        let method = Method::try_from(if config.method.is_empty() { "GET" } else { config.method.as_str() });
         let header = |(name, value): (&str, &str)| {
             let header = HeaderName::try_from(name).ok().zip(HeaderValue::try_from(value).ok());
             header.ok_or_else(|| Error::invalid(format!("headers: {name:?} is not a valid header")))
         };
-        if !config.body.is_empty() && !config.body_file.is_empty() {
+        let body = payload_bytes(&config.body)?;
+        if !body.is_empty() && !config.body_file.is_empty() {
             return Err(Error::invalid("body and body_file are both set; remove one"));
         }
         let options = ClientOptions { tls_config: TlsClientConfig::default(), ..config.client_options() };
@@ -75,7 +77,8 @@ impl HttpProbe {
             headers: config.headers.iter().map(header).collect::<Result<_>>()?,
             addresses: AddressChoice::new(&config.preferred_ip_protocol, config.ip_protocol_fallback, "")?,
             tls: Tls::new(&config.tls_config, if config.enable_http2 { &["h2", "http/1.1"] } else { &[] })?,
-            proxies: Proxies::new(&options)?,
+            body,
+            proxies: Proxies::new(&options, &config.tls_config)?,
             client: HttpClient::new(&options, None)?,
             conditions: AnswerConditions::new(config)?,
             config: config.clone(),
@@ -111,7 +114,8 @@ impl HttpProbe {
             report.set("probe_http_ssl", &[], 1.0);
             session.add_to(report);
         }
-        ended.and(self.conditions.check(reply.response, report).await)?;
+        let is_redirect = location(&hop.url, &reply.response).is_some();
+        ended.and(self.conditions.check(reply.response, is_redirect, report).await)?;
         match (reply.session.is_some(), &self.config) {
             (true, HttpProbeConfig { fail_if_ssl: true, .. }) => {
                 Err(Error::unavailable("the answer came over TLS"))
@@ -135,10 +139,10 @@ impl HttpProbe {
             }
         };
         let body = match self.config.body_file.as_str() {
-            "" => self.config.body.clone().into_bytes(),
+            "" => self.body.clone(),
             file => tokio::fs::read(file).await.map_err(failed("cannot read body_file"))?,
         };
-        let (method, cookies) = (self.method.clone(), BTreeMap::new());
+        let (method, cookies) = (self.method.clone(), CookieJar::default());
         Ok(Hop { url, method, body: body.into(), address, is_at_target: true, cookies })
     }
 
@@ -157,7 +161,7 @@ impl HttpProbe {
             (stream, session) = (encrypted.0, Some(encrypted.1));
         }
         let has_http2 = session.as_ref().is_some_and(|session| session.has_http2);
-        let proxy = proxy.filter(|_| session.is_none());
+        let proxy = proxy.filter(|proxy| session.is_none() && !is_socks(proxy));
         let query = hop.url.query().map(|query| format!("?{query}")).unwrap_or_default();
         let origin = if has_http2 || proxy.is_some() {
             format!("{}://{authority}", hop.url.scheme())
@@ -190,12 +194,20 @@ impl HttpProbe {
                 headers.remove(name);
             }
         }
+        // Some servers answer 411 otherwise (RFC 9110, 8.6).
+        headers.remove(header::CONTENT_LENGTH);
+        if !hop.body.is_empty() || [Method::POST, Method::PUT, Method::PATCH].contains(&hop.method) {
+            headers.insert(header::CONTENT_LENGTH, hop.body.len().into());
+        }
         let agent = HeaderValue::from_static(concat!("trefoil/", env!("CARGO_PKG_VERSION")));
         headers.entry(header::USER_AGENT).or_insert(agent);
-        if !hop.cookies.is_empty() {
-            let cookies: Vec<String> =
-                hop.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
-            headers.append(header::COOKIE, cookies.join("; ").try_into().map_err(failed("invalid cookie"))?);
+        let mut cookies = hop.cookies.pairs(&hop.url);
+        if !cookies.is_empty() {
+            // Many servers read only one such header.
+            cookies.extend(
+                headers.get_all(header::COOKIE).iter().filter_map(|own| own.to_str().ok()).map(str::to_owned),
+            );
+            headers.insert(header::COOKIE, cookies.join("; ").try_into().map_err(failed("invalid cookie"))?);
         }
         Ok(headers)
     }
@@ -203,25 +215,23 @@ impl HttpProbe {
 
 /// The URL to which an answer redirects.
 fn location(url: &Url, response: &Response<Incoming>) -> Option<Url> {
-    let location = response.headers().get(header::LOCATION)?.to_str().ok()?;
+    let bytes = response.headers().get(header::LOCATION).filter(|value| !value.is_empty())?.as_bytes();
+    // The server gets back the bytes that it has sent, in whatever encoding.
+    let escaped =
+        |byte: &u8| if byte.is_ascii() { char::from(*byte).to_string() } else { format!("%{byte:02X}") };
+    let location: String = bytes.iter().map(escaped).collect();
     let is_redirection = [301, 302, 303, 307, 308].contains(&response.status().as_u16());
-    url.join(location).ok().filter(|next| is_redirection && ["http", "https"].contains(&next.scheme()))
+    url.join(&location).ok().filter(|next| is_redirection && ["http", "https"].contains(&next.scheme()))
 }
 
 impl Hop {
     /// The request that follows this one at `url`.
     fn redirected(mut self, url: Url, response: &Response<Incoming>) -> Self {
+        self.cookies.store(&self.url, response.headers());
         if url.host() != self.url.host() {
             (self.address, self.is_at_target) = (None, false);
-            self.cookies.clear();
         } else if url.scheme() == "http" && self.url.scheme() == "https" {
             self.is_at_target = false;
-            self.cookies.clear();
-        } else {
-            // Pages with a login redirect for ever unless they get their cookies back.
-            let lines = response.headers().get_all(header::SET_COOKIE).into_iter();
-            let cookies = lines.filter_map(|line| line.to_str().ok()?.split(';').next()?.split_once('='));
-            self.cookies.extend(cookies.map(|(name, value)| (name.to_owned(), value.to_owned())));
         }
         if response.status().as_u16() <= 303 && self.method != Method::HEAD {
             (self.method, self.body) = (Method::GET, Bytes::new());

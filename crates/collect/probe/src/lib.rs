@@ -15,8 +15,9 @@ mod tls;
 
 pub use report::{Measurement, Report};
 
-use agent_config::{ProbeFileConfig, ProbeModuleConfig, ProbesConfig};
+use agent_config::{Payload, ProbeFileConfig, ProbeModuleConfig, ProbesConfig};
 use base::{Error, Result, masked};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use model::BoxFuture;
 use model::go_regex::GoRegex;
 use std::collections::BTreeMap;
@@ -36,6 +37,8 @@ pub struct Prober {
 struct Module {
     timeout: Duration,
     kind: ModuleKind,
+    /// The stock `blackbox.yml` has such a module, which must not keep the others from loading.
+    needs_http3: bool,
 }
 
 enum ModuleKind {
@@ -93,6 +96,11 @@ impl Prober {
     }
 
     fn module(&self, name: &str) -> Result<&Module> {
+        if self.modules.get(name).is_some_and(|module| module.needs_http3) {
+            return Err(Error::invalid(format!(
+                "probes: module {name:?}: HTTP/3 is not supported; remove enable_http3"
+            )));
+        }
         self.modules.get(name).ok_or_else(|| {
             let known: Vec<&str> = self.modules.keys().map(String::as_str).collect();
             Error::invalid(format!("probes: there is no module {name:?}; modules has [{}]", known.join(", ")))
@@ -153,7 +161,7 @@ impl Module {
                 return Err(Error::invalid(format!("prober is {other:?}; use http, tcp, dns, icmp or grpc")));
             }
         };
-        Ok(Self { timeout: config.timeout.duration(), kind })
+        Ok(Self { timeout: config.timeout.duration(), kind, needs_http3: config.http.enable_http3 })
     }
 
     fn run<'a>(
@@ -195,6 +203,15 @@ fn read_file(file: &str) -> Result<ProbeFileConfig> {
     let text = base::text_file::read(file).map_err(|error| invalid(&error))?;
     config::yaml::read(config::yaml::parse(&text).map_err(|error| invalid(&error))?)
         .map_err(|error| invalid(&error))
+}
+
+fn payload_bytes(payload: &Payload) -> Result<Vec<u8>> {
+    match payload {
+        Payload::Text(text) => Ok(text.clone().into_bytes()),
+        Payload::Binary { base64 } => {
+            BASE64_STANDARD.decode(base64).map_err(|error| Error::invalid(format!("invalid base64: {error}")))
+        }
+    }
 }
 
 /// Compiles a regular expression of a module.

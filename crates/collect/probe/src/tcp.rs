@@ -2,7 +2,7 @@
 
 use crate::address::{AddressChoice, Stream, host_and_port};
 use crate::tls::Tls;
-use crate::{Report, failed, regex};
+use crate::{Report, failed, payload_bytes, regex};
 use agent_config::{QueryResponseConfig, TcpProbeConfig};
 use base::{Error, Result};
 use model::go_regex::GoRegex;
@@ -22,18 +22,21 @@ pub struct TcpProbe {
 struct Step {
     config: QueryResponseConfig,
     expected: Option<GoRegex>,
+    expect_bytes: Vec<u8>,
+    send: Vec<u8>,
 }
 
 impl TcpProbe {
     pub fn new(config: &TcpProbeConfig) -> Result<Self> {
         let step = |config: &QueryResponseConfig| {
-            if !config.expect.is_empty() && !config.expect_bytes.is_empty() {
+            let (expect_bytes, send) = (payload_bytes(&config.expect_bytes)?, payload_bytes(&config.send)?);
+            if !config.expect.is_empty() && !expect_bytes.is_empty() {
                 return Err(Error::invalid(
                     "a step of query_response has expect and expect_bytes; remove one",
                 ));
             }
             let expected = (!config.expect.is_empty()).then(|| regex(&config.expect)).transpose()?;
-            Ok(Step { config: config.clone(), expected })
+            Ok(Step { config: config.clone(), expected, expect_bytes, send })
         };
         let TcpProbeConfig { preferred_ip_protocol, ip_protocol_fallback, source_ip_address, .. } = config;
         Ok(Self {
@@ -80,21 +83,27 @@ impl TcpProbe {
 impl Step {
     /// Reads what the step expects, and returns what it sends.
     async fn expect(&self, stream: &mut BufReader<Stream>, report: &mut Report) -> Result<Vec<u8>> {
-        let QueryResponseConfig { expect_bytes, send, labels, .. } = &self.config;
+        let Self { expect_bytes, send, config: QueryResponseConfig { labels, .. }, .. } = self;
         if !expect_bytes.is_empty() {
             let mut bytes = vec![0; expect_bytes.len()];
             stream.read_exact(&mut bytes).await.map_err(failed("cannot read"))?;
-            let differs = bytes != expect_bytes.as_bytes();
+            let differs = bytes != *expect_bytes;
             report.set("probe_failed_due_to_bytes", &[], f64::from(differs));
             if differs {
-                return Err(Error::unavailable(format!("the bytes are not {expect_bytes:?}")));
+                return Err(Error::unavailable(format!(
+                    "the bytes are not \"{}\"",
+                    expect_bytes.escape_ascii()
+                )));
             }
         }
-        let Some(expected) = &self.expected else { return Ok(send.clone().into_bytes()) };
+        let Some(expected) = &self.expected else { return Ok(send.clone()) };
         loop {
             let mut line = Vec::new();
             let read = (&mut *stream).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await;
-            if read.map_err(failed("cannot read"))? == 0 {
+            if let Some(error) = read.err().filter(|error| !connect::lacks_close_notify(error)) {
+                return Err(failed("cannot read")(error));
+            }
+            if line.is_empty() {
                 report.set("probe_failed_due_to_regex", &[], 1.0);
                 return Err(Error::unavailable(format!("no line matches {:?}", expected.text())));
             }
@@ -102,14 +111,14 @@ impl Step {
             let Some(groups) = expected.compiled().captures(line.strip_suffix(b"\r").unwrap_or(line)) else {
                 continue;
             };
-            let expanded = |template: &str| {
+            let expanded = |template: &[u8]| {
                 let mut out = Vec::new();
-                expected.expand(template.as_bytes(), &groups, &mut out);
+                expected.expand(template, &groups, &mut out);
                 out
             };
             let values: Vec<_> = labels
                 .iter()
-                .map(|label| String::from_utf8_lossy(&expanded(&label.value)).into_owned())
+                .map(|label| String::from_utf8_lossy(&expanded(label.value.as_bytes())).into_owned())
                 .collect();
             let pairs: Vec<_> = labels
                 .iter()

@@ -255,9 +255,67 @@ fn wrong_settings_are_named() {
         ("modules: {m: {prober: dns}}", "query_name is \"\""),
         ("modules: {m: {prober: tcp, tcp: {tls_config: {ca_file: /missing.pem}}}}", "/missing.pem"),
         ("targets: [{address: a}]", "there is no module \"http_2xx\""),
+        (
+            "{modules: {http_2xx: {prober: http, http: {enable_http3: true}}}, targets: [{address: a}]}",
+            "HTTP/3 is not supported",
+        ),
         ("config_file: /missing.yml", "probes.config_file /missing.yml"),
     ] {
         let error = prober(settings).err().unwrap().to_string();
         assert!(error.contains(text), "{error}");
+    }
+}
+
+/// Answers each request with `answer` if it contains `needle`, and otherwise with `otherwise`. Then it closes the connection.
+async fn raw_server(needle: &'static [u8], answer: Vec<u8>, otherwise: &'static [u8]) -> SocketAddr {
+    let (listener, address) = listener().await;
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let mut stream = BufReader::new(stream);
+            let is_found = stream.fill_buf().await.unwrap().windows(needle.len()).any(|part| part == needle);
+            stream.write_all(if is_found { &answer[..] } else { otherwise }).await.unwrap();
+        }
+    });
+    address
+}
+
+#[tokio::test]
+async fn odd_but_healthy_targets_are_up() {
+    let cookies = "Set-Cookie: a=1\r\n".repeat(120);
+    let cases: [(&str, &'static str, &str, &'static [u8]); 6] = [
+        ("POST", "Content-Length: 0", "", b""),
+        ("GET", "/%C3%BCber", "", b"HTTP/1.0 302 Found\r\nLocation: /\xc3\xbcber\r\n\r\n"),
+        ("GET", "/%FCber", "", b"HTTP/1.0 302 Found\r\nLocation: /\xfcber\r\n\r\n"),
+        ("GET", "GET", "Policy: a;\r\n b\r\n", b""),
+        ("GET", "GET", "Options : deny\r\n", b""),
+        ("GET", "GET", &cookies, b""),
+    ];
+    for (method, needle, headers, otherwise) in cases {
+        let answer = format!("HTTP/1.0 200 OK\r\n{headers}\r\n").into_bytes();
+        let server = raw_server(needle.as_bytes(), answer, otherwise).await;
+        let report = probe(&format!("{{prober: http, http: {{method: {method}}}}}"), server).await;
+        assert_eq!(report.failure, None, "{needle} {headers}");
+    }
+}
+
+#[tokio::test]
+async fn dialogues_can_be_binary() {
+    let server = raw_server(b"\0\0\0\x08\x04\xd2\x16\x2f", vec![0xff], b"N").await;
+    for (send, succeeds) in
+        [("!!binary AAAACATSFi8=", true), ("{base64: AAAACATSFi8=}", true), ("1.10", false)]
+    {
+        let steps = format!("[{{send: {send}}}, {{expect_bytes: !!binary '/w=='}}]");
+        let report = probe(&format!("{{prober: tcp, tcp: {{query_response: {steps}}}}}"), server).await;
+        assert_eq!(report.failure.is_none(), succeeds, "{send}");
+    }
+}
+
+#[tokio::test]
+async fn a_server_with_old_tls_is_explained() {
+    // OpenSSL sends these alerts if it has only CBC ciphers, and if it has only TLS 1.0.
+    for (alert, text) in [(40, "no CBC ciphers"), (70, "does not support TLS 1.0")] {
+        let server = raw_server(b"\x16", vec![0x15, 3, 3, 0, 2, 2, alert], b"").await;
+        let failure = probe("{prober: tcp, tcp: {tls: true}}", server).await.failure.unwrap();
+        assert!(failure.contains(text) && !failure.contains("client certificate"), "{failure}");
     }
 }

@@ -3,12 +3,14 @@
 use crate::address::{Stream, without_brackets};
 use crate::certificate::Certificate;
 use crate::{Report, failed};
-use base::Result;
+use base::{Error, Result};
 use config::client::TlsClientConfig;
+use connect::{CertificateRequest, tls_advice};
 use parking_lot::Mutex;
-use rustls::client::Resumption;
+use rustls::client::{ResolvesClientCert, Resumption};
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, ProtocolVersion};
+use rustls::sign::CertifiedKey;
+use rustls::{ClientConfig, ProtocolVersion, SignatureScheme};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio_rustls::TlsConnector;
@@ -69,8 +71,16 @@ impl Tls {
     /// Encrypts `stream` to the server `name`.
     pub async fn handshake(&self, stream: Stream, name: &str) -> Result<(Stream, Session)> {
         let name = ServerName::try_from(without_brackets(name).to_owned()).map_err(failed("TLS"))?;
-        let connector = TlsConnector::from(self.client_config().map_err(failed("TLS"))?);
-        let stream = connector.connect(name, stream).await.map_err(failed("TLS"))?;
+        let mut config = ClientConfig::clone(&*self.client_config().map_err(failed("TLS"))?);
+        let certificate = Arc::new(ClientCertificate {
+            resolver: config.client_auth_cert_resolver.clone(),
+            request: Mutex::new(CertificateRequest::NotReceived),
+        });
+        config.client_auth_cert_resolver = certificate.clone();
+        let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await.map_err(|error| {
+            let advice = tls_advice(&error, *certificate.request.lock()).map(|advice| format!("; {advice}"));
+            Error::unavailable(format!("TLS: {error}{}", advice.unwrap_or_default()))
+        })?;
         let connection = stream.get_ref().1;
         let cipher = connection.negotiated_cipher_suite().and_then(|suite| suite.suite().as_str());
         let session = Session {
@@ -80,6 +90,24 @@ impl Tls {
             has_http2: connection.alpn_protocol() == Some(b"h2"),
         };
         Ok((Box::new(stream), session))
+    }
+}
+
+/// The certificate of a module, and whether the server of one handshake has asked for it.
+#[derive(Debug)]
+struct ClientCertificate {
+    resolver: Arc<dyn ResolvesClientCert>,
+    request: Mutex<CertificateRequest>,
+}
+
+impl ResolvesClientCert for ClientCertificate {
+    fn resolve(&self, issuers: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        *self.request.lock() = CertificateRequest::Received;
+        self.resolver.resolve(issuers, schemes)
+    }
+
+    fn has_certs(&self) -> bool {
+        self.resolver.has_certs()
     }
 }
 

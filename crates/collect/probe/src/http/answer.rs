@@ -84,8 +84,13 @@ impl AnswerConditions {
         })
     }
 
-    /// Reads the answer to its end, and judges it.
-    pub async fn check(&self, response: Response<Incoming>, report: &mut Report) -> Result<()> {
+    /// Reads the answer to its end, and judges it. The body of a redirect is read only if a condition needs it.
+    pub async fn check(
+        &self,
+        response: Response<Incoming>,
+        is_redirect: bool,
+        report: &mut Report,
+    ) -> Result<()> {
         let (head, body) = response.into_parts();
         let (version, number) = match head.version {
             Version::HTTP_2 => ("HTTP/2.0", 2.0),
@@ -95,14 +100,22 @@ impl AnswerConditions {
         let text = |name| head.headers.get(name)?.to_str().ok();
         report.set("probe_http_status_code", &[], f64::from(head.status.as_u16()));
         report.set("probe_http_version", &[], number);
-        let length = text(header::CONTENT_LENGTH).and_then(|text| text.parse::<u64>().ok());
+        let length = match head.status.as_u16() {
+            204 | 304 => Some(0),
+            _ if head.headers.contains_key(header::TRANSFER_ENCODING) => None,
+            _ => text(header::CONTENT_LENGTH).and_then(|text| text.parse::<u64>().ok()),
+        };
         report.set("probe_http_content_length", &[], length.map_or(-1.0, |length| length as f64));
         let modified = text(header::LAST_MODIFIED).and_then(|text| httpdate::parse_http_date(text).ok());
         if let Some(time) = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok()) {
             report.set("probe_http_last_modified_timestamp_seconds", &[], time.as_secs_f64());
         }
         let mut length = 0;
-        let body = report.timed(PHASES, "transfer", self.read(body, &mut length)).await;
+        let is_open_ended = connect::ends_with_connection(head.version, &head.headers);
+        let body = match is_redirect && !self.keeps_body {
+            true => Ok(Vec::new()),
+            false => report.timed(PHASES, "transfer", self.read(body, is_open_ended, &mut length)).await,
+        };
         report.set("probe_http_uncompressed_body_length", &[], length as f64);
         let is_listed = self.statuses.contains(&head.status.as_u16());
         if !(is_listed || (self.statuses.is_empty() && head.status.is_success())) {
@@ -118,11 +131,14 @@ impl AnswerConditions {
     }
 
     /// The body, if it is needed. `length` counts its bytes.
-    async fn read(&self, mut body: Incoming, length: &mut u64) -> Result<Vec<u8>> {
+    async fn read(&self, mut body: Incoming, is_open_ended: bool, length: &mut u64) -> Result<Vec<u8>> {
         let (mut kept, max) = (Vec::new(), self.body_bytes_max);
         let too_long =
             || Error::unavailable(format!("the body is longer than {max} bytes; raise body_size_limit"));
         while let Some(frame) = body.frame().await {
+            if is_open_ended && frame.as_ref().is_err_and(|error| connect::lacks_close_notify(error)) {
+                break;
+            }
             let Ok(bytes) = frame.map_err(failed("cannot read the body"))?.into_data() else { continue };
             *length += bytes.len() as u64;
             if *length > max {

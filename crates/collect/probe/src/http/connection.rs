@@ -1,18 +1,22 @@
 //! The connection of one request by HTTP, also through a proxy.
 
 use super::{Hop, HttpProbe, PHASES};
-use crate::address::Stream;
+use crate::address::{Stream, all_addresses};
+use crate::tls::Tls;
 use crate::{Report, failed};
 use base::{Error, Result};
 use bytes::Bytes;
-use config::client::{ClientOptions, ProxyHeaders};
+use config::client::{ClientOptions, ProxyHeaders, TlsClientConfig};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
-use hyper::{Request, Response, header};
+use hyper::{Request, Response, Uri, header};
+use hyper_util::client::legacy::connect::proxy::SocksV5;
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use reqwest::Url;
+use std::io;
+use tower::Service as _;
 
 /// Keeps a connection working until it is dropped.
 pub type Connection = task::Group;
@@ -31,7 +35,15 @@ pub async fn exchange(
         connection.spawn_job("probe_connection", async { drop(work.await) });
         sender.send_request(request).await
     } else {
-        let handshake = http1::Builder::new().title_case_headers(true).handshake(stream).await;
+        // Go and browsers accept such headers, so the target is healthy.
+        let handshake = http1::Builder::new()
+            .title_case_headers(true)
+            .allow_obsolete_multiline_headers_in_responses(true)
+            .allow_spaces_after_header_name_in_responses(true)
+            .ignore_invalid_headers_in_responses(true)
+            .max_headers(connect::HEADERS_MAX)
+            .handshake(stream)
+            .await;
         let (mut sender, work) = handshake.map_err(failed("HTTP"))?;
         connection.spawn_job("probe_connection", async { drop(work.with_upgrades().await) });
         sender.send_request(request).await
@@ -41,26 +53,23 @@ pub async fn exchange(
 
 /// The proxies of a module.
 pub struct Proxies {
-    matcher: Matcher,
+    choice: connect::proxy::Proxies,
+    /// TLS of the connection to a proxy with `https://`.
+    tls: Tls,
     connect_headers: ProxyHeaders,
 }
 
 impl Proxies {
-    pub fn new(options: &ClientOptions) -> Result<Self> {
-        let matcher = match options.proxy_url.as_str() {
-            "" if options.proxy_from_environment => Matcher::from_env(),
-            "" => Matcher::builder().build(),
-            url if url.starts_with("http://") => {
-                Matcher::builder().all(url.to_owned()).no(options.no_proxy.clone()).build()
-            }
-            _ => return Err(Error::invalid("proxy_url of a probe must begin with http://")),
-        };
-        Ok(Self { matcher, connect_headers: options.proxy_connect_header.clone() })
+    pub fn new(options: &ClientOptions, tls: &TlsClientConfig) -> Result<Self> {
+        let (choice, tls) = (connect::proxy::Proxies::new(options)?, Tls::new(tls, &[])?);
+        Ok(Self { choice, tls, connect_headers: options.proxy_connect_header.clone() })
     }
 
     /// The proxy for `url`.
     pub fn of(&self, url: &Url) -> Option<Intercept> {
-        self.matcher.intercept(&url.origin().ascii_serialization().parse().ok()?)
+        // The matcher only decodes the credentials in the URL of the proxy.
+        let matcher = Matcher::builder().all(self.choice.of(url)?.to_string()).build();
+        matcher.intercept(&Uri::from_static("http://target"))
     }
 
     /// Has the proxy at `stream` connect to `HOST:PORT`.
@@ -81,6 +90,26 @@ impl Proxies {
     }
 }
 
+/// Whether `proxy` passes bytes on, and knows nothing of HTTP.
+pub fn is_socks(proxy: &Intercept) -> bool {
+    proxy.uri().scheme_str() == Some("socks5h")
+}
+
+/// Has the SOCKS proxy at `stream` connect to `HOST:PORT`.
+async fn socks_tunnel(stream: Stream, proxy: &Intercept, target: String) -> Result<Stream> {
+    let mut stream = Some(TokioIo::new(stream));
+    let connector = tower::service_fn(move |_: Uri| {
+        std::future::ready(stream.take().ok_or(io::Error::from(io::ErrorKind::NotConnected)))
+    });
+    let mut socks = SocksV5::new(proxy.uri().clone(), connector);
+    if let Some((user, password)) = proxy.raw_auth() {
+        socks = socks.with_auth(user.to_owned(), password.to_owned());
+    }
+    let target: Uri = target.parse().map_err(failed("invalid target"))?;
+    let tunnel: model::BoxFuture<'static, _> = Box::pin(socks.call(target));
+    Ok(tunnel.await.map_err(failed("proxy"))?.into_inner())
+}
+
 impl HttpProbe {
     /// Connects to the host of `hop`, or to its proxy.
     pub(super) async fn connect(
@@ -91,22 +120,29 @@ impl HttpProbe {
     ) -> Result<Stream> {
         let (host, port) =
             (hop.url.host_str().unwrap_or_default(), hop.url.port_or_known_default().unwrap_or(80));
+        let has_tls_proxy = proxy.is_some_and(|proxy| proxy.uri().scheme_str() == Some("https"));
+        let proxy_port = if has_tls_proxy { 443 } else { 80 };
         let (peer, peer_port, known) = match proxy.map(Intercept::uri) {
-            Some(uri) if uri.scheme_str() != Some("http") => {
-                return Err(Error::unavailable("the proxy must begin with http://"));
-            }
-            Some(uri) => (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(80), None),
+            Some(uri) => (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(proxy_port), None),
             None => (host, port, hop.address),
         };
-        let address = match known {
-            Some(address) => address,
-            None => report.timed(PHASES, "resolve", self.addresses.look_up(peer)).await?,
+        // `preferred_ip_protocol` concerns only the target, not a proxy or the host of a redirect.
+        let addresses = match known {
+            Some(address) => vec![address],
+            None => report.timed(PHASES, "resolve", all_addresses(peer)).await?,
         };
         let connecting = async {
-            let stream = self.addresses.connect((address, peer_port).into()).await?;
-            match proxy.filter(|_| hop.url.scheme() == "https") {
-                Some(proxy) => self.proxies.tunnel(stream, proxy, format!("{host}:{port}")).await,
-                None => Ok(stream),
+            let mut stream = self.addresses.connect_to_any(&addresses, peer_port).await?;
+            if has_tls_proxy {
+                stream = self.proxies.tls.handshake(stream, peer).await?.0;
+            }
+            let target = format!("{host}:{port}");
+            match proxy {
+                Some(proxy) if is_socks(proxy) => socks_tunnel(stream, proxy, target).await,
+                Some(proxy) if hop.url.scheme() == "https" => {
+                    self.proxies.tunnel(stream, proxy, target).await
+                }
+                _ => Ok(stream),
             }
         };
         report.timed(PHASES, "connect", connecting).await

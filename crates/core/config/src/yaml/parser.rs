@@ -6,6 +6,7 @@ use serde::de::{Deserialize, Deserializer, Error as _, Visitor};
 use serde_json::Value;
 use serde_saphyr::options::NonFiniteFloatPolicy;
 use serde_saphyr::{DuplicateKeyPolicy, Options, Spanned};
+use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 
@@ -22,8 +23,28 @@ pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree,
     if text.trim().is_empty() {
         return Ok(Tree { location: Some(Location::default()), ..Kind::Null.into() });
     }
-    with_deeper_quotes(text, |text| Ok(tree(root(text, repeated)?, text)))
-        .map_err(|error| Error::of_parser(&error, text))
+    let parse = |text: &str| with_deeper_quotes(text, |text| Ok(tree(root(text, repeated)?, text)));
+    let (mut text, mut result) = (Cow::Borrowed(text), parse(text));
+    // These attempts do not move quotes, which would multiply their number.
+    for _ in 0..MOVES_MAX.min(PARSED_BYTES_MAX / text.len()) {
+        let Some(next) = result.as_ref().err().and_then(|error| with_base64_map(&text, error)) else { break };
+        result = root(&next, repeated).map(|root| tree(root, &next));
+        text = Cow::Owned(next);
+    }
+    result.map_err(|error| Error::of_parser(&error, &text))
+}
+
+/// Rewrites the `!!binary` scalar that has caused `error` as `{base64: …}`, because a tree cannot hold bytes that are not UTF-8.
+fn with_base64_map(text: &str, error: &serde_saphyr::Error) -> Option<String> {
+    let serde_saphyr::Error::BinaryNotUtf8 { location, .. } = error.without_snippet() else { return None };
+    let range = written_range(text, byte_range(location)?)?;
+    let before = text.get(..range.start)?.trim_end().strip_suffix("!!binary")?;
+    let written = text.get(range.clone())?;
+    let content = if written.starts_with(['|', '>']) { written.split_once('\n')?.1 } else { written };
+    let digits: String = content.trim_matches(['"', '\'']).split_whitespace().collect();
+    // Later errors keep their line numbers.
+    let breaks = "\n".repeat(text.get(before.len()..range.end)?.matches('\n').count());
+    Some(format!("{before}{{base64: '{digits}'}}{breaks}{}", text.get(range.end..)?))
 }
 
 /// Parses a text with any number of documents. Empty ones are left out.
