@@ -100,24 +100,40 @@ async fn connect_and_send(firewall: &Firewall, server: &MailServer, mail: &Mail)
             false => session.deliver(server, mail).await,
         };
     }
-    session.command("STARTTLS", 220).await?;
+    match session.command("STARTTLS", 220).await {
+        // Postfix offers TLS and then refuses it if it cannot read its certificate. That equals a server without the offer.
+        Err(error) if !server.requires_tls => {
+            drop(session);
+            return send_unencrypted(firewall, server, mail, error).await;
+        }
+        answer => drop(answer?),
+    }
     // Many servers have a certificate that nobody knows. Encryption that nobody asks for must not keep mails back.
     let is_optional = !server.requires_tls && server.tls == TlsClientConfig::default();
     let tls = TlsClientConfig {
         insecure_skip_verify: is_optional || server.tls.insecure_skip_verify,
         ..server.tls.clone()
     };
-    match encrypted(&tls, host, session.stream.into_inner()).await {
-        Ok(stream) => {
-            let mut session = Session::new(stream);
-            session.hello(&server.hello).await?;
-            session.deliver(server, mail).await
-        }
-        Err(_) if is_optional => {
-            Session::begin(connect(firewall, server).await?, server).await?.deliver(server, mail).await
-        }
+    let upgrade = async {
+        let mut session = Session::new(encrypted(&tls, host, session.stream.into_inner()).await?);
+        session.hello(&server.hello).await.map(|()| session)
+    };
+    match upgrade.await {
+        Ok(mut session) => session.deliver(server, mail).await,
+        Err(error) if is_optional => send_unencrypted(firewall, server, mail, error).await,
         Err(error) => Err(error),
     }
+}
+
+/// Sends over a new connection, after STARTTLS has failed with `error`.
+async fn send_unencrypted(
+    firewall: &Firewall,
+    server: &MailServer,
+    mail: &Mail,
+    error: Error,
+) -> Result<String> {
+    tracing::warn!(server = %server.address, %error, "STARTTLS failed; sending the mail unencrypted, because require_tls is false");
+    Session::begin(connect(firewall, server).await?, server).await?.deliver(server, mail).await
 }
 
 async fn connect(firewall: &Firewall, server: &MailServer) -> Result<TcpStream> {
@@ -135,10 +151,10 @@ async fn encrypted(
 ) -> Result<tokio_rustls::client::TlsStream<TcpStream>> {
     let failed = || Error::unavailable(format!("cannot encrypt the connection to the mail server {host}"));
     let config = connect::client_config(tls)?;
-    let name = if tls.server_name.is_empty() { host } else { &tls.server_name };
+    let name = if tls.server_name.is_empty() { host.trim_matches(['[', ']']) } else { &tls.server_name };
     let name = ServerName::try_from(name.to_owned()).map_err(|error| failed().with_source(error))?;
     let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-    stream.map_err(|error| failed().with_source(error))
+    stream.map_err(|error| failed().with_source(connect::explain_tls(error)))
 }
 
 /// Dialogue with a server.
@@ -175,9 +191,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let mut lines = Vec::new();
         let mut answer = (&mut self.stream).take(ANSWER_BYTES_MAX);
         loop {
-            let mut line = String::new();
-            let read = answer.read_line(&mut line).await;
+            let mut line = Vec::new();
+            let read = answer.read_until(b'\n', &mut line).await;
             read.map_err(|error| Error::unavailable("the mail server has gone").with_source(error))?;
+            // Greetings come in any encoding.
+            let line = String::from_utf8_lossy(&line);
             if !line.ends_with('\n') {
                 let problem = match answer.limit() {
                     0 => format!("the answer of the mail server has more than {ANSWER_BYTES_MAX} bytes"),

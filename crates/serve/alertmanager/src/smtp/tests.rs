@@ -38,6 +38,7 @@ async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), greeting: &s
                 "354 go on\r\n".to_owned()
             }
             "QUIT" => "221 bye\r\n".to_owned(),
+            "STARTTLS" if greeting.contains("no certificate") => "454 TLS not available\r\n".to_owned(),
             "STARTTLS" => "220 go on\r\n".to_owned(),
             "RCPT" if line.contains("gone") => "550 no such user\r\n".to_owned(),
             "RCPT" => "251 user not local; will forward\r\n".to_owned(),
@@ -71,7 +72,7 @@ async fn mail_server_with(
         let mut heard = Vec::new();
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
-            stream.write_all(b"220 ready\r\n").await.unwrap();
+            stream.write_all(b"220 pr\xeat\r\n").await.unwrap();
             heard.extend(answer(&mut stream, greeting).await);
             if heard.last().is_none_or(|line| line != "STARTTLS") {
                 return heard;
@@ -260,4 +261,13 @@ fn long_keys_of_an_hmac_are_hashed() {
     assert_eq!(hmac_md5(b"Jefe", b"what do ya want for nothing?"), "750c783e6ab0b503eaa86e310a5db738");
     let message = b"Test Using Larger Than Block-Size Key - Hash Key First";
     assert_eq!(hmac_md5(&[0xaa; 80], message), "6b1ab7fe4bd7bf8f0b62e6ce61b9d0cd");
+}
+
+#[tokio::test]
+async fn a_refusal_of_starttls_stops_only_mail_that_requires_tls() {
+    let (address, dialogue) = mail_server_with("250-no certificate\r\n250 STARTTLS\r\n", false).await;
+    let error = send(&Firewall::default(), &server(address.clone(), true), &mail()).await.unwrap_err();
+    assert!(error.to_string().contains("454 TLS not available"), "{error}");
+    send(&Firewall::default(), &server(address, false), &mail()).await.unwrap();
+    assert_eq!(dialogue.await.unwrap().iter().filter(|line| *line == "Subject: x").count(), 1);
 }
