@@ -210,13 +210,14 @@ export const fetchTenantLimits = (signal?: AbortSignal) => getText('config/tenan
 export const fetchLogLevel = (signal?: AbortSignal) => getText('log_level', {}, { signal })
 export const setLogLevel = (level: string) => getText('log_level', { log_level: level }, { method: 'POST' })
 
-interface ClusterStatus {
+export interface ClusterStatus {
+  /** Reasons for which the loss of one more node could lose rows. */
   problems: string[]
+  /** Names the nodes that have been unable to store a block for minutes, and the cause. */
+  flush_failure?: string
 }
 
-/** Reasons for which the loss of one more node could lose rows. */
-export const fetchClusterProblems = async (signal?: AbortSignal): Promise<string[]> =>
-  (await getJson<ClusterStatus>('cluster/status', {}, { signal })).problems
+export const fetchClusterStatus = (signal?: AbortSignal) => getJson<ClusterStatus>('cluster/status', {}, { signal })
 
 export interface MetricSample {
   name: string

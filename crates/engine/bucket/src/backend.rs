@@ -1,17 +1,23 @@
 //! Opens the storage that the configuration names. Each kind of storage is a file here, and a row of [`STORES`].
 
 mod azure;
+mod checksums;
 mod directory;
 mod gcs;
+mod proxy;
 mod s3;
 
 pub use directory::open_at as open_directory;
 
 use base::{Error, Result};
+use bytes::Bytes;
+use checksums::ChecksumUploads;
 use config::Config;
 use config::storage::HttpClientConfig;
+use futures_util::future::BoxFuture;
 use object_store::memory::InMemory;
-use object_store::{Certificate, ClientOptions, ObjectStore, RetryConfig};
+use object_store::path::Path;
+use object_store::{Certificate, ClientOptions, ObjectStore, PutMode, RetryConfig};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +33,8 @@ pub struct Backend {
     pub directory: Option<PathBuf>,
     /// Meaning of status 409.
     pub conflicts: Conflicts,
+    /// `None` for storage that never demands checksums.
+    pub checksums: Option<Arc<ChecksumUploads>>,
 }
 
 /// Meaning of status 409 as the answer to a put that must create its object.
@@ -62,7 +70,28 @@ pub fn memory() -> Backend {
 impl Backend {
     /// Remote objects, of which status 409 says that they exist.
     fn remote(store: impl ObjectStore, address: String) -> Self {
-        Self { store: Arc::new(store), address, directory: None, conflicts: Conflicts::Exists }
+        Self {
+            store: Arc::new(store),
+            address,
+            directory: None,
+            conflicts: Conflicts::Exists,
+            checksums: None,
+        }
+    }
+
+    /// Makes one attempt to upload an object.
+    pub fn put<'a>(
+        &'a self,
+        path: &'a Path,
+        bytes: Bytes,
+        mode: PutMode,
+    ) -> BoxFuture<'a, object_store::Result<()>> {
+        Box::pin(async move {
+            match &self.checksums {
+                Some(checksums) => checksums.put(&*self.store, path, bytes.into(), mode).await,
+                None => self.store.put_opts(path, bytes.into(), mode.into()).await.map(drop),
+            }
+        })
     }
 }
 

@@ -13,10 +13,11 @@ use crate::{Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, select_ok};
-use object_store::ObjectStoreExt as _;
+use object_store::PutMode;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::OnceLock;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -26,6 +27,9 @@ const NAME: &str = "change-mark";
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time after which a mark that is not deleted yet is overwritten.
 const OVERWRITE_DELAY: Duration = Duration::from_millis(500);
+/// Time after its last write of the mark in which a process creates no new one, if the store limits requests. Google allows one write
+/// per second to a name, so a series of changes would wait for the mark. Readers list while there is none.
+const CREATION_PAUSE: Duration = Duration::from_secs(10);
 /// Time without the mark after it could not be read or created, as with credentials that only read. It doubles with each failure,
 /// so that a short outage does not hide the announcement of a repair for minutes.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -78,6 +82,8 @@ struct MarkState {
     asks_others: bool,
     /// The last failure to read the mark, with the pause after it.
     failure: Option<(Instant, Duration)>,
+    /// Time of the last attempt of this process to create, delete or overwrite the mark.
+    written_at: Option<Instant>,
     /// Whether the failure of an announcement was logged.
     has_warned: bool,
 }
@@ -188,6 +194,7 @@ impl Bucket {
             else {
                 return Ok(());
             };
+            known.lock().written_at = Some(Instant::now());
             let root = self.root();
             select_ok([root.delete(NAME), Box::pin(root.overwrite_mark())]).await?;
             self.forget_listings();
@@ -202,7 +209,7 @@ impl Bucket {
         sleep(OVERWRITE_DELAY).await;
         let path = self.path(NAME)?;
         // Each attempt has new digits: an earlier one may have arrived, and been replaced by another writer.
-        let put = || async { self.inner.backend.store.put(&path, new_mark().into()).await.map(drop) };
+        let put = || self.inner.backend.put(&path, new_mark(), PutMode::Overwrite);
         self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), 0), put).await
     }
 
@@ -282,12 +289,18 @@ impl Bucket {
         })
     }
 
-    /// Returns `None` if another process creates the mark at the same time.
+    /// Returns `None` if another process creates the mark at the same time, and during the [`CREATION_PAUSE`].
     async fn read_or_create_mark(&self) -> Result<Option<ChangeMark>> {
         match self.get(NAME).await {
             Err(error) if error.kind() == ErrorKind::Missing => {}
             content => return content.map(|content| Some(ChangeMark(content))),
         }
+        let known = &self.inner.changes.known;
+        let is_recent = known.lock().written_at.is_some_and(|at| at.elapsed() < CREATION_PAUSE);
+        if is_recent && self.inner.requests.has_rate_limit.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        known.lock().written_at = Some(Instant::now());
         let content = new_mark();
         match self.put_new(NAME, content.clone()).await {
             Err(error) if error.kind() == ErrorKind::Conflict => Ok(None),

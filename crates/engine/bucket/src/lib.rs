@@ -32,6 +32,7 @@ pub mod ranges;
 mod repairs;
 mod request;
 mod temporary_files;
+mod write_failures;
 
 pub use changes::{ChangeMark, OtherServers};
 pub use collection::Collection;
@@ -41,6 +42,7 @@ pub use fault_injection::Connection;
 pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
 pub use repairs::Repairs;
+pub use write_failures::WriteFailure;
 
 use backend::Backend;
 use base::metrics::Registry;
@@ -55,9 +57,7 @@ use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use metrics::{BucketMetrics, Operation};
 use object_store::path::Path;
-use object_store::{
-    GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, PutOptions, PutPayload, collect_bytes,
-};
+use object_store::{GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, collect_bytes};
 use peer_caches::Sources;
 use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
@@ -82,14 +82,26 @@ struct Inner {
     changes: Changes,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
+    write_failures: write_failures::WriteFailures,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,
     document_parts: documents::Parts,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs, peer_caches, document_parts) = Default::default();
-        Self { backend, requests, cache, changes, local_copy, repairs, peer_caches, document_parts }
+        let (cache, changes, local_copy, repairs, write_failures, peer_caches, document_parts) =
+            Default::default();
+        Self {
+            backend,
+            requests,
+            cache,
+            changes,
+            local_copy,
+            repairs,
+            write_failures,
+            peer_caches,
+            document_parts,
+        }
     }
 }
 
@@ -251,11 +263,7 @@ impl Bucket {
     fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let path = self.path(name)?;
-            let put = || async {
-                let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
-                let payload = PutPayload::from_bytes(bytes.clone());
-                self.inner.backend.store.put_opts(&path, payload, options).await.map(drop)
-            };
+            let put = || self.inner.backend.put(&path, bytes.clone(), PutMode::Create);
             let size = bytes.len() as u64;
             self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), size), put).await?;
             self.inner.requests.count_bytes(Operation::Upload, size);

@@ -8,7 +8,7 @@ use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use base::{Error, ErrorKind, Result};
 use config::storage::FaultInjectionConfig;
 use object_store::Error as StoreError;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -90,6 +90,8 @@ pub struct RequestExecutor {
     retries_max: u32,
     pub faults: FaultInjector,
     pub availability: Availability,
+    /// Whether the store has ever answered with status 429.
+    pub has_rate_limit: AtomicBool,
     metrics: BucketMetrics,
 }
 
@@ -103,7 +105,15 @@ impl RequestExecutor {
     ) -> Self {
         let (address, conflicts) = (backend.address.clone(), backend.conflicts);
         let availability = Availability::new(metrics.available.clone());
-        Self { address, conflicts, retries_max, faults: FaultInjector::new(faults), availability, metrics }
+        Self {
+            address,
+            conflicts,
+            retries_max,
+            faults: FaultInjector::new(faults),
+            availability,
+            has_rate_limit: AtomicBool::new(false),
+            metrics,
+        }
     }
 
     /// Counts an object that was put back.
@@ -175,7 +185,10 @@ impl RequestExecutor {
             let response = timeout_at(attempt_deadline, self.faults.apply(send())).await;
             let (error, retry) = match response {
                 Some(Ok(value)) => return Ok(value),
-                Some(Err(e)) => (self.error(request, &e), self.retry_after(&e)),
+                Some(Err(e)) => {
+                    self.has_rate_limit.fetch_or(status_of(&e) == Some(TOO_MANY_REQUESTS), Ordering::Relaxed);
+                    (self.error(request, &e), self.retry_after(&e))
+                }
                 None => (self.timeout_error(request), Retry::Soon),
             };
             let next = match retry {

@@ -248,6 +248,9 @@ fn start_due_flushes(engine: &Arc<Engine>) {
     if let Some(state) = Some(engine.catalogue.state()).filter(|state| state.is_complete()) {
         engine.metrics.blocks.set(state.block_count() as f64);
     }
+    let failure =
+        engine.bucket.write_failures().into_iter().find(|failure| failure.writer == engine.signal.name());
+    engine.metrics.flush_failing_seconds.set(failure.map_or(0.0, |failure| failure.duration().as_secs_f64()));
     engine.metrics.memory_runs.set(runs as f64);
     engine.metrics.head_bytes.set(engine.head_budget.share_bytes() as f64);
     engine.metrics.wal_bytes.set(log_bytes as f64);

@@ -321,7 +321,7 @@ impl Engine {
         F: Future<Output = Result<T>>,
     {
         let mut phase = self.phase();
-        let mut wait = RETRY_MIN;
+        let (mut wait, mut failure) = (RETRY_MIN, None);
         for attempt in 1u64.. {
             match step().await {
                 Ok(done) => {
@@ -334,6 +334,9 @@ impl Engine {
                 Err(error) if error.kind() == ErrorKind::Cancelled => return Err(error),
                 Err(error) => {
                     self.metrics.flush_failures.inc();
+                    failure
+                        .get_or_insert_with(|| self.bucket.begin_write_failure(self.signal.name()))
+                        .set_cause(&error);
                     *self.failure.lock() = Some(format!("cannot {what}: {error}"));
                     tracing::error!(attempt, %error, next_in = ?wait, "failed to {what}, trying again; no rows are lost");
                 }

@@ -37,6 +37,11 @@ static FLUSH_FAILURES: Metric = Metric::counter(
     "Failed attempts of flush steps. Each is tried again.",
     &["signal"],
 );
+static FLUSH_FAILING: Metric = Metric::gauge(
+    "trefoil_store_flush_failing_seconds",
+    "Time for which the oldest unfinished flush has been failing; 0 if none fails.",
+    &["signal"],
+);
 static REPLAY_ACTIVE: Metric = Metric::gauge(
     "trefoil_store_replay_active",
     "1 while the write-ahead log is being replayed, otherwise 0.",
@@ -286,6 +291,8 @@ pub struct Metrics {
     pub flush_queue: Gauge,
     /// Failed attempts of steps of a flush.
     pub flush_failures: Counter,
+    /// Time for which the oldest unfinished flush has been failing.
+    pub flush_failing_seconds: Gauge,
     /// 1 during a replay, otherwise 0.
     pub replay_active: Gauge,
     /// Duration of the last replay in seconds.
@@ -353,6 +360,7 @@ impl Metrics {
             memory_runs: gauge(&RUNS),
             flush_queue: gauge(&FLUSHING),
             flush_failures: counter(&FLUSH_FAILURES),
+            flush_failing_seconds: gauge(&FLUSH_FAILING),
             replay_active: gauge(&REPLAY_ACTIVE),
             replay_seconds: gauge(&REPLAY_SECONDS),
             replay_flushing: gauge(&REPLAY_FLUSHING),

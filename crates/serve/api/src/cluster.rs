@@ -84,6 +84,8 @@ pub struct ClusterHealth {
     pub problems: Vec<String>,
     /// Facts that are no problem, but worth knowing.
     pub notes: Vec<String>,
+    /// The note about nodes that have been unable to store a block for minutes.
+    pub flush_failure: Option<String>,
 }
 
 /// A member on the ring pages.

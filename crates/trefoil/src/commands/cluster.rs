@@ -22,6 +22,7 @@ struct Status {
     healthy: bool,
     problems: Vec<String>,
     notes: Vec<String>,
+    flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
 }
 
@@ -70,6 +71,10 @@ fn print(status: &Status) -> Result<()> {
         println!("{name}  {}", state.to_lowercase());
     }
     status.notes.iter().for_each(|note| println!("note: {note}"));
+    if status.healthy && status.flush_failure.is_some() {
+        println!("{}", Colors::stdout().warning("no data is lost, but blocks cannot be stored"));
+        return Ok(());
+    }
     if status.healthy {
         println!("{}", if status.notes.is_empty() { SAFE } else { "healthy" });
         return Ok(());

@@ -5,7 +5,7 @@
   import { query as ask } from '../../api/query.svelte'
   import {
     fetchAgents,
-    fetchClusterProblems,
+    fetchClusterStatus,
     fetchConfig,
     fetchLogLevel,
     fetchProcessMetrics,
@@ -38,7 +38,7 @@
 
   const view = $derived(route.get('view'))
   const agents = ask((signal) => (void route.nowMs, fetchAgents(signal)))
-  const unsafe = ask((signal) => (void route.nowMs, fetchClusterProblems(signal)))
+  const cluster = ask((signal) => (void route.nowMs, fetchClusterStatus(signal)))
   const text = ask((signal) => {
     if (view === 'limits') return fetchTenantLimits(signal)
     return view === 'config' ? fetchConfig(route.get('mode'), signal) : undefined
@@ -48,7 +48,7 @@
     const word = wanted.toLowerCase()
     return word ? lines.filter((line) => line.toLowerCase().includes(word)).join('\n') : lines.join('\n')
   })
-  const problems = $derived(findings(readings.at(-1)?.samples ?? [], agents.data ?? [], fault, unsafe.data))
+  const problems = $derived(findings(readings.at(-1)?.samples ?? [], agents.data ?? [], fault, cluster.data))
 
   async function read(): Promise<void> {
     try {
@@ -71,7 +71,7 @@
     const timer = setInterval(() => {
       void read()
       agents.again()
-      unsafe.again()
+      cluster.again()
     }, ASKED_EVERY_MS)
     return () => {
       clearTimeout(second)

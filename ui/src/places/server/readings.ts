@@ -1,6 +1,6 @@
 // Figures from the metrics of the process, read every few seconds.
 
-import type { AgentReport, MetricSample } from '../../api/server'
+import type { AgentReport, ClusterStatus, MetricSample } from '../../api/server'
 
 /** Readings that are kept for the small charts. */
 export const KEPT = 60
@@ -67,12 +67,13 @@ export function findings(
   samples: MetricSample[],
   agents: AgentReport[],
   fault: string,
-  unsafe: string[] = [],
+  cluster: ClusterStatus = { problems: [] },
 ): Finding[] {
   const found: Finding[] = []
   if (fault) found.push({ title: 'The server does not answer', help: fault })
-  if (unsafe.length > 0) {
-    found.push({ title: 'The loss of one more node could lose rows', help: `${unsafe.join('. ')}.` })
+  if (cluster.flush_failure) found.push({ title: 'Blocks cannot be stored', help: `${cluster.flush_failure}.` })
+  if (cluster.problems.length > 0) {
+    found.push({ title: 'The loss of one more node could lose rows', help: `${cluster.problems.join('. ')}.` })
   }
   const silent = agents.filter((agent) => agent.isSilent).map((agent) => agent.name)
   if (silent.length > 0) {

@@ -159,7 +159,7 @@ impl Cluster for HttpCluster {
                 notes.extend(LostRows::of(&view).map(|lost| lost.to_string()));
             }
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
-            ClusterHealth { problems, notes }
+            ClusterHealth { problems, notes, flush_failure: notices.flush_failure() }
         })
     }
 

@@ -1,5 +1,6 @@
 //! Azure Blob Storage.
 
+use super::proxy::ProxyConnector;
 use super::{Backend, check_url, client_options, first_non_empty};
 use base::{Error, Result};
 use config::Config;
@@ -27,7 +28,10 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     };
     let is_plain_http = endpoint.as_deref().is_some_and(|url| url.starts_with("http://"));
     let (options, retry) = client_options(&HttpClientConfig::default(), is_plain_http)?;
-    let mut builder = MicrosoftAzureBuilder::from_env().with_client_options(options).with_retry(retry);
+    let mut builder = MicrosoftAzureBuilder::from_env()
+        .with_client_options(options)
+        .with_retry(retry)
+        .with_http_connector(ProxyConnector);
     builder = with_credentials(builder, config, &connection);
     if let Some(account) = &account {
         builder = builder.with_account(account);

@@ -24,5 +24,6 @@ pub fn open_at(path: &Path) -> Result<Backend> {
         address: format!("directory {}", path.display()),
         directory: Some(path.to_owned()),
         conflicts: Conflicts::Exists,
+        checksums: None,
     })
 }

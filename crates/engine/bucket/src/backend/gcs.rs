@@ -1,5 +1,6 @@
 //! Google Cloud Storage.
 
+use super::proxy::ProxyConnector;
 use super::{Backend, client_options};
 use async_trait::async_trait;
 use base::{Error, Result};
@@ -26,7 +27,10 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
         return Ok(None);
     }
     let (options, retry) = client_options(&HttpClientConfig::default(), false)?;
-    let mut builder = from_environment(config).with_client_options(options).with_retry(retry);
+    let mut builder = from_environment(config)
+        .with_client_options(options)
+        .with_retry(retry)
+        .with_http_connector(ProxyConnector);
     builder = builder.with_bucket_name(&config.bucket_name);
     let credentials = credentials(config)?;
     if let Some(account) = ExternalAccount::parse(&credentials, SCOPE)? {

@@ -1,5 +1,7 @@
 //! Amazon S3 and compatible services.
 
+use super::checksums::ChecksumUploads;
+use super::proxy::ProxyConnector;
 use super::{Backend, Conflicts, check_url, client_options, first_non_empty};
 use base::{Error, Result};
 use config::Config;
@@ -35,6 +37,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     let mut builder = with_token_service(builder, &region)
         .with_client_options(options)
         .with_retry(retry)
+        .with_http_connector(ProxyConnector)
         .with_region(region)
         .with_bucket_name(&config.bucketnames)
         .with_virtual_hosted_style_request(endpoint.is_virtual_hosted)
@@ -48,12 +51,13 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     if let Some(encryption) = encryption {
         builder = with_encryption(builder, encryption)?;
     }
+    let checksums = Some(Arc::new(ChecksumUploads::new(builder.clone())));
     let store =
         builder.build().map_err(|e| Error::invalid("wrong settings in common.storage.s3").with_source(e))?;
     let at = endpoint.url.map_or_else(String::new, |url| format!(" at {url}"));
     let backend = Backend::remote(store, format!("s3 bucket {}{at}", config.bucketnames));
     // An object that exists is status 412 here.
-    Ok(Some(Backend { conflicts: Conflicts::Repeat, ..backend }))
+    Ok(Some(Backend { conflicts: Conflicts::Repeat, checksums, ..backend }))
 }
 
 /// Host of the service, with or without scheme. Empty for `amazonaws.com`.

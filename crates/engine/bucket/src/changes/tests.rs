@@ -137,3 +137,16 @@ async fn a_mark_that_cannot_be_deleted_is_overwritten() {
     }
     assert_eq!(reader.version().await, 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_store_with_a_rate_limit_gets_no_new_mark_during_a_series_of_changes() {
+    let server = process(&backend::memory(), OtherServers::Announcing);
+    server.bucket.inner.requests.has_rate_limit.store(true, Ordering::Relaxed);
+    for version in 0..5 {
+        assert!(server.rules.replace("a", version, b"").await.unwrap());
+        assert_eq!(server.version().await, version + 1);
+        assert_eq!(server.bucket.size(NAME).await.unwrap_err().kind(), ErrorKind::Missing);
+    }
+    tokio::time::advance(CREATION_PAUSE).await;
+    assert_eq!((server.version().await, server.bucket.size(NAME).await.unwrap()), (5, 32));
+}

@@ -81,3 +81,16 @@ async fn a_document_is_stored_even_if_its_old_version_cannot_be_deleted() {
     let newest = documents.read("rules").await.unwrap().unwrap();
     assert_eq!((newest.version, &*newest.content), (3, b"2".as_slice()));
 }
+
+#[tokio::test]
+async fn checksums_are_sent_once_the_bucket_demands_them() {
+    let (server, bucket) = start().await;
+    let requests_for = async |name: &str| {
+        assert!(bucket.create(name, Bytes::from_static(b"x")).await.unwrap());
+        server.requests().len()
+    };
+    assert_eq!(requests_for("a").await, 1);
+    server.enable_object_lock();
+    assert_eq!([requests_for("b").await, requests_for("c").await], [2, 1]);
+    assert!(!bucket.create("b", Bytes::from_static(b"other")).await.unwrap());
+}

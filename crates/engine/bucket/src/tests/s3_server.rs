@@ -22,6 +22,8 @@ struct State {
     refusals: Vec<Refusal>,
     /// Time between the look whether an object exists and its creation.
     creation: Duration,
+    /// With Object Lock, uploads need a checksum. Without it, this store rejects one.
+    has_object_lock: bool,
 }
 
 /// An answer to requests that begin with some text, such as `PUT`.
@@ -55,6 +57,10 @@ impl S3Server {
     /// Creates objects some time after it has looked whether they exist.
     pub fn create_slowly(&self) {
         self.state.lock().creation = Duration::from_millis(20);
+    }
+
+    pub fn enable_object_lock(&self) {
+        self.state.lock().has_object_lock = true;
     }
 
     /// Methods and paths of the requests since the last call.
@@ -115,7 +121,10 @@ impl State {
             return (refusal.status, error(refusal.code));
         }
         let (method, name) = request.split_once(' ').unwrap();
+        let has_checksum = head.contains("x-amz-checksum-sha256:");
         match (method, self.objects.get(name)) {
+            ("PUT", _) if self.has_object_lock && !has_checksum => (400, error("MissingContentMD5")),
+            ("PUT", _) if !self.has_object_lock && has_checksum => (501, error("NotImplemented")),
             ("PUT", Some(_)) if head.contains("if-none-match: *") => (412, error("PreconditionFailed")),
             ("PUT", _) => {
                 self.objects.insert(name.to_owned(), body.to_vec());

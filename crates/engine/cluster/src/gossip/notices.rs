@@ -13,6 +13,8 @@ use std::time::Duration;
 
 /// Time that a member has for its answer. The status tells by itself of members that do not answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
+/// Time after which a failing flush is reported. Shorter failures are usual, and harmless.
+const FLUSH_FAILURE_MIN: Duration = Duration::from_secs(120);
 /// Most nodes that a sentence names.
 const NAMES_MAX: usize = 5;
 
@@ -24,6 +26,8 @@ pub struct Notices {
     conflicts: BTreeSet<String>,
     /// Cause for which the bucket does not answer, by node.
     outages: BTreeMap<Arc<str>, String>,
+    /// Minutes for which a block could not be stored, and the cause, by node.
+    flush_failures: BTreeMap<Arc<str>, (u64, String)>,
     /// Cause for which the list of members cannot be read, by node.
     list_failures: BTreeMap<Arc<str>, String>,
     /// Objects that were put back, by their kind. The status needs no token, so their names, which have tenants, are only logged.
@@ -48,7 +52,15 @@ impl Notices {
             };
             (repairs.kind.name().to_owned(), count)
         };
+        let oldest = presence
+            .bucket()
+            .write_failures()
+            .into_iter()
+            .find(|failure| failure.duration() >= FLUSH_FAILURE_MIN);
+        let oldest =
+            oldest.map(|failure| (name.clone(), (failure.duration().as_secs() / 60, failure.cause())));
         Self {
+            flush_failures: oldest.into_iter().collect(),
             conflicts: presence.conflict().into_iter().collect(),
             outages: presence.bucket().outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
             list_failures: BTreeMap::new(),
@@ -59,6 +71,7 @@ impl Notices {
     fn add(&mut self, other: Self) {
         self.conflicts.extend(other.conflicts);
         self.outages.extend(other.outages);
+        self.flush_failures.extend(other.flush_failures);
         self.list_failures.extend(other.list_failures);
         for (kind, count) in other.repairs {
             let sum = self.repairs.entry(kind).or_default();
@@ -73,9 +86,19 @@ impl Notices {
         self.conflicts.iter().cloned().collect()
     }
 
+    /// A sentence about the nodes that cannot store blocks. It is no problem, because a problem stops the rollout that may fix it.
+    pub fn flush_failure(&self) -> Option<String> {
+        let (minutes, cause) = self.flush_failures.values().max()?;
+        Some(format!(
+            "{} could not store a block for {minutes} minutes: {cause}; the data is safe in the write-ahead log, but ingestion stops \
+             when memory or disk is full; the server's log has the whole error",
+            names(self.flush_failures.keys())
+        ))
+    }
+
     /// Sentences about everything else. Acknowledged rows are as safe during an outage of the bucket as before.
     pub fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(self.flush_failure());
         if let Some(cause) = self.outages.values().next() {
             let nodes = names(self.outages.keys());
             notes.push(format!(

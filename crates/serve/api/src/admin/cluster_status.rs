@@ -22,6 +22,8 @@ struct Status {
     healthy: bool,
     problems: Vec<String>,
     notes: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
 }
 
@@ -59,6 +61,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
                 healthy: health.problems.is_empty(),
                 problems: health.problems,
                 notes: health.notes,
+                flush_failure: health.flush_failure,
                 ingesters: members.into_iter().map(ingester).collect(),
             })
             .into_response());

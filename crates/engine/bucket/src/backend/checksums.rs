@@ -1,0 +1,69 @@
+//! Checksums of uploads to S3. A bucket with Object Lock rejects uploads without one, and some compatible stores reject uploads with
+//! one. So they are sent from the moment when the bucket asks for them.
+
+use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
+use object_store::path::Path;
+use object_store::{ObjectStore, PutMode, PutPayload, Result};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Uploads with checksums, for a bucket that demands them.
+pub struct ChecksumUploads {
+    builder: AmazonS3Builder,
+    client: OnceLock<AmazonS3>,
+    is_required: AtomicBool,
+}
+
+// The builder holds secrets.
+impl std::fmt::Debug for ChecksumUploads {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ChecksumUploads").field("is_required", &self.is_required).finish_non_exhaustive()
+    }
+}
+
+impl ChecksumUploads {
+    /// `builder` has the settings of the client without checksums.
+    pub fn new(builder: AmazonS3Builder) -> Self {
+        let builder = builder.with_checksum_algorithm(Checksum::SHA256);
+        Self { builder, client: OnceLock::new(), is_required: AtomicBool::new(false) }
+    }
+
+    /// Uploads through `plain`, the client without checksums, unless the bucket demands one.
+    pub async fn put(
+        &self,
+        plain: &dyn ObjectStore,
+        path: &Path,
+        payload: PutPayload,
+        mode: PutMode,
+    ) -> Result<()> {
+        if !self.is_required.load(Ordering::Relaxed) {
+            match plain.put_opts(path, payload.clone(), mode.clone().into()).await {
+                Err(error) if demands_checksum(&error) => {}
+                answer => return answer.map(drop),
+            }
+        }
+        let answer = self.client()?.put_opts(path, payload, mode.into()).await;
+        let is_accepted = matches!(answer, Ok(_) | Err(object_store::Error::AlreadyExists { .. }));
+        if is_accepted && !self.is_required.swap(true, Ordering::Relaxed) {
+            tracing::info!(
+                "the bucket requires checksums, as it does with Object Lock; uploads now have a SHA-256 checksum"
+            );
+        }
+        answer.map(drop)
+    }
+
+    fn client(&self) -> Result<&AmazonS3> {
+        if let Some(client) = self.client.get() {
+            return Ok(client);
+        }
+        let client = self.builder.clone().build()?;
+        Ok(self.client.get_or_init(|| client))
+    }
+}
+
+/// Stores use different error codes for it, but all name the missing header.
+fn demands_checksum(error: &object_store::Error) -> bool {
+    let text = error.to_string().to_lowercase();
+    let answer = text.split_once("status code: 400").map_or("", |(_, answer)| answer);
+    ["content-md5", "contentmd5", "x-amz-checksum"].iter().any(|header| answer.contains(*header))
+}

@@ -1,0 +1,88 @@
+//! Writes that are repeated until they succeed, and have not succeeded yet. A bucket can answer reads and still reject every block.
+
+use crate::Bucket;
+use base::Error;
+use parking_lot::Mutex;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The failing writes of a process.
+pub(crate) type WriteFailures = Mutex<Vec<Weak<WriteFailure>>>;
+
+/// A write whose attempts have all failed. The bucket lists it until it is dropped.
+#[derive(Debug)]
+pub struct WriteFailure {
+    /// Name of the store that writes.
+    pub writer: &'static str,
+    since: Instant,
+    cause: Mutex<String>,
+}
+
+impl WriteFailure {
+    /// Time since the first attempt failed.
+    pub fn duration(&self) -> Duration {
+        self.since.elapsed()
+    }
+
+    /// The last cause, without the names of tenants and objects, because the status shows it without a token.
+    pub fn cause(&self) -> String {
+        self.cause.lock().clone()
+    }
+
+    /// Notes the error of an attempt.
+    pub fn set_cause(&self, error: &Error) {
+        *self.cause.lock() = public_cause(&error.to_string());
+    }
+}
+
+fn public_cause(text: &str) -> String {
+    let word_after = |mark: &str| text.split_once(mark)?.1.split(|c: char| !c.is_ascii_alphanumeric()).next();
+    let system_error = word_after("(os error ").and_then(|number| number.parse::<i32>().ok());
+    match (word_after("status code: "), word_after("<Code>"), system_error) {
+        (Some(status), Some(code), _) => format!("the bucket answers {status} {code:.64}"),
+        (Some(status), None, _) => format!("the bucket answers {status}"),
+        (None, _, Some(number)) => std::io::Error::from_raw_os_error(number).to_string(),
+        _ if ["no response to", "error sending request"].iter().any(|sign| text.contains(*sign)) => {
+            "the bucket does not answer".to_owned()
+        }
+        _ => "the write fails".to_owned(),
+    }
+}
+
+impl Bucket {
+    /// Notes that a write of the store called `writer` has begun to fail.
+    pub fn begin_write_failure(&self, writer: &'static str) -> Arc<WriteFailure> {
+        let failure = Arc::new(WriteFailure { writer, since: Instant::now(), cause: Mutex::default() });
+        let mut all = self.inner.write_failures.lock();
+        all.retain(|known| known.strong_count() > 0);
+        all.push(Arc::downgrade(&failure));
+        failure
+    }
+
+    /// The writes that are failing, the oldest first.
+    pub fn write_failures(&self) -> Vec<Arc<WriteFailure>> {
+        self.inner.write_failures.lock().iter().filter_map(Weak::upgrade).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_success_of_one_write_does_not_hide_another_failure() {
+        let bucket = Bucket::memory();
+        let [first, second] = ["a", "b"].map(|writer| bucket.begin_write_failure(writer));
+        let text =
+            "upload acme/1.block: status code: 403 Forbidden: <Code>AccessDenied</Code><Key>acme</Key>";
+        second.set_cause(&Error::unavailable(text));
+        tokio::time::advance(Duration::from_secs(7)).await;
+        drop(first);
+        let listed: Vec<_> =
+            bucket.write_failures().iter().map(|one| (one.duration().as_secs(), one.cause())).collect();
+        assert_eq!(listed, [(7, "the bucket answers 403 AccessDenied".to_owned())]);
+        drop(second);
+        assert!(bucket.write_failures().is_empty());
+    }
+}
