@@ -44,6 +44,10 @@ pub struct HttpProbe {
 /// One request on the way of redirections.
 struct Hop {
     url: Url,
+    /// Path and query as the user has written them. `url` resolves dots in the path, and escapes quotes.
+    written_path: Option<String>,
+    /// The URL that has redirected here.
+    referer: Option<HeaderValue>,
     method: Method,
     body: Bytes,
     /// Address of the host; `None` if it is not looked up yet.
@@ -130,8 +134,8 @@ impl HttpProbe {
     async fn first_hop(&self, target: &str, report: &mut Report) -> Result<Hop> {
         let has_scheme =
             ["http://", "https://"].iter().any(|scheme| target.to_lowercase().starts_with(scheme));
-        let url = Url::parse(&format!("{}{target}", if has_scheme { "" } else { "http://" }));
-        let url = url.map_err(failed("invalid target"))?;
+        let target = format!("{}{target}", if has_scheme { "" } else { "http://" });
+        let url = Url::parse(&target).map_err(failed("invalid target"))?;
         let address = match self.config.skip_resolve_phase_with_proxy && self.proxies.of(&url).is_some() {
             true => None,
             false => {
@@ -143,7 +147,16 @@ impl HttpProbe {
             file => tokio::fs::read(file).await.map_err(failed("cannot read body_file"))?,
         };
         let (method, cookies) = (self.method.clone(), CookieJar::default());
-        Ok(Hop { url, method, body: body.into(), address, is_at_target: true, cookies })
+        Ok(Hop {
+            url,
+            written_path: written_path(&target),
+            referer: None,
+            method,
+            body: body.into(),
+            address,
+            is_at_target: true,
+            cookies,
+        })
     }
 
     async fn send(&self, hop: &Hop, report: &mut Report) -> Result<Reply> {
@@ -162,14 +175,13 @@ impl HttpProbe {
         }
         let has_http2 = session.as_ref().is_some_and(|session| session.has_http2);
         let proxy = proxy.filter(|proxy| session.is_none() && !is_socks(proxy));
-        let query = hop.url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let path = hop.written_path.clone().unwrap_or_else(|| path_and_query(&hop.url));
         let origin = if has_http2 || proxy.is_some() {
             format!("{}://{authority}", hop.url.scheme())
         } else {
             String::new()
         };
-        let mut request =
-            Request::builder().method(&hop.method).uri(format!("{origin}{}{query}", hop.url.path()));
+        let mut request = Request::builder().method(&hop.method).uri(format!("{origin}{path}"));
         if !has_http2 {
             request = request.header(header::HOST, authority).header(header::CONNECTION, "close");
         }
@@ -199,6 +211,9 @@ impl HttpProbe {
         if !hop.body.is_empty() || [Method::POST, Method::PUT, Method::PATCH].contains(&hop.method) {
             headers.insert(header::CONTENT_LENGTH, hop.body.len().into());
         }
+        if let Some(referer) = &hop.referer {
+            headers.entry(header::REFERER).or_insert(referer.clone());
+        }
         let agent = HeaderValue::from_static(concat!("trefoil/", env!("CARGO_PKG_VERSION")));
         headers.entry(header::USER_AGENT).or_insert(agent);
         let mut cookies = hop.cookies.pairs(&hop.url);
@@ -211,6 +226,17 @@ impl HttpProbe {
         }
         Ok(headers)
     }
+}
+
+/// The path and query of `target`, if they can be sent as they are.
+fn written_path(target: &str) -> Option<String> {
+    let is_plain = target.chars().all(|c| c.is_ascii_graphic() && !"\"\\{}|^`".contains(c));
+    let uri = target.parse::<hyper::Uri>().ok().filter(|_| is_plain)?;
+    Some(uri.path_and_query()?.to_string())
+}
+
+fn path_and_query(url: &Url) -> String {
+    format!("{}{}", url.path(), url.query().map(|query| format!("?{query}")).unwrap_or_default())
 }
 
 /// The URL to which an answer redirects.
@@ -228,14 +254,18 @@ impl Hop {
     /// The request that follows this one at `url`.
     fn redirected(mut self, url: Url, response: &Response<Incoming>) -> Self {
         self.cookies.store(&self.url, response.headers());
+        let loses_tls = url.scheme() == "http" && self.url.scheme() == "https";
+        // As in browsers, another site does not learn the path and the query, which may have a token.
+        let path = if url.origin() == self.url.origin() { path_and_query(&self.url) } else { "/".to_owned() };
+        let referer = HeaderValue::try_from(format!("{}{path}", self.url.origin().ascii_serialization()));
         if url.host() != self.url.host() {
             (self.address, self.is_at_target) = (None, false);
-        } else if url.scheme() == "http" && self.url.scheme() == "https" {
+        } else if loses_tls {
             self.is_at_target = false;
         }
         if response.status().as_u16() <= 303 && self.method != Method::HEAD {
             (self.method, self.body) = (Method::GET, Bytes::new());
         }
-        Self { url, ..self }
+        Self { url, written_path: None, referer: referer.ok().filter(|_| !loses_tls), ..self }
     }
 }

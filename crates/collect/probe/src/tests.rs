@@ -282,7 +282,9 @@ async fn raw_server(needle: &'static [u8], answer: Vec<u8>, otherwise: &'static 
 #[tokio::test]
 async fn odd_but_healthy_targets_are_up() {
     let cookies = "Set-Cookie: a=1\r\n".repeat(120);
-    let cases: [(&str, &'static str, &str, &'static [u8]); 6] = [
+    let cases: [(&str, &'static str, &str, &'static [u8]); 8] = [
+        ("GET", "GET /a/../b?c='d' ", "", b""),
+        ("GET", "Referer: http://127", "", b"HTTP/1.0 302 Found\r\nLocation: /\r\n\r\n"),
         ("POST", "Content-Length: 0", "", b""),
         ("GET", "/%C3%BCber", "", b"HTTP/1.0 302 Found\r\nLocation: /\xc3\xbcber\r\n\r\n"),
         ("GET", "/%FCber", "", b"HTTP/1.0 302 Found\r\nLocation: /\xfcber\r\n\r\n"),
@@ -293,7 +295,9 @@ async fn odd_but_healthy_targets_are_up() {
     for (method, needle, headers, otherwise) in cases {
         let answer = format!("HTTP/1.0 200 OK\r\n{headers}\r\n").into_bytes();
         let server = raw_server(needle.as_bytes(), answer, otherwise).await;
-        let report = probe(&format!("{{prober: http, http: {{method: {method}}}}}"), server).await;
+        let report =
+            probe(&format!("{{prober: http, http: {{method: {method}}}}}"), format!("{server}/a/../b?c='d'"))
+                .await;
         assert_eq!(report.failure, None, "{needle} {headers}");
     }
 }
@@ -317,5 +321,31 @@ async fn a_server_with_old_tls_is_explained() {
         let server = raw_server(b"\x16", vec![0x15, 3, 3, 0, 2, 2, alert], b"").await;
         let failure = probe("{prober: tcp, tcp: {tls: true}}", server).await.failure.unwrap();
         assert!(failure.contains(text) && !failure.contains("client certificate"), "{failure}");
+    }
+}
+
+#[tokio::test]
+async fn only_a_body_without_a_length_may_end_without_close_notify() {
+    let tls = config::tls::TlsConfig {
+        cert_file: file("server.pem"),
+        key_file: file("server.key"),
+        ..Default::default()
+    };
+    let (tls, (listener, server)) =
+        (connect::PortTls::open("tests", &tls, &[]).unwrap().unwrap(), listener().await);
+    let module = format!("{{prober: http, http: {{tls_config: {{ca_file: {}}}}}}}", file("authority.pem"));
+    for (rest, is_up) in [
+        ("\r\nfine", true),
+        ("Content-Length: 9\r\n\r\nfine", false),
+        ("Transfer-Encoding: chunked\r\n\r\n4\r\nfine\r\n", false),
+    ] {
+        let answering = async {
+            let mut stream = BufReader::new(tls.accept(listener.accept().await.unwrap().0).await.unwrap());
+            stream.fill_buf().await.unwrap();
+            stream.write_all(format!("HTTP/1.1 200 OK\r\n{rest}").as_bytes()).await.unwrap();
+            stream.flush().await.unwrap();
+        };
+        let (report, ()) = tokio::join!(probe(&module, format!("https://{server}")), answering);
+        assert_eq!(report.failure.is_none(), is_up, "{report:?}");
     }
 }

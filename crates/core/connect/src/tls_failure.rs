@@ -46,11 +46,11 @@ pub fn tls_advice(error: &(dyn Error + 'static), request: CertificateRequest) ->
         InvalidCertificate(CertificateError::BadSignature) => {
             "a signature is wrong, or is made with an RSA key of less than 2048 bits, which Trefoil cannot verify".to_owned()
         }
-        InvalidCertificate(CertificateError::Other(OtherError(cause)))
-            if cause.downcast_ref::<webpki::Error>() == Some(&webpki::Error::UnsupportedCertVersion) =>
-        {
-            "an X.509 version 1 certificate cannot be verified; issue a new one with a subjectAltName".to_owned()
-        }
+        InvalidCertificate(CertificateError::Other(OtherError(cause))) => match cause.downcast_ref::<webpki::Error>()? {
+            webpki::Error::UnsupportedCertVersion => "an X.509 version 1 certificate cannot be verified; issue a new one with a subjectAltName".to_owned(),
+            webpki::Error::CaUsedAsEndEntity => "the server's certificate has CA:true; add this very certificate to ca_file, or issue one with CA:false".to_owned(),
+            _ => return None,
+        },
         _ => return None,
     })
 }

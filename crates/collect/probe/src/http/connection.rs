@@ -18,6 +18,9 @@ use reqwest::Url;
 use std::io;
 use tower::Service as _;
 
+/// Largest head of an answer in HTTP/1.
+const HEAD_BYTES_MAX: usize = 1 << 20;
+
 /// Keeps a connection working until it is dropped.
 pub type Connection = task::Group;
 
@@ -42,6 +45,7 @@ pub async fn exchange(
             .allow_spaces_after_header_name_in_responses(true)
             .ignore_invalid_headers_in_responses(true)
             .max_headers(connect::HEADERS_MAX)
+            .max_buf_size(HEAD_BYTES_MAX)
             .handshake(stream)
             .await;
         let (mut sender, work) = handshake.map_err(failed("HTTP"))?;
