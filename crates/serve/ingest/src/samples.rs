@@ -281,6 +281,18 @@ impl<'a> SampleAdmission<'a> {
         Ok(())
     }
 
+    fn reject_late_deltas(&mut self, labels: &SeriesLabels<'_, '_>, count: u64) {
+        if count > 0 {
+            self.rejections.add(SampleRejectReason::DeltaTooLate, count, || {
+                format!(
+                    "a delta of {labels} was not added: it is more than {} deltas late and may be a retry; \
+                     send deltas in order, or use cumulative temporality",
+                    delta_sums::RECENT_MIN
+                )
+            });
+        }
+    }
+
     /// Adds a 0 where the counter began. A counter whose first sample is 5 has then increased by 5. A sample at that time
     /// takes precedence.
     fn starts(&mut self, hash: u64, starts_ms: &[i64]) -> Result<(), WireError> {
@@ -404,7 +416,11 @@ impl SeriesVisitor for SampleAdmission<'_> {
         let mut begins = true;
         let mut floats = Cow::Borrowed(series.floats.as_slice());
         if let Some(sums) = self.delta_sums.filter(|_| series.is_delta) {
-            begins = sums.add_up(self.tenant, hash, floats.to_mut());
+            // A delta from the future would make all following ones late.
+            floats.to_mut().retain(|(ts_ms, _)| self.check_time(&labels, *ts_ms).is_some());
+            let outcome = sums.add_up(self.tenant, hash, series.starts_ms.first().copied(), floats.to_mut());
+            self.reject_late_deltas(&labels, outcome.too_late);
+            begins = outcome.begins;
         }
         self.floats(&labels, hash, &floats)?;
         if begins && self.admitted.samples > admitted {

@@ -3,20 +3,24 @@
 
 use base::unit::HOUR_NS;
 use hashbrown::HashMap;
-use hashbrown::hash_map::Entry;
 use model::Tenant;
 use model::sample::is_stale;
 use parking_lot::Mutex;
+use std::hash::BuildHasher as _;
 
 /// Most counters of all tenants. If there are more, those without recent samples are forgotten, or all.
 const COUNTERS_MAX: usize = 1 << 20;
 /// Time without samples after which a counter may be forgotten.
 const IDLE_MS: i64 = HOUR_NS / 1_000_000;
+/// Number of the last deltas of a counter that are always remembered.
+pub const RECENT_MIN: usize = 8;
+
+type SumsBySeries = HashMap<(Tenant, u64), Box<DeltaSum>, foldhash::fast::RandomState>;
 
 /// Sums of all counters with delta temporality.
 #[derive(Debug, Default)]
 pub struct DeltaSums {
-    counters: Mutex<HashMap<(Tenant, u64), DeltaSum, foldhash::fast::RandomState>>,
+    counters: Mutex<SumsBySeries>,
 }
 
 #[derive(Debug)]
@@ -24,14 +28,69 @@ struct DeltaSum {
     /// Unix milliseconds of the last sample.
     last_ms: i64,
     sum: f64,
+    /// Number of deltas in the sum.
+    count: usize,
+    /// Hashes of the recent deltas, because a client that got no answer sends them again. The halves are overwritten in turn.
+    recent: [u32; 2 * RECENT_MIN],
+    /// `last_ms` when the older half was complete.
+    older_half_ms: i64,
+    /// Deltas up to this time may be in the sum although they are not in `recent`.
+    forgotten_ms: i64,
+}
+
+/// Result of [`DeltaSums::add_up`].
+#[derive(Debug, Default, PartialEq)]
+pub struct DeltaOutcome {
+    /// Whether the sum begins with these samples.
+    pub begins: bool,
+    /// Number of deltas that were not added, because they are too old to tell them from a retry.
+    pub too_late: u64,
+}
+
+impl DeltaSum {
+    const EMPTY: Self = Self {
+        last_ms: i64::MIN,
+        sum: 0.0,
+        count: 0,
+        recent: [0; 2 * RECENT_MIN],
+        older_half_ms: i64::MIN,
+        forgotten_ms: i64::MIN,
+    };
+
+    /// Adds a delta unless the sum has it. Returns false if that is unknown.
+    fn add(&mut self, start_ms: Option<i64>, ts_ms: i64, value: f64) -> bool {
+        let hash =
+            foldhash::quality::FixedState::default().hash_one((start_ms, ts_ms, value.to_bits())) as u32 | 1;
+        if ts_ms <= self.last_ms && self.recent.contains(&hash) {
+            return true;
+        }
+        if ts_ms <= self.forgotten_ms {
+            return false;
+        }
+        if self.count.is_multiple_of(RECENT_MIN) {
+            self.forgotten_ms = std::mem::replace(&mut self.older_half_ms, self.last_ms);
+        }
+        self.recent[self.count % (2 * RECENT_MIN)] = hash;
+        self.count += 1;
+        self.sum += value;
+        // Stored samples cannot change, so a late delta counts right after the newest one.
+        self.last_ms = ts_ms.max(self.last_ms.saturating_add(1));
+        true
+    }
 }
 
 impl DeltaSums {
-    /// Replaces each of the `floats` of a series, which are Unix milliseconds and value, by the sum up to it. Removes samples
-    /// that come too late to be added. Returns whether the sum begins with these samples.
-    pub fn add_up(&self, tenant: &Tenant, fingerprint: u64, floats: &mut Vec<(i64, f64)>) -> bool {
+    /// Replaces each of the `floats` of a series, which are Unix milliseconds and value, by the newest sample of the sum with it.
+    /// `start_ms` is the start of their interval. Removes the deltas that come too late.
+    pub fn add_up(
+        &self,
+        tenant: &Tenant,
+        fingerprint: u64,
+        start_ms: Option<i64>,
+        floats: &mut Vec<(i64, f64)>,
+    ) -> DeltaOutcome {
         floats.sort_by_key(|sample| sample.0);
-        let Some((newest_ms, _)) = floats.last().copied() else { return false };
+        let Some((newest_ms, _)) = floats.last().copied() else { return DeltaOutcome::default() };
         let mut counters = self.counters.lock();
         if counters.len() >= COUNTERS_MAX {
             counters.retain(|_, counter| counter.last_ms >= newest_ms.saturating_sub(IDLE_MS));
@@ -39,40 +98,58 @@ impl DeltaSums {
                 counters.clear();
             }
         }
-        let (counter, is_new) = match counters.entry((tenant.clone(), fingerprint)) {
-            Entry::Occupied(entry) => (entry.into_mut(), false),
-            Entry::Vacant(entry) => (entry.insert(DeltaSum { last_ms: i64::MIN, sum: 0.0 }), true),
-        };
+        let counter =
+            counters.entry((tenant.clone(), fingerprint)).or_insert_with(|| Box::new(DeltaSum::EMPTY));
+        let (received, mut begins) = (floats.len(), false);
         floats.retain_mut(|(ts_ms, value)| {
             if is_stale(*value) {
                 return true;
             }
-            if *ts_ms > counter.last_ms {
-                counter.sum += *value;
-                counter.last_ms = *ts_ms;
-            }
-            *value = counter.sum;
-            // A client that got no answer sends the last sample again.
-            *ts_ms == counter.last_ms
+            let is_in_sum = counter.add(start_ms, *ts_ms, *value);
+            begins |= counter.count == 1;
+            (*ts_ms, *value) = (counter.last_ms, counter.sum);
+            is_in_sum
         });
-        is_new
+        DeltaOutcome { begins, too_late: (received - floats.len()) as u64 }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::prelude::*;
+    use std::collections::BTreeSet;
 
     #[test]
     fn deltas_are_added_once() {
         let sums = DeltaSums::default();
         let add_up = |floats: &[(i64, f64)]| {
             let mut floats = floats.to_vec();
-            (sums.add_up(&Tenant::single(), 1, &mut floats), floats)
+            (sums.add_up(&Tenant::single(), 1, None, &mut floats).begins, floats)
         };
         assert_eq!(add_up(&[(20, 5.0), (10, 1.0)]), (true, vec![(10, 1.0), (20, 6.0)]));
         assert_eq!(add_up(&[(20, 5.0)]), (false, vec![(20, 6.0)]), "sent again");
-        assert_eq!(add_up(&[(15, 3.0)]), (false, vec![]), "too late");
-        assert_eq!(add_up(&[(30, 2.0)]), (false, vec![(30, 8.0)]));
+        assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late");
+        assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late, and sent again");
+        assert_eq!(add_up(&[(30, 2.0)]), (false, vec![(30, 11.0)]));
+    }
+
+    proptest! {
+        #[test]
+        fn each_delta_is_in_the_sum_once_or_is_rejected(delays in prop::collection::vec(0..30i64, 1..200)) {
+            let (sums, mut accepted, mut newest_ms) = (DeltaSums::default(), BTreeSet::new(), 0);
+            for (step, delay) in (100..).zip(delays) {
+                let number: i64 = step - delay;
+                let mut floats = vec![(number * 1000, number as f64)];
+                if sums.add_up(&Tenant::single(), 1, None, &mut floats).too_late > 0 {
+                    prop_assert!(floats.is_empty() && delay >= RECENT_MIN as i64);
+                    continue;
+                }
+                let is_new = accepted.insert(number);
+                prop_assert_eq!(floats[0].1, accepted.iter().sum::<i64>() as f64);
+                prop_assert_eq!(floats[0].0 > newest_ms, is_new);
+                newest_ms = floats[0].0;
+            }
+        }
     }
 }

@@ -32,6 +32,8 @@ pub enum SampleRejectReason {
     TooFarInPast,
     /// The request has another value of the series at the same time.
     DuplicateTimestamp,
+    /// The delta is so late that it cannot be told from a retry.
+    DeltaTooLate,
     /// `native_histograms_ingestion_enabled` is off.
     HistogramDisabled,
     /// The histogram has an unknown schema.
@@ -76,6 +78,7 @@ impl SampleRejectReason {
             Self::TooFarInFuture => "too-far-in-future",
             Self::TooFarInPast => "too-far-in-past",
             Self::DuplicateTimestamp => "sample-duplicate-timestamp",
+            Self::DeltaTooLate => "sample-out-of-order",
             Self::HistogramDisabled => "native-histograms-disabled",
             Self::HistogramSchema => "invalid-native-histogram-schema",
             Self::HistogramOffset => "native-histogram-span-negative-offset",

@@ -74,6 +74,20 @@ fn each_process_of_a_cluster_adds_up_deltas_by_itself() {
 }
 
 #[test]
+fn the_sender_learns_of_deltas_that_are_not_added() {
+    let (tenant, limits, sums) = (Tenant::single(), Limits::default(), DeltaSums::default());
+    let mut admission = SampleAdmission::new(&tenant, &limits, NOW_NS, 1 << 20).with_delta_sums(&sums, None);
+    for second in [86_400].into_iter().chain(-19..=0).chain([-100]) {
+        let delta = Series { is_delta: true, ..floats(&[UP], &[(NOW_MS + second * 1000, 1.0)]) };
+        admission.visit_series(&delta).unwrap();
+    }
+    let admitted = admission.finish();
+    assert_eq!(shown(&admitted.batch).last().unwrap(), "{__name__=\"up\"} 0 20");
+    let expected = [(SampleRejectReason::TooFarInFuture, 1), (SampleRejectReason::DeltaTooLate, 1)];
+    assert_eq!(admitted.rejections.samples().collect::<Vec<_>>(), expected);
+}
+
+#[test]
 fn invalid_labels_are_rejected_with_the_id_of_the_error() {
     let long_value = "v".repeat(2049);
     let long_name = "n".repeat(1025);
