@@ -6,10 +6,12 @@ mod http;
 mod rules;
 mod service_graph;
 mod shared_limits;
+mod slos;
 mod volume;
 
 pub use alerts::AlertmanagerOwners;
 pub use http::HttpCluster;
+pub use slos::SloPeers;
 
 use crate::older_blocks::MissingRows;
 use crate::stores::{StartupProgress, Stores};
@@ -304,6 +306,12 @@ impl ClusterNode {
         let network = self.network.as_ref()?;
         let (members, client) = (self.members.clone(), network.client.clone());
         Some(Arc::new(rules::RulerPeers::new(members, client, &network.services, ruler.clone())))
+    }
+
+    /// Exchanges SLOs with the rulers of other nodes; `None` without a cluster.
+    pub fn slo_peers(&self, ruler: &Arc<Ruler>) -> Option<SloPeers> {
+        let network = self.network.as_ref()?;
+        Some(SloPeers::new(self.members.clone(), network.client.clone(), &network.services, ruler.clone()))
     }
 
     /// Tells which node runs the Alertmanager of each tenant.

@@ -25,6 +25,7 @@ mod runtime_limits;
 mod sampling;
 mod scraper;
 mod services;
+mod slos;
 mod stop_signal;
 mod storage;
 mod stores;

@@ -8,7 +8,7 @@ use crate::ruler::{self, RulerParts};
 use crate::stores::Stores;
 use crate::{
     alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, remote_write, sampling,
-    scraper,
+    scraper, slos,
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
@@ -109,6 +109,7 @@ pub async fn start(
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let (alertmanager, rules) = start_alerting(foundation, &core, &detail, watched_rule_files)?;
     let span_metrics = span_metrics(node, &core);
+    slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let access = open_access(foundation, &core)?;
     let scraper = scraper::start(&core, stores)?;
     remote_write::send_metadata(&forwarder, core.admission.clone());

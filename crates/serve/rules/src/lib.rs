@@ -27,6 +27,7 @@ pub mod ruler;
 mod schedule;
 pub mod service;
 pub mod shares;
+pub mod sli;
 pub mod source;
 mod sources;
 pub mod store;

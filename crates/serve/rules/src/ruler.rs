@@ -5,6 +5,7 @@ use crate::evaluator::{Environment, GroupEvaluator};
 use crate::file::{GroupSize, RuleGroup};
 use crate::group::{Group, GroupDefaults, GroupKey, GroupStatus, Origin};
 use crate::schedule::Schedule;
+use crate::sli::{REQUEST_RATE, SpanSli};
 use base::{Lease, Pool, Result};
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
@@ -41,6 +42,7 @@ pub struct Ruler {
     /// Threads for replays, for which the evaluation of rules must not wait.
     pub(crate) replay_pool: Pool,
     groups: Mutex<BTreeMap<GroupKey, GroupTask>>,
+    changes: watch::Sender<()>,
 }
 
 /// Running evaluation of a group.
@@ -66,7 +68,14 @@ impl Ruler {
     pub fn new(environment: Environment, defaults: GroupDefaults) -> Self {
         let is_owned: Ownership = Arc::new(|_| true);
         let replay_pool = environment.pool.sibling();
-        Self { environment: Arc::new(environment), is_owned, defaults, replay_pool, groups: Mutex::default() }
+        Self {
+            environment: Arc::new(environment),
+            is_owned,
+            defaults,
+            replay_pool,
+            groups: Mutex::default(),
+            changes: watch::Sender::new(()),
+        }
     }
 
     /// The group `definition` as this ruler would evaluate it.
@@ -142,11 +151,13 @@ impl Ruler {
             group.inherit_status(&previous.group);
         }
         groups.insert(group.key.clone(), self.start(group, previous));
+        self.changes.send_replace(());
     }
 
     /// Ends the evaluation of a group, and its series.
     pub(crate) fn remove_group(&self, key: &GroupKey) {
         let Some(task) = self.groups.lock().remove(key) else { return };
+        self.changes.send_replace(());
         task::spawn_job("rule_group_end", async move {
             if let Some(evaluator) = task.finish().await {
                 evaluator.end().await;
@@ -190,6 +201,25 @@ impl Ruler {
     pub fn statuses(&self, tenant: &Tenant) -> Vec<(GroupKey, Arc<GroupStatus>)> {
         let own = self.groups(tenant).into_iter().filter(|group| (self.is_owned)(&group.key));
         own.map(|group| (group.key.clone(), group.shared_status())).collect()
+    }
+
+    /// Returns a receiver that is notified when a group is added, changed or removed.
+    pub fn changes(&self) -> watch::Receiver<()> {
+        self.changes.subscribe()
+    }
+
+    /// Indicators that the SLOs of all groups read, wherever the groups are evaluated.
+    pub fn span_slis(&self) -> BTreeSet<SpanSli> {
+        let groups: Vec<_> = self.groups.lock().values().map(|task| task.group.clone()).collect();
+        let mut slis = BTreeSet::new();
+        for group in groups {
+            for rule in group.rules.iter().filter(|rule| rule.definition.record == REQUEST_RATE) {
+                slis.extend(
+                    group.source_tenants.iter().filter_map(|tenant| SpanSli::find(tenant, &rule.expression)),
+                );
+            }
+        }
+        slis
     }
 
     /// Ends all evaluations, also those in progress: the next start makes up for them.

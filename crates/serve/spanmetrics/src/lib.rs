@@ -9,7 +9,8 @@
 //! In a cluster, the two spans of a request may arrive at different nodes. Those without a counterpart move to the node where
 //! the spans of their trace meet ([`MeetingPlaces`]).
 //!
-//! Every stored span counts once, when its push is acknowledged, so rates stay true whatever is deleted later. Memory is bounded
+//! Every stored span that is not late counts once, when its push is acknowledged, so rates stay true whatever is deleted later.
+//! Memory is bounded
 //! by a number of series and a number of unpaired spans for each tenant. A process that dies loses what it counted since the last
 //! collection. `docs/design/ingest.md` has the reasons.
 
@@ -19,6 +20,7 @@ mod moving_spans;
 mod series;
 mod service;
 mod settings;
+mod slo;
 mod spans;
 mod tenant;
 
@@ -27,7 +29,9 @@ pub use moving_spans::decode_untrusted;
 pub use service::SpanMetrics;
 
 /// Metrics that this crate makes, with their help texts: counters, then histograms without the suffix of their series.
-pub const COUNTERS: [(&str, &str); 4] = [
+pub const COUNTERS: [(&str, &str); 6] = [
+    (slo::REQUESTS, "Requests to a service with an SLO."),
+    (slo::BAD_REQUESTS, "Requests that failed, or took more seconds than the label latency says."),
     (spans::CALLS, "Spans, by service, operation, kind and status."),
     (spans::SIZE, "Bytes of spans."),
     (graph::REQUESTS, "Requests from one service to another."),

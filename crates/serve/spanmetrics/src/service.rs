@@ -2,6 +2,7 @@
 
 use crate::MeetingPlaces;
 use crate::settings::Settings;
+use crate::slo::Thresholds;
 use crate::tenant::{TenantCounts, TenantMetrics};
 use base::Clock;
 use base::metrics::{Metric, Registry};
@@ -52,6 +53,7 @@ type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 /// Counts spans, and writes the metrics of each tenant to its other metrics.
 pub struct SpanMetrics {
     tenants: Mutex<HashMap<Tenant, SharedMetrics>>,
+    slos: Mutex<HashMap<Tenant, Arc<Thresholds>>>,
     limits: TenantLimits,
     append: Arc<dyn Append>,
     clock: Clock,
@@ -72,13 +74,23 @@ impl SpanMetrics {
         instance: Option<Arc<str>>,
     ) -> Self {
         let (tenants, meeting_places) = (Mutex::default(), None);
-        Self { tenants, limits, append, clock, registry, instance, meeting_places }
+        Self { tenants, slos: Mutex::default(), limits, append, clock, registry, instance, meeting_places }
     }
 
     /// Lets the spans of a request find each other although they arrive at different nodes.
     #[must_use]
     pub fn with_meeting_places(self, places: Arc<dyn MeetingPlaces>) -> Self {
         Self { meeting_places: Some(places), ..self }
+    }
+
+    /// Replaces the SLOs whose requests are counted: tenant, service, and the latency threshold in nanoseconds if there is one.
+    pub fn set_slos<'a>(&self, slos: impl Iterator<Item = (&'a Tenant, &'a str, Option<i64>)>) {
+        let mut tenants = HashMap::<Tenant, Arc<Thresholds>>::new();
+        for (tenant, service, latency_ns) in slos {
+            let thresholds = Arc::make_mut(tenants.entry(tenant.clone()).or_default());
+            thresholds.entry(service.to_owned()).or_default().insert(latency_ns);
+        }
+        *self.slos.lock() = tenants;
     }
 
     /// Counts the spans of a stored batch. Returns whether they are the first of their tenant.
@@ -101,6 +113,7 @@ impl SpanMetrics {
         drop(tenants);
         let mut metrics = metrics.lock();
         metrics.set_settings(settings);
+        metrics.slos = self.slos.lock().get(tenant).cloned();
         change(&mut metrics, now_ns);
         is_new
     }

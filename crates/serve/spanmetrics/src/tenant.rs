@@ -4,6 +4,7 @@ use crate::graph::{RequestKey, ServiceGraph, WaitingSpan};
 use crate::moving_spans::MovingSpan;
 use crate::series::SeriesTable;
 use crate::settings::Settings;
+use crate::slo::{self, Thresholds};
 use crate::spans::{ResourceLabels, observe, observe_target};
 use model::span::{SpanHead, TraceId};
 use model::{Batch, BatchBuilder, Signal, Tenant};
@@ -12,6 +13,8 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct TenantMetrics {
     settings: Settings,
+    /// SLOs of the tenant. They are no settings, because a change must not reset the other series.
+    pub slos: Option<Arc<Thresholds>>,
     table: SeriesTable,
     graph: ServiceGraph,
     /// Time of the last collection, or that of the start, Unix nanoseconds.
@@ -42,6 +45,7 @@ impl TenantMetrics {
     pub fn new(settings: Settings, instance: Option<Arc<str>>, now_ns: i64) -> Self {
         Self {
             settings,
+            slos: None,
             table: SeriesTable::new(instance),
             graph: ServiceGraph::default(),
             collected_ns: now_ns,
@@ -61,12 +65,13 @@ impl TenantMetrics {
 
     /// Counts the spans of `batch`.
     pub fn observe(&mut self, batch: &Batch, now_ns: i64) {
-        let Self { settings, table, graph, key, late_spans, .. } = self;
+        let Self { settings, table, graph, key, late_spans, slos, .. } = self;
         for stream in batch.streams() {
             let resource = ResourceLabels::new(stream.labels);
             if settings.target_info && settings.has_span_metrics() {
                 observe_target(settings, table, &resource, now_ns, key);
             }
+            let thresholds = slos.as_ref().and_then(|slos| slos.get(resource.service));
             for row in stream.rows() {
                 let Some(span) = SpanHead::read(row.body) else { continue };
                 if settings.is_late(row.ts_ns.saturating_add(span.duration_ns.max(0)), now_ns) {
@@ -75,6 +80,9 @@ impl TenantMetrics {
                 }
                 if settings.has_span_metrics() {
                     observe(settings, table, &resource, (&span, &row), now_ns, key);
+                }
+                for latency_ns in thresholds.into_iter().flatten() {
+                    slo::observe(table, resource.service, *latency_ns, &span, now_ns, key);
                 }
                 if settings.graph {
                     graph.observe(settings, table, &resource, (&span, row.metadata), now_ns);

@@ -44,6 +44,7 @@ mod security;
 mod server;
 mod shop_incident;
 mod signals;
+mod slos;
 mod snapshot;
 mod suite;
 #[cfg(debug_assertions)]

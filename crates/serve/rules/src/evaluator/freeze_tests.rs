@@ -7,6 +7,7 @@ use crate::file::parse_group;
 use crate::group::{GroupDefaults, GroupKey, Origin};
 use model::{Ack, Batch, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats, Tenant};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The store and the receiver of one node, with the faults that a test sets.

@@ -74,7 +74,7 @@ fn slo_rules(slos: Vec<WithLocation<Slo>>, errors: &mut Vec<RuleError>) -> Vec<W
         match rules {
             Ok(rules) => all.extend(rules.into_iter().map(|rule| WithLocation { value: rule, location })),
             Err(error) => {
-                errors.push(RuleError::at(location, format!("objective {}: {error}", quote(&slo.name()))))
+                errors.push(RuleError::at(location, format!("SLO {}: {error}", quote(&slo.name()))))
             }
         }
     }

@@ -1,6 +1,7 @@
 //! SLOs. Each stands for rules that record its error budget and alert when it is used up too fast.
 
 use super::raw::{Rule, map_bytes, texts};
+use crate::sli::{REQUEST_RATE, counter_rates, span_rates};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
 use base::{Error, Result};
 use config::yaml::{Location, WithLocation};
@@ -12,10 +13,10 @@ use template::go::quote;
 pub const SLO_TARGET: &str = "slo:target:ratio";
 
 /// Number of rules that an SLO stands for.
-pub const RULES_PER_SLO: usize = 6;
+pub const RULES_PER_SLO: usize = 7;
 
 /// Most copies of a name or selector in these rules.
-const COPIES_MAX: usize = 48;
+const COPIES_MAX: usize = 64;
 
 const WINDOW_DEFAULT: Period = Period(30 * DAY_NS);
 const WINDOW_MIN: Period = Period(7 * DAY_NS);
@@ -26,6 +27,7 @@ const COUNTERS_NS_MAX: i64 = 6 * HOUR_NS;
 /// Names of the alerts.
 const FAST_ALERT: &str = "ErrorBudgetBurnsFast";
 const SLOW_ALERT: &str = "ErrorBudgetBurnsSlowly";
+const NO_DATA_ALERT: &str = "SloHasNoData";
 
 /// Conditions of the alerts: this share of the budget was used in this time, and it goes on in the last twelfth of it.
 const FAST_BURNS: [(f64, i64); 2] = [(0.02, HOUR_NS), (0.05, 6 * HOUR_NS)];
@@ -67,7 +69,7 @@ impl Slo {
     /// Length of the texts of the SLO in its rules, at most.
     pub fn text_bytes(&self) -> usize {
         let repeated = self.service.len() + self.name.len() + self.requests.len() + self.errors.len();
-        COPIES_MAX * repeated + 2 * (map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref()))
+        COPIES_MAX * repeated + 3 * (map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref()))
     }
 
     /// The rules for the SLO, which stands at `location`.
@@ -85,7 +87,7 @@ impl Slo {
             ..Rule::default()
         };
         let record = |name: &str, expr| Rule { record: Some(name.to_owned()), ..rule(expr) };
-        let (requests, errors) = self.rates("5m");
+        let (requests, errors) = self.rates(Period(5 * MINUTE_NS));
         let mut target = record(SLO_TARGET, format!("vector({})", rounded(self.target / 100.0)));
         target.labels.get_or_insert_default().insert("window".to_owned(), window);
         let alert = |name: &str, severity: &str, hold_ns: i64, expr| {
@@ -108,8 +110,13 @@ impl Slo {
             }
         };
         let is_fast = format!("ALERTS{{alertname=\"{FAST_ALERT}\", slo={}}}", quote(&self.name()));
+        let is_absent = format!("absent({REQUEST_RATE}{{slo={}}})", quote(&self.name()));
+        let mut no_data = alert(NO_DATA_ALERT, "warning", 10 * MINUTE_NS, is_absent);
+        // The SLO's own severity and texts are about a burning budget.
+        no_data.labels.get_or_insert_default().insert("severity".to_owned(), "warning".to_owned());
+        no_data.annotations = Some(BTreeMap::from([("summary".to_owned(), self.no_data_summary())]));
         Ok(vec![
-            record("slo:requests:rate5m", requests),
+            record(REQUEST_RATE, requests),
             record("slo:errors:rate5m", errors),
             target,
             record(
@@ -123,7 +130,16 @@ impl Slo {
                 HOUR_NS,
                 format!("({}) unless on () {is_fast}", self.burns(SLOW_BURNS)),
             ),
+            no_data,
         ])
+    }
+
+    fn no_data_summary(&self) -> String {
+        let reason = match self.requests.is_empty() {
+            true => format!("no server or consumer spans of the service {} are counted", self.service),
+            false => format!("no series match {}", self.requests),
+        };
+        as_template(&format!("The SLO {} measures nothing: {reason}", self.name()))
     }
 
     fn check(&self) -> Result<()> {
@@ -155,31 +171,11 @@ impl Slo {
     }
 
     /// Expressions for all requests and for the bad ones, each a second over `range`.
-    fn rates(&self, range: &str) -> (String, String) {
-        let rate = |selector: &str| format!("sum(rate({selector}[{range}]))");
-        let spans = |metric: &str, more: &str| {
-            let service = quote(&self.service);
-            format!(
-                "traces_spanmetrics_{metric}{{service={service}, span_kind=~\"SPAN_KIND_(SERVER|CONSUMER)\"{more}}}"
-            )
-        };
-        let (requests, errors) = match self.latency {
-            None if !self.requests.is_empty() => (rate(&self.requests), rate(&self.errors)),
-            None => (
-                rate(&spans("calls_total", "")),
-                rate(&spans("calls_total", ", status_code=\"STATUS_CODE_ERROR\"")),
-            ),
-            Some(latency) => {
-                let (requests, seconds) =
-                    (rate(&spans("latency_count", "")), latency.duration().as_secs_f64());
-                let buckets = format!("sum by (le) (rate({}[{range}]))", spans("latency_bucket", ""));
-                let slow = format!("{requests} * (1 - histogram_fraction(0, {seconds}, {buckets})) >= 0");
-                (requests, slow)
-            }
-        };
-        // A counter of errors exists only after the first one.
-        let errors = format!("({errors} or 0 * {requests})");
-        (requests, errors)
+    fn rates(&self, range: Period) -> (String, String) {
+        match self.requests.is_empty() {
+            true => span_rates(&self.service, self.latency, range),
+            false => counter_rates(&self.requests, &self.errors, range),
+        }
     }
 
     /// Expression for the share of bad requests in the last `range_ns`.
@@ -189,7 +185,7 @@ impl Slo {
             format!("sum(sum_over_time(slo:{name}:rate5m{{slo={}}}[{range}]))", quote(&self.name()))
         };
         let (requests, errors) = match range_ns <= COUNTERS_NS_MAX {
-            true => self.rates(&range),
+            true => self.rates(Period(range_ns)),
             false => (recorded("requests"), recorded("errors")),
         };
         format!("{errors} / {requests}")

@@ -136,7 +136,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         ruler_max_rules_per_rule_group_by_namespace: [("small".to_owned(), 5)].into(),
         ruler_max_rule_groups_per_tenant: 1,
         ruler_max_rule_groups_per_tenant_by_namespace: [("free".to_owned(), 0), ("two".to_owned(), 2)].into(),
-        ruler_max_rules_per_tenant: 13,
+        ruler_max_rules_per_tenant: 15,
         ruler_max_slos_per_tenant: 2,
         ..Limits::default()
     };
@@ -149,7 +149,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         (
             "small",
             slos("a", 1),
-            "(limit: 5 actual: 6) exceeded; split the group, or raise ruler_max_rules_per_rule_group_by_namespace",
+            "(limit: 5 actual: 7) exceeded; split the group, or raise ruler_max_rules_per_rule_group_by_namespace",
         ),
         ("ns", aliases, "with its YAML aliases and SLOs expanded"),
         ("ns", "{name: a, interval: 99ms}".to_owned(), "is 99ms, but the minimum is 100ms"),
@@ -157,7 +157,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         ("free", slos("b", 1), "the number of SLOs would be 3"),
         ("two", group("b"), ""),
         ("two", "{name: c}".to_owned(), "raise ruler_max_rule_groups_per_tenant_by_namespace"),
-        ("free", group("c"), "the number of rules would be 14, but the limit is 13"),
+        ("free", group("c"), "the number of rules would be 16, but the limit is 15"),
         ("free", "{name: c}".to_owned(), ""),
     ] {
         let error = refusal(&store, namespace, &text).await;

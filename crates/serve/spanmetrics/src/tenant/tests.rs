@@ -264,3 +264,17 @@ fn waiting_spans_are_bounded() {
     let (_, counts) = metrics.collect(&Tenant::single(), 12 * SECOND_NS);
     assert_eq!((counts.dropped_spans, counts.expired_spans), (3, 2));
 }
+
+#[test]
+fn slos_count_beyond_the_limit_on_series() {
+    let mut metrics = metrics(Limits { metrics_generator_max_active_series: 1, ..Limits::default() });
+    let thresholds = [None, Some(SECOND_NS / 2), Some(SECOND_NS / 4)];
+    metrics.slos = Some(Arc::new([("shop".to_owned(), thresholds.into())].into_iter().collect()));
+    let failed = Span { status: 2, ..span(3, 0, CONSUMER, &[]) };
+    let spans = [span(1, 0, SERVER, &[]), span(2, 1, CLIENT, &[]), failed];
+    metrics.observe(&batch("shop", &spans), 0);
+    metrics.observe(&batch("cart", &spans), 0);
+    assert_eq!(values(&mut metrics, slo::REQUESTS).into_values().collect::<Vec<_>>(), [2.0; 3]);
+    let bad = [("latency=0.25,service=shop".to_owned(), 2.0), ("service=shop".to_owned(), 1.0)];
+    assert_eq!(values(&mut metrics, slo::BAD_REQUESTS), BTreeMap::from(bad));
+}

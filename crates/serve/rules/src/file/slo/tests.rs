@@ -70,7 +70,7 @@ async fn slow_requests_count_and_quiet_times_do_not() {
 #[test]
 fn a_group_of_the_api_keeps_the_rules_of_its_slos() {
     let group = parse_group("{name: shop, slos: [{service: payment, target: 99.95, window: 4w}]}").unwrap();
-    assert_eq!(group.rules.len(), 6);
+    assert_eq!(group.rules.len(), 7);
     assert!(group.rules[4].expr.contains("/ 0.0005 > 13.44"), "{}", group.rules[4].expr);
     assert_eq!(parse_group(&to_yaml(&group).unwrap()).unwrap(), group);
 }
@@ -78,7 +78,7 @@ fn a_group_of_the_api_keeps_the_rules_of_its_slos() {
 #[test]
 fn errors_name_the_slo_and_the_key() {
     for (slos, expected) in [
-        ("{service: a, target: 0.999}", "objective \"a\": target is 0.999, but must be a percentage"),
+        ("{service: a, target: 0.999}", "SLO \"a\": target is 0.999, but must be a percentage"),
         ("{target: 99}", "it needs service"),
         ("{service: a, target: 99, window: 1d}", "at least 7d"),
         ("{service: a, target: 99, errors: b}", "requests and errors go together"),
@@ -113,5 +113,39 @@ fn a_draft_knows_the_size_of_its_group() {
     let draft = crate::file::GroupDraft::decode(text).unwrap();
     let (counts, size) = (draft.counts(), draft.size("ns"));
     assert_eq!(size, crate::file::GroupSize::of("ns", &draft.check().unwrap()));
-    assert_eq!([(counts.rules, counts.slos), (size.rules, size.slos)], [(7, 1); 2]);
+    assert_eq!([(counts.rules, counts.slos), (size.rules, size.slos)], [(8, 1); 2]);
+}
+
+#[tokio::test]
+async fn an_slo_whose_service_falls_silent_says_so() {
+    let test = r#"
+  input_series:
+  - {series: 'traces_slo_requests_total{service="shop"}', values: '0+10x15'}
+  alert_rule_test:
+  - {eval_time: 20m, alertname: SloHasNoData}
+  - eval_time: 30m
+    alertname: SloHasNoData
+    exp_alerts:
+    - exp_labels: {slo: shop, service: shop, severity: warning, team: a}
+      exp_annotations: {summary: 'The SLO shop measures nothing: no server or consumer spans of the service shop are counted'}
+"#;
+    assert_eq!(
+        failures("{service: shop, target: 99, labels: {severity: page, team: a}}", test).await,
+        [""; 0]
+    );
+}
+
+#[tokio::test]
+async fn errors_in_the_first_sample_of_a_series_count_unless_its_target_is_new() {
+    let test = r#"
+  input_series:
+  - {series: 'http_total{instance="a", code="200"}', values: '0+600x20'}
+  - {series: 'http_total{instance="a", code="500"}', values: '_x10 9000+0x10'}
+  - {series: 'http_total{instance="new", code="500"}', values: '_x10 70000+0x10'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'round(60 * sum(sum_over_time(slo:errors:rate5m[1h])))', exp_samples: [{labels: '{}', value: 9000}]}
+  - {eval_time: 12m, expr: 'round(sum(slo:requests:rate5m))', exp_samples: [{labels: '{}', value: 40}]}
+"#;
+    let slo = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
+    assert_eq!(failures(slo, test).await, [""; 0]);
 }

@@ -1,0 +1,46 @@
+//! Tells the span metrics which SLOs to count.
+
+use crate::cluster::SloPeers;
+use rules::Ruler;
+use rules::sli::SpanSli;
+use spanmetrics::SpanMetrics;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Time between two requests to the other rulers. It is shorter after the start, while the node joins its cluster.
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(10);
+
+/// Shortest time between two updates while many groups change.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Time for which an SLO is still counted when no ruler names it, so that an outage of the rulers loses no requests.
+const KEEP: Duration = Duration::from_secs(3600);
+
+/// Most SLOs of other rulers that are kept for this time.
+const KEPT_MAX: usize = 10_000;
+
+/// Follows the SLOs of `ruler` and of its `peers` from now on.
+pub fn start(ruler: Arc<Ruler>, peers: Option<SloPeers>, metrics: Arc<SpanMetrics>) {
+    task::spawn_restarting("slo_counters", move || follow(ruler.clone(), peers.clone(), metrics.clone()));
+}
+
+async fn follow(ruler: Arc<Ruler>, peers: Option<SloPeers>, metrics: Arc<SpanMetrics>) {
+    let (mut changes, started) = (ruler.changes(), Instant::now());
+    let mut remote = BTreeMap::<SpanSli, Instant>::new();
+    loop {
+        if let Some(peers) = &peers {
+            let (slis, now) = (peers.span_slis().await, Instant::now());
+            let has_room = remote.len() <= KEPT_MAX;
+            remote.retain(|_, seen| has_room && seen.elapsed() < KEEP);
+            remote.extend(slis.into_iter().map(|sli| (sli, now)));
+        }
+        let own = ruler.span_slis();
+        metrics.set_slos(
+            own.iter().chain(remote.keys()).map(|sli| (&sli.tenant, sli.service.as_str(), sli.latency_ns)),
+        );
+        let interval = (started.elapsed() / 4).min(POLL_INTERVAL_MAX);
+        tokio::time::sleep(PAUSE).await;
+        let _ = tokio::time::timeout(interval, changes.changed()).await;
+    }
+}

@@ -1,0 +1,56 @@
+//! Counters of all requests and of the bad ones for each SLO.
+//!
+//! A latency threshold is not added to the bounds of the histogram: `sum by (le)` over services or times with different bounds
+//! would give wrong quantiles.
+
+use crate::series::{Family, SeriesTable};
+use crate::spans::set;
+use hashbrown::HashMap;
+use model::span::{SPAN_KINDS, STATUS_CODES, SpanHead};
+use std::collections::BTreeSet;
+
+/// Counter of the requests that a service answers.
+pub const REQUESTS: &str = "traces_slo_requests_total";
+/// Counter of the requests that failed or, with the label `latency`, took longer than that many seconds.
+pub const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
+
+/// First byte of the keys of these counters.
+const SLO_KEY: u8 = u8::MAX;
+
+const FAMILY: Family<'static> =
+    Family { counters: &[REQUESTS, BAD_REQUESTS], histograms: &[], bounds: &[], is_gauge: false };
+
+/// Latency thresholds of each service of a tenant, in nanoseconds. `None` stands for an SLO on failures.
+pub type Thresholds = HashMap<String, BTreeSet<Option<i64>>>;
+
+/// Counts a span of `service` for one SLO, if the span answers a request. `key` is a buffer.
+pub fn observe(
+    table: &mut SeriesTable,
+    service: &str,
+    latency_ns: Option<i64>,
+    span: &SpanHead<'_>,
+    now_ns: i64,
+    key: &mut Vec<u8>,
+) {
+    let kind = SPAN_KINDS.get(usize::from(span.kind)).copied();
+    if !matches!(kind, Some("SPAN_KIND_SERVER" | "SPAN_KIND_CONSUMER")) {
+        return;
+    }
+    let is_bad = match latency_ns {
+        Some(latency_ns) => span.duration_ns > latency_ns,
+        None => STATUS_CODES.get(usize::from(span.status)) == Some(&"STATUS_CODE_ERROR"),
+    };
+    key.clear();
+    key.push(SLO_KEY);
+    key.extend_from_slice(&latency_ns.unwrap_or(-1).to_le_bytes());
+    key.extend_from_slice(service.as_bytes());
+    // The limits on rules bound these series. In the overflow, the first failures of a service would cost no budget.
+    let group = table.group(key, &FAMILY, service, usize::MAX, now_ns, |labels| {
+        set(labels, "service", service);
+        if let Some(latency_ns) = latency_ns {
+            set(labels, "latency", &(latency_ns as f64 / 1e9).to_string());
+        }
+    });
+    group.add(0, 1.0);
+    group.add(1, f64::from(u8::from(is_bad)));
+}
