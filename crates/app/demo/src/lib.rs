@@ -1,6 +1,7 @@
 //! Sources of `trefoil demo`: a small shop with lines, metrics and traces, this machine's log files, and Trefoil's own log and
 //! metrics. They are pushed over HTTP like the data of any other client.
 
+mod past_metrics;
 mod scrape;
 mod sender;
 mod shop;
@@ -55,6 +56,7 @@ pub fn adjust(config: &mut Config) -> Result<()> {
         }
     }
     let limits = &mut config.limits_config;
+    limits.metrics_generator_ingestion_time_range_slack = Period::seconds(past_metrics::SLACK_S);
     limits.reject_old_samples = false;
     limits.ingestion_rate_mb = limits.ingestion_rate_mb.max(64.0);
     limits.ingestion_burst_size_mb = limits.ingestion_burst_size_mb.max(128.0);

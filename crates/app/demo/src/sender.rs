@@ -1,5 +1,6 @@
 //! Sends the rows of the shop and Trefoil's own metrics, over HTTP like any other client.
 
+use super::past_metrics::{PastMetrics, SLACK_S};
 use super::scrape::{self, ScrapedSample};
 use super::shop::{Activity, SERVICES, Shop, ShopSpan};
 use anyhow::Result;
@@ -59,6 +60,7 @@ impl DemoSender {
     pub async fn run(self) {
         let mut second = Clock::System.now_ns() / SECOND_NS - PAST_S;
         let mut shop = Shop::at(second);
+        let (past, counted_until) = (PastMetrics::new(second), self.span_metrics_end().await);
         let mut has_rules = false;
         loop {
             let now = Clock::System.now_ns() / SECOND_NS;
@@ -73,7 +75,17 @@ impl DemoSender {
             }
             let (mut activity, mut samples) = (Activity::default(), Vec::new());
             while second < until {
+                let known = activity.spans.len();
                 shop.run_second(second, &mut activity);
+                if !has_rules && (counted_until..now - SLACK_S).contains(&second) {
+                    past.observe(second, &activity.spans[known..]);
+                    if (second + 1) % SAMPLE_INTERVAL_S == 0 || second + 1 == now - SLACK_S {
+                        let collected = past.collect().await;
+                        samples.extend(
+                            collected.into_iter().map(|(ts_ms, sample)| TimedSample { sample, ts_ms }),
+                        );
+                    }
+                }
                 second += 1;
                 if second % SAMPLE_INTERVAL_S == 0 {
                     samples.extend(shop_samples(&shop, second));
@@ -84,6 +96,26 @@ impl DemoSender {
             }
             self.send(&activity, &samples).await;
         }
+    }
+
+    /// Unix time until which an earlier start has left span metrics, or 0. Two counters in one series would look like resets.
+    async fn span_metrics_end(&self) -> i64 {
+        let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
+        let time = Clock::System.now_ns() / SECOND_NS + 60;
+        let url = format!("{}/prometheus/api/v1/query?query={query}&time={time}", self.url);
+        for _ in 0..ATTEMPTS_MAX {
+            let response = self.with_credentials(self.http.get(&url)).send().await;
+            if let Ok(response) = response.and_then(reqwest::Response::error_for_status) {
+                let answer: Value =
+                    serde_json::from_str(&response.text().await.unwrap_or_default()).unwrap_or_default();
+                return answer["data"]["result"][0]["value"][1]
+                    .as_str()
+                    .and_then(|text| text.parse().ok())
+                    .unwrap_or(0);
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+        0
     }
 
     /// Adds the rules, unless an earlier start has done so: somebody may have changed them.
