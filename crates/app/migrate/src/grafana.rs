@@ -3,10 +3,13 @@
 
 mod condition;
 mod contact_points;
+mod data_query;
 mod fields;
+mod label_names;
 mod math;
 mod routing;
 mod rules;
+mod texts;
 
 use crate::tree;
 use anyhow::{Result, bail};
@@ -65,7 +68,7 @@ pub fn translate(files: &[Value], check: RuleCheck<'_>, variables: Variables<'_>
     if organizations.len() > 1 {
         bail!("the files have the organizations {organizations:?}; import each into a tenant of its own");
     }
-    let (groups, direct_routes) = rules::translate(&groups, check, &mut report);
+    let (groups, direct_routes) = rules::translate(&groups, check, variables, &mut report);
     if !templates.is_empty() {
         report.changed.push(
             "notification templates are not taken over; messages have the Alertmanager's texts".to_owned(),

@@ -38,6 +38,7 @@ mod process;
 mod protective_keys;
 mod receiver_guards;
 mod replace_prometheus;
+mod rule_import;
 mod rule_limits;
 mod rule_tools;
 mod security;

@@ -3,44 +3,97 @@
 //! In Grafana a series fires if its value is not 0; in Prometheus, if it is in the result. So each part has two translations: its
 //! *value*, and the *condition* that keeps the series which fire.
 
+use super::data_query::{DataQuery, Window};
+use super::label_names::{LabelNames, Pairing};
 use super::math::Math;
 use super::{list, scalar_text, text};
-use base::unit::Period;
 use base::{Error, Result};
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Most parts that are translated for a rule. It ends expressions that refer to each other.
 const PARTS_MAX: usize = 300;
 
-/// Shortest step of a range query, which is the default of Grafana's data source for Prometheus.
-const STEP_SECONDS_MIN: i64 = 15;
+/// Longest operand that is written twice.
+const REPEATED_BYTES_MAX: usize = 64 << 10;
 
 const COMPARISONS: [&str; 6] = ["==", "!=", ">=", "<=", ">", "<"];
+
+/// A part of a rule in PromQL.
+#[derive(Clone, Debug)]
+pub struct Operand {
+    pub text: String,
+    labels: LabelNames,
+    /// The times of its points, until a reducer makes one value of them.
+    window: Option<Window>,
+    /// For a condition, the expression whose values its series have.
+    pub shown: Option<String>,
+}
 
 /// Translation of the `data` of one rule.
 pub struct Translator<'a> {
     data: &'a [Value],
     parts: usize,
-    /// Texts of the queries that were used.
-    pub queries: BTreeSet<String>,
+    /// The queries that were used, by `refId`.
+    queries: BTreeMap<String, DataQuery>,
     /// Differences from Grafana.
     pub notes: BTreeSet<&'static str>,
+    /// Whether the labels of the data decide if series are paired as in Grafana.
+    pub has_uncertain_pairs: bool,
 }
 
 impl<'a> Translator<'a> {
     pub fn new(data: &'a [Value]) -> Self {
-        Self { data, parts: 0, queries: BTreeSet::new(), notes: BTreeSet::new() }
+        Self { data, parts: 0, queries: BTreeMap::new(), notes: BTreeSet::new(), has_uncertain_pairs: false }
+    }
+
+    /// The text of `operand` for a rule.
+    pub fn finish(&mut self, operand: &Operand) -> String {
+        if operand.window.is_some() {
+            self.notes
+                .insert("a range query has no reducer, which Grafana rejects; its current value is used");
+        }
+        self.simplified(&operand.text)
+    }
+
+    /// Expression with a series while one of the used queries has no data in its whole range.
+    pub fn no_data(&self) -> String {
+        let absent = |query: &DataQuery| {
+            let last =
+                query.window.map(|window| format!("last_over_time({})", window.subquery(&query.promql)));
+            format!("({})", absence(last.as_ref().unwrap_or(&query.promql)))
+        };
+        self.simplified(&self.queries.values().map(absent).collect::<Vec<_>>().join(" or "))
+    }
+
+    /// `promql` in plain LogQL if it reads only logs, and cannot be taken for PromQL then.
+    fn simplified(&self, promql: &str) -> String {
+        let unwrap = |text: String, query: &DataQuery| {
+            let logql = query.logql.as_ref()?;
+            let (joined, plain) = (format!("logql({logql})"), format!("({logql})"));
+            Some(text.replace(&format!("({joined})"), &plain).replace(&joined, &plain))
+        };
+        let logql = self.queries.values().try_fold(promql.to_owned(), unwrap);
+        logql
+            .filter(|text| query::logql::parse(text).is_ok() && query::promql::parse(text).is_err())
+            .unwrap_or_else(|| promql.to_owned())
     }
 
     /// Expression with the series for which `math` is not 0.
-    pub fn condition(&mut self, math: &Math) -> Result<String> {
+    pub fn condition(&mut self, math: &Math) -> Result<Operand> {
         self.count_part()?;
         match math {
-            Math::Binary(left, operator @ ("&&" | "||"), right) => {
-                self.note_matching(left, right);
-                let operator = if *operator == "&&" { "and" } else { "or" };
-                Ok(format!("({}) {operator} ({})", self.condition(left)?, self.condition(right)?))
+            Math::Binary(left, "&&", right) => {
+                let (left, right) = (self.condition(left)?, self.condition(right)?);
+                let Pairing { on, keeps_right, .. } = self.pair(&left, &right)?;
+                let (kept, other) = if keeps_right { (right, left) } else { (left, right) };
+                Ok(Operand { text: format!("({}) and{on} ({})", kept.text, other.text), ..kept })
+            }
+            // With different inputs, `or` would also keep the series that have no partner.
+            Math::Binary(left, "||", right) if references(left) == references(right) => {
+                let (left, right) = (self.condition(left)?, self.condition(right)?);
+                let shown = right.shown.filter(|shown| left.shown.as_ref() == Some(shown));
+                Ok(Operand { text: format!("({}) or ({})", left.text, right.text), shown, ..left })
             }
             Math::Binary(left, operator, right) if COMPARISONS.contains(operator) => {
                 self.binary(left, operator, right)
@@ -65,17 +118,29 @@ impl<'a> Translator<'a> {
     }
 
     /// Expression with the values of `math`.
-    pub fn value(&mut self, math: &Math) -> Result<String> {
+    pub fn value(&mut self, math: &Math) -> Result<Operand> {
         self.count_part()?;
         match math {
-            Math::Number(number) => Ok(number.to_string()),
-            Math::Call(name, argument) => match name.as_str() {
-                "abs" | "ceil" | "floor" | "round" => Ok(format!("{name}({})", self.value(argument)?)),
-                "log" => Ok(format!("ln({})", self.value(argument)?)),
-                _ => Err(Error::invalid(format!("the function {name} has no counterpart"))),
-            },
+            Math::Number(number) => Ok(Operand {
+                text: number.to_string(),
+                labels: LabelNames::Constant,
+                window: None,
+                shown: None,
+            }),
+            Math::Call(name, argument) => {
+                let function = match name.as_str() {
+                    name @ ("abs" | "ceil" | "floor" | "round") => name,
+                    "log" => "ln",
+                    _ => return Err(Error::invalid(format!("the function {name} has no counterpart"))),
+                };
+                let argument = self.value(argument)?;
+                Ok(Operand { text: format!("{function}({})", argument.text), ..argument })
+            }
             Math::Binary(left, operator @ ("&&" | "||"), right) => {
-                let truth = |math: &Math| Math::binary(math.clone(), "!=", Math::Number(0.0));
+                let truth = |math: &Math| match math {
+                    Math::Binary(_, operator, _) if COMPARISONS.contains(operator) => math.clone(),
+                    _ => Math::binary(math.clone(), "!=", Math::Number(0.0)),
+                };
                 let joined =
                     Math::binary(truth(left), if *operator == "&&" { "*" } else { "+" }, truth(right));
                 self.value(&Math::binary(joined, ">", Math::Number(0.0)))
@@ -85,25 +150,36 @@ impl<'a> Translator<'a> {
                 self.binary(left, &format!("{operator} bool"), right)
             }
             Math::Binary(left, operator, right) => self.binary(left, operator, right),
-            Math::Reference(name) => {
-                let node = self.node(name)?;
-                let model = &node["model"];
-                match text(model, "type") {
-                    _ if !is_expression(node) => self.reduce(name, "last"),
-                    "reduce" => {
-                        if text(model, "settings.mode") == "replaceNN" {
-                            self.notes.insert("values that are no numbers are not replaced");
-                        }
-                        self.reduce(input(model), text(model, "reducer"))
-                    }
-                    "math" | "threshold" => {
-                        let math = self.math(model)?;
-                        self.value(&math)
-                    }
-                    other => Err(Error::invalid(format!(
-                        "an expression of the type {other:?} has no counterpart here"
-                    ))),
-                }
+            Math::Reference(name) => self.reference(name),
+        }
+    }
+
+    /// Expression with the values of the query or expression `name`.
+    pub fn reference(&mut self, name: &str) -> Result<Operand> {
+        self.count_part()?;
+        let node = self.node(name)?;
+        let model = &node["model"];
+        match text(model, "type") {
+            _ if !is_expression(node) => {
+                let query = DataQuery::new(node)?;
+                self.queries.insert(name.to_owned(), query.clone());
+                Ok(Operand { text: query.promql, labels: query.labels, window: query.window, shown: None })
+            }
+            "reduce" => {
+                let points = self.reference(input(model))?;
+                let points = match text(model, "settings.mode") {
+                    "dropNN" => finite(points),
+                    "replaceNN" => with_replacement(points, &model["settings"]["replaceWithValue"])?,
+                    _ => points,
+                };
+                reduce(points, text(model, "reducer"))
+            }
+            "math" | "threshold" => {
+                let math = self.math(model)?;
+                self.value(&math)
+            }
+            other => {
+                Err(Error::invalid(format!("an expression of the type {other:?} has no counterpart here")))
             }
         }
     }
@@ -125,17 +201,38 @@ impl<'a> Translator<'a> {
             .ok_or_else(|| Error::invalid(format!("it has no query {name:?}")))
     }
 
-    fn binary(&mut self, left: &Math, operator: &str, right: &Math) -> Result<String> {
-        self.note_matching(left, right);
-        Ok(format!("{} {operator} {}", enclosed(self.value(left)?), enclosed(self.value(right)?)))
+    fn binary(&mut self, left: &Math, operator: &str, right: &Math) -> Result<Operand> {
+        let (left, right) = (self.value(left)?, self.value(right)?);
+        let Pairing { on, keeps_right, .. } = self.pair(&left, &right)?;
+        let group = match keeps_right {
+            _ if on.is_empty() => "",
+            true => " group_right ()",
+            false => " group_left ()",
+        };
+        let text = format!("{} {operator}{on}{group} {}", enclosed(&left.text), enclosed(&right.text));
+        let shown = Some(if left.labels == LabelNames::Constant { &right.text } else { &left.text }.clone());
+        Ok(Operand { text, shown, ..if keeps_right { right } else { left } })
     }
 
-    /// Grafana also pairs series if the labels of one are a part of the other's.
-    fn note_matching(&mut self, left: &Math, right: &Math) {
-        let (left, right) = (references(left), references(right));
-        if !left.is_empty() && !right.is_empty() && left != right {
-            self.notes.insert("series of two queries are paired only if their labels are equal; add on (…) where they differ");
+    fn pair(&mut self, left: &Operand, right: &Operand) -> Result<Pairing> {
+        let sides = [&left.labels, &right.labels];
+        if left.window != right.window && !sides.contains(&&LabelNames::Constant) {
+            return Err(Error::invalid(
+                "it combines the points of a range query with values of other times; reduce each query first",
+            ));
         }
+        let pairing = left.labels.pair(&right.labels).ok_or_else(|| {
+            Error::invalid(
+                "it combines queries that are grouped by different labels; group them by the same ones",
+            )
+        })?;
+        self.has_uncertain_pairs |= !pairing.is_certain;
+        if self.queries.len() > 1
+            && sides.iter().all(|side| matches!(side, LabelNames::Known(names) if !names.is_empty()))
+        {
+            self.notes.insert("series are paired by their labels, even if each query returns only one");
+        }
+        Ok(pairing)
     }
 
     /// A math expression or a threshold as a syntax tree.
@@ -153,12 +250,14 @@ impl<'a> Translator<'a> {
     }
 
     /// Classic conditions make one alert without labels if any series fulfils them.
-    fn classic(&mut self, model: &Value) -> Result<String> {
+    fn classic(&mut self, model: &Value) -> Result<Operand> {
         let mut all = String::new();
         for condition in list(model, "conditions") {
             self.count_part()?;
             let name = list(condition, "query.params").first().and_then(Value::as_str).unwrap_or_default();
-            let values = enclosed(self.reduce(name, text(condition, "reducer.type"))?);
+            let (points, reducer) = (self.reference(name)?, text(condition, "reducer.type"));
+            let skips_nan = points.window.is_some() && reducer != "count";
+            let values = enclosed(&reduce(if skips_nan { finite(points) } else { points }, reducer)?.text);
             let own = match text(condition, "evaluator.type") {
                 "no_value" => absence(&values),
                 _ => format!("max({})", with_bounds(&values, &condition["evaluator"])?),
@@ -169,91 +268,60 @@ impl<'a> Translator<'a> {
                 _ => format!("({all}) and ({own})"),
             };
         }
-        Ok(all)
+        Ok(Operand { text: all, labels: LabelNames::Known(BTreeSet::new()), window: None, shown: None })
     }
+}
 
-    /// Expression with one value for each series of the query `name`.
-    fn reduce(&mut self, name: &str, reducer: &str) -> Result<String> {
-        let node = self.node(name)?;
-        let (from_seconds, to_seconds) = (seconds(node, "from"), seconds(node, "to"));
-        if is_expression(node) {
-            return match reducer {
-                "last" => self.value(&Math::Reference(name.to_owned())),
-                _ => Err(Error::invalid(format!(
-                    "the reducer {reducer:?} is applied to an expression; put that into the query"
-                ))),
-            };
+/// Expression with one value for each series of `points`.
+fn reduce(points: Operand, reducer: &str) -> Result<Operand> {
+    let function = match reducer.to_lowercase().as_str() {
+        "last" | "last_non_null" => "last_over_time(",
+        "mean" | "avg" => "avg_over_time(",
+        "min" => "min_over_time(",
+        "max" => "max_over_time(",
+        "sum" => "sum_over_time(",
+        "count" | "count_non_null" if points.window.is_none() => {
+            return Err(Error::invalid("the reducer count is applied to an instant query"));
         }
-        let model = &node["model"];
-        let range_seconds = from_seconds.saturating_sub(to_seconds).max(STEP_SECONDS_MIN);
-        let interval_seconds = model["intervalMs"].as_i64().unwrap_or(0) / 1000;
-        let step_seconds =
-            interval_seconds.max(range_seconds / model["maxDataPoints"].as_i64().unwrap_or(i64::MAX).max(1));
-        let step_seconds = step_seconds.clamp(STEP_SECONDS_MIN, range_seconds);
-        let query = query(node, range_seconds, step_seconds)?;
-        self.queries.insert(query.clone());
-        let is_instant = (model["instant"] == true && model["range"] != true)
-            || [node, model].iter().any(|it| text(it, "queryType") == "instant");
-        let function = match reducer {
-            "count" if is_instant => {
-                return Err(Error::invalid("the reducer count is applied to an instant query"));
-            }
-            "last" | "last_non_null" | "mean" | "avg" | "min" | "max" | "sum" | "median" if is_instant => {
-                "last_over_time("
-            }
-            "last" | "last_non_null" => "last_over_time(",
-            "mean" | "avg" => "avg_over_time(",
-            "min" => "min_over_time(",
-            "max" => "max_over_time(",
-            "sum" => "sum_over_time(",
-            "count" | "count_non_null" => "count_over_time(",
-            "median" => "quantile_over_time(0.5, ",
-            other => return Err(Error::invalid(format!("the reducer {other:?} has no counterpart"))),
-        };
-        if function == "last_over_time(" && to_seconds == 0 {
-            return Ok(query);
+        "count" | "count_non_null" => "count_over_time(",
+        "median" => "quantile_over_time(0.5, ",
+        other => return Err(Error::invalid(format!("the reducer {other:?} has no counterpart"))),
+    };
+    Ok(match points.window {
+        Some(window) => {
+            Operand { text: format!("{function}{})", window.subquery(&points.text)), window: None, ..points }
         }
-        if text(model, "datasource.type") == "loki" || query::promql::parse(&query).is_err() {
-            return Err(Error::invalid(format!(
-                "LogQL cannot take the {reducer} of a range query, nor look at an earlier time; give the query itself this range"
-            )));
-        }
-        let offset = if to_seconds > 0 { format!(" offset {}", duration(to_seconds)) } else { String::new() };
-        Ok(format!("{function}({query})[{}:{}]{offset})", duration(range_seconds), duration(step_seconds)))
+        None => points,
+    })
+}
+
+/// `points` without NaN and infinities.
+fn finite(points: Operand) -> Operand {
+    Operand { text: format!("{} > -Inf < +Inf", enclosed(&points.text)), ..points }
+}
+
+/// `points` with `value` instead of NaN and infinities.
+fn with_replacement(points: Operand, value: &Value) -> Result<Operand> {
+    let value = value
+        .as_f64()
+        .ok_or_else(|| Error::invalid("the mode replaceNN needs the number replaceWithValue"))?;
+    if points.text.len() > REPEATED_BYTES_MAX {
+        return Err(Error::invalid(format!(
+            "the input of replaceNN is longer than {REPEATED_BYTES_MAX} bytes"
+        )));
     }
+    // Both sides lose the name of the metric, so that they form one series.
+    let text = format!(
+        "({}) + 0 or ({} != bool 0) * 0 + {value}",
+        finite(points.clone()).text,
+        enclosed(&points.text)
+    );
+    Ok(Operand { text, ..points })
 }
 
 /// Expression with one series if `query` has none. It is valid in both languages.
-pub fn absence(query: &str) -> String {
+fn absence(query: &str) -> String {
     format!("vector(1) unless count({query})")
-}
-
-/// Text of a query, with values for Grafana's variables.
-fn query(node: &Value, range_seconds: i64, step_seconds: i64) -> Result<String> {
-    let (model, name) = (&node["model"], text(node, "refId"));
-    let (kind, mut query) = (text(model, "datasource.type"), text(model, "expr").trim().to_owned());
-    if query.is_empty() || !(kind.is_empty() || kind == "loki" || kind.contains("prometheus")) {
-        let source = if kind.is_empty() { text(node, "datasourceUid") } else { kind };
-        return Err(Error::invalid(format!(
-            "the query {name} asks the data source {source:?}, which is neither Prometheus nor Loki"
-        )));
-    }
-    let is_instant = [node, model].iter().any(|it| text(it, "queryType") == "instant");
-    for (variable, value) in [
-        ("__rate_interval", duration((step_seconds + STEP_SECONDS_MIN).max(4 * STEP_SECONDS_MIN))),
-        ("__interval_ms", step_seconds.saturating_mul(1000).to_string()),
-        ("__interval", duration(step_seconds)),
-        ("__range_s", range_seconds.to_string()),
-        ("__range", duration(range_seconds)),
-        ("__auto", duration(if is_instant { range_seconds } else { step_seconds })),
-    ] {
-        query = query.replace(&format!("${{{variable}}}"), &value).replace(&format!("${variable}"), &value);
-    }
-    // A comment in the last line would hide what is added to the query.
-    if query.lines().last().is_some_and(|line| line.contains('#')) {
-        query.push('\n');
-    }
-    Ok(query)
 }
 
 /// Comparisons of an evaluator, and the operator that joins them.
@@ -316,18 +384,10 @@ fn input(model: &Value) -> &str {
     text(model, "expression").trim_start_matches('$')
 }
 
-fn seconds(node: &Value, end: &str) -> i64 {
-    node["relativeTimeRange"][end].as_i64().unwrap_or(0).clamp(0, i32::MAX.into())
-}
-
-fn duration(seconds: i64) -> String {
-    Period::seconds(seconds).prometheus_text()
-}
-
 /// `expression` as an operand: in parentheses, unless it is a number or a name.
-fn enclosed(expression: String) -> String {
+fn enclosed(expression: &str) -> String {
     match expression.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | ':' | '.')) {
-        true => expression,
+        true => expression.to_owned(),
         false => format!("({expression})"),
     }
 }

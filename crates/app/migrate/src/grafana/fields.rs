@@ -53,10 +53,10 @@ static QUERY: Fields = Fields {
 };
 
 static MODEL: Fields = Fields {
-    values: "type expr expression reducer instant range queryType intervalMs maxDataPoints",
+    values: "type expr expression reducer instant range queryType intervalMs maxDataPoints interval intervalFactor step resolution",
     sections: &[
         ("datasource", &plain("type", &[("uid", ID), ("name", ID)])),
-        ("settings", &plain("mode", &[])),
+        ("settings", &plain("mode replaceWithValue", &[])),
         ("conditions", &CONDITION),
     ],
     harmless: &[

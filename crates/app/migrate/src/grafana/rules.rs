@@ -1,34 +1,41 @@
 //! Groups of rules of Grafana in the keys of a rule file.
 
-use super::condition::{Translator, absence};
+use super::condition::Translator;
 use super::math::Math;
-use super::{Report, RuleCheck, list, scalar_text, text};
+use super::texts::{interpolate, template};
+use super::{Report, RuleCheck, Variables, list, scalar_text, text};
 use base::{Error, Result};
-use regex::{Captures, Regex};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
 /// Label that leads the alerts of a rule to the contact point that it names. Its value is the number of the route.
 const ROUTE_LABEL: &str = "grafana_route";
 
-/// `$values.B`, `$values.B.Value` and `$values.B.Labels`, also with `index`.
-static VALUES: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(r#"(?:\$values\.(\w+)|\(\s*index \$values "([^"]*)"\s*\)|index \$values "([^"]*)")(\.Value|\.Labels)?"#).ok()
-});
+/// Note that fails the import, although the rule is written.
+const UNCERTAIN_PAIRS: &str = "it is written, but may never fire, because the labels by which Grafana pairs the series of its \
+    queries depend on the data; check that its expression has results, or group each query with by (…)";
 
 /// Returns the groups, and routes for the rules that name a contact point.
-pub fn translate(groups: &[&Value], check: RuleCheck<'_>, report: &mut Report) -> (Vec<Value>, Vec<Value>) {
+pub fn translate(
+    groups: &[&Value],
+    check: RuleCheck<'_>,
+    variables: Variables<'_>,
+    report: &mut Report,
+) -> (Vec<Value>, Vec<Value>) {
     let (mut translated, mut settings) = (Vec::new(), Vec::new());
     for group in groups {
-        let (folder, mut rules) = (text(group, "folder"), Vec::new());
+        let (folder, mut rules) = (text(group, "folder").replace("$$", "$"), Vec::new());
         for rule in list(group, "rules") {
             let title = text(rule, "title");
             let mut notes = BTreeSet::new();
-            let own = rules_of(rule, labels(rule, folder, &mut settings), &mut notes);
+            let own = interpolated(rule, variables)
+                .and_then(|rule| rules_of(&rule, labels(&rule, &folder, &mut settings), &mut notes));
             match own.and_then(|own| own.iter().try_for_each(check).map(|()| own)) {
                 Ok(own) => {
                     rules.extend(own);
+                    report
+                        .left_out
+                        .extend(notes.take(UNCERTAIN_PAIRS).map(|note| format!("rule {title:?}: {note}")));
                     report.changed.extend(notes.iter().map(|note| format!("rule {title:?}: {note}")));
                 }
                 Err(reason) => report.left_out.push(format!("rule {title:?}: {reason}")),
@@ -36,13 +43,13 @@ pub fn translate(groups: &[&Value], check: RuleCheck<'_>, report: &mut Report) -
         }
         if !rules.is_empty() {
             // Groups of different folders may have the same name.
-            let name = format!("{folder}/{}", text(group, "name"));
+            let name = format!("{folder}/{}", text(group, "name").replace("$$", "$"));
             let interval = group.get("interval").map_or("1m".to_owned(), scalar_text);
             translated
                 .push(json!({"name": name.trim_start_matches('/'), "interval": interval, "rules": rules}));
         }
     }
-    let route = |(number, settings): (usize, &Value)| {
+    let route = |(number, settings): (usize, Value)| {
         let mut route = settings.as_object().cloned().unwrap_or_default();
         route.insert("matchers".to_owned(), json!([format!("{ROUTE_LABEL}=\"{number}\"")]));
         Value::Object(route)
@@ -51,14 +58,14 @@ pub fn translate(groups: &[&Value], check: RuleCheck<'_>, report: &mut Report) -
 }
 
 /// Labels of `rule`. Adds its notification settings to `settings`, unless they are there.
-fn labels<'a>(rule: &'a Value, folder: &str, settings: &mut Vec<&'a Value>) -> Map<String, Value> {
+fn labels(rule: &Value, folder: &str, settings: &mut Vec<Value>) -> Map<String, Value> {
     let mut labels = rule["labels"].as_object().cloned().unwrap_or_default();
     if !folder.is_empty() && rule["record"].is_null() {
         labels.insert("grafana_folder".to_owned(), folder.into());
     }
     if let Some(own) = rule.get("notification_settings").filter(|own| own.is_object()) {
-        let at = settings.iter().position(|known| *known == own).unwrap_or_else(|| {
-            settings.push(own);
+        let at = settings.iter().position(|known| known == own).unwrap_or_else(|| {
+            settings.push(own.clone());
             settings.len() - 1
         });
         labels.insert(ROUTE_LABEL.to_owned(), (at + 1).to_string().into());
@@ -69,31 +76,31 @@ fn labels<'a>(rule: &'a Value, folder: &str, settings: &mut Vec<&'a Value>) -> M
 /// The rule itself, and one for the case that its queries have no data.
 fn rules_of(
     rule: &Value,
-    labels: Map<String, Value>,
+    mut labels: Map<String, Value>,
     notes: &mut BTreeSet<&'static str>,
 ) -> Result<Vec<Value>> {
     let mut translator = Translator::new(list(rule, "data"));
-    if let metric @ [_, ..] = text(rule, "record.metric").as_bytes() {
-        let expr = translator.value(&Math::Reference(text(rule, "record.from").to_owned()))?;
-        notes.extend(translator.notes);
+    let (title, metric) = (text(rule, "title"), text(rule, "record.metric"));
+    let operand = match metric {
+        "" => translator.condition(&Math::Reference(text(rule, "condition").to_owned()))?,
+        _ => translator.reference(text(rule, "record.from"))?,
+    };
+    let (expr, no_data) = (translator.finish(&operand), translator.no_data());
+    notes.extend(translator.has_uncertain_pairs.then_some(UNCERTAIN_PAIRS));
+    notes.extend(translator.notes);
+    if !metric.is_empty() {
         return match rule["isPaused"] == true {
             true => Err(Error::invalid("it is paused, which a recording rule cannot be")),
-            false => {
-                Ok(vec![json!({"record": String::from_utf8_lossy(metric), "expr": expr, "labels": labels})])
-            }
+            false => Ok(vec![json!({"record": metric, "expr": expr, "labels": labels})]),
         };
     }
-    let (title, condition) = (text(rule, "title"), text(rule, "condition"));
-    let expr = translator.condition(&Math::Reference(condition.to_owned()))?;
     let mut annotations = rule["annotations"].as_object().cloned().unwrap_or_default();
     annotations.retain(|name, _| !name.starts_with("__"));
     if rule["isPaused"] == true {
         annotations.insert("trefoil_paused".to_owned(), "true".into());
     }
-    let mut names = BTreeSet::new();
-    let (labels, mut annotations) = (templates(labels, &mut names), templates(annotations, &mut names));
-    if names.len() > 1 || names.contains(condition) || (!names.is_empty() && translator.queries.len() > 1) {
-        notes.insert("$values has become $value, which is the left side of the comparison; check the texts");
+    for value in labels.values_mut().chain(annotations.values_mut()) {
+        *value = template(&scalar_text(value), list(rule, "data"), operand.shown.as_deref(), notes)?.into();
     }
     let mut alert = json!({"alert": title, "expr": expr, "labels": labels, "annotations": annotations});
     for (key, name) in
@@ -107,14 +114,15 @@ fn rules_of(
         notes
             .insert("it does not fire when its query fails; the server's own alerts tell of rules that fail");
     }
-    notes.extend(translator.notes);
-    let absences: Vec<_> = translator.queries.iter().map(|query| format!("({})", absence(query))).collect();
+    if text(rule, "noDataState") == "KeepLast" {
+        notes.insert("its alerts are resolved when the data ends, instead of keeping their state");
+    }
     let mut without_data = alert.clone();
     annotations.retain(|name, _| name == "trefoil_paused" || name == "runbook_url");
     annotations.insert("summary".to_owned(), "The query of this rule has no data".into());
-    (without_data["expr"], without_data["annotations"]) = (absences.join(" or ").into(), annotations.into());
+    (without_data["expr"], without_data["annotations"]) = (no_data.as_str().into(), annotations.into());
     match text(rule, "noDataState") {
-        _ if absences.is_empty() => return Ok(vec![alert]),
+        _ if no_data.is_empty() => return Ok(vec![alert]),
         "OK" | "KeepLast" => return Ok(vec![alert]),
         "Alerting" => without_data["labels"]["grafana_state_reason"] = "NoData".into(),
         _ => {
@@ -125,17 +133,14 @@ fn rules_of(
     Ok(vec![alert, without_data])
 }
 
-/// `texts` with Prometheus' variables instead of `$values`. Adds the names of the queries whose values they show to `names`.
-fn templates(texts: Map<String, Value>, names: &mut BTreeSet<String>) -> Map<String, Value> {
-    let Some(values) = &*VALUES else { return texts };
-    let mut variable = |found: &Captures<'_>| {
-        if found.get(4).is_some_and(|field| field.as_str() == ".Labels") {
-            return "$labels";
-        }
-        names.extend((1..4).find_map(|group| found.get(group)).map(|name| name.as_str().to_owned()));
-        "$value"
-    };
-    let translate =
-        |(name, text): (String, Value)| (name, values.replace_all(&scalar_text(&text), &mut variable).into());
-    texts.into_iter().map(translate).collect()
+/// `rule` with the title and the labels that Grafana's provisioning gives it. Queries and annotations are read as they are.
+fn interpolated(rule: &Value, variables: Variables<'_>) -> Result<Value> {
+    let mut rule = rule.clone();
+    if let Some(title) = rule.get_mut("title") {
+        *title = interpolate(&scalar_text(title), variables)?.into();
+    }
+    for value in rule.get_mut("labels").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut) {
+        *value = interpolate(&scalar_text(value), variables)?.into();
+    }
+    Ok(rule)
 }

@@ -38,14 +38,17 @@ fn expressions_become_one_query() {
         {query: {params: [B]}, reducer: {type: max}, evaluator: {type: lt, params: [3]}}, \
         {query: {params: [B]}, reducer: {type: last}, evaluator: {type: no_value}, operator: {type: or}}]}";
     for (nodes, expected) in [
-        (&["R: {type: reduce, expression: A, reducer: last}", above][..], "(rate(a[1m])) > 0.5"),
+        (
+            &["R: {type: reduce, expression: A, reducer: last}", above][..],
+            "(last_over_time((rate(a[1m]))[10m1s:1s])) > 0.5",
+        ),
         (
             &["R: {type: reduce, expression: A, reducer: mean}", above],
-            "(avg_over_time((rate(a[1m]))[10m:15s])) > 0.5",
+            "(avg_over_time((rate(a[1m]))[10m1s:1s])) > 0.5",
         ),
         (
             &["R: {type: reduce, expression: L, reducer: last}", above],
-            r#"(sum(rate({app="a"} |= "x" [15s]))) > 0.5"#,
+            r#"(last_over_time((sum(rate({app="a"} |= "x" [1s])))[10m1s:1s])) > 0.5"#,
         ),
         (&[outside], "(b < 1) or (b > 2)"),
         (
@@ -54,12 +57,18 @@ fn expressions_become_one_query() {
         ),
         (&["R: {type: math, expression: '$B > 1'}", above], "(b > bool 1) > 0.5"),
         (&["C: {type: math, expression: '$B - 1'}"], "(b - 1) != 0"),
-        (&[classic], "(max((max_over_time((b)[10m:15s])) < 3)) or (vector(1) unless count(b))"),
+        (
+            &[classic],
+            "(max((max_over_time((b > -Inf < +Inf)[10m1s:1s])) < 3)) or (vector(1) unless count((last_over_time((b > -Inf < +Inf)[10m1s:1s]))))",
+        ),
     ] {
         assert_eq!(expression(nodes), expected);
     }
     for (nodes, expected) in [
-        (&["R: {type: reduce, expression: L, reducer: max}", above][..], "LogQL cannot take the max"),
+        (
+            &["R: {type: reduce, expression: L, reducer: diff}", above][..],
+            "the reducer \"diff\" has no counterpart",
+        ),
         (&["R: {type: sql, expression: 'select 1'}", above], "the type \"sql\" has no counterpart"),
         (&["C: {type: math, expression: '$C > 1'}"], "refer to each other"),
         (&["C: {type: math, expression: '$B >'}"], "cannot be read"),
@@ -151,4 +160,21 @@ fn other_files_and_several_organizations_are_refused() {
         error(json!({"apiVersion": 1, "groups": [{"orgId": 1}, {"orgId": 2}]}))
             .contains("organizations {1, 2}")
     );
+}
+
+#[test]
+fn the_import_fails_if_a_rule_might_not_fire() {
+    for (a, b, label, expected) in [
+        ("a", "b", "x", "it is written, but may never fire"),
+        ("sum by (x) (a)", "sum by (y) (b)", "x", "grouped by different labels"),
+        ("rate({job=`a`}[5m])", "sum(b)", "x", "set model.datasource.type"),
+        ("a", "sum(b)", "$TEAM", "needs the variable TEAM"),
+        ("a", "sum(b)", "{{ range .Values }}x{{ end }}", "uses all values"),
+    ] {
+        let query = |name, expr| json!({"refId": name, "datasourceUid": "x1", "model": {"expr": expr, "instant": true}});
+        let math = json!({"refId": "C", "datasourceUid": "__expr__", "model": {"type": "math", "expression": "$A > $B"}});
+        let rule = json!({"title": "T", "condition": "C", "labels": {"l": label}, "data": [query("A", a), query("B", b), math]});
+        let report = translated(&json!({"apiVersion": 1, "groups": [{"rules": [rule]}]}).to_string()).report;
+        assert!(report.left_out.concat().contains(expected), "{expected}: {report:?}");
+    }
 }

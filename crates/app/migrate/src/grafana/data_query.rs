@@ -1,0 +1,195 @@
+//! A query of a rule as Grafana sends it to its data source: language, range, step and variables.
+
+use super::label_names::{self, LabelNames};
+use super::text;
+use base::unit::{Period, SECOND_NS};
+use base::{Error, Result};
+use query::logql::parse::ast::Expr as LogExpr;
+use query::promql::parse::ast::ValueType;
+use query::{logql, promql};
+use serde_json::Value;
+
+/// Scrape interval that a data source for Prometheus assumes by default.
+const SCRAPE_SECONDS: i64 = 15;
+
+/// Default of `maxDataPoints` in rules.
+const POINTS_DEFAULT: i64 = 43_200;
+
+/// Most points of a series that Prometheus and Loki return.
+const POINTS_MAX: i64 = 11_000;
+
+/// Steps in seconds to which the data source for Prometheus rounds.
+const ROUND_STEPS: [i64; 20] =
+    [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1200, 1800, 3600, 7200, 10_800, 21_600, 43_200, 86_400];
+
+/// The times at which a range query is evaluated.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Window {
+    range_seconds: i64,
+    step_seconds: i64,
+    offset_seconds: i64,
+}
+
+impl Window {
+    /// The points of `expression` as a subquery. It is one step longer, because a range query includes its start.
+    pub fn subquery(self, expression: &str) -> String {
+        let Self { range_seconds, step_seconds, offset_seconds } = self;
+        let offset =
+            if offset_seconds > 0 { format!(" offset {}", duration(offset_seconds)) } else { String::new() };
+        format!(
+            "({expression})[{}:{}]{offset}",
+            duration(range_seconds + step_seconds),
+            duration(step_seconds)
+        )
+    }
+}
+
+/// A query of Prometheus or Loki.
+#[derive(Clone, Debug)]
+pub struct DataQuery {
+    /// The query in PromQL, which no rule file takes for LogQL. A query of Loki stands in `logql(…)`.
+    pub promql: String,
+    /// The text of a query of Loki.
+    pub logql: Option<String>,
+    pub labels: LabelNames,
+    /// `None` for an instant query.
+    pub window: Option<Window>,
+}
+
+impl DataQuery {
+    /// Reads an item of a rule's `data`.
+    ///
+    /// # Errors
+    /// Another or an unknown data source, and an invalid query.
+    pub fn new(node: &Value) -> Result<Self> {
+        let (model, name, is_loki) = (&node["model"], text(node, "refId"), is_loki(node)?);
+        let has_type = |kind: &str| [node, model].iter().any(|it| text(it, "queryType") == kind);
+        let has_flag = model["instant"] == true && model["range"] != true;
+        let is_instant =
+            if is_loki { has_type("instant") || (has_flag && !has_type("range")) } else { has_flag };
+        let window = window(node, is_loki)?;
+        let query = with_variables(model, window, is_loki, is_instant)?;
+        let (mut promql, names) = match (is_loki, logql::parse(&query)) {
+            (true, Ok(LogExpr::Metric(expr))) => (format!("logql({query})"), label_names::of_logql(&expr)),
+            (true, Ok(_)) => {
+                return Err(Error::invalid(format!("the query {name} returns log lines, not numbers")));
+            }
+            (true, Err(error)) => return Err(error),
+            (false, as_logql) => {
+                let expr = promql::parse(&query)?;
+                let promql = match as_logql {
+                    _ if expr.value_type() == ValueType::Scalar => format!("vector({query})"),
+                    // LogQL has no sign before parentheses.
+                    Ok(LogExpr::Metric(_)) if query.contains('{') => format!("+({query})"),
+                    _ => query.clone(),
+                };
+                (promql, label_names::of_promql(&expr))
+            }
+        };
+        if is_instant && window.offset_seconds > 0 {
+            let moment = Window { range_seconds: 0, step_seconds: 1, ..window };
+            promql = format!("last_over_time({})", moment.subquery(&promql));
+        }
+        let labels = names.map_or_else(|| LabelNames::OfQuery(name.to_owned()), LabelNames::Known);
+        Ok(Self { promql, logql: is_loki.then_some(query), labels, window: (!is_instant).then_some(window) })
+    }
+}
+
+/// Many files have only the uid of the data source. Then the syntax of the query decides, and after it the uid.
+fn is_loki(node: &Value) -> Result<bool> {
+    let (model, name, uid) = (&node["model"], text(node, "refId"), text(node, "datasourceUid"));
+    let kind = text(model, "datasource.type");
+    if text(model, "expr").trim().is_empty()
+        || !(kind.is_empty() || kind == "loki" || kind.contains("prometheus"))
+    {
+        let source = if kind.is_empty() { uid } else { kind };
+        return Err(Error::invalid(format!(
+            "the query {name} uses the data source {source:?}, which is neither Prometheus nor Loki"
+        )));
+    }
+    if !kind.is_empty() {
+        return Ok(kind == "loki");
+    }
+    let query = with_variables(model, window(node, false)?, false, false)?;
+    let is_logql = matches!(logql::parse(&query), Ok(LogExpr::Metric(_))) && query.contains('{');
+    let is_named = |names: &[&str]| names.iter().any(|name| uid.to_lowercase().contains(name));
+    match (is_logql, promql::parse(&query).is_ok()) {
+        (true, false) | (false, true) => Ok(is_logql),
+        (true, true) if is_named(&["loki"]) == is_named(&["prom", "mimir", "thanos"]) => {
+            Err(Error::invalid(format!(
+                "the query {name} is valid for Prometheus and for Loki, and the type of the data source {uid:?} is unknown; \
+             set model.datasource.type to prometheus or loki"
+            )))
+        }
+        _ => Ok(is_named(&["loki"])),
+    }
+}
+
+fn window(node: &Value, is_loki: bool) -> Result<Window> {
+    let number = |value: &Value| value.as_i64().unwrap_or(0).clamp(0, i32::MAX.into());
+    let (model, offset_seconds) = (&node["model"], number(&node["relativeTimeRange"]["to"]));
+    let range_seconds = (number(&node["relativeTimeRange"]["from"]) - offset_seconds).max(1);
+    let safe_seconds = (range_seconds + POINTS_MAX - 1) / POINTS_MAX;
+    let step_seconds = if is_loki {
+        let step = seconds(model, "step")?.unwrap_or(interval_seconds(model).max(safe_seconds));
+        step * number(&model["resolution"]).clamp(1, 10)
+    } else {
+        let least = seconds(model, "interval")?.unwrap_or(interval_seconds(model));
+        let points = model["maxDataPoints"]
+            .as_i64()
+            .filter(|points| *points > 0)
+            .unwrap_or(POINTS_DEFAULT)
+            .min(POINTS_MAX);
+        let rounded = ROUND_STEPS.into_iter().min_by_key(|step| (step * points - range_seconds).abs());
+        least.max(rounded.unwrap_or(1)) * number(&model["intervalFactor"]).clamp(1, 10)
+    };
+    Ok(Window { range_seconds, step_seconds: step_seconds.min(i32::MAX.into()), offset_seconds })
+}
+
+fn interval_seconds(model: &Value) -> i64 {
+    (model["intervalMs"].as_i64().unwrap_or(0) / 1000).clamp(1, i32::MAX.into())
+}
+
+/// The duration at `key`; `None` if Grafana chooses it.
+fn seconds(model: &Value, key: &str) -> Result<Option<i64>> {
+    let written = text(model, key).trim_start_matches('>');
+    if matches!(written, "" | "0s") || written.starts_with('$') {
+        return Ok(None);
+    }
+    let with_unit =
+        || serde_json::from_value::<Period>(written.into()).ok().map(|period| period.ns() / SECOND_NS);
+    match written.parse::<i64>().ok().or_else(with_unit) {
+        Some(seconds) => Ok(Some(seconds.clamp(1, i32::MAX.into()))),
+        None => Err(Error::invalid(format!("the {key} {written:?} is not a duration such as 15s"))),
+    }
+}
+
+/// Text of a query, with values for Grafana's variables.
+fn with_variables(model: &Value, window: Window, is_loki: bool, is_instant: bool) -> Result<String> {
+    let Window { range_seconds, step_seconds, .. } = window;
+    let interval = if is_loki { interval_seconds(model) } else { step_seconds };
+    let scrape = seconds(model, "interval")?.unwrap_or(SCRAPE_SECONDS);
+    let rate_interval = (step_seconds + scrape).max(4 * scrape);
+    let mut query = text(model, "expr").trim().to_owned();
+    for (variable, value) in [
+        ("__rate_interval_ms", (rate_interval * 1000).to_string()),
+        ("__rate_interval", duration(rate_interval)),
+        ("__interval_ms", (interval * 1000).to_string()),
+        ("__interval", duration(interval)),
+        ("__range_ms", (range_seconds * 1000).to_string()),
+        ("__range_s", range_seconds.to_string()),
+        ("__range", duration(range_seconds)),
+        ("__auto", duration(if is_instant { range_seconds } else { step_seconds })),
+    ] {
+        query = query.replace(&format!("${{{variable}}}"), &value).replace(&format!("${variable}"), &value);
+    }
+    // A comment in the last line would hide what is added to the query.
+    if query.lines().last().is_some_and(|line| line.contains('#')) {
+        query.push('\n');
+    }
+    Ok(query)
+}
+
+fn duration(seconds: i64) -> String {
+    Period::seconds(seconds).prometheus_text()
+}
