@@ -2,6 +2,7 @@
 
 use crate::cluster::AlertmanagerOwners;
 use crate::external_url::external_url;
+use crate::kubernetes::ClusterObjects;
 use alertmanager::AlertmanagerService;
 use alertmanager::alert::ServiceFailure;
 use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};
@@ -37,6 +38,7 @@ pub fn start(
     registry: &Registry,
     quotas: &Quotas,
     owners: &AlertmanagerOwners,
+    objects: Option<&ClusterObjects>,
 ) -> Result<Arc<AlertmanagerService>> {
     let settings = &config.alertmanager;
     let files = config_files(settings).context("cannot configure the Alertmanager")?;
@@ -55,6 +57,9 @@ pub fn start(
     };
     let setup = files.setup().context("cannot configure the Alertmanager")?;
     let service = Arc::new(AlertmanagerService::new(environment, setup));
+    if let Some(objects) = objects {
+        objects.provision_routes(&service)?;
+    }
     owners.serve(&service);
     if !config.auth_enabled {
         // Its receivers may know of alerts that no rule reports after this start.

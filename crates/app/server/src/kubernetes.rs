@@ -1,11 +1,15 @@
-//! Rules and dashboards from objects of Kubernetes: PrometheusRule, and ConfigMaps with dashboards. Each node follows them by itself, as it
-//! does files.
+//! Rules, routes and dashboards from objects of Kubernetes: PrometheusRule, AlertmanagerConfig, and ConfigMaps with dashboards. Each
+//! node follows them by itself, as it does files.
 
+use alertmanager::AlertmanagerService;
+use alertmanager::tenant::Alertmanager;
 use anyhow::{Context as _, Result};
 use base::metrics::{Metric, Registry};
 use bytes::Bytes;
 use config::kubernetes::KubernetesObjectsConfig;
 use dashboards::ProvisionedDashboards;
+use fleet::targets::RejectedObjects;
+use kubernetes::operator::{MatcherStrategy, References, alertmanager_config, check_fields};
 use kubernetes::{KubernetesApi, SelectedObjects};
 use model::Tenant;
 use rules::Ruler;
@@ -17,6 +21,8 @@ use std::time::Duration;
 
 /// Pause after a change, because changes come in groups.
 const CHANGE_PAUSE: Duration = Duration::from_millis(500);
+/// Time after which a rejected AlertmanagerConfig is tried again: its Secret may come a moment after it.
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// Most bytes of all dashboards together.
 const DASHBOARD_BYTES_MAX: usize = 128 << 20;
 
@@ -37,6 +43,8 @@ pub struct ClusterObjects {
     api: KubernetesApi,
     tenant: Tenant,
     registry: Registry,
+    /// The objects that cannot be used, for the API.
+    pub rejected: RejectedObjects,
 }
 
 impl ClusterObjects {
@@ -45,7 +53,7 @@ impl ClusterObjects {
     /// # Errors
     /// An invalid tenant, and no cluster.
     pub fn new(config: &KubernetesObjectsConfig, registry: &Registry) -> Result<Option<Self>> {
-        if !config.rules.enabled && !config.dashboards.enabled {
+        if !config.rules.enabled && !config.dashboards.enabled && !config.alertmanager_configs.enabled {
             return Ok(None);
         }
         let api = KubernetesApi::new(&config.cluster()).context("trefoil.kubernetes")?;
@@ -53,7 +61,13 @@ impl ClusterObjects {
             "" => Tenant::single(),
             name => Tenant::new(name).context("trefoil.kubernetes.tenant")?,
         };
-        Ok(Some(Self { config: config.clone(), api, tenant, registry: registry.clone() }))
+        Ok(Some(Self {
+            config: config.clone(),
+            api,
+            tenant,
+            registry: registry.clone(),
+            rejected: RejectedObjects::default(),
+        }))
     }
 
     /// Gives the groups of PrometheusRule objects to `ruler` whenever they change, if they are asked for.
@@ -64,7 +78,9 @@ impl ClusterObjects {
         let (kind, selection) =
             (("monitoring.coreos.com/v1", "prometheusrules"), self.config.rules.selection());
         let objects = SelectedObjects::start(&self.api, kind, selection, |object| {
-            rules::operator::parse(&object["spec"]).map_err(|error| InvalidContent(error.to_string()))
+            check_fields("PrometheusRule", &object["spec"])
+                .and_then(|()| rules::operator::parse(&object["spec"]))
+                .map_err(|error| InvalidContent(error.to_string()))
         });
         let mut known = ObjectRules::default();
         self.follow("PrometheusRule", objects, |objects, errors| {
@@ -119,38 +135,88 @@ impl ClusterObjects {
         mut objects: SelectedObjects<T>,
         mut apply: impl FnMut(&SelectedObjects<T>, &mut BTreeMap<String, String>),
     ) {
-        let (rejected, mut known) = (self.registry.gauge(&REJECTED, &[kind]), BTreeMap::new());
+        let mut known = BTreeMap::new();
         objects.ready().await;
         loop {
-            let mut errors: BTreeMap<_, _> =
-                objects.error().map(|error| ("all".to_owned(), error)).into_iter().collect();
+            let mut errors = BTreeMap::new();
             apply(&objects, &mut errors);
-            for (object, error) in errors.iter().filter(|(name, error)| known.get(*name) != Some(*error)) {
-                tracing::warn!(kind, object, error, "an object of Kubernetes cannot be used");
-            }
-            rejected.set(errors.len() as f64);
-            known = errors;
+            self.report(kind, objects.error(), errors, &mut known);
             objects.changed().await;
             tokio::time::sleep(CHANGE_PAUSE).await;
         }
     }
-}
 
-/// Gives `provisioned` the dashboards in ConfigMaps from now on, if `config` asks for them.
-///
-/// # Errors
-/// The errors of [`ClusterObjects::new`].
-pub fn provision_dashboards(
-    config: &KubernetesObjectsConfig,
-    provisioned: ProvisionedDashboards,
-    registry: &Registry,
-) -> Result<()> {
-    if let Some(objects) = ClusterObjects::new(config, registry)? {
+    /// Shows the errors of `kind` in the metric and the API, and logs those that are not `known` yet.
+    fn report(
+        &self,
+        kind: &str,
+        list_error: Option<String>,
+        mut errors: BTreeMap<String, String>,
+        known: &mut BTreeMap<String, String>,
+    ) {
+        errors.extend(list_error.map(|error| ("all".to_owned(), error)));
+        for (object, error) in errors.iter().filter(|(name, error)| known.get(*name) != Some(*error)) {
+            tracing::warn!(kind, object, error, "an object of Kubernetes cannot be used");
+        }
+        self.registry.gauge(&REJECTED, &[kind]).set(errors.len() as f64);
+        self.rejected.set(
+            &self.tenant,
+            kind,
+            errors.iter().map(|(name, error)| (name.clone(), scrape::list::shown(error))),
+        );
+        *known = errors;
+    }
+
+    /// Gives `provisioned` the dashboards in ConfigMaps from now on, if they are asked for.
+    pub fn provision_dashboards(&self, provisioned: ProvisionedDashboards) {
+        let objects = self.clone();
         task::spawn_restarting("kubernetes_dashboards", move || {
             objects.clone().follow_dashboards(provisioned.clone())
         });
     }
-    Ok(())
+
+    /// Gives the tenant's Alertmanager the AlertmanagerConfig objects from now on, if they are asked for.
+    ///
+    /// # Errors
+    /// An invalid `matcher_strategy`.
+    pub fn provision_routes(&self, service: &AlertmanagerService) -> Result<()> {
+        let settings = &self.config.alertmanager_configs;
+        if settings.enabled {
+            let strategy = MatcherStrategy::parse(&settings.matcher_strategy)
+                .context("trefoil.kubernetes.alertmanager_configs.matcher_strategy")?;
+            let (objects, alertmanager) = (self.clone(), service.start_with_fragments(&self.tenant));
+            task::spawn_restarting("kubernetes_routes", move || {
+                objects.clone().follow_routes(alertmanager.clone(), strategy.clone())
+            });
+        }
+        Ok(())
+    }
+
+    async fn follow_routes(self, alertmanager: Arc<Alertmanager>, strategy: MatcherStrategy) {
+        let (settings, kind) =
+            (&self.config.alertmanager_configs, ("monitoring.coreos.com/v1alpha1", "alertmanagerconfigs"));
+        let mut objects =
+            SelectedObjects::start(&self.api, kind, settings.selection(), |object| object["spec"].clone());
+        let refresh = settings.secret_refresh_interval.duration().max(CHANGE_PAUSE);
+        let (mut references, mut known) = (References::new(refresh), BTreeMap::new());
+        objects.ready().await;
+        loop {
+            let (all, mut texts) = (objects.all(), Vec::new());
+            references.refresh(&self.api, &all).await;
+            for object in &all {
+                let text =
+                    alertmanager_config(object, &references, &strategy).map(|config| config.to_string());
+                texts.push((format!("{}/{}", object.namespace, object.name), text));
+            }
+            let alertmanager = alertmanager.clone();
+            let errors = task::run_blocking(move || alertmanager.set_fragments(texts)).await;
+            self.report("AlertmanagerConfig", objects.error(), errors, &mut known);
+            let pause = if known.is_empty() { refresh } else { refresh.min(RETRY_PAUSE) };
+            if tokio::time::timeout(pause, objects.changed()).await.is_ok() {
+                tokio::time::sleep(CHANGE_PAUSE).await;
+            }
+        }
+    }
 }
 
 /// The entries `STEM.json` of a ConfigMap, without the spaces between their values.

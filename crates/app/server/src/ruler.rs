@@ -60,6 +60,8 @@ pub struct RulerParts<'a> {
     pub alertmanager: &'a Arc<AlertmanagerService>,
     /// Nodes with the Alertmanagers of all tenants.
     pub owners: &'a AlertmanagerOwners,
+    /// The cluster with PrometheusRule objects.
+    pub objects: Option<&'a ClusterObjects>,
     /// Requests to agents, which firing alerts add to.
     pub detail: &'a Arc<fleet::detail::DetailRequests>,
     /// Places of rule files, which change when the configuration is reloaded.
@@ -95,7 +97,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         others: None,
     };
     let (stores, store) = (parts.stores.clone(), services.store.clone());
-    let objects = ClusterObjects::new(&config.trefoil.kubernetes, parts.registry)?;
+    let objects = parts.objects.cloned();
     task::spawn("ruler_start", async move {
         wait_until_ready(&stores).await;
         if let Some(objects) = objects {

@@ -107,7 +107,9 @@ pub async fn start(
     let detail =
         Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone()));
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
-    let (alertmanager, rules) = start_alerting(foundation, &core, &detail, watched_rule_files)?;
+    let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
+    let (alertmanager, rules) =
+        start_alerting(foundation, &core, &detail, objects.as_ref(), watched_rule_files)?;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let access = open_access(foundation, &core)?;
@@ -117,10 +119,11 @@ pub async fn start(
     let metric_metadata = keep_metric_metadata(&core, bucket)?;
     let services = Services {
         patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
-        dashboards: Some(open_dashboards(foundation, &core)?),
+        dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
+        rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         span_metrics: Some(span_metrics.clone()),
         deletes: Some(deletes),
         detail: Some(detail),
@@ -152,12 +155,13 @@ fn start_alerting(
     foundation: &Foundation,
     core: &Core,
     detail: &Arc<DetailRequests>,
+    objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
     let Foundation { config, registry, pool, bucket, limits, node, stores } = foundation;
     let owners = node.alertmanager_owners();
     let alertmanager =
-        alertmanager::start(config, &core.stores.logs, bucket, registry, &core.quotas, &owners)?;
+        alertmanager::start(config, &core.stores.logs, bucket, registry, &core.quotas, &owners, objects)?;
     let mut rules = ruler::start(&RulerParts {
         config,
         stores,
@@ -171,6 +175,7 @@ fn start_alerting(
         quotas: &core.quotas,
         alertmanager: &alertmanager,
         owners: &owners,
+        objects,
         detail,
         files,
     })?;
@@ -184,18 +189,20 @@ fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
     node.join_service_graphs(SpanMetrics::new(append, limits, Clock::System, core.registry.clone(), name))
 }
 
-fn open_dashboards(foundation: &Foundation, core: &Core) -> Result<DashboardStore> {
+fn open_dashboards(
+    foundation: &Foundation,
+    core: &Core,
+    objects: Option<&kubernetes::ClusterObjects>,
+) -> Result<DashboardStore> {
     let settings = &foundation.config.trefoil;
     let store = DashboardStore::new(
         foundation.bucket.with_prefix("web")?,
         &settings.boards_directory,
         core.quotas.clone(),
     );
-    kubernetes::provision_dashboards(
-        &settings.kubernetes,
-        store.provisioned().clone(),
-        &foundation.registry,
-    )?;
+    if let Some(objects) = objects {
+        objects.provision_dashboards(store.provisioned().clone());
+    }
     Ok(store)
 }
 

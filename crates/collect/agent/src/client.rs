@@ -13,6 +13,7 @@ mod otlp;
 mod prometheus;
 mod report;
 mod request;
+mod target_report;
 
 pub use grpc::retry_seconds;
 pub use otlp::halves;
@@ -255,6 +256,7 @@ impl Client {
         tokio::select! {
             () = self.send_all(reader) => {}
             () = self.report() => {}
+            () = self.report_targets() => {}
             () = self.serve_metrics() => {}
             () = self.send_detail() => {}
             _ = stop.wait_for(|stop| *stop) => {}

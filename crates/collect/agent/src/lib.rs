@@ -28,6 +28,7 @@ pub mod source;
 mod spans;
 pub mod stage;
 pub mod status;
+pub mod targets;
 
 pub use program::{Configuration, Programs};
 pub use runtime::{Agent, AgentOptions};

@@ -299,6 +299,7 @@ impl Agent {
             sources: self.facts.sources.all(),
             clients: self.clients.lock().iter().map(|client| client.lock().clone()).collect(),
             outbox_bytes: self.outbox.bytes(),
+            scrapes: self.facts.sources.scrapers.list(),
             reload_error: self.facts.reload_error.lock().clone(),
         }
     }

@@ -10,6 +10,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use base::{Error, Result};
 use model::BoxFuture;
+use serde_json::{Value, json};
 use std::future::Future;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -63,6 +64,8 @@ fn serve_routes(
                 STATUS_PATH,
                 get(|State(state): State<ServerState>| async move { Json(state.agent.status()) }),
             )
+            .route("/api/v1/targets", get(targets))
+            .route("/targets", get(targets))
             .route("/probe", get(probe::answer))
             .route("/reload", post(request_reload))
             .with_state(state);
@@ -77,6 +80,14 @@ async fn ready(State(state): State<ServerState>) -> (StatusCode, String) {
         Ok(()) => (StatusCode::OK, "Ready".to_owned()),
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     }
+}
+
+/// The targets of this agent in the form of Prometheus' API.
+async fn targets(State(state): State<ServerState>) -> Json<Value> {
+    let list = state.agent.status().scrapes;
+    let active: Vec<_> = list.targets.iter().map(|target| scrape::list::target_json(target)).collect();
+    let data = json!({"activeTargets": active, "droppedTargets": [], "pools": list.pools, "rejectedObjects": list.rejected});
+    Json(json!({"status": "success", "data": data, "warnings": list.warnings}))
 }
 
 async fn request_reload(State(state): State<ServerState>) -> (StatusCode, &'static str) {

@@ -1,11 +1,13 @@
 //! State of sources and servers, for `trefoil agent status` and metrics.
 
+use crate::targets::Scrapers;
 use model::labels::GoQuoted;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
+use wire::targets::TargetList;
 
 /// State of the agent.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -18,6 +20,9 @@ pub struct AgentStatus {
     pub outbox_bytes: u64,
     /// Reason why the last reload had no effect.
     pub reload_error: Option<String>,
+    /// Scrape jobs and their targets.
+    #[serde(default)]
+    pub scrapes: TargetList,
 }
 
 /// State of a source.
@@ -70,12 +75,16 @@ pub struct ClientStatus {
 
 /// Collects the states of sources. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct SourceRegistry(Arc<Mutex<BTreeMap<(String, String), SourceStatus>>>);
+pub struct SourceRegistry {
+    sources: Arc<Mutex<BTreeMap<(String, String), SourceStatus>>>,
+    /// The sources that scrape, with their targets.
+    pub scrapers: Scrapers,
+}
 
 impl SourceRegistry {
     /// Changes the state of the source `name`, which is created if it is new.
     pub fn update(&self, job: &str, name: &str, change: impl FnOnce(&mut SourceStatus)) {
-        let mut sources = self.0.lock();
+        let mut sources = self.sources.lock();
         let source = sources.entry((job.to_owned(), name.to_owned())).or_insert_with(|| SourceStatus {
             job: job.to_owned(),
             name: name.to_owned(),
@@ -86,20 +95,20 @@ impl SourceRegistry {
 
     /// Removes a source that has ended.
     pub fn remove(&self, job: &str, name: &str) {
-        self.0.lock().remove(&(job.to_owned(), name.to_owned()));
+        self.sources.lock().remove(&(job.to_owned(), name.to_owned()));
     }
 
     pub fn remove_job(&self, job: &str) {
-        self.0.lock().retain(|(other, _), _| other != job);
+        self.sources.lock().retain(|(other, _), _| other != job);
     }
 
     /// The address of a port that could not be opened.
     pub fn closed_port(&self) -> Option<String> {
-        self.0.lock().values().find(|source| source.is_closed_port).map(|source| source.name.clone())
+        self.sources.lock().values().find(|source| source.is_closed_port).map(|source| source.name.clone())
     }
 
     pub fn all(&self) -> Vec<SourceStatus> {
-        self.0.lock().values().cloned().collect()
+        self.sources.lock().values().cloned().collect()
     }
 }
 

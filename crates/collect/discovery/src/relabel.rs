@@ -87,6 +87,14 @@ impl Relabeling {
         rules.iter().all(|rule| rule.apply(labels))
     }
 
+    /// Applies `rules` up to the one that drops `labels`, and returns its position and settings.
+    pub fn find_dropping<'a>(
+        rules: &'a [Self],
+        labels: &mut LabelsBuilder,
+    ) -> Option<(usize, &'a RelabelConfig)> {
+        rules.iter().enumerate().find(|(_, rule)| !rule.apply(labels)).map(|(at, rule)| (at, &rule.config))
+    }
+
     /// Changes `labels`. Returns `false` if the rule drops them.
     fn apply(&self, labels: &mut LabelsBuilder) -> bool {
         let config = &self.config;

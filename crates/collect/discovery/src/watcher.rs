@@ -3,7 +3,7 @@
 use crate::ADDRESS;
 use crate::kubernetes_source::KubernetesSource;
 use crate::source::{Settings as _, Source};
-use base::{Result, masked};
+use base::{Error, Result, masked};
 use config::discovery::{DiscoveryOptions, KubernetesDiscoveryConfig, StaticTargetsConfig};
 use kubernetes::Group;
 use model::{Labels, LabelsBuilder};
@@ -15,13 +15,15 @@ use tokio::sync::watch;
 /// Most targets that one place may have.
 const TARGETS_MAX: usize = 1_000_000;
 
-/// Takes the targets of one place, or `None` if they cannot be found.
-type Publish = dyn Fn(Option<Vec<Labels>>) + Send + Sync;
+/// Takes the targets of one place, or the reason why they cannot be found.
+type Publish = dyn Fn(Result<Vec<Labels>>) + Send + Sync;
 
 /// Targets of a job with all labels that are known about them, kept up to date. Dropping it ends the search.
 pub struct Discovery {
     /// Targets by place; `None` until the first answer.
     found: Arc<Mutex<Vec<Option<Vec<Labels>>>>>,
+    /// Failure of the last search, by place.
+    errors: Arc<Mutex<Vec<Option<String>>>>,
     /// Changes with the targets. Holds the number of places that were not asked yet.
     changes: watch::Receiver<usize>,
     _tasks: task::Group,
@@ -85,11 +87,15 @@ impl Discovery {
         let found = Arc::new(Mutex::new(found));
         let (sender, changes) = watch::channel(sources.len());
         let sender = Arc::new(sender);
+        let errors = Arc::new(Mutex::new(vec![None; sources.len()]));
         let mut tasks = task::Group::new();
         for (at, source) in sources.into_iter().enumerate() {
-            let (found, sender) = (found.clone(), sender.clone());
+            let (found, errors, sender) = (found.clone(), errors.clone(), sender.clone());
             let was_asked = AtomicBool::new(false);
-            let publish: Arc<Publish> = Arc::new(move |targets| {
+            let publish: Arc<Publish> = Arc::new(move |targets: Result<Vec<Labels>>| {
+                let error = targets.as_ref().err().map(Error::to_string);
+                let has_other_error = std::mem::replace(&mut errors.lock()[at], error.clone()) != error;
+                let targets = targets.ok();
                 let mut found = found.lock();
                 let is_changed = targets.is_some() && found[at + 1] != targets;
                 if is_changed {
@@ -97,14 +103,14 @@ impl Discovery {
                 }
                 drop(found);
                 let is_first = !was_asked.swap(true, Ordering::Relaxed);
-                if is_changed || is_first {
+                if is_changed || is_first || has_other_error {
                     sender.send_modify(|waiting| *waiting -= usize::from(is_first));
                 }
             });
             let source = Arc::<dyn Source>::from(source);
             tasks.spawn_restarting("discovery", move || watch(source.clone(), publish.clone()));
         }
-        Self { found, changes, _tasks: tasks }
+        Self { found, errors, changes, _tasks: tasks }
     }
 
     /// Checks options without looking for targets.
@@ -120,12 +126,22 @@ impl Discovery {
         self.found.lock().iter().flatten().flatten().cloned().collect()
     }
 
+    /// The failure of the last search in one of the places.
+    pub fn error(&self) -> Option<String> {
+        self.errors.lock().iter().flatten().next().cloned()
+    }
+
+    /// Whether every place was asked once.
+    pub fn is_ready(&self) -> bool {
+        *self.changes.borrow() == 0
+    }
+
     /// Returns when every place was asked once.
     pub async fn ready(&mut self) {
         let _ = self.changes.wait_for(|waiting| *waiting == 0).await;
     }
 
-    /// Returns after the next change of the targets. Never returns if they are fixed.
+    /// Returns after the next change of the targets or of the error. Never returns if they are fixed.
     pub async fn changed(&mut self) {
         if self.changes.changed().await.is_err() {
             std::future::pending().await
@@ -160,7 +176,7 @@ macro_rules! define_sources {
 
 config::discoveries! { [define_sources] {} }
 
-/// Passes on the targets of `source` again and again, or `None` if they cannot be found. Never returns.
+/// Passes on the targets of `source` again and again, or the reason why they cannot be found. Never returns.
 async fn watch(source: Arc<dyn Source>, publish: Arc<Publish>) {
     let (name, mut last_error) = (masked::url(&source.name()), None);
     loop {
@@ -171,14 +187,16 @@ async fn watch(source: Arc<dyn Source>, publish: Arc<Publish>) {
                     targets = targets.len(),
                     "too many targets; the previous ones stay"
                 );
-                publish(None);
+                publish(Err(Error::limit(format!(
+                    "{name}: there are more than {TARGETS_MAX} targets; select fewer"
+                ))));
             }
             Ok(targets) => {
                 last_error = None;
-                publish(Some(targets));
+                publish(Ok(targets));
             }
             Err(error) => {
-                publish(None);
+                publish(Err(Error::unavailable(format!("{name}: {error}"))));
                 let error = error.to_string();
                 if last_error.as_ref() != Some(&error) {
                     tracing::warn!(source = name, %error, "cannot look for targets; the known ones stay");

@@ -7,6 +7,7 @@ mod group;
 mod leases;
 mod list_splitter;
 mod objects;
+pub mod operator;
 mod own_cluster;
 mod packed;
 mod pod_logs;

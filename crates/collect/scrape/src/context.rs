@@ -3,6 +3,7 @@
 use crate::metrics::ScrapeMetrics;
 use crate::{OwnProber, Receiver};
 use base::{Clock, Pool};
+use kubernetes::GroupView;
 use model::Tenant;
 use std::sync::{Arc, OnceLock};
 
@@ -17,4 +18,11 @@ pub struct ScrapeContext {
     pub group: kubernetes::Group,
     pub prober: OnceLock<Arc<dyn OwnProber>>,
     pub metrics: ScrapeMetrics,
+}
+
+impl ScrapeContext {
+    /// Whether other processes may have targets of the same jobs.
+    pub fn has_other_members(&self) -> bool {
+        matches!(self.group.view(), GroupView::Member { members, .. } if members.len() != 1)
+    }
 }

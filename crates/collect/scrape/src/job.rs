@@ -2,6 +2,7 @@
 
 use crate::MetricDescription;
 use crate::context::ScrapeContext;
+use crate::empty_job;
 use crate::endpoint::{Endpoint, discovered_labels, endpoint};
 use crate::settings::JobSettings;
 use crate::status::{DroppedTarget, JobStatus};
@@ -56,6 +57,10 @@ type TargetKey = (Labels, String);
 struct JobState {
     targets: Mutex<BTreeMap<TargetKey, Target>>,
     dropped: Mutex<(Vec<DroppedTarget>, usize)>,
+    /// See [`JobStatus::error`].
+    error: Mutex<String>,
+    /// See [`JobStatus::empty_reason`].
+    empty_reason: Mutex<String>,
     /// Client of all targets, with its options.
     client: Mutex<Option<(ClientOptions, HttpClient)>>,
 }
@@ -100,7 +105,9 @@ impl Job {
         let mut active: Vec<_> = self.state.targets.lock().values().filter_map(Target::status).collect();
         active.sort_unstable_by(|a, b| a.url.cmp(&b.url).then_with(|| a.labels.cmp(&b.labels)));
         let (dropped, dropped_count) = self.state.dropped.lock().clone();
-        JobStatus { name: name.to_owned(), active, dropped, dropped_count }
+        let error = self.state.error.lock().clone();
+        let empty_reason = self.state.empty_reason.lock().clone();
+        JobStatus { name: name.to_owned(), active, dropped, dropped_count, error, empty_reason }
     }
 
     /// Labels of each target with the metrics that it describes.
@@ -138,6 +145,7 @@ async fn run(
                 // The options were checked, so a file that they name must have changed.
                 Err(error) => {
                     tracing::error!(job = settings.config.job_name, %error, "cannot look for targets");
+                    *state.error.lock() = format!("service discovery fails: {error}");
                     // Other settings are tried at once.
                     match tokio::time::timeout(RETRY_PAUSE, receiver.changed()).await {
                         Ok(Err(_)) => return,
@@ -153,8 +161,9 @@ async fn run(
             discovery = Some((settings.clone(), new));
         }
         let Some((_, discovery)) = &mut discovery else { return };
-        if let Err(error) = state.synchronize(&shared, &settings, &discovery.targets()) {
+        if let Err(error) = state.synchronize(&shared, &settings, discovery) {
             tracing::error!(job = settings.config.job_name, %error, "cannot scrape");
+            *state.error.lock() = error.to_string();
         }
         tokio::select! {
             () = discovery.changed() => tokio::time::sleep(CHANGE_PAUSE).await,
@@ -182,14 +191,16 @@ impl JobState {
         &self,
         shared: &Arc<ScrapeContext>,
         settings: &Arc<JobSettings>,
-        found: &[Labels],
+        discovery: &Discovery,
     ) -> Result<()> {
+        let (is_ready, found) = (discovery.is_ready(), discovery.targets());
+        let mut failure = discovery.error().map(|error| format!("service discovery fails: {error}"));
         let (mut endpoints, mut dropped, mut dropped_count) = (BTreeMap::new(), Vec::new(), 0);
         let dropped_max = match settings.limits.dropped_targets {
             0 => DROPPED_MAX,
             limit => limit as usize,
         };
-        for labels in found {
+        for labels in &found {
             match endpoint(settings, labels) {
                 Ok(Some(endpoint)) => {
                     endpoints.insert((endpoint.labels.clone(), endpoint.url.clone()), endpoint);
@@ -202,21 +213,19 @@ impl JobState {
                     }
                 }
                 Err(error) => {
-                    let shown =
-                        labels.iter().map(|(name, value)| format!("{name}={:?}", masked::label(name, value)));
-                    let (target, error) =
-                        (shown.collect::<Vec<_>>().join(", "), masked_words(&error.to_string()));
-                    tracing::error!(
-                        job = settings.config.job_name,
-                        target,
-                        error,
-                        "a target cannot be scraped"
-                    );
+                    failure.get_or_insert(report_invalid(&settings.config.job_name, labels, &error));
                 }
             }
         }
         *self.dropped.lock() = (dropped, dropped_count);
         let name = &settings.config.job_name;
+        let is_empty = is_ready && endpoints.is_empty() && failure.is_none();
+        self.set_empty_reason(
+            shared,
+            name,
+            if is_empty { empty_job::reason(settings, &found) } else { String::new() },
+        );
+        *self.error.lock() = failure.unwrap_or_default();
         shared.metrics.discovered(name).set(found.len() as f64);
         let limit = settings.limits.targets;
         let error = (limit > 0 && endpoints.len() as u64 > limit).then(|| {
@@ -235,6 +244,14 @@ impl JobState {
         endpoints.retain(|_, endpoint| is_own(&view, endpoint));
         shared.metrics.targets(name).set(endpoints.len() as f64);
         self.set_endpoints(shared, settings, endpoints, error.as_ref())
+    }
+
+    fn set_empty_reason(&self, shared: &ScrapeContext, job: &str, reason: String) {
+        let mut known = self.empty_reason.lock();
+        if known.is_empty() && !reason.is_empty() && !shared.has_other_members() {
+            tracing::info!(job, reason, "a scrape job has no targets");
+        }
+        *known = reason;
     }
 
     fn set_endpoints(
@@ -279,6 +296,14 @@ impl JobState {
         *shared = Some((options, client.clone()));
         Ok(client)
     }
+}
+
+/// Logs a target whose labels give no URL, and returns the error for the status of its job.
+fn report_invalid(job: &str, labels: &Labels, error: &base::Error) -> String {
+    let shown = labels.iter().map(|(name, value)| format!("{name}={:?}", masked::label(name, value)));
+    let (target, error) = (shown.collect::<Vec<_>>().join(", "), masked_words(&error.to_string()));
+    tracing::error!(job, target, error, "a target cannot be scraped");
+    format!("a target cannot be scraped: {error}")
 }
 
 /// `text` without the secrets of the addresses in it, which may have no scheme.

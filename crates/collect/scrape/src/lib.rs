@@ -10,10 +10,12 @@
 mod adaptive;
 mod answer;
 mod context;
+mod empty_job;
 mod endpoint;
 mod failure_log;
 mod fetch;
 mod job;
+pub mod list;
 mod metrics;
 pub mod operator;
 mod report;
@@ -23,7 +25,7 @@ mod settings;
 mod status;
 mod target;
 
-pub use scraper::{Environment, Scraper};
+pub use scraper::{Environment, Scraper, WeakScraper};
 pub use settings::JobSettings;
 pub use status::{DroppedTarget, Health, JobStatus, TargetStatus};
 

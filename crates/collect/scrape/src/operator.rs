@@ -5,7 +5,6 @@
 
 mod fields;
 mod jobs;
-mod references;
 
 use crate::{JobSettings, Scraper};
 use base::{Error, Result};
@@ -13,13 +12,14 @@ use config::operator::{MonitorsConfig, PrometheusOperatorConfig};
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use discovery::relabel::Relabeling;
 use futures_util::future::join_all;
+use kubernetes::operator::{References, TOKEN_AGE_MAX, check_fields};
 use kubernetes::{KubernetesApi, SelectedObject, SelectedObjects, is_object_name};
 use model::BoxFuture;
-use references::{References, TOKEN_AGE_MAX};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use wire::targets::RejectedObject;
 
 /// Pause after a change, because changes come in groups.
 const CHANGE_PAUSE: Duration = Duration::from_millis(500);
@@ -67,6 +67,16 @@ impl MonitorKind {
             Self::Pod => "podMonitor",
             Self::Probe => "probe",
             Self::ScrapeConfig => "scrapeConfig",
+        }
+    }
+
+    /// The `kind` of its objects.
+    fn object_kind(self) -> &'static str {
+        match self {
+            Self::Service => "ServiceMonitor",
+            Self::Pod => "PodMonitor",
+            Self::Probe => "Probe",
+            Self::ScrapeConfig => "ScrapeConfig",
         }
     }
 
@@ -177,6 +187,7 @@ impl Monitors {
                 retry = pause * 2;
                 if reported.as_ref() != Some(&rejections) {
                     report(&rejections);
+                    scraper.set_rejected(self.listed(&rejections));
                     reported = Some(rejections);
                 }
                 if tokio::time::timeout(pause, objects.changed()).await.is_ok() {
@@ -185,6 +196,15 @@ impl Monitors {
                 }
             }
         })
+    }
+
+    fn listed(&self, rejections: &Rejections) -> Vec<RejectedObject> {
+        let object = |(name, reason): (&String, &String)| RejectedObject {
+            kind: self.kind.object_kind().to_owned(),
+            name: if name.is_empty() { "all".to_owned() } else { name.clone() },
+            reason: crate::list::shown(reason),
+        };
+        rejections.iter().map(object).collect()
     }
 
     /// The probers of `objects` for which the local one stands in.
@@ -212,6 +232,7 @@ impl Monitors {
         absent_probers: &BTreeSet<&str>,
         applied: &[ScrapeConfig],
     ) -> Result<Vec<ScrapeConfig>> {
+        check_fields(self.kind.object_kind(), &object.content)?;
         let mut spec =
             fields::convert(&object.content, &object.namespace, references, &self.config.allowed_files)?;
         if absent_probers.contains(prober(object)) {

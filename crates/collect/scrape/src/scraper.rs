@@ -15,7 +15,8 @@ use model::BoxFuture;
 use model::{Labels, Tenant};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
+use wire::targets::{RejectedObject, TargetList};
 
 /// Parts of the process that scraping uses.
 pub struct Environment {
@@ -34,10 +35,25 @@ pub struct Environment {
 }
 
 /// Scrapes the targets of all jobs.
-pub struct Scraper {
+pub struct Scraper(Arc<ScraperState>);
+
+/// A handle that does not keep its scraper alive.
+#[derive(Clone, Debug)]
+pub struct WeakScraper(Weak<ScraperState>);
+
+impl WeakScraper {
+    /// The scraper, unless it was dropped.
+    pub fn upgrade(&self) -> Option<Scraper> {
+        self.0.upgrade().map(Scraper)
+    }
+}
+
+struct ScraperState {
     shared: Arc<ScrapeContext>,
     /// Jobs by name.
     jobs: Mutex<BTreeMap<String, Job>>,
+    /// Objects of the operator that have no jobs.
+    rejected: Mutex<Vec<RejectedObject>>,
 }
 
 impl Scraper {
@@ -52,13 +68,17 @@ impl Scraper {
         let metrics = ScrapeMetrics::new(&registry);
         let shared =
             ScrapeContext { receiver, tenant, pool, clock, seed, group, prober: OnceLock::new(), metrics };
-        Self { shared: Arc::new(shared), jobs: Mutex::default() }
+        Self(Arc::new(ScraperState {
+            shared: Arc::new(shared),
+            jobs: Mutex::default(),
+            rejected: Mutex::default(),
+        }))
     }
 
     /// Lets `prober` answer for targets with the address [`crate::OWN_PROBER`].
     #[must_use]
     pub fn with_prober(self, prober: Arc<dyn OwnProber>) -> Self {
-        self.shared.prober.get_or_init(|| prober);
+        self.0.shared.prober.get_or_init(|| prober);
         self
     }
 
@@ -88,7 +108,7 @@ impl Scraper {
     /// The errors of [`Scraper::check`]. The jobs are unchanged then.
     pub fn apply(&self, global: &GlobalConfig, configs: &[ScrapeConfig]) -> Result<()> {
         let settings = Self::check(global, configs)?;
-        let mut jobs = self.jobs.lock();
+        let mut jobs = self.0.jobs.lock();
         let mut old = std::mem::take(&mut *jobs);
         for settings in settings {
             let name = settings.config.job_name.clone();
@@ -100,7 +120,7 @@ impl Scraper {
                     }
                     job
                 }
-                None => Job::start(self.shared.clone(), settings),
+                None => Job::start(self.0.shared.clone(), settings),
             };
             jobs.insert(name, job);
         }
@@ -111,22 +131,49 @@ impl Scraper {
 
     /// State of all jobs, sorted by name.
     pub fn status(&self) -> Vec<JobStatus> {
-        self.jobs.lock().iter().map(|(name, job)| job.status(name)).collect()
+        self.0.jobs.lock().iter().map(|(name, job)| job.status(name)).collect()
+    }
+
+    /// The jobs, targets and rejected objects without their secrets. `agent` is the name of this process, or empty for a server.
+    pub fn list(&self, agent: &str) -> TargetList {
+        let mut list = crate::list::of_jobs(self.status(), agent);
+        list.rejected.clone_from(&self.0.rejected.lock());
+        // Most jobs have nothing on most nodes. One member is enough to say that they exist.
+        if !self.0.shared.group.is_elected() {
+            list.pools
+                .retain(|pool| crate::list::target_count(pool) + pool.dropped > 0 || !pool.error.is_empty());
+        }
+        list
+    }
+
+    /// Whether other agents of the group may have targets of the same jobs.
+    pub fn is_divided(&self) -> bool {
+        self.0.shared.has_other_members()
+    }
+
+    pub(crate) fn set_rejected(&self, objects: Vec<RejectedObject>) {
+        *self.0.rejected.lock() = objects;
+    }
+
+    /// A handle for status pages.
+    pub fn downgrade(&self) -> WeakScraper {
+        WeakScraper(Arc::downgrade(&self.0))
     }
 
     /// Labels of each target with the metrics that it describes.
     pub fn descriptions(&self) -> Vec<(Labels, Vec<MetricDescription>)> {
-        self.jobs.lock().values().flat_map(Job::descriptions).collect()
+        self.0.jobs.lock().values().flat_map(Job::descriptions).collect()
     }
 
     pub fn job_names(&self) -> Vec<String> {
-        self.jobs.lock().keys().cloned().collect()
+        self.0.jobs.lock().keys().cloned().collect()
     }
 
     /// Waits for running scrapes and ends.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let jobs = std::mem::take(&mut *self.jobs.lock());
+            self.set_rejected(Vec::new());
+            let jobs = std::mem::take(&mut *self.0.jobs.lock());
             join_all(jobs.into_values().map(Job::stop)).await;
         })
     }

@@ -35,6 +35,10 @@ pub struct JobStatus {
     pub dropped: Vec<DroppedTarget>,
     /// Number of all targets that relabelling has dropped.
     pub dropped_count: usize,
+    /// Failure of discovery, or of a discovered target that has no valid URL.
+    pub error: String,
+    /// Reason why the job has no targets; empty if it has some.
+    pub empty_reason: String,
 }
 
 /// Target that relabelling has dropped.

@@ -28,6 +28,9 @@ const LATE_NS_MAX: i64 = 10 * MS_NS;
 /// Answers up to this size are decoded at once, larger ones on the compute threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
 
+/// Shortest time between two warnings about one target, so that one which flaps does not fill the log.
+const WARNING_PAUSE: Duration = Duration::from_secs(600);
+
 /// Everything that a reload can change about a target.
 pub struct TargetSettings {
     /// Settings of the job.
@@ -64,6 +67,8 @@ struct TargetState {
     cache: Mutex<SeriesCache>,
     adaptation: Mutex<Adaptation>,
     last: Mutex<LastScrape>,
+    /// Time of the last warning, and whether the recovery after it is still to be logged.
+    warning: Mutex<Option<(Instant, bool)>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -226,12 +231,7 @@ async fn scrape(
         counter.add(f64::from(u8::from(is_exceeded)));
     }
     let health = if error.is_none() { Health::Up } else { Health::Down };
-    if let Some(error) = &error {
-        let url = masked::urls(&settings.endpoint.url);
-        tracing::debug!(url, %error, "a scrape has failed");
-        let job = &settings.job.config.job_name;
-        failure_log::write(&settings.job.failure_log, now_ns, job, &url, error);
-    }
+    log_result(state, settings, error.as_deref(), now_ns);
     let error = error.unwrap_or_default();
     *state.last.lock() = LastScrape { health, error, start_ns: now_ns, seconds };
     let descriptions = state.cache.lock().take_changed_descriptions();
@@ -239,6 +239,26 @@ async fn scrape(
         shared.receiver.describe(descriptions);
     }
     pass_on(shared, state, settings, batch.build()).await;
+}
+
+/// Logs that a target goes down or recovers. The failure log gets every failed scrape.
+fn log_result(state: &TargetState, settings: &TargetSettings, error: Option<&str>, now_ns: i64) {
+    let (job, url) = (&settings.job.config.job_name, || config::masked::text(&settings.endpoint.url));
+    let mut warning = state.warning.lock();
+    let Some(error) = error else {
+        if warning.as_mut().is_some_and(|(_, is_open)| std::mem::take(is_open)) {
+            tracing::info!(job, url = url(), "a target is up again");
+        }
+        return;
+    };
+    let error = config::masked::text(error);
+    if warning.is_none_or(|(time, is_open)| !is_open && time.elapsed() >= WARNING_PAUSE) {
+        *warning = Some((Instant::now(), true));
+        tracing::warn!(job, url = url(), error, "a target is down");
+    } else {
+        tracing::debug!(url = url(), error, "a scrape has failed");
+    }
+    failure_log::write(&settings.job.failure_log, now_ns, job, &url(), &error);
 }
 
 /// The part of `batch` that is written if the job is adaptive. After a failure, the target begins again at its usual pace.

@@ -1,6 +1,8 @@
 //! Configuration in Alertmanager's YAML format.
 
 mod editable;
+pub(crate) mod fragment;
+mod inherited;
 mod masked;
 pub(crate) mod size;
 

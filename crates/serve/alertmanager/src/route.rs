@@ -112,7 +112,7 @@ impl Route {
         Self::with_parent(config, &defaults)
     }
 
-    fn with_parent(config: &RouteConfig, parent: &Self) -> Result<Self> {
+    pub(crate) fn with_parent(config: &RouteConfig, parent: &Self) -> Result<Self> {
         let matchers = all_matchers(&config.equal, &config.match_re, &config.matchers)?;
         let group_by = match &config.group_by {
             None => parent.group_by.clone(),

@@ -37,6 +37,13 @@ impl Secrets {
         }
     }
 
+    /// Adds the secrets of another configuration.
+    pub fn extend(&mut self, other: &Self) {
+        self.pieces.extend_from_slice(&other.pieces);
+        self.pieces.sort_by_key(|piece| std::cmp::Reverse(piece.reveal().len()));
+        self.files.extend_from_slice(&other.files);
+    }
+
     /// `text` without the secrets.
     pub fn remove_from(&self, text: &str) -> String {
         let in_files: Vec<_> = self.files.iter().filter_map(|file| connect::secret("", file).ok()).collect();

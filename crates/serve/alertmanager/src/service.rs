@@ -72,6 +72,15 @@ impl AlertmanagerService {
 
     /// The Alertmanager of `tenant`. Must be called inside a tokio runtime.
     pub fn for_tenant(&self, tenant: &Tenant) -> Arc<Alertmanager> {
+        self.get_or_start(tenant, false)
+    }
+
+    /// Starts the Alertmanager of a tenant that gets fragments. It keeps them as long as the result is held.
+    pub fn start_with_fragments(&self, tenant: &Tenant) -> Arc<Alertmanager> {
+        self.get_or_start(tenant, true)
+    }
+
+    fn get_or_start(&self, tenant: &Tenant, has_fragments: bool) -> Arc<Alertmanager> {
         let mut state = self.state.lock();
         if let Some(running) = state.tenants.get_mut(tenant) {
             running.was_used = true;
@@ -79,8 +88,12 @@ impl AlertmanagerService {
         }
         state.sweep();
         state.unread.remove(tenant);
-        let alertmanager =
-            Alertmanager::start(tenant.clone(), self.environment.clone(), state.fallback.clone());
+        let alertmanager = Alertmanager::start_with(
+            tenant.clone(),
+            self.environment.clone(),
+            state.fallback.clone(),
+            has_fragments,
+        );
         let alertmanager = Arc::new(alertmanager);
         state.tenants.insert(tenant.clone(), Running { alertmanager: alertmanager.clone(), was_used: true });
         alertmanager

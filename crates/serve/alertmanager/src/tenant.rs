@@ -7,6 +7,7 @@ mod delivery;
 mod documents;
 mod editing;
 mod escalation;
+mod fragments;
 mod history;
 mod inhibition;
 mod lists;
@@ -123,6 +124,7 @@ struct State {
     fallback: Arc<Setup>,
     /// Configuration that the tenant has set.
     own: DocumentState<Option<Arc<Setup>>>,
+    fragments: fragments::Fragments,
     /// Silences that last, and those that repeat.
     silences: [Silences; 2],
     /// People who stand in for those on call.
@@ -149,6 +151,7 @@ impl State {
         Self {
             fallback,
             own: DocumentState::default(),
+            fragments: fragments::Fragments::default(),
             silences: Default::default(),
             overrides: on_call::Overrides::default(),
             acknowledgements: acknowledgements::Acknowledgements::default(),
@@ -166,7 +169,7 @@ impl State {
     }
 
     fn setup(&self) -> &Arc<Setup> {
-        self.own.value.as_ref().unwrap_or(&self.fallback)
+        self.fragments.setup.as_ref().unwrap_or_else(|| self.main_setup())
     }
 
     fn has_alerts(&self) -> bool {
@@ -184,6 +187,16 @@ impl Alertmanager {
     /// Starts the Alertmanager of `tenant`, which uses `fallback` unless the tenant has a configuration. Must be called inside a
     /// tokio runtime.
     pub fn start(tenant: Tenant, environment: Arc<Environment>, fallback: Arc<Setup>) -> Self {
+        Self::start_with(tenant, environment, fallback, false)
+    }
+
+    /// The same. With `has_fragments`, notifications wait for the first call of [`Alertmanager::set_fragments`].
+    pub(crate) fn start_with(
+        tenant: Tenant,
+        environment: Arc<Environment>,
+        fallback: Arc<Setup>,
+        has_fragments: bool,
+    ) -> Self {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
             stored: lists::StoredLists::new(&tenant, &environment),
@@ -196,6 +209,7 @@ impl Alertmanager {
             tenant,
             environment,
         });
+        shared.state.lock().fragments.is_pending = has_fragments;
         shared.freshness.note(shared.environment.clock.now_ns());
         let state = shared.clone();
         Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
@@ -206,7 +220,7 @@ impl Alertmanager {
         let mut state = self.shared.state.lock();
         state.fallback = fallback;
         if state.own.value.is_none() {
-            state.regroup(self.shared.environment.clock.now_ns());
+            state.reconfigure(self.shared.environment.clock.now_ns());
             self.shared.has_changed.notify_one();
         }
     }
@@ -262,6 +276,7 @@ impl AlertmanagerState {
     /// Notifies receivers while this process is the owner of the tenant. Never returns.
     async fn run(self: Arc<Self>) {
         self.wait_for_documents().await;
+        self.wait_for_fragments().await;
         loop {
             if !self.is_owner() {
                 self.wait_for_ownership().await;

@@ -10,6 +10,7 @@ pub mod routing;
 pub mod silences;
 
 use crate::cluster;
+pub use crate::cluster::work_name;
 use crate::context::Context;
 use crate::error::json::ErrorText;
 use crate::error::{HttpError, HttpResult};
@@ -21,7 +22,7 @@ use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header};
-use model::{Labels, Tenant};
+use model::Labels;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
@@ -35,11 +36,6 @@ pub async fn errors_as_strings(request: Request, next: Next) -> Response {
         headers.remove(header::CONTENT_LENGTH);
     }
     response
-}
-
-/// Name of the work that one ruler of a cluster does: it runs the Alertmanager of `tenant`.
-pub fn work_name(tenant: &Tenant) -> String {
-    format!("alertmanager;{tenant}")
 }
 
 /// Middleware that lets the node answer which runs the tenant's Alertmanager.

@@ -250,3 +250,8 @@ fn restore(request: &mut Request) -> Option<Response> {
     }
     None
 }
+
+/// Name of the work that one ruler of a cluster does: it runs the Alertmanager of `tenant`.
+pub fn work_name(tenant: &model::Tenant) -> String {
+    format!("alertmanager;{tenant}")
+}

@@ -20,6 +20,7 @@ use base::{ByteBudget, Clock, ErrorKind, Pool};
 use config::Config;
 use dashboards::TenantDashboards;
 use fleet::agents::AgentRegistry;
+use fleet::targets::TargetRegistry;
 use http::StatusCode;
 use ingest::AdmissionState;
 use model::{Append, Follow, Operate, PerSignal, Select, Tenant, TenantLimits};
@@ -149,6 +150,7 @@ struct Inner {
     parts: ContextParts,
     push_memory: ByteBudget,
     agents: AgentRegistry,
+    targets: TargetRegistry,
     slow_queries: Arc<SlowQueries>,
     request_resources: RequestResourcesByTenant,
     reports: Reports,
@@ -159,6 +161,7 @@ impl Context {
     pub fn new(parts: ContextParts) -> Self {
         Self(Arc::new(Inner {
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
+            targets: TargetRegistry::new(parts.core.quotas.clone()),
             agents: AgentRegistry::new(parts.core.quotas.clone()),
             slow_queries: Arc::default(),
             request_resources: RequestResourcesByTenant::default(),
@@ -235,6 +238,11 @@ impl Context {
     /// Memory for the bodies of all pushes.
     pub(crate) fn push_memory(&self) -> &ByteBudget {
         &self.0.push_memory
+    }
+
+    /// Scrape targets that agents report to this process.
+    pub(crate) fn targets(&self) -> &TargetRegistry {
+        &self.0.targets
     }
 
     /// Agents that report to this process.

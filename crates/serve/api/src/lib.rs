@@ -3,6 +3,7 @@
 //! `router.rs` holds the table of all endpoints: start there.
 
 mod admin;
+mod agent_targets;
 pub mod alerts;
 mod audit_middleware;
 pub mod client_address;

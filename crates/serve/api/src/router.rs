@@ -8,6 +8,7 @@ mod methods;
 mod table;
 
 use crate::admin::{cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tokens};
+use crate::agent_targets;
 use crate::alerts::{
     acknowledgements, active, config as alert_config, errors_as_strings, history, on_call, on_owner, routing,
     silences,
@@ -37,7 +38,7 @@ use http::{Method, StatusCode};
 use methods::{get, get_or_post, on, post};
 use quota::ObjectKind::{
     Acknowledgement, Agent, Alert, AlertmanagerConfig, Calendar, Dashboard, DeleteRequest, Deployment,
-    DetailRequest, OnCallOverride, RuleGroup, Silence, Token,
+    DetailRequest, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
 };
 use rules::Origin;
 use table::Table;
@@ -365,6 +366,10 @@ fn agent_endpoints() -> Table {
         .route(
             "/trefoil/api/v1/agents",
             get(trefoil::agents::list).and(POST, trefoil::agents::report, Stores(Agent)),
+        )
+        .route(
+            "/trefoil/api/v1/targets",
+            get(agent_targets::list).and(POST, agent_targets::report, Stores(TargetReport)),
         )
         .route(
             "/trefoil/api/v1/detail",

@@ -3,3 +3,4 @@
 pub mod agents;
 pub mod configurations;
 pub mod detail;
+pub mod targets;

@@ -11,6 +11,7 @@ use agent::status::{ClientStatus, SourceStatus};
 use anyhow::{Context as _, Result};
 use base::Clock;
 use base::unit::{Period, SECOND_NS};
+use wire::targets::{ScrapePool, TargetList};
 
 /// Runs `trefoil agent status`.
 pub async fn status(options: AgentStatusOptions) -> Result<()> {
@@ -37,6 +38,7 @@ fn print_status(status: &AgentStatus, now_ns: i64) {
     let rows = status.sources.iter().map(|source| source_row(source, now_ns)).collect();
     print_table(&["job", "source", "lines", "last line", "to read", "error"], rows);
     println!();
+    print_scrapes(&status.scrapes);
     for client in &status.clients {
         println!("{}", client_text(client, now_ns));
         for problem in [&client.error, &client.last_rejection].into_iter().flatten() {
@@ -46,6 +48,39 @@ fn print_status(status: &AgentStatus, now_ns: i64) {
     println!("outbox: {} on the disk", bytes_text(status.outbox_bytes));
     if let Some(error) = &status.reload_error {
         println!("{}", colors.error(&format!("the last reload has failed: {error}")));
+    }
+}
+
+/// Prints the scrape jobs, and the targets that are down.
+fn print_scrapes(list: &TargetList) {
+    if list.pools.is_empty() {
+        return;
+    }
+    let row = |pool: &ScrapePool| {
+        let problem = if pool.error.is_empty() { &pool.empty_reason } else { &pool.error };
+        vec![
+            pool.name.clone(),
+            pool.up.to_string(),
+            pool.down.to_string(),
+            pool.unknown.to_string(),
+            problem.clone(),
+        ]
+    };
+    print_table(&["scrape job", "up", "down", "unknown", "problem"], list.pools.iter().map(row).collect());
+    for warning in &list.warnings {
+        println!("{warning}");
+    }
+    println!();
+    let down = list.targets.iter().filter(|target| !target.last_error.is_empty());
+    // An error can quote the answer of a target.
+    let rows: Vec<_> = down
+        .map(|target| {
+            vec![target.pool.clone(), target.url.clone(), target.last_error.replace(char::is_control, " ")]
+        })
+        .collect();
+    if !rows.is_empty() {
+        print_table(&["scrape job", "target that is down", "error"], rows);
+        println!();
     }
 }
 

@@ -292,7 +292,7 @@ impl TestCluster {
 fn api_version(kind: &str) -> &'static str {
     match kind {
         "ServiceMonitor" | "PodMonitor" | "Probe" | "PrometheusRule" => "monitoring.coreos.com/v1",
-        "ScrapeConfig" => "monitoring.coreos.com/v1alpha1",
+        "ScrapeConfig" | "AlertmanagerConfig" => "monitoring.coreos.com/v1alpha1",
         "Lease" => "coordination.k8s.io/v1",
         _ => "v1",
     }

@@ -11,6 +11,7 @@ mod agents;
 mod alert_limits;
 mod alert_noise;
 mod alert_routing;
+mod alertmanager_objects;
 mod alerts;
 mod amazon;
 mod chaos;
@@ -49,6 +50,7 @@ mod slos;
 mod snapshot;
 mod suite;
 #[cfg(debug_assertions)]
+mod targets;
 mod task_panics;
 mod token_server;
 mod tools;

@@ -5,13 +5,13 @@ use crate::hostname::hostname;
 use crate::status::SourceRegistry;
 use base::unit::MS_NS;
 use parking_lot::Mutex;
-use reqwest::{Method, StatusCode};
+use reqwest::{Method, StatusCode, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::agents::{AgentReport, ReportAnswer};
 
 /// Pause after the answer of a server that takes no reports, such as Loki.
-const UNKNOWN_PAUSE: Duration = Duration::from_secs(1800);
+pub(super) const UNKNOWN_PAUSE: Duration = Duration::from_secs(1800);
 /// Failures in a report, and the longest text of one.
 const ERRORS_MAX: usize = 10;
 const ERROR_BYTES_MAX: usize = 300;
@@ -57,12 +57,7 @@ impl Client {
         let report = AgentReport { detail: self.detail_report(tenant), ..report };
         let Ok(body) = serde_json::to_vec(&report) else { return true };
         let Some(url) = &self.addresses.reports else { return true };
-        let Ok(post) = self.http.request(Method::POST, url.as_str()) else { return true };
-        let tenant_header = (!tenant.is_empty()).then_some(("x-scope-orgid", tenant));
-        let headers = self.config.headers.iter().chain(tenant_header);
-        let post = headers.fold(post, |post, (name, value)| post.header(name, value));
-        let response = self.http.send(post.header("content-type", "application/json").body(body)).await;
-        let Ok(response) = response else { return false };
+        let Ok(response) = self.post_json(url, tenant, body).await else { return false };
         let status = response.status();
         if status.is_success()
             && let Some(answer) = read_answer(response).await
@@ -70,6 +65,19 @@ impl Client {
             self.set_detail_requests(tenant, answer.detail);
         }
         matches!(status, StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED)
+    }
+
+    pub(super) async fn post_json(
+        &self,
+        url: &Url,
+        tenant: &str,
+        body: Vec<u8>,
+    ) -> base::Result<reqwest::Response> {
+        let post = self.http.request(Method::POST, url.as_str())?;
+        let tenant_header = (!tenant.is_empty()).then_some(("x-scope-orgid", tenant));
+        let headers = self.config.headers.iter().chain(tenant_header);
+        let post = headers.fold(post, |post, (name, value)| post.header(name, value));
+        self.http.send(post.header("content-type", "application/json").body(body)).await
     }
 
     fn agent_report(&self, interval: Duration) -> AgentReport {

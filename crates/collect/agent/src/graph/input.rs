@@ -9,7 +9,7 @@ use bytes::Bytes;
 use model::{LabelsBuilder, PerSignal, Signal};
 use processor::Telemetry;
 use processor::data::{attribute, set_attribute};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use wire::WireError;
@@ -69,6 +69,29 @@ impl GraphInput {
             Some(routes) => self.graph.is_sent(&routes[protocol.signal()], protocol),
             None => outbox.is_sent(protocol),
         }
+    }
+
+    /// Names of the servers that metrics can reach, directly or through steps.
+    pub fn metric_servers(&self) -> BTreeSet<String> {
+        let to_all = Route::default();
+        let mut open = vec![self.routes.as_ref().map_or(&to_all, |routes| &routes.metrics)];
+        let (mut names, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        while let Some(route) = open.pop() {
+            let clients = self.graph.settings.clients.iter().map(|client| &client.name);
+            names.extend(
+                clients
+                    .filter(|name| route.servers.as_ref().is_none_or(|servers| servers.contains(name)))
+                    .cloned(),
+            );
+            open.extend(
+                route
+                    .nodes
+                    .iter()
+                    .filter(|at| seen.insert(**at))
+                    .map(|at| &self.graph.nodes[*at].next.metrics),
+            );
+        }
+        names
     }
 
     /// Checks a request that passes its steps later.

@@ -103,11 +103,13 @@ pub fn scraper(job: &Job, is_divided: bool) -> Result<Scraper> {
         registry: job.registry().clone(),
         seed: if is_divided { 0 } else { model::stream::fingerprint(hostname().as_bytes()) },
     };
-    Ok(if is_divided {
+    let scraper = if is_divided {
         Scraper::in_group(environment, job.group().clone())
     } else {
         Scraper::new(environment)
-    })
+    };
+    job.sources.scrapers.add(&scraper, job.input().metric_servers());
+    Ok(scraper)
 }
 
 /// Takes what is scraped.

@@ -1,7 +1,7 @@
 //! Fields of the operator's objects under the names of Prometheus' configuration, with the values of secrets in place of their names.
 
-use super::references::{FREE_MAPS, OWN_TOKEN_FILE, References};
 use base::{Error, Result};
+use kubernetes::operator::{FREE_MAPS, OWN_TOKEN_FILE, References, snake_case};
 use serde_json::{Map, Value};
 use std::path::{Component, Path};
 
@@ -68,13 +68,6 @@ impl Converter<'_> {
         }
         match value {
             Value::Array(items) => items.iter().map(|item| self.value(field, item)).collect(),
-            Value::Object(_) if ["ca", "cert", "clientId"].contains(&field) => {
-                let holder = ["secret", "configMap"].into_iter().find(|holder| value[holder].is_object());
-                holder.map_or(Ok(Value::Null), |holder| self.value(holder, &value[holder]))
-            }
-            Value::Object(headers) if field == "proxyConnectHeader" => {
-                headers.iter().map(|(name, values)| Ok((name.clone(), self.value("", values)?))).collect()
-            }
             Value::Object(fields) => self.object(fields).map(Value::Object),
             other => Ok(other.clone()),
         }
@@ -140,16 +133,7 @@ fn key_of(field: &str) -> String {
     if let Some((_, key)) = RENAMED.iter().find(|(name, _)| *name == field) {
         return (*key).to_owned();
     }
-    let (letters, mut key): (Vec<char>, _) = (field.chars().collect(), String::new());
-    for (at, letter) in letters.iter().enumerate() {
-        let follows_small = at > 0 && !letters[at - 1].is_ascii_uppercase();
-        let begins_word = at > 0 && letters.get(at + 1).is_some_and(char::is_ascii_lowercase);
-        if letter.is_ascii_uppercase() && (follows_small || begins_word) {
-            key.push('_');
-        }
-        key.push(letter.to_ascii_lowercase());
-    }
-    key
+    snake_case(field)
 }
 
 /// A small number as Kubernetes writes it: `1.1` or `1100m`.

@@ -39,6 +39,7 @@ fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Number(number) => number.to_string(),
+        Value::Bool(flag) => flag.to_string(),
         _ => String::new(),
     }
 }
@@ -158,6 +159,11 @@ impl Source<'_> {
             MonitorKind::Probe => return Ok(vec![self.probe(name, spec)?]),
             MonitorKind::ScrapeConfig => return Ok(vec![self.scrape_config(name, spec)?]),
         };
+        if endpoints.is_empty() {
+            return Err(Error::invalid(
+                "it has no endpoints, so it scrapes nothing; add one with the name of a port",
+            ));
+        }
         if endpoints.len() > ENDPOINTS_MAX {
             let count = endpoints.len();
             return Err(Error::limit(format!(

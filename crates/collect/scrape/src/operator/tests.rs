@@ -126,7 +126,7 @@ fn only_allowed_files_can_be_named() {
 
 #[test]
 fn objects_cannot_use_the_identities_of_the_agent() {
-    let token = references::OWN_TOKEN_FILE;
+    let token = kubernetes::operator::OWN_TOKEN_FILE;
     for (spec, reason) in [
         (json!({"bearerTokenFile": token}), "service_account"),
         (json!({"httpHeaders": {"labels": {"files": [token]}}}), "httpHeaders"),

@@ -107,7 +107,7 @@ impl AlertmanagerState {
         let mut state = self.state.lock();
         if config.version > state.own.version {
             state.own = config;
-            state.regroup(self.environment.clock.now_ns());
+            state.reconfigure(self.environment.clock.now_ns());
             self.has_changed.notify_one();
         }
     }

@@ -5,6 +5,7 @@ use crate::patterns::PatternMiners;
 use alertmanager::AlertmanagerService;
 use dashboards::DashboardStore;
 use fleet::detail::DetailRequests;
+use fleet::targets::RejectedObjects;
 use incident::{BlockEncoder, Manifest};
 use retention::deletes::DeleteRequests;
 use rules::Ruler;
@@ -28,6 +29,8 @@ pub struct Services {
     pub alertmanager: Option<Arc<AlertmanagerService>>,
     /// Fetches the metrics of other programs.
     pub scraper: Option<Arc<Scraper>>,
+    /// Objects of Kubernetes that this server cannot use.
+    pub rejected_objects: RejectedObjects,
     /// Makes span metrics of stored spans.
     pub span_metrics: Option<Arc<SpanMetrics>>,
     /// Requests to delete data.

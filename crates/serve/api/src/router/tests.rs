@@ -76,8 +76,10 @@ fn no_endpoint_changes_something_without_a_declared_limit() {
             Stores(_) | Removes(_) | Tries(_) => row.method != Method::GET,
         };
         assert!(is_declared, "{row:?} must declare the kind of objects that it stores or removes");
-        let is_data =
-            matches!(row.effect, Reads | Tries(Permission::Read) | Stores(Alert | Agent | Deployment));
+        let is_data = matches!(
+            row.effect,
+            Reads | Tries(Permission::Read) | Stores(Alert | Agent | TargetReport | Deployment)
+        );
         assert_eq!(row.effect.audit_kind().is_none(), is_data, "{row:?}");
     }
     // Rules make their alerts themselves.

@@ -166,6 +166,7 @@ async fn parts_of_writing_are_permitted_alone() {
         ("POST", "/v1/traces", Permission::Push),
         ("POST", "/alertmanager/api/v2/alerts", Permission::Push),
         ("POST", "/trefoil/api/v1/agents", Permission::Push),
+        ("POST", "/trefoil/api/v1/targets", Permission::Push),
         ("POST", "/loki/api/v1/delete", Permission::Deletes),
         ("DELETE", "/loki/api/v1/delete", Permission::Deletes),
         ("POST", "/trefoil/api/v1/deletes", Permission::Deletes),

@@ -1,24 +1,24 @@
-//! `targets`, `targets/metadata` and `scrape_pools`: what this server scrapes. Its samples belong to the
-//! tenant of servers without tenants, so others see no targets.
+//! `targets`, `targets/metadata` and `scrape_pools`: the targets of this server and of the tenant's agents. The server's own samples
+//! belong to the tenant of servers without tenants, so others do not see its targets.
 
+use crate::agent_targets::{self, TargetQuery};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
+use crate::query::json_response;
 use crate::query::prometheus::params::{self, invalid};
 use crate::query::prometheus::{status, success};
 use crate::tenant::{Administrator, Tenants};
 use axum::extract::State;
 use axum::response::Response;
-use config::masked;
-use http::StatusCode;
-use model::time::rfc3339;
-use model::{Labels, Tenant};
-use scrape::{JobStatus, Scraper, TargetStatus};
-use serde_json::{Map, Value, json};
+use http::{HeaderMap, StatusCode};
+use model::Tenant;
+use scrape::Scraper;
+use scrape::list::{TargetFilter, masked_labels, target_json};
+use serde_json::json;
 use std::collections::BTreeMap;
-
-/// Time of a scrape that has not taken place: Go's zero time.
-const NEVER: &str = "0001-01-01T00:00:00Z";
+use std::sync::Arc;
+use wire::targets::TargetList;
 
 /// Hosts that other machines cannot reach under this name.
 const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "[::1]"];
@@ -28,11 +28,12 @@ fn scraper<'a>(context: &'a Context, tenants: &Tenants) -> Option<&'a Scraper> {
     context.services().scraper.as_deref().filter(|_| tenants.all().contains(&Tenant::single()))
 }
 
-/// Returns the targets, filtered by `state` and `scrapePool`.
+/// Returns the targets, filtered by `state` and the parameters of a [`TargetQuery`].
 pub async fn targets(
     State(context): State<Context>,
     tenants: Tenants,
     administrator: HttpResult<Administrator>,
+    headers: HeaderMap,
     params: Params,
 ) -> HttpResult {
     let state = params.get("state").to_lowercase();
@@ -42,49 +43,56 @@ pub async fn targets(
         "dropped" => (false, true),
         _ => return Err(invalid("state", format!("{state:?} is neither active, dropped nor any"))),
     };
-    let mut jobs = scraper(&context, &tenants).map(Scraper::status).unwrap_or_default();
-    let pool = params.get("scrapePool");
-    jobs.retain(|job| pool.is_empty() || job.name == pool);
-    let (mut active, mut dropped, mut counts) = (Vec::new(), Vec::new(), BTreeMap::new());
-    let host = external_host(&context, administrator.is_ok());
-    for job in &jobs {
-        if shows_active {
-            active.extend(job.active.iter().map(|target| target_json(job, target, &host)));
+    let query = TargetQuery::parse(&params)?;
+    let list = all_targets(&context, &tenants, &headers, &query).await;
+    let reply = agent_targets::reply_for(&context, &tenants, &list)?;
+    let (mut dropped, mut counts) = (Vec::new(), BTreeMap::new());
+    if shows_dropped {
+        let jobs = scraper(&context, &tenants).map(Scraper::status).unwrap_or_default();
+        for job in jobs.iter().filter(|job| query.filter.allows_pool(&job.name)) {
+            let labels = job.dropped.iter().map(|target| masked_labels(&target.discovered));
+            dropped.extend(labels.map(|labels| json!({"discoveredLabels": labels, "scrapePool": job.name})));
         }
-        if shows_dropped {
-            let of_job = job.dropped.iter().map(
-                |target| json!({"discoveredLabels": labels_json(&target.discovered), "scrapePool": job.name}),
-            );
-            dropped.extend(of_job);
-            counts.insert(&job.name, job.dropped_count);
-        }
+        counts.extend(list.pools.iter().map(|pool| (&pool.name, pool.dropped)));
     }
-    Ok(success(&json!({"activeTargets": active, "droppedTargets": dropped, "droppedTargetCounts": counts})))
+    let close = format!(
+        r#"],"droppedTargets":{},"droppedTargetCounts":{}{}{}}}{}}}"#,
+        json!(dropped),
+        json!(counts),
+        optional_field("pools", &list.pools),
+        optional_field("rejectedObjects", &list.rejected),
+        optional_field("warnings", &list.warnings),
+    );
+    let host = external_host(&context, administrator.is_ok());
+    let active = list.targets.into_iter().filter(move |_| shows_active).map(move |target| {
+        let mut json = target_json(&target);
+        json["globalUrl"] =
+            global_url(&target.url, if target.agent.is_empty() { &host } else { &target.agent }).into();
+        json
+    });
+    reply.json(r#"{"status":"success","data":{"activeTargets":["#, active, close).await
 }
 
-fn target_json(job: &JobStatus, target: &TargetStatus, host: &str) -> Value {
-    let url = masked::text(&target.url);
-    json!({
-        "discoveredLabels": labels_json(&target.discovered),
-        "labels": labels_json(&target.labels),
-        "scrapePool": job.name,
-        "scrapeUrl": url,
-        "globalUrl": global_url(&url, host),
-        "lastError": masked::text(&target.last_error),
-        "lastScrape": match target.last_scrape_ns {
-            0 => NEVER.to_owned(),
-            ns => rfc3339(ns),
-        },
-        "lastScrapeDuration": target.last_seconds,
-        "health": target.health.name(),
-        "scrapeInterval": target.interval,
-        "scrapeTimeout": target.timeout,
-    })
+/// A further field of a JSON object, unless it has no items.
+fn optional_field(name: &str, items: &[impl serde::Serialize]) -> String {
+    if items.is_empty() { String::new() } else { format!(r#","{name}":{}"#, json!(items)) }
 }
 
-fn labels_json(labels: &Labels) -> Value {
-    let labels = labels.iter().map(|(name, value)| (name.to_owned(), masked::label(name, value).into()));
-    labels.collect::<Map<_, _>>().into()
+/// The targets and rejected objects of this server and of the agents.
+async fn all_targets(
+    context: &Context,
+    tenants: &Tenants,
+    headers: &HeaderMap,
+    query: &TargetQuery,
+) -> TargetList {
+    let mut list = scraper(context, tenants).map(|scraper| scraper.list("")).unwrap_or_default();
+    for tenant in tenants.all() {
+        list.rejected.extend(context.services().rejected_objects.of(tenant));
+        let mut lists = agent_targets::of_tenant(context, tenant, headers, query).await;
+        lists.push(Arc::new(list));
+        list = query.apply(lists).await;
+    }
+    list
 }
 
 /// Name under which other machines reach this one. Only administrators learn the host name.
@@ -110,9 +118,15 @@ fn global_url(url: &str, host: &str) -> String {
 }
 
 /// Returns the names of all jobs.
-pub async fn scrape_pools(State(context): State<Context>, tenants: Tenants) -> Response {
-    let names = scraper(&context, &tenants).map(Scraper::job_names).unwrap_or_default();
-    success(&json!({ "scrapePools": names }))
+pub async fn scrape_pools(State(context): State<Context>, tenants: Tenants, headers: HeaderMap) -> Response {
+    // Jobs are listed whatever the health of their targets, and this filter leaves the fewest targets to pass on.
+    let filter = TargetFilter { health: "unknown".to_owned(), ..TargetFilter::default() };
+    let list = all_targets(&context, &tenants, &headers, &TargetQuery { filter, limit: usize::MAX }).await;
+    let data = json!({"scrapePools": Vec::from_iter(list.pools.iter().map(|pool| &pool.name))});
+    json_response(format!(
+        r#"{{"status":"success","data":{data}{}}}"#,
+        optional_field("warnings", &list.warnings)
+    ))
 }
 
 /// Returns type, help and unit of metrics with the targets that have them, filtered by `match_target` and `metric`.
@@ -128,7 +142,7 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
         if !matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name).unwrap_or(""))) {
             continue;
         }
-        let target = labels_json(&labels);
+        let target = masked_labels(&labels);
         for description in metrics.iter().filter(|known| metric.is_empty() || known.name == metric) {
             let mut entry = json!({
                 "target": target,

@@ -1,11 +1,13 @@
-//! Values in Secrets and ConfigMaps that monitors name. These are read one by one, so that no other secret gets into this process, and
-//! only from the namespace of the monitor. And the token that monitors get in place of the one of this process.
+//! Values in Secrets and ConfigMaps that objects name. These are read one by one, so that no other secret gets into this process, and
+//! only from the namespace of the object. And the token that monitors get in place of the one of this process.
 
+use crate::leases::is_object_name;
+use crate::objects::KubernetesApi;
+use crate::selection::SelectedObject;
 use base::{Error, ErrorKind, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::StreamExt as _;
-use kubernetes::{KubernetesApi, SelectedObject, is_object_name};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +24,8 @@ const TOKEN_LIFETIME: Duration = Duration::from_secs(3600);
 pub const TOKEN_AGE_MAX: Duration = Duration::from_secs(900);
 
 /// Fields whose keys are the user's own, such as names of labels.
-pub const FREE_MAPS: [&str; 5] = ["labels", "matchLabels", "params", "endpointParams", "nodeMeta"];
+pub const FREE_MAPS: [&str; 6] =
+    ["attributes", "labels", "matchLabels", "params", "endpointParams", "nodeMeta"];
 
 /// A Secret or a ConfigMap.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,8 +42,15 @@ impl Holder {
     }
 
     async fn read(&self, api: &KubernetesApi) -> Result<Value> {
+        let with_hint = |error: Error| match error.kind() {
+            ErrorKind::Invalid => {
+                Error::invalid(format!("{error} (in the chart, add the namespace to secretNamespaces)"))
+            }
+            _ => error,
+        };
         // Other texts could lead out of the namespace.
-        let object = if is_object_name(&self.name) { api.get(&self.path()).await? } else { None };
+        let object =
+            if is_object_name(&self.name) { api.get(&self.path()).await.map_err(with_hint)? } else { None };
         let mut object = object.ok_or_else(|| Error::invalid("it does not exist"))?;
         Ok(object.get_mut("data").map(Value::take).unwrap_or_default())
     }
@@ -51,8 +61,8 @@ fn reference<'v>(field: &str, value: &'v Value, namespace: &str) -> Option<(Hold
     let (key, name) = (value.get("key")?.as_str()?, value["name"].as_str().unwrap_or_default());
     let holder =
         Holder { is_secret: field != "configMap", namespace: namespace.to_owned(), name: name.to_owned() };
-    // Requirements of selectors have a key, too.
-    value.get("operator").is_none().then_some((holder, key))
+    // Requirements of selectors and the pairs in receivers have a key, too.
+    (value.get("operator").is_none() && value.get("value").is_none()).then_some((holder, key))
 }
 
 fn add_holders(field: &str, value: &Value, namespace: &str, holders: &mut BTreeSet<Holder>) {
@@ -77,7 +87,7 @@ fn names_own_token(value: &Value) -> bool {
     }
 }
 
-/// Data of the holders that monitors name.
+/// Data of the holders that objects name.
 pub struct References {
     /// With the time at which they were read.
     data: BTreeMap<Holder, (Result<Value>, Instant)>,
@@ -87,6 +97,7 @@ pub struct References {
 }
 
 impl References {
+    /// Values are read again after `age_max`.
     pub fn new(age_max: Duration) -> Self {
         Self { data: BTreeMap::new(), age_max, token: None }
     }
@@ -119,7 +130,15 @@ impl References {
     }
 
     /// Reads what `monitors` name, unless it is known and fresh. While the API server fails, known values stay.
-    pub async fn refresh(&mut self, api: &KubernetesApi, monitors: &[Arc<SelectedObject<Value>>]) {
+    pub fn refresh<'a>(
+        &'a mut self,
+        api: &'a KubernetesApi,
+        monitors: &'a [Arc<SelectedObject<Value>>],
+    ) -> model::BoxFuture<'a, ()> {
+        Box::pin(self.read_all(api, monitors))
+    }
+
+    async fn read_all(&mut self, api: &KubernetesApi, monitors: &[Arc<SelectedObject<Value>>]) {
         let mut holders = BTreeSet::new();
         for monitor in monitors {
             add_holders("", &monitor.content, &monitor.namespace, &mut holders);
@@ -141,6 +160,28 @@ impl References {
 
     /// The text that the value of `field` names; `None` if it is no reference. A reference without a name is null.
     pub fn resolve(&self, field: &str, value: &Value, namespace: &str) -> Option<Result<Value>> {
+        let named = |field: &str, value: &Value| {
+            self.text(field, value, namespace).unwrap_or_else(|| Ok(value.clone()))
+        };
+        match value {
+            Value::Object(_) if ["ca", "cert", "clientId"].contains(&field) && value.get("key").is_none() => {
+                let holder = ["secret", "configMap"].into_iter().find(|holder| value[holder].is_object());
+                Some(holder.map_or(Ok(Value::Null), |holder| named(holder, &value[holder])))
+            }
+            Value::Object(headers) if field == "proxyConnectHeader" => {
+                let texts = |values: &Value| match values {
+                    Value::Array(values) => {
+                        values.iter().map(|value| named("", value)).collect::<Result<Value>>()
+                    }
+                    other => named("", other),
+                };
+                Some(headers.iter().map(|(name, values)| Ok((name.clone(), texts(values)?))).collect())
+            }
+            _ => self.text(field, value, namespace),
+        }
+    }
+
+    fn text(&self, field: &str, value: &Value, namespace: &str) -> Option<Result<Value>> {
         let (holder, key) = reference(field, value, namespace)?;
         if holder.name.is_empty() {
             return Some(Ok(Value::Null));

@@ -1,0 +1,59 @@
+//! The part of `global` that the receivers of a fragment inherit. Its author may use the credentials of the main configuration, but must
+//! not be able to send them elsewhere. A key that is not listed here is not inherited.
+
+use crate::global::GlobalConfig;
+use crate::receiver::ReceiverConfig;
+
+/// Explains an error about a value that `global` has.
+pub const HINT: &str = "credentials in `global` are inherited only by receivers without an address, httpConfig or tlsConfig of their own";
+
+/// The defaults for `receiver`.
+pub fn global_for(receiver: &ReceiverConfig, main: &GlobalConfig) -> GlobalConfig {
+    let mut global = GlobalConfig::default();
+    macro_rules! inherit {
+        ($($($key:ident).+),+) => {{ $(global.$($key).+.clone_from(&main.$($key).+);)+ }};
+    }
+    macro_rules! uses_main_address {
+        ($list:ident, $url:ident) => {
+            receiver
+                .$list
+                .iter()
+                .all(|own| own.http_config.is_none() && (own.api_url.is_empty() || own.api_url == main.$url))
+        };
+    }
+    inherit!(smtp_from, smtp_hello, smtp_smarthost, smtp_require_tls, smtp_force_implicit_tls);
+    inherit!(slack_app_url, pagerduty_url, opsgenie_api_url, telegram_api_url, victorops_api_url);
+    inherit!(webex_api_url, wechat_api_url, wechat_api_corp_id, rocketchat_api_url);
+    inherit!(http_config.proxy_url, http_config.no_proxy, http_config.proxy_connect_header);
+    inherit!(http_config.follow_redirects, http_config.enable_http2, http_config.tls_config.min_version);
+    inherit!(
+        http_config.tls_config.ca,
+        http_config.tls_config.ca_file,
+        http_config.tls_config.insecure_skip_verify
+    );
+    let uses_main_smarthost = receiver.email_configs.iter().all(|own| {
+        let weakens_tls =
+            own.tls_config.is_some() || (main.smtp_require_tls && own.require_tls == Some(false));
+        !weakens_tls && (own.smarthost.is_empty() || own.smarthost == main.smtp_smarthost)
+    });
+    if uses_main_smarthost {
+        inherit!(smtp_auth_username, smtp_auth_identity, smtp_auth_password, smtp_auth_password_file);
+        inherit!(smtp_auth_secret, smtp_auth_secret_file, smtp_tls_config);
+    }
+    if receiver.slack_configs.iter().all(|own| own.http_config.is_none() && own.app_url.is_empty()) {
+        inherit!(slack_api_url, slack_api_url_file, slack_app_token, slack_app_token_file);
+    }
+    if uses_main_address!(opsgenie_configs, opsgenie_api_url) {
+        inherit!(opsgenie_api_key, opsgenie_api_key_file);
+    }
+    if uses_main_address!(telegram_configs, telegram_api_url) {
+        inherit!(telegram_bot_token, telegram_bot_token_file);
+    }
+    if uses_main_address!(victorops_configs, victorops_api_url) {
+        inherit!(victorops_api_key, victorops_api_key_file);
+    }
+    if uses_main_address!(wechat_configs, wechat_api_url) {
+        inherit!(wechat_api_secret, wechat_api_secret_file);
+    }
+    global
+}

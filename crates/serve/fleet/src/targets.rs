@@ -1,0 +1,163 @@
+//! Scrape targets that agents report, and the objects of Kubernetes that this server rejects. Both are kept only in memory.
+
+use base::Result;
+use model::Tenant;
+use parking_lot::Mutex;
+use quota::{Charge, ObjectKind, Quotas};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use wire::targets::{RejectedObject, TargetList, TargetReport};
+
+/// Reports that may be missing before the targets of an agent are removed, and the bounds of that time.
+const MISSING_REPORTS_MAX: i64 = 3;
+const LIFETIME_MS_MIN: i64 = 5000;
+const LIFETIME_MS_MAX: i64 = 3_600_000;
+/// Time for which lists mention a silent agent or a rejected report.
+const WARNING_MS: i64 = 300_000;
+/// Time between two searches for silent agents.
+const SWEEP_MS: u64 = 1000;
+/// Memory of a report without entries, and of an entry besides its JSON.
+const REPORT_BYTES: usize = 400;
+const ENTRY_BYTES: usize = 200;
+/// Longest name of an agent in a warning.
+const NAME_CHARS_MAX: usize = 253;
+
+/// The newest target report of each agent, by tenant.
+#[derive(Debug)]
+pub struct TargetRegistry {
+    quotas: Quotas,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    tenants: HashMap<Tenant, TenantTargets>,
+    swept_ms: i64,
+}
+
+#[derive(Debug, Default)]
+struct TenantTargets {
+    /// By agent and instance.
+    reports: BTreeMap<(String, String), Entry>,
+    /// Time and reason of the last rejection.
+    rejection: Option<(i64, String)>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    list: Arc<TargetList>,
+    expires_ms: i64,
+    charge: Charge,
+}
+
+impl State {
+    fn sweep(&mut self, now_ms: i64) {
+        if now_ms.abs_diff(self.swept_ms) < SWEEP_MS {
+            return;
+        }
+        self.swept_ms = now_ms;
+        self.tenants.retain(|_, own| {
+            own.reports.retain(|_, entry| now_ms < entry.expires_ms + WARNING_MS);
+            own.rejection.take_if(|(at_ms, _)| now_ms >= *at_ms + WARNING_MS);
+            !own.reports.is_empty() || own.rejection.is_some()
+        });
+    }
+}
+
+impl TargetRegistry {
+    /// A registry without targets.
+    pub fn new(quotas: Quotas) -> Self {
+        Self { quotas, state: Mutex::default() }
+    }
+
+    /// Replaces the targets of an agent with a report that had `json_bytes` and came at `now_ms`, in Unix milliseconds.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] or [`base::ErrorKind::Busy`] if there is no room.
+    pub fn add(&self, tenant: &Tenant, report: TargetReport, json_bytes: usize, now_ms: i64) -> Result<()> {
+        let TargetReport { agent, instance, interval_ms, list } = report;
+        let entries = list.pools.len() + list.targets.len() + list.rejected.len() + list.warnings.len();
+        let (mut state, key) = (self.state.lock(), (agent, instance));
+        state.sweep(now_ms);
+        let own = state.tenants.entry(tenant.clone()).or_default();
+        let known = own.reports.remove(&key);
+        if entries == 0 {
+            return Ok(());
+        }
+        let mut charge =
+            known.map_or_else(|| self.quotas.charge(tenant, ObjectKind::TargetReport), |entry| entry.charge);
+        self.quotas
+            .check_count(tenant, ObjectKind::TargetReport, own.reports.len() + 1)
+            .and_then(|()| charge.resize((REPORT_BYTES + json_bytes + entries * ENTRY_BYTES) as u64))
+            .inspect_err(|error| own.rejection = Some((now_ms, error.to_string())))?;
+        let lifetime_ms =
+            interval_ms.saturating_mul(MISSING_REPORTS_MAX).clamp(LIFETIME_MS_MIN, LIFETIME_MS_MAX);
+        own.reports.insert(key, Entry { list: Arc::new(list), expires_ms: now_ms + lifetime_ms, charge });
+        Ok(())
+    }
+
+    /// The current lists of the agents of `tenant`, and one with warnings about missing agents.
+    pub fn lists(&self, tenant: &Tenant, now_ms: i64) -> Vec<Arc<TargetList>> {
+        let mut state = self.state.lock();
+        state.sweep(now_ms);
+        let Some(own) = state.tenants.get(tenant) else { return Vec::new() };
+        let (current, silent): (Vec<_>, Vec<_>) =
+            own.reports.iter().partition(|(_, entry)| now_ms <= entry.expires_ms);
+        let silence = silent.first().map(|((name, _), _)| {
+            let others =
+                if silent.len() > 1 { format!(" and {} more", silent.len() - 1) } else { String::new() };
+            format!("targets may be missing: the agent {name:.NAME_CHARS_MAX$}{others} stopped reporting")
+        });
+        let rejection = own
+            .rejection
+            .iter()
+            .map(|(_, reason)| format!("the targets of some agents are missing: {reason}"));
+        let warnings = TargetList { warnings: rejection.chain(silence).collect(), ..TargetList::default() };
+        current.into_iter().map(|(_, entry)| entry.list.clone()).chain([Arc::new(warnings)]).collect()
+    }
+}
+
+/// Objects of Kubernetes that this server cannot use. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct RejectedObjects(Arc<Mutex<HashMap<Tenant, Vec<RejectedObject>>>>);
+
+impl RejectedObjects {
+    /// Replaces the objects of `kind` with these names and reasons.
+    pub fn set(&self, tenant: &Tenant, kind: &str, objects: impl Iterator<Item = (String, String)>) {
+        let mut tenants = self.0.lock();
+        let all = tenants.entry(tenant.clone()).or_default();
+        all.retain(|object| object.kind != kind);
+        all.extend(objects.map(|(name, reason)| RejectedObject { kind: kind.to_owned(), name, reason }));
+    }
+
+    /// The objects of `tenant`.
+    pub fn of(&self, tenant: &Tenant) -> Vec<RejectedObject> {
+        self.0.lock().get(tenant).cloned().unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::Clock;
+    use model::Limits;
+
+    #[test]
+    fn lists_say_which_targets_are_missing_and_memory_returns() {
+        let quotas = Quotas::new(Limits::default().fixed(), 50_000, Clock::System, Default::default());
+        let (registry, tenant) = (TargetRegistry::new(quotas.clone()), Tenant::single());
+        let add = |agent: &str| {
+            let list = TargetList { targets: vec![Arc::default()], ..TargetList::default() };
+            let report =
+                TargetReport { agent: agent.to_owned(), instance: String::new(), interval_ms: 10_000, list };
+            registry.add(&tenant, report, 20_000, 0).is_ok()
+        };
+        assert_eq!(["a", "a", "b"].map(add), [true, true, false]);
+        assert!(registry.lists(&Tenant::new("other").unwrap(), 0).is_empty());
+        let lists = registry.lists(&tenant, 30_000);
+        assert!(lists[0].targets.len() == 1 && lists[1].warnings[0].contains("object_memory"));
+        assert!(registry.lists(&tenant, 30_001)[0].warnings[1].ends_with("the agent a stopped reporting"));
+        assert!(registry.lists(&tenant, 30_000 + WARNING_MS).is_empty());
+        assert_eq!(quotas.charged_bytes(&tenant, ObjectKind::TargetReport), 0);
+    }
+}

@@ -1,0 +1,89 @@
+//! A server that routes alerts by AlertmanagerConfig objects.
+
+use crate::alerts::{wait_for, webhook};
+use crate::kubernetes_api::TestCluster;
+use crate::server::Server;
+use base64::Engine as _;
+use serde_json::{Value, json};
+
+const KIND: &str = "AlertmanagerConfig";
+
+fn object(list: &str, integration: &Value) -> Value {
+    json!({"spec": {"route": {"receiver": "team"}, "receivers": [{"name": "team", list: [integration]}]}})
+}
+
+/// Waits until exactly these objects are rejected, each with a reason that contains its text.
+async fn expect_rejected(server: &Server, expected: &[(&str, &str)]) {
+    let has = |(object, (name, reason)): (&Value, &(&str, &str))| {
+        object["name"].as_str().unwrap().ends_with(name)
+            && object["reason"].as_str().unwrap().contains(reason)
+    };
+    wait_for("the rejected objects", async || {
+        let data = server.get("/api/v1/targets", &[]).await;
+        let objects = data["rejectedObjects"].as_array()?;
+        (objects.len() == expected.len() && objects.iter().zip(expected).all(has)).then_some(())
+    })
+    .await;
+}
+
+async fn objects_route_the_alerts_of_their_namespace(cluster: TestCluster) {
+    let (mut server, (url, mut messages)) = (Server::new(""), webhook().await);
+    let main = json!({
+        "global": {"opsgenie_api_key": "key-of-the-server", "opsgenie_api_url": "http://127.0.0.1:9/"},
+        "route": {"receiver": "main", "group_by": ["namespace"], "group_wait": "10ms"},
+        "receivers": [{"name": "main", "webhook_configs": [{"url": url}]}],
+    });
+    let file = server.dir().join("alertmanager.yaml");
+    std::fs::write(&file, main.to_string()).unwrap();
+    let objects = json!({"kubeconfig_file": cluster.kubeconfig, "alertmanager_configs": {"enabled": true, "namespaces": [cluster.namespace]}});
+    server.add_config(&format!(
+        "trefoil: {}\nalertmanager: {}\n",
+        json!({"kubernetes": objects}),
+        json!({"fallback_config_file": file})
+    ));
+    cluster.define(KIND).await;
+    let secret = base64::engine::general_purpose::STANDARD.encode(format!("{url}\n"));
+    cluster.apply("Secret", "hook", json!({"data": {"url": secret}})).await;
+    for (name, list, integration) in [
+        ("file", "telegramConfigs", json!({"chatID": 1, "botTokenFile": file, "apiURL": url})),
+        ("good", "webhookConfigs", json!({"urlSecret": {"name": "hook", "key": "url"}})),
+        ("inherits", "opsgenieConfigs", json!({})),
+        ("own-address", "opsgenieConfigs", json!({"apiURL": url})),
+        ("secret", "webhookConfigs", json!({"urlSecret": {"name": "missing", "key": "url"}})),
+    ] {
+        cluster.apply(KIND, name, object(list, &integration)).await;
+    }
+    server.start().await;
+    let mut rejected =
+        vec![("file", "botTokenFile"), ("own-address", "inherited only"), ("secret", "does not exist")];
+    expect_rejected(&server, &rejected).await;
+    cluster.apply(KIND, "good", json!({"spec": {"route": {"receiver": "main"}}})).await;
+    rejected.insert(1, ("good", "last valid version"));
+    expect_rejected(&server, &rejected).await;
+
+    let own = cluster.namespace.as_str();
+    for (namespace, receiver) in [(own, format!("{own}/good/team")), ("other", "main".to_owned())] {
+        let post = reqwest::Client::new()
+            .post(format!("{}/api/v2/alerts", server.url()))
+            .header("content-type", "application/json");
+        let alerts = json!([{"labels": {"alertname": "Down", "namespace": namespace}}]);
+        assert_eq!(post.body(alerts.to_string()).send().await.unwrap().status(), 200);
+        assert_eq!(wait_for("a notification", async || messages.try_recv().ok()).await["receiver"], receiver);
+    }
+    for name in ["inherits", "good"] {
+        cluster.delete(KIND, name).await;
+    }
+    let message = wait_for("the default receiver", async || messages.try_recv().ok()).await;
+    assert_eq!([&message["receiver"], &message["groupLabels"]["namespace"]], ["main", own]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invalid_object_stops_only_itself() {
+    objects_route_the_alerts_of_their_namespace(TestCluster::stand_in().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a Kubernetes API server"]
+async fn routes_come_from_a_real_api_server() {
+    objects_route_the_alerts_of_their_namespace(TestCluster::real().await).await;
+}
