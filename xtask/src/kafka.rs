@@ -7,9 +7,6 @@ use std::process::Command;
 
 /// Runs both with the release binary. The first of `args` is the number of minutes, by default ten.
 pub fn run(args: &[String]) -> Result<(), String> {
-    if std::env::var_os("TREFOIL_KAFKA_BROKER").is_none() {
-        return Err("TREFOIL_KAFKA_BROKER must name a broker, as CONTRIBUTING.md describes it".to_owned());
-    }
     let program = match std::env::var_os("TREFOIL_BINARY") {
         Some(program) => PathBuf::from(program),
         None => command::build_release()?,

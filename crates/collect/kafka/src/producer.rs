@@ -302,3 +302,6 @@ impl Pending<'_> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,11 +9,12 @@ use crate::process::free_ports;
 use crate::server::Server;
 use base::Clock;
 use programs::{Program, wait_for};
-use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMPRESSIONS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
+/// An unsigned JWT for the user `ann`, which the default validator of Kafka accepts.
+const TOKEN: &str = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbm4iLCJleHAiOjQxMDI0NDQ4MDB9.";
 
 /// The keys of a consumer of `broker` that misses a member soon, and `more`.
 fn consumer(broker: &Program, mut more: Value) -> Value {
@@ -414,30 +415,34 @@ async fn an_agent_reads_as_promtail_and_as_the_collector() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a Kafka broker"]
+#[ignore = "needs Apache Kafka"]
 async fn brokers_get_credentials_over_tls() {
+    let mut broker = Program::apache_kafka(1, &["otlp_logs"]);
+    broker.use_listener("SECURE");
+    check_each_mechanism(&broker).await;
+    broker.use_listener("MUTUAL");
+    check_client_certificate_and_oauth(&broker).await;
+}
+
+async fn check_each_mechanism(broker: &Program) {
     let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (cert, key) = (file("server.pem"), file("server.key"));
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] {
-        let user = format!("{mechanism}:ann:secret");
-        let credentials = if mechanism == "OAUTHBEARER" { ["-token", "secret"] } else { ["-sasl", &user] };
-        let broker =
-            Program::broker("otlp_logs", &[&credentials[..], &["-cert", &cert, "-key", &key]].concat()).await;
+        let secret = if mechanism == "OAUTHBEARER" { TOKEN } else { "secret" };
         let keys = |password: &str, ca_file: &str| json!({"type": "sasl", "sasl_config": {"mechanism": mechanism, "user": "ann", "password": password, "use_tls": true, "ca_file": ca_file}});
         let ([port], authority) = (free_ports(), file("authority.pem"));
-        let producer = json!({"brokers": [broker.address()], "authentication": keys("secret", &authority)});
+        let producer = json!({"brokers": [broker.address()], "authentication": keys(secret, &authority)});
         let _agent = Program::agent(json!({"otlp": {"http_port": port}, "clients": [{"batchwait": "50ms", "kafka_producer": producer}]})).await;
-        post_json(port, "/loki/api/v1/push", &push("shop", 1)).await;
+        post_json(port, "/loki/api/v1/push", &push(mechanism, 1)).await;
         let readers = [
-            ("right", "secret", authority.as_str()),
+            (mechanism, secret, authority.as_str()),
             ("wrong", "guess", &authority),
-            ("distrustful", "secret", ""),
+            ("distrustful", secret, ""),
         ];
         let readers = readers.map(|(group, password, ca)| {
-            consumer(&broker, json!({"group_id": group, "authentication": keys(password, ca)}))
+            consumer(broker, json!({"group_id": group, "authentication": keys(password, ca)}))
         });
         let server = server_with(&readers).await;
-        wait_for(mechanism, 8, async || lines(&server, "{job=\"shop\"}").await).await;
+        wait_for(mechanism, 8, async || lines(&server, &format!("{{job=\"{mechanism}\"}}")).await).await;
         for group in ["wrong", "distrustful"] {
             wait_for(group, true, async || server.metric("trefoil_kafka_errors_total", group).await > 0.0)
                 .await;
@@ -447,17 +452,13 @@ async fn brokers_get_credentials_over_tls() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a Kafka broker"]
-async fn brokers_get_a_client_certificate_and_a_token_of_oauth() {
+async fn check_client_certificate_and_oauth(broker: &Program) {
     let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (cert, key, authority) = (file("server.pem"), file("server.key"), file("authority.pem"));
-    let flags = ["-token", "issued", "-cert", &cert, "-key", &key, "-client-ca", &authority];
-    let broker = Program::broker("otlp_logs", &flags).await;
+    let authority = file("authority.pem");
     let issuer = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let token_url = format!("http://{}/token", issuer.local_addr().unwrap());
     let issue =
-        async || axum::Json(json!({"access_token": "issued", "token_type": "Bearer", "expires_in": 3600}));
+        async || axum::Json(json!({"access_token": TOKEN, "token_type": "Bearer", "expires_in": 3600}));
     tokio::spawn(async move { axum::serve(issuer, axum::Router::new().fallback(issue)).await });
     let keys = |tls: Value| {
         let oauth2 = json!({"client_id": "a", "client_secret": "b", "token_url": token_url});
@@ -471,7 +472,7 @@ async fn brokers_get_a_client_certificate_and_a_token_of_oauth() {
     post_json(port, "/loki/api/v1/push", &push("shop", 1)).await;
     let readers = [("known", known), ("stranger", keys(json!({"ca_file": authority})))];
     let readers =
-        readers.map(|(group, keys)| consumer(&broker, json!({"group_id": group, "authentication": keys})));
+        readers.map(|(group, keys)| consumer(broker, json!({"group_id": group, "authentication": keys})));
     let server = server_with(&readers).await;
     wait_for("lines", 8, async || lines(&server, "{job=\"shop\"}").await).await;
     wait_for("failures", true, async || server.metric("trefoil_kafka_errors_total", "stranger").await > 0.0)
@@ -480,13 +481,17 @@ async fn brokers_get_a_client_certificate_and_a_token_of_oauth() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a Kafka broker"]
+#[ignore = "needs Apache Kafka"]
 async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
-    let broker = Program::broker("app", &["-brokers", "3"]).await;
+    let mut broker = Program::apache_kafka(3, &[]);
+    // Node 3 has the only replica of partition 0.
+    broker.execute("create app 3,12,21,12");
     for partition in ["0", "1", "2", "3"] {
         broker.produce("app", &["-p", partition], "early\n".repeat(10).as_bytes());
     }
-    broker.signal(Signal::USR2);
+    // Kafka creates the topic of group offsets only while all nodes are up.
+    broker.execute("create __consumer_offsets 12");
+    broker.execute("kill 3");
     let [port] = free_ports();
     let producer = json!({"brokers": [broker.address()], "logs": {"topic": "app"}});
     let agent = Program::agent(
@@ -496,7 +501,10 @@ async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
     let server =
         server_with(&[consumer(&broker, json!({"logs": {"topics": ["app"], "encoding": "raw"}}))]).await;
     wait_for("lines of the other partitions", 30, async || lines(&server, "{job=\"app\"}").await).await;
-    assert_eq!(server.metric("trefoil_kafka_partitions_without_leader", "").await, 1.0);
+    wait_for("partitions without a leader", 1.0, async || {
+        server.metric("trefoil_kafka_partitions_without_leader", "").await
+    })
+    .await;
     for job in ["a", "b", "c"] {
         post_json(port, "/loki/api/v1/push", &push(job, 10)).await;
     }
@@ -504,10 +512,12 @@ async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
         agent.log().contains("partition 0 of topic app has no leader")
     })
     .await;
-    broker.signal(Signal::USR2);
+    broker.execute("start 3");
     wait_for("all lines", 280, async || lines(&server, "{job=~\".+\"}").await).await;
     // The partitions get other leaders.
-    broker.signal(Signal::USR1);
+    for change in ["0 1", "1 21", "2 12", "3 21"] {
+        broker.execute(&format!("move app {change}"));
+    }
     post_json(port, "/loki/api/v1/push", &push("d", 10)).await;
     wait_for("later lines", 360, async || lines(&server, "{job=~\".+\"}").await).await;
     assert_eq!(server.metric("trefoil_kafka_partitions_without_leader", "").await, 0.0);

@@ -1,12 +1,11 @@
 //! Brokers and agents of these tests.
 //!
-//! The usual broker is the mock cluster of librdkafka, which `kcat` runs. Tests of kills, credentials and leaders need the program that
-//! `TREFOIL_KAFKA_BROKER` names; CONTRIBUTING.md says what it must do.
+//! The usual broker is the mock cluster of librdkafka, which `kcat` runs. Tests of kills, credentials and leaders need Apache Kafka,
+//! which `.ci/kafka` downloads and runs.
 
 use crate::process::{free_ports, program};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
-use std::io::Write as _;
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -80,31 +79,49 @@ impl Program {
         broker
     }
 
-    /// Starts the broker that the environment names, with `topics` of four partitions.
-    pub async fn broker(topics: &str, flags: &[&str]) -> Self {
-        let path = std::env::var_os("TREFOIL_KAFKA_BROKER").expect("TREFOIL_KAFKA_BROKER names no broker");
-        // Further brokers take the ports that follow.
-        let mut broker = Self::new(path, free_ports::<3>()[0]);
-        let (port, data) = (broker.port.to_string(), broker.folder.path().join("data").display().to_string());
-        broker.args = ["-port", &port, "-data", &data, "-topics", topics]
-            .iter()
-            .chain(flags)
-            .map(|arg| arg.to_string())
-            .collect();
-        broker.start().await;
+    /// Starts `nodes` of Apache Kafka, with `topics` of four partitions on all of them.
+    pub fn apache_kafka(nodes: usize, topics: &[&str]) -> Self {
+        crate::suite::wait_for_turn();
+        let mut broker = Self::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/kafka"), 0);
+        broker.args =
+            vec!["cluster".to_owned(), broker.folder.path().display().to_string(), nodes.to_string()];
+        broker.spawn(Stdio::piped());
+        broker.use_listener("OPEN");
+        let replicas = [0, 1, 2, 3]
+            .map(|first| (0..nodes).map(|at| ((first + at) % nodes + 1).to_string()).collect::<String>());
+        for topic in topics {
+            broker.execute(&format!("create {topic} {}", replicas.join(",")));
+        }
         broker
     }
 
-    pub async fn start(&mut self) {
+    /// Runs a command of `tests/kafka/Cluster.java`, and returns its answer.
+    pub fn execute(&mut self, command: &str) -> String {
+        let (child, mut answer) = (self.child.as_mut().unwrap(), String::new());
+        writeln!(child.stdin.as_mut().unwrap(), "{command}").unwrap();
+        BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut answer).unwrap();
+        assert!(!answer.is_empty(), "Kafka has failed at {command:?}");
+        answer.trim().to_owned()
+    }
+
+    /// Lets [`Program::address`] name a listener of Apache Kafka.
+    pub fn use_listener(&mut self, name: &str) {
+        self.port = self.execute(&format!("port {name}")).parse().unwrap();
+    }
+
+    fn spawn(&mut self, stdout: Stdio) {
         let log = std::fs::OpenOptions::new()
             .create(true)
             .append(true)
             .open(self.folder.path().join("log"))
             .unwrap();
         let mut command = Command::new(&self.path);
-        self.child = Some(
-            command.args(&self.args).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(log).spawn().unwrap(),
-        );
+        self.child =
+            Some(command.args(&self.args).stdin(Stdio::piped()).stdout(stdout).stderr(log).spawn().unwrap());
+    }
+
+    pub async fn start(&mut self) {
+        self.spawn(Stdio::null());
         let is_ready =
             async || self.port == 0 || tokio::net::TcpStream::connect(self.address()).await.is_ok();
         wait_for("a program listens", true, is_ready).await;
@@ -115,10 +132,6 @@ impl Program {
             child.kill().unwrap();
             child.wait().unwrap();
         }
-    }
-
-    pub fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(self.child.as_ref().unwrap()), signal).unwrap();
     }
 
     pub fn address(&self) -> String {

@@ -24,7 +24,7 @@ const STREAMS: u64 = 20;
 const KILL_INTERVAL: Duration = Duration::from_secs(15);
 /// Ticks of each way in the comparison.
 const COMPARED_TICKS: u64 = 400;
-const TOPICS: &str = "otlp_logs,otlp_metrics,otlp_spans,raw";
+const TOPICS: &[&str] = &["otlp_logs", "otlp_metrics", "otlp_spans", "raw"];
 
 /// A push with the lines of `tick`, which are numbered from 0 over all ticks.
 fn push(job: &str, tick: u64, count: u64, time_ns: i64) -> Vec<u8> {
@@ -89,7 +89,7 @@ async fn check(server: &Server, ticks: u64) {
 #[ignore = "needs a long run: cargo x kafka"]
 async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     let minutes: u64 = std::env::var("TREFOIL_KAFKA_MINUTES").map_or(10, |text| text.parse().unwrap());
-    let mut broker = Program::broker(TOPICS, &["-brokers", "3"]).await;
+    let mut broker = Program::apache_kafka(3, TOPICS);
     let mut server = server_with(&[consumer(&broker, json!({}))]).await;
     let (ports, ticks) = (free_ports(), minutes * 600);
     let raw = producer(&broker, json!({"topic": "raw", "encoding": "raw"}));
@@ -107,15 +107,18 @@ async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     };
     let killing = async {
         while tokio::time::timeout(KILL_INTERVAL, is_sent.notified()).await.is_err() {
-            let program = [Some(&mut broker), Some(&mut reader), None, Some(&mut writer)]
-                .into_iter()
-                .nth(kills % 4)
-                .flatten();
+            let program =
+                [None, Some(&mut reader), None, Some(&mut writer)].into_iter().nth(kills % 4).flatten();
             match program {
                 Some(program) => {
                     program.kill();
                     tokio::time::sleep(Duration::from_secs(1)).await;
                     program.start().await;
+                }
+                None if kills % 4 == 0 => {
+                    let node = kills / 4 % 3 + 1;
+                    broker.execute(&format!("kill {node}"));
+                    broker.execute(&format!("start {node}"));
                 }
                 None => {
                     server.kill();
@@ -159,7 +162,7 @@ async fn delays(server: &Server, port: u16) -> Vec<Duration> {
 async fn cost_beside_the_direct_way() {
     println!("| way | agent | server | broker | median delay | longest delay |");
     for is_direct in [true, false] {
-        let broker = Program::broker(TOPICS, &[]).await;
+        let mut broker = Program::apache_kafka(1, TOPICS);
         let server = server_with(&Vec::from_iter((!is_direct).then(|| consumer(&broker, json!({}))))).await;
         let client = if is_direct { json!({"url": server.url()}) } else { producer(&broker, json!({})) };
         let ports = free_ports();
@@ -168,8 +171,9 @@ async fn cost_beside_the_direct_way() {
             is_direct || server.metric("trefoil_kafka_partitions{", "").await > 0.0
         })
         .await;
-        let cpu = async || {
-            [agent.cpu_seconds(), server.metric("process_cpu_seconds_total", "").await, broker.cpu_seconds()]
+        let mut cpu = async || {
+            let of_broker: f64 = broker.execute("cpu").parse().unwrap();
+            [agent.cpu_seconds(), server.metric("process_cpu_seconds_total", "").await, of_broker]
         };
         let before = cpu().await;
         let (_, delays) = tokio::join!(load(ports, COMPARED_TICKS), delays(&server, ports[0]));
