@@ -31,6 +31,8 @@ pub struct RuleNoise {
     pub short: u64,
     /// Time for which they were firing altogether, as far as it is known.
     pub firing_ns: i64,
+    /// Time until the end of the range of the alerts whose end is not in the history.
+    pub open_ns: i64,
     /// Beginning of the last one.
     pub last_ns: i64,
 }
@@ -100,13 +102,13 @@ pub fn noise<'a>(
         Ok(task::run_blocking(move || {
             let _held = lease;
             changes.sort_unstable();
-            count(&changes, &names)
+            count(&changes, &names, range.end_ns)
         })
         .await)
     })
 }
 
-fn count(changes: &[Change], names: &HashMap<u64, String>) -> Vec<RuleNoise> {
+fn count(changes: &[Change], names: &HashMap<u64, String>, end_ns: i64) -> Vec<RuleNoise> {
     let mut rules: BTreeMap<&str, RuleNoise> = BTreeMap::new();
     let mut firing: HashMap<u64, i64> = HashMap::new();
     for (ts_ns, alert, begins) in changes {
@@ -119,6 +121,11 @@ fn count(changes: &[Change], names: &HashMap<u64, String>) -> Vec<RuleNoise> {
         } else if let Some(fired_ns) = firing.remove(alert) {
             rule.short += u64::from(ts_ns - fired_ns <= SHORT_NS);
             rule.firing_ns += ts_ns - fired_ns;
+        }
+    }
+    for (alert, fired_ns) in firing {
+        if let Some(rule) = names.get(&alert).and_then(|name| rules.get_mut(name.as_str())) {
+            rule.open_ns = rule.open_ns.saturating_add(end_ns.saturating_sub(fired_ns));
         }
     }
     let mut rules: Vec<_> = rules.into_values().filter(|rule| rule.alerts > 0).collect();

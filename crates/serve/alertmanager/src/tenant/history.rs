@@ -112,6 +112,14 @@ impl Alertmanager {
         })
     }
 
+    /// Names of the rules with an alert that fires now. Blocks.
+    pub fn firing_rules(&self) -> BTreeSet<String> {
+        let (now_ns, state) = (self.shared.environment.clock.now_ns(), self.shared.state.lock());
+        let firing = state.alerts.after(None).filter(|alert| !alert.is_resolved(now_ns));
+        let names: BTreeSet<&str> = firing.filter_map(|alert| alert.labels.get(RULE_LABEL)).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
     /// Number of messages in `range` with alerts of each rule.
     ///
     /// # Errors

@@ -57,6 +57,7 @@ pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(acces
     let alertmanager = alertmanager(&context, &tenants).await?;
     let config = alertmanager.editable_config(access).await?;
     let answer = move || {
+        let (ruler, alerting) = (&context.config().ruler, &context.config().alerting);
         json_response(&json!({
             "text": config.files.alertmanager_config,
             "templates": config.files.template_files,
@@ -66,6 +67,8 @@ pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(acces
             "file": context.config().alertmanager.fallback_config_file,
             "problems": config.setup.problems(),
             "onCallProblems": alertmanager.on_call_problems(),
+            "hasExternal": !ruler.alertmanager_url.is_empty() || !alerting.alertmanagers.is_empty(),
+            "externalLabels": ruler.external_labels,
             "routing": routing_json(&config.setup, None, context.clock().now_ns()),
         }))
     };

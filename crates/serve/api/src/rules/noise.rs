@@ -48,19 +48,23 @@ fn range(context: &Context, params: &Params) -> HttpResult<TimeRange> {
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
     let (range, tenant) = (range(&context, &params)?, tenants.single()?);
     let resources = context.request_resources(tenant);
-    let rules = rules::noise::noise(&*context.stores().logs.select, tenant, range, &resources.memory).await?;
+    let past = TimeRange::new(range.start_ns, range.end_ns.min(context.clock().now_ns()).max(range.start_ns));
+    let rules = rules::noise::noise(&*context.stores().logs.select, tenant, past, &resources.memory).await?;
     let alertmanager = alertmanager(&context, &tenants).await?;
     let (messages, acknowledged) =
         (alertmanager.messages_by_rule(range).await?, alertmanager.acknowledgements_by_rule(range));
+    let firing = task::run_blocking(move || alertmanager.firing_rules()).await;
     let held_bytes = rules.iter().map(|rule| (size_of_val(rule) + rule.name.len()) as u64).sum();
     let rules = rules.into_iter().map(move |rule| {
+        // The history lacks the end of an alert that ended while no server was running.
+        let open_ns = if firing.contains(&rule.name) { rule.open_ns } else { 0 };
         json!({
             "name": rule.name,
             "alerts": rule.alerts,
             "short": rule.short,
             "acknowledged": acknowledged.get(&rule.name).unwrap_or(&0),
             "messages": messages.get(&rule.name).unwrap_or(&0),
-            "firingSeconds": rule.firing_ns / 1_000_000_000,
+            "firingSeconds": rule.firing_ns.saturating_add(open_ns) / 1_000_000_000,
             "last": rfc3339(rule.last_ns),
         })
     });

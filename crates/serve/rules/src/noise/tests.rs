@@ -31,13 +31,14 @@ async fn alerts_of_thirty_days_are_counted_by_rule() {
         alerts,
         short,
         firing_ns: firing_minutes * MINUTE_NS,
+        open_ns: 0,
         last_ns: last_minute * MINUTE_NS,
     };
     let range = TimeRange::new(0, 30 * 24 * 60 * MINUTE_NS);
     let expected = [
         rule("Flaps", 720, 720, 1440, (30 * 24 - 1) * 60),
         rule("Daily", 30, 0, 1800, 29 * 24 * 60),
-        rule("Old", 1, 0, 0, 0),
+        RuleNoise { open_ns: range.end_ns, ..rule("Old", 1, 0, 0, 0) },
     ];
     assert_eq!(noise(&store, &tenant, range, &ByteBudget::unbounded("test")).await.unwrap(), expected);
     let later = TimeRange::new(MINUTE_NS, 10 * MINUTE_NS);
