@@ -45,14 +45,19 @@ subjects:
 {{- end }}
 {{- end }}
 {{- if .state.enabled }}
-- {apiGroups: [""], resources: [namespaces, nodes, persistentvolumeclaims, persistentvolumes, resourcequotas, services], verbs: [list, watch]}
+- {apiGroups: [""], resources: [limitranges, namespaces, nodes, persistentvolumeclaims, persistentvolumes, replicationcontrollers, resourcequotas, services], verbs: [list, watch]}
 - {apiGroups: [apps], resources: [daemonsets, deployments, replicasets, statefulsets], verbs: [list, watch]}
 - {apiGroups: [batch], resources: [cronjobs, jobs], verbs: [list, watch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
 - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: [list, watch]}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list, watch]}
-- {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
-- {apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [list, watch]}
+- {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: [list, watch]}
+- {apiGroups: [storage.k8s.io], resources: [storageclasses, volumeattachments], verbs: [list, watch]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]}
+- {apiGroups: [certificates.k8s.io], resources: [certificatesigningrequests], verbs: [list, watch]}
+{{- range list "mutating" "validating" }}
+- {apiGroups: [admissionregistration.k8s.io], resources: [{{ . }}admissionpolicies, {{ . }}admissionpolicybindings, {{ . }}webhookconfigurations], verbs: [list, watch]}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -16,7 +16,7 @@ settings! {
         interval: Period = Period::seconds(30),
         /// Namespaces whose objects are read, and in which kube-state-metrics is looked for. Empty: all.
         namespaces: Vec<String> = Vec::new(),
-        /// Kinds of objects, such as `pods` and `deployments`. Empty: all that the agent knows.
+        /// Kinds of objects, such as `pods` and `deployments`. Empty or `*`: all but `configmaps`, `secrets` and `endpoints`.
         resources: Vec<String> = Vec::new(),
         /// Labels of all series. `job` is `kube-state-metrics` unless it is set here.
         labels: TextMap = TextMap::default(),

@@ -275,6 +275,14 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
         self.objects.list_states().contains(&ListState::Missing)
     }
 
+    /// Whether RBAC has rejected the last list of each namespace.
+    pub fn is_forbidden(&self) -> bool {
+        let status = format!("HTTP status {}", StatusCode::FORBIDDEN);
+        let is_forbidden =
+            |state: &&ListState| matches!(state, ListState::Failed(error) if error.contains(&status));
+        self.objects.list_states().iter().filter(is_forbidden).count() == self.lists
+    }
+
     /// Reason for which a list has failed.
     pub fn error(&self) -> Option<String> {
         self.objects.error()

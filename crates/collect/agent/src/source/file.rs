@@ -528,7 +528,11 @@ impl FileFollower {
             }
         }
         for moved in found.moved {
-            positions.extend(self.note_position(moved.to, path, moved.position));
+            positions.extend(self.note_position(
+                moved.to,
+                path,
+                FilePosition { path: path.to_owned(), ..moved.position },
+            ));
         }
         if !positions.is_empty() {
             // Stored before the position in the new text of the file at the path takes the place of the former one.

@@ -1,9 +1,12 @@
 //! State of the objects of a cluster, under the names of kube-state-metrics: scraped from it ([`exporter`]), or made from the
 //! objects by tables ([`pods`], [`workloads`], [`cluster`]).
 
+mod admission;
 mod cluster;
+mod cron;
 mod exporter;
 mod metric;
+mod network;
 mod object;
 mod pods;
 mod special;
@@ -41,7 +44,8 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause before the credentials are read again.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-static KINDS: [Kind; 17] = [
+/// Kinds that the ready rules and dashboards need.
+static REQUIRED_KINDS: [Kind; 17] = [
     pods::PODS,
     workloads::DEPLOYMENTS,
     workloads::REPLICA_SETS,
@@ -61,6 +65,30 @@ static KINDS: [Kind; 17] = [
     cluster::INGRESSES,
 ];
 
+/// Kinds that are read if RBAC allows it.
+static OPTIONAL_KINDS: [Kind; 13] = [
+    workloads::REPLICATION_CONTROLLERS,
+    cluster::LEASES,
+    cluster::LIMIT_RANGES,
+    cluster::SIGNING_REQUESTS,
+    cluster::ATTACHMENTS,
+    network::ENDPOINT_SLICES,
+    network::POLICIES,
+    admission::MUTATING_WEBHOOKS,
+    admission::MUTATING_POLICIES,
+    admission::MUTATING_BINDINGS,
+    admission::VALIDATING_WEBHOOKS,
+    admission::VALIDATING_POLICIES,
+    admission::VALIDATING_BINDINGS,
+];
+
+/// Kinds that are read only if `resources` names them, because they are confidential or deprecated.
+static OPT_IN_KINDS: [Kind; 3] = [cluster::CONFIG_MAPS, cluster::SECRETS, network::ENDPOINTS];
+
+fn kinds() -> impl Iterator<Item = &'static Kind> {
+    REQUIRED_KINDS.iter().chain(&OPTIONAL_KINDS).chain(&OPT_IN_KINDS)
+}
+
 /// Checks the settings.
 ///
 /// # Errors
@@ -73,11 +101,11 @@ pub fn check(config: &KubernetesStateConfig) -> Result<()> {
         return Err(Error::invalid(format!("{NAME}.interval must be at least 1s, not {}", config.interval)));
     }
     let listed = config.metric_labels_allowlist.keys().chain(config.metric_annotations_allowlist.keys());
-    let mut names = config.resources.iter().chain(listed.filter(|name| *name != ALL));
-    match names.find(|name| KINDS.iter().all(|kind| kind.plural != *name)) {
+    let mut names = config.resources.iter().chain(listed).filter(|name| *name != ALL);
+    match names.find(|name| kinds().all(|kind| kind.plural != *name)) {
         None => Ok(()),
         Some(name) => {
-            let known = KINDS.iter().map(|kind| kind.plural).collect::<Vec<_>>().join(", ");
+            let known = kinds().map(|kind| kind.plural).collect::<Vec<_>>().join(", ");
             Err(Error::invalid(format!("{NAME}: there is no resource {name:?}; there are {known}")))
         }
     }
@@ -146,6 +174,8 @@ pub struct StateSource {
 /// The objects of a kind, and those whose series were sent last.
 struct KindState {
     kind: &'static Kind,
+    /// Whether a failed list sets `up` to 0.
+    is_required: bool,
     objects: ObjectWatcher<ObjectSeries>,
     sent: Vec<Arc<ObjectSeries>>,
 }
@@ -223,16 +253,27 @@ impl StateSource {
     /// Lists one kind after the other, so that one page of objects is in memory at a time.
     async fn watch(&self, api: &KubernetesApi) -> Vec<KindState> {
         let (config, mut watched) = (&self.settings.config, Vec::new());
-        let wants = |kind: &&Kind| {
-            config.resources.is_empty() || config.resources.iter().any(|name| name == kind.plural)
-        };
-        for kind in KINDS.iter().filter(wants) {
+        let has_defaults = config.resources.is_empty() || config.resources.iter().any(|name| name == ALL);
+        for kind in kinds() {
+            let is_in = |kinds: &[Kind]| kinds.iter().any(|other| other.plural == kind.plural);
+            let is_named = config.resources.iter().any(|name| name == kind.plural);
+            if !is_named && (!has_defaults || is_in(&OPT_IN_KINDS)) {
+                continue;
+            }
             let namespaces = if kind.has_namespace { config.namespaces.clone() } else { Vec::new() };
             let query = ObjectQuery { namespaces, ..ObjectQuery::new(kind.api_version, kind.plural) };
             let maker = SeriesMaker::new(kind, config);
             let mut objects = ObjectWatcher::start(api, &query, move |object| Some(maker.series(&object)));
             objects.ready().await;
-            watched.push(KindState { kind, objects, sent: Vec::new() });
+            if !is_named && is_in(&OPTIONAL_KINDS) && objects.is_forbidden() {
+                tracing::info!(
+                    resource = kind.plural,
+                    "RBAC forbids listing this optional kind, so it has no series"
+                );
+                continue;
+            }
+            let is_required = is_named || is_in(&REQUIRED_KINDS);
+            watched.push(KindState { kind, is_required, objects, sent: Vec::new() });
         }
         watched
     }
@@ -245,17 +286,17 @@ impl StateSource {
         labels.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
     }
 
-    /// Sends all series, and `up`, which is 0 while a kind cannot be listed.
+    /// Sends all series, and `up`, which is 0 while a required kind cannot be listed.
     async fn send(&self, watched: &mut [KindState]) {
         let (labels, now_ns) = (self.labels(), self.clock.now_ns());
         let round = Round { labels: &labels, ts_ms: now_ns / 1_000_000 };
         let mut is_up = true;
-        for KindState { kind, objects, sent } in watched {
+        for KindState { kind, is_required, objects, sent } in watched {
             let now = objects.all();
             let count = self.store(round.changes(sent, &now), round).await;
             *sent = now;
             let error = objects.error();
-            is_up &= error.is_none();
+            is_up &= error.is_none() || !*is_required;
             self.sources.update(NAME, kind.plural, |source| {
                 if error.is_some() && source.error.is_none() {
                     tracing::warn!(

@@ -1,7 +1,9 @@
 //! The metrics of machines, namespaces, storage and the network.
 
-use super::metric::Measure::{Code, Condition, Count, Number, One, Resources, States};
-use super::metric::{CREATED, DELETED, Kind, each, metric};
+use super::metric::Measure::{
+    Code, Condition, Count, EachText, Length, Number, One, Resources, States, Time,
+};
+use super::metric::{CREATED, DELETED, Kind, VERSION, each, metric};
 use super::special;
 
 pub const NODES: Kind = Kind {
@@ -92,9 +94,12 @@ pub const VOLUMES: Kind = Kind {
                 ("local_fs", "local.fsType"),
                 ("host_path", "hostPath.path"),
                 ("host_path_type", "hostPath.type"),
+                ("fc_lun", "fc.lun"),
             ],
-            One,
+            Code(special::fibre_channel),
         ),
+        each("_volume_mode", "spec", &[("volumemode", "volumeMode|Filesystem")], One),
+        each("_access_mode", "spec.accessModes", &[("access_mode", "")], One),
         metric("_capacity_bytes", Count("spec.capacity.storage")),
         each("_claim_ref", "spec.claimRef", &[("name", "name"), ("claim_namespace", "namespace")], One),
         metric(
@@ -116,12 +121,8 @@ pub const CLAIMS: Kind = Kind {
         each(
             "_info",
             "spec",
-            &[
-                ("storageclass", "storageClassName"),
-                ("volumename", "volumeName"),
-                ("volumemode", "volumeMode"),
-            ],
-            One,
+            &[("volumename", "volumeName"), ("volumemode", "volumeMode")],
+            Code(special::claim_class),
         ),
         each("_access_mode", "spec.accessModes", &[("access_mode", "")], One),
         metric("_resource_requests_storage_bytes", Number("spec.resources.requests.storage")),
@@ -191,8 +192,83 @@ pub const INGRESSES: Kind = Kind {
     metrics: &[
         CREATED,
         metric("_info", Code(special::ingress_class)),
-        metric("_metadata_resource_version", Number("metadata.resourceVersion")),
+        VERSION,
         each("_path", "spec.rules", &[("host", "host")], Code(special::ingress_paths)),
-        each("_tls", "spec.tls", &[("secret", "secretName")], Code(special::ingress_hosts)),
+        each("_tls", "spec.tls", &[("secret", "secretName")], EachText("tls_host", "hosts")),
+    ],
+};
+
+pub const CONFIG_MAPS: Kind = Kind {
+    api_version: "v1",
+    plural: "configmaps",
+    prefix: "kube_configmap",
+    identity: &[("namespace", "metadata.namespace"), ("configmap", "metadata.name")],
+    has_namespace: true,
+    metrics: &[CREATED, VERSION, metric("_info", One)],
+};
+
+pub const SECRETS: Kind = Kind {
+    api_version: "v1",
+    plural: "secrets",
+    prefix: "kube_secret",
+    identity: &[("namespace", "metadata.namespace"), ("secret", "metadata.name")],
+    has_namespace: true,
+    metrics: &[
+        CREATED,
+        VERSION,
+        metric("_info", One),
+        metric("_owner", Code(special::owners)),
+        each("_type", "", &[("type", "type")], One),
+    ],
+};
+
+pub const LEASES: Kind = Kind {
+    api_version: "coordination.k8s.io/v1",
+    plural: "leases",
+    prefix: "kube_lease",
+    identity: &[("namespace", "metadata.namespace"), ("lease", "metadata.name")],
+    has_namespace: true,
+    metrics: &[
+        each("_owner", "", &[("lease_holder", "spec.holderIdentity")], Code(special::owner_names)),
+        metric("_renew_time", Time("spec.renewTime")),
+    ],
+};
+
+pub const LIMIT_RANGES: Kind = Kind {
+    api_version: "v1",
+    plural: "limitranges",
+    prefix: "kube_limitrange",
+    identity: &[("namespace", "metadata.namespace"), ("limitrange", "metadata.name")],
+    has_namespace: true,
+    metrics: &[CREATED, each("", "spec.limits", &[("type", "type")], Code(special::limit_range))],
+};
+
+pub const SIGNING_REQUESTS: Kind = Kind {
+    api_version: "certificates.k8s.io/v1",
+    plural: "certificatesigningrequests",
+    prefix: "kube_certificatesigningrequest",
+    identity: &[("certificatesigningrequest", "metadata.name"), ("signer_name", "spec.signerName")],
+    has_namespace: false,
+    metrics: &[
+        CREATED,
+        metric("_cert_length", Code(special::certificate_length)),
+        each("_condition", "", &[("condition", "|approved")], Length("status.conditions[type=Approved]")),
+        each("_condition", "", &[("condition", "|denied")], Length("status.conditions[type=Denied]")),
+        each("_condition", "", &[("condition", "|failed")], Length("status.conditions[type=Failed]")),
+    ],
+};
+
+pub const ATTACHMENTS: Kind = Kind {
+    api_version: "storage.k8s.io/v1",
+    plural: "volumeattachments",
+    prefix: "kube_volumeattachment",
+    identity: &[("volumeattachment", "metadata.name")],
+    has_namespace: false,
+    metrics: &[
+        CREATED,
+        each("_info", "spec", &[("attacher", "attacher"), ("node", "nodeName")], One),
+        each("_spec_source_persistentvolume", "spec.source.persistentVolumeName", &[("volumename", "")], One),
+        metric("_status_attached", Count("status.attached")),
+        metric("_status_attachment_metadata", Code(special::attachment_metadata)),
     ],
 };

@@ -18,6 +18,7 @@ const CONDITION_STATES: [(&str, &str); 3] = [("true", "True"), ("false", "False"
 
 pub const CREATED: Metric = metric("_created", Measure::Time("metadata.creationTimestamp"));
 pub const DELETED: Metric = metric("_deletion_timestamp", Measure::Time("metadata.deletionTimestamp"));
+pub const VERSION: Metric = metric("_metadata_resource_version", Measure::Number("metadata.resourceVersion"));
 
 /// A kind of objects with its metrics.
 #[derive(Debug)]
@@ -64,6 +65,8 @@ pub enum Measure {
     Condition(&'static str),
     /// 1 with the label `reason` of the state at a path. No series without that state.
     Reason(&'static str),
+    /// A label and a path: 1 for each text there.
+    EachText(&'static str, &'static str),
     /// A map of quantities, with the labels `resource` and `unit`.
     Resources(&'static str),
     /// A function for other values. It gets the item and the object.
@@ -136,6 +139,9 @@ impl Measure {
                 .into_iter()
                 .map(|state| Point::new(&[("reason", &text(&state["reason"]))], 1.0))
                 .collect(),
+            Self::EachText(label, path) => {
+                items(item, path).into_iter().map(|value| Point::new(&[(label, &text(value))], 1.0)).collect()
+            }
             Self::Resources(path) => entries(field(item, path))
                 .filter_map(|(name, amount)| {
                     Some(Point::new(

@@ -78,23 +78,29 @@ impl SeriesMaker {
 
 impl Allowlist {
     fn row(&self, object: &Value) -> Row {
-        let mut by_label: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
-        for (name, value) in entries(&object["metadata"][format!("{}s", self.what)]) {
-            if self.names.iter().any(|allowed| allowed == ALL || allowed == name) {
-                by_label.entry(format!("{}_{}", self.what, snake_case(name))).or_default().push(value);
-            }
-        }
-        let mut labels = BTreeMap::new();
-        for (name, values) in &by_label {
-            for (value, number) in values.iter().zip(1..) {
-                let name = if values.len() == 1 { name.clone() } else { format!("{name}_conflict{number}") };
-                labels.insert(name, text(value));
-            }
-        }
-        let labels = labels.into_iter().filter(|(_, text)| !text.is_empty());
-        let labels = labels.map(|(name, text)| (name.into(), text.into())).collect();
-        Row { name: self.metric.clone(), point: Point { labels, value: 1.0 } }
+        let all = entries(&object["metadata"][format!("{}s", self.what)]);
+        let allowed =
+            all.filter(|(name, _)| self.names.iter().any(|allowed| allowed == ALL || allowed == *name));
+        Row { name: self.metric.clone(), point: map_point(self.what, allowed) }
     }
+}
+
+/// A series that has the entries of a map as labels, each name with `prefix`.
+pub fn map_point<'v>(prefix: &str, map: impl Iterator<Item = (&'v String, &'v Value)>) -> Point {
+    let mut by_label: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
+    for (name, value) in map {
+        by_label.entry(format!("{prefix}_{}", snake_case(name))).or_default().push(value);
+    }
+    let mut labels = BTreeMap::new();
+    for (name, values) in &by_label {
+        for (value, number) in values.iter().zip(1..) {
+            let name = if values.len() == 1 { name.clone() } else { format!("{name}_conflict{number}") };
+            labels.insert(name, text(value));
+        }
+    }
+    let labels = labels.into_iter().filter(|(_, text)| !text.is_empty());
+    let labels = labels.map(|(name, text)| (name.into(), text.into())).collect();
+    Point { labels, value: 1.0 }
 }
 
 fn snake_case(name: &str) -> String {

@@ -74,6 +74,18 @@ pub const PODS: Kind = Kind {
             "_status_qos_class",
             States("qos_class", "status.qosClass", &["BestEffort", "Burstable", "Guaranteed"]),
         ),
+        each(
+            "_resourceclaim_info",
+            "spec.resourceClaims",
+            &[("claim_name", "name"), ("resourceclaim_template_name", "resourceClaimTemplateName")],
+            Code(special::resource_claim),
+        ),
+        each(
+            "_status_disruption_reason",
+            "status.conditions[type=DisruptionTarget]",
+            &[],
+            Code(special::disruption_reason),
+        ),
         metric("_status_reason", Code(special::pod_reasons)),
         each("_status_ready", "status.conditions[type=Ready]", &[], Condition("condition")),
         each("_status_scheduled", "status.conditions[type=PodScheduled]", &[], Condition("condition")),

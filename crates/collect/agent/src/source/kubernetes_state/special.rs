@@ -1,6 +1,7 @@
 //! Metrics that no row of a table can describe. Each function gets an item and its object.
 
 use super::metric::{Point, entries, field, items, number, text};
+use super::object::map_point;
 use serde_json::Value;
 
 /// Reasons of pods that have a series of their own; any other is `Other`.
@@ -13,6 +14,13 @@ const POD_REASONS: [&str; 8] = [
     "Shutdown",
     "TerminationByKubelet",
     "UnexpectedAdmissionError",
+];
+const DISRUPTION_REASONS: [&str; 5] = [
+    "PreemptionByScheduler",
+    "DeletionByTaintManager",
+    "EvictionByEvictionAPI",
+    "DeletionByPodGC",
+    "TerminationByKubelet",
 ];
 const JOB_REASONS: [&str; 3] = ["BackoffLimitExceeded", "DeadlineExceeded", "Evicted"];
 
@@ -168,6 +176,57 @@ pub fn ingress_paths(rule: &Value, _: &Value) -> Vec<Point> {
     items(rule, "http.paths").into_iter().map(point).collect()
 }
 
-pub fn ingress_hosts(tls: &Value, _: &Value) -> Vec<Point> {
-    items(tls, "hosts").into_iter().map(|host| Point::new(&[("tls_host", &text(host))], 1.0)).collect()
+/// Like [`owners`], for the kinds whose series do not say which owner is the controller.
+pub fn owner_names(item: &Value, object: &Value) -> Vec<Point> {
+    let mut points = owners(item, object);
+    points.iter_mut().for_each(|point| point.labels.retain(|(name, _)| name != "owner_is_controller"));
+    points
+}
+
+pub fn is_true(condition: &Value, _: &Value) -> Vec<Point> {
+    vec![Point::flag(&[], condition["status"] == "True")]
+}
+
+pub fn disruption_reason(condition: &Value, _: &Value) -> Vec<Point> {
+    let reason = condition["reason"].as_str().filter(|reason| DISRUPTION_REASONS.contains(reason));
+    vec![Point::new(&[("reason", reason.unwrap_or("Other"))], 1.0)]
+}
+
+/// The name of a claim that was made from a template is in the pod's status.
+pub fn resource_claim(claim: &Value, pod: &Value) -> Vec<Point> {
+    let named = specification(claim, pod, "status.resourceClaimStatuses").unwrap_or(claim);
+    vec![Point::new(&[("resourceclaim_name", &text(&named["resourceClaimName"]))], 1.0)]
+}
+
+/// Kubernetes prefers the deprecated annotation to the field.
+pub fn claim_class(spec: &Value, claim: &Value) -> Vec<Point> {
+    let annotated = claim["metadata"]["annotations"].get("volume.beta.kubernetes.io/storage-class");
+    vec![Point::new(&[("storageclass", &text(annotated.unwrap_or(&spec["storageClassName"])))], 1.0)]
+}
+
+pub fn fibre_channel(spec: &Value, _: &Value) -> Vec<Point> {
+    let joined = |path| items(spec, path).into_iter().map(text).collect::<Vec<_>>().join(",");
+    vec![Point::new(&[("fc_wwids", &joined("fc.wwids")), ("fc_target_wwns", &joined("fc.targetWWNs"))], 1.0)]
+}
+
+pub fn limit_range(limit: &Value, _: &Value) -> Vec<Point> {
+    let of_constraint = |constraint: &'static str| {
+        entries(&limit[constraint]).filter_map(move |(name, amount)| {
+            Some(Point::new(&[("resource", name), ("constraint", constraint)], number(amount)?))
+        })
+    };
+    ["min", "max", "default", "defaultRequest", "maxLimitRequestRatio"]
+        .into_iter()
+        .flat_map(of_constraint)
+        .collect()
+}
+
+/// Bytes of a certificate, which the API has in base64.
+pub fn certificate_length(_: &Value, request: &Value) -> Vec<Point> {
+    let bytes = text(&request["status"]["certificate"]).trim_end_matches('=').len() * 3 / 4;
+    vec![Point::new(&[], bytes as f64)]
+}
+
+pub fn attachment_metadata(_: &Value, attachment: &Value) -> Vec<Point> {
+    vec![map_point("metadata", entries(&attachment["status"]["attachmentMetadata"]))]
 }

@@ -15,7 +15,11 @@ fn objects() -> Vec<Value> {
 
 fn series_of(object: &Value, config: &KubernetesStateConfig) -> Arc<ObjectSeries> {
     let prefix = format!("kube_{}", object["kind"].as_str().unwrap().to_lowercase());
-    let kind = KINDS.iter().find(|kind| kind.prefix == prefix).unwrap();
+    let kind = kinds()
+        .find(|kind| {
+            kind.prefix == prefix.replace("kube_endpoints", "kube_endpoint") || kind.prefix == prefix
+        })
+        .unwrap();
     assert_eq!(object["apiVersion"], kind.api_version);
     Arc::new(SeriesMaker::new(kind, config).series(object))
 }
@@ -54,6 +58,18 @@ fn objects_have_the_series_of_kube_state_metrics() {
 }
 
 #[test]
+fn rare_objects_have_the_series_of_kube_state_metrics() {
+    let list = include_str!("../../../../../../deploy/tests/kubernetes/rare_objects.yaml");
+    let (list, config) = (config::yaml::from_str::<Value>(list).unwrap(), config(json!({})));
+    let all: Vec<_> =
+        list["items"].as_array().unwrap().iter().map(|object| series_of(object, &config)).collect();
+    let lines = lines(&[], &all);
+    for wanted in include_str!("rare_series.txt").lines() {
+        assert!(lines.iter().any(|line| line == wanted), "{wanted} in {lines:#?}");
+    }
+}
+
+#[test]
 fn series_end_with_their_state_and_their_object() {
     let config = config(json!({}));
     let mut pod = objects().into_iter().find(|object| object["metadata"]["name"] == "cart-1-a").unwrap();
@@ -81,7 +97,7 @@ fn objects_of_any_shape_do_no_harm() {
             ["conditions", "containerStatuses", "containers", "metrics", "rules", "hard", "annotations"];
         let inner: Value = fields.iter().map(|name| (*name, part.clone())).collect();
         for object in [part.clone(), json!({"metadata": inner, "spec": inner, "status": inner})] {
-            for kind in &KINDS {
+            for kind in kinds() {
                 lines(&[], &[Arc::new(SeriesMaker::new(kind, &config).series(&object))]);
             }
         }
@@ -118,6 +134,6 @@ fn wrong_settings_are_named() {
     let error = |value| check(&config(value)).unwrap_err().to_string();
     assert!(error(json!({"source": "both"})).contains("auto or api, not \"both\""));
     assert!(error(json!({"interval": "10ms"})).contains("at least 1s"));
-    assert!(error(json!({"resources": ["secrets"]})).contains("no resource \"secrets\"; there are pods"));
+    assert!(error(json!({"resources": ["roles"]})).contains("no resource \"roles\"; there are pods"));
     assert!(error(json!({"metric_labels_allowlist": {"pod": ["app"]}})).contains("no resource \"pod\""));
 }

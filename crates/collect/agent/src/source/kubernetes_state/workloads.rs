@@ -1,8 +1,8 @@
 //! The metrics of what makes and scales pods.
 
 use super::metric::Measure::{Code, Condition, Count, Length, Number, One, Time};
-use super::metric::{CREATED, DELETED, Kind, Metric, each, metric};
-use super::special;
+use super::metric::{CREATED, DELETED, Kind, Metric, VERSION, each, metric};
+use super::{cron, special};
 
 const GENERATION: Metric = metric("_metadata_generation", Count("metadata.generation"));
 const OBSERVED: Metric = metric("_status_observed_generation", Count("status.observedGeneration"));
@@ -19,6 +19,8 @@ pub const DEPLOYMENTS: Kind = Kind {
         GENERATION,
         OBSERVED,
         metric("_spec_replicas", Number("spec.replicas")),
+        metric("_status_terminating_replicas", Number("status.terminatingReplicas")),
+        metric("_owner", Code(special::owner_names)),
         metric("_spec_paused", Count("spec.paused")),
         metric("_spec_strategy_rollingupdate_max_unavailable", Code(special::max_unavailable)),
         metric("_spec_strategy_rollingupdate_max_surge", Code(special::max_surge)),
@@ -49,6 +51,7 @@ pub const REPLICA_SETS: Kind = Kind {
         metric("_owner", Code(special::owners)),
         metric("_spec_replicas", Number("spec.replicas")),
         metric("_status_replicas", Count("status.replicas")),
+        metric("_status_terminating_replicas", Number("status.terminatingReplicas")),
         metric("_status_fully_labeled_replicas", Count("status.fullyLabeledReplicas")),
         metric("_status_ready_replicas", Count("status.readyReplicas")),
     ],
@@ -123,6 +126,7 @@ pub const JOBS: Kind = Kind {
         metric("_status_failed", Code(special::job_failures)),
         metric("_status_start_time", Time("status.startTime")),
         metric("_status_completion_time", Time("status.completionTime")),
+        each("_status_suspended", "status.conditions[type=Suspended]", &[], Code(special::is_true)),
         each("_complete", "status.conditions[type=Complete]", &[], Condition("condition")),
         each("_failed", "status.conditions[type=Failed]", &[], Condition("condition")),
     ],
@@ -146,7 +150,9 @@ pub const CRON_JOBS: Kind = Kind {
             ],
             One,
         ),
-        metric("_metadata_resource_version", Number("metadata.resourceVersion")),
+        VERSION,
+        metric("_next_schedule_time", Code(cron::next_time)),
+        metric("_schedule_invalid", Code(cron::invalid)),
         metric("_spec_suspend", Number("spec.suspend")),
         metric("_spec_starting_deadline_seconds", Number("spec.startingDeadlineSeconds")),
         metric("_spec_successful_job_history_limit", Number("spec.successfulJobsHistoryLimit")),
@@ -177,6 +183,8 @@ pub const AUTOSCALERS: Kind = Kind {
             ],
             One,
         ),
+        metric("_spec_behavior_scale_up_tolerance", Number("spec.behavior.scaleUp.tolerance")),
+        metric("_spec_behavior_scale_down_tolerance", Number("spec.behavior.scaleDown.tolerance")),
         metric("_spec_max_replicas", Count("spec.maxReplicas")),
         metric("_spec_min_replicas", Number("spec.minReplicas")),
         each("_spec_target_metric", "spec.metrics", &[], Code(special::scaling_metric)),
@@ -201,5 +209,24 @@ pub const DISRUPTION_BUDGETS: Kind = Kind {
         metric("_status_desired_healthy", Count("status.desiredHealthy")),
         metric("_status_pod_disruptions_allowed", Count("status.disruptionsAllowed")),
         metric("_status_expected_pods", Count("status.expectedPods")),
+    ],
+};
+
+pub const REPLICATION_CONTROLLERS: Kind = Kind {
+    api_version: "v1",
+    plural: "replicationcontrollers",
+    prefix: "kube_replicationcontroller",
+    identity: &[("namespace", "metadata.namespace"), ("replicationcontroller", "metadata.name")],
+    has_namespace: true,
+    metrics: &[
+        CREATED,
+        GENERATION,
+        OBSERVED,
+        metric("_owner", Code(special::owners)),
+        metric("_spec_replicas", Number("spec.replicas")),
+        metric("_status_replicas", Count("status.replicas")),
+        metric("_status_fully_labeled_replicas", Count("status.fullyLabeledReplicas")),
+        metric("_status_ready_replicas", Count("status.readyReplicas")),
+        metric("_status_available_replicas", Count("status.availableReplicas")),
     ],
 };
