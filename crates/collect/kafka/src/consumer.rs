@@ -262,10 +262,14 @@ impl Consumer {
     /// Whether an answer of the coordinator with `code` lets the member go on. Otherwise it must join again.
     fn is_member(&self, code: Code) -> Result<bool> {
         match code {
-            Code::REBALANCE_IN_PROGRESS
-            | Code::ILLEGAL_GENERATION
-            | Code::UNKNOWN_MEMBER
-            | Code::MEMBER_ID_REQUIRED => Ok(false),
+            Code::REBALANCE_IN_PROGRESS | Code::MEMBER_ID_REQUIRED => Ok(false),
+            Code::ILLEGAL_GENERATION | Code::UNKNOWN_MEMBER => {
+                self.client.warn(&format!(
+                    "Kafka group {} has gone on without this member, which joins again; if this repeats, raise session_timeout of {}",
+                    self.config.group_id, self.config.session_timeout
+                ));
+                Ok(false)
+            }
             code => code.check(format_args!("group {}", self.config.group_id)).map(|()| true),
         }
     }
