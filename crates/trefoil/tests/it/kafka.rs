@@ -485,7 +485,7 @@ async fn check_client_certificate_and_oauth(broker: &Program) {
 async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
     let mut broker = Program::apache_kafka(3, &[]);
     // Node 3 has the only replica of partition 0.
-    broker.execute("create app 3,12,21,12");
+    broker.execute("create app 3,1,2,1");
     for partition in ["0", "1", "2", "3"] {
         broker.produce("app", &["-p", partition], "early\n".repeat(10).as_bytes());
     }
@@ -515,7 +515,7 @@ async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
     broker.execute("start 3");
     wait_for("all lines", 280, async || lines(&server, "{job=~\".+\"}").await).await;
     // The partitions get other leaders.
-    for change in ["0 1", "1 21", "2 12", "3 21"] {
+    for change in ["0 1", "1 2", "2 1", "3 2"] {
         broker.execute(&format!("move app {change}"));
     }
     post_json(port, "/loki/api/v1/push", &push("d", 10)).await;
