@@ -1,6 +1,6 @@
 //! Watches that all jobs of a process share. Each monitor of the Prometheus operator is a job, and most look at the same pods.
 
-use crate::api::{Api, Resource};
+use crate::api::Resource;
 use crate::objects::KubernetesApi;
 use crate::packed::PackedObject;
 use crate::watch::Objects;
