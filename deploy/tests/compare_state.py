@@ -27,6 +27,8 @@ from test_kubernetes_state import APPLY, OBJECTS, Metrics
 LISTED = re.compile(
     r"^kube_deployment_status_condition .*reason=(unknown|FailedCreate)|^kube_ingress_path .*service_port=(0|web) "
     r"|^kube_node_info .*node=rare-1|_status_target_metric .* 0.00[12]| -62135596800.0$"
+    r"|^kube_cronjob_next_schedule_time cronjob=zoned "
+    r"|^kube_(lease|limitrange|replicationcontroller|volumeattachment|(mutating|validating)[a-z]+)_(labels|annotations) "
 )
 
 
@@ -38,8 +40,11 @@ def cron_job(number: int) -> Object:
         first, last = sorted(chance.sample(range(low, high + 1), 2))
         return chance.choice(["*", "*", "*/3", f"{first}", f"{first}-{last}", f"{first},{last}", f"{low}-{high}/2"])
 
+    fields = [field(*limits) for limits in ((0, 59), (0, 23), (1, 28), (1, 12), (0, 6))]
+    # A day of the month together with a weekday is a listed difference, which the CronJob `zoned` shows.
+    fields[chance.choice((2, 4))] = "*"
     spec = {
-        "schedule": " ".join(field(*limits) for limits in ((0, 59), (0, 23), (1, 28), (1, 12), (0, 6))),
+        "schedule": " ".join(fields),
         "timeZone": chance.choice(["UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata"]),
         "jobTemplate": {"spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a"}]}}}},
     }
@@ -99,7 +104,8 @@ def collect(plane: ControlPlane, server: Server, exporter: str) -> tuple[set[str
     }
     (plane.folder / "agent.yaml").write_text(json.dumps(settings))
     port, metrics = free_port(), Metrics(server.url)
-    flags = f"""--kubeconfig={plane.kubeconfig} --host=127.0.0.1 --port={port} --telemetry-host=127.0.0.1 --telemetry-port={free_port()}
+    flags = f"""--kubeconfig={plane.kubeconfig} --host=127.0.0.1 --port={port}
+        --telemetry-host=127.0.0.1 --telemetry-port={free_port()}
         --resources={",".join(resources)} --metric-labels-allowlist=*=[*] --metric-annotations-allowlist=*=[*]"""
     for command in ([exporter, *flags.split()], [PROGRAM, "agent", f"--config.file={plane.folder}/agent.yaml"]):
         plane.processes.append(subprocess.Popen(command))
