@@ -11,6 +11,8 @@ ALLOWED_SKIPS = {
     "needs the programs of Kubernetes in TREFOIL_TEST_KUBERNETES",
     "needs a Kubernetes API server in TREFOIL_TEST_KUBECONFIG",
     "needs the manifests in TREFOIL_TEST_KUBE_PROMETHEUS",
+    "needs the chart in TREFOIL_TEST_OPERATOR_CRDS",
+    "needs the chart in TREFOIL_PREVIOUS_CHART",
 }
 
 

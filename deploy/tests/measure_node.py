@@ -49,6 +49,18 @@ CGROUP = {
 }
 
 
+def add_container_files(folder: Path, number: int, uid: str) -> Path:
+    """Makes the cgroups of the pod shop-NUMBER, and returns the place of its log."""
+    cgroup = folder / "cgroup" / "kubepods" / f"pod{uid}" / f"{number:064x}"
+    cgroup.mkdir(parents=True)
+    for file, text in CGROUP.items():
+        (cgroup / file).write_text(text)
+        (cgroup.parent / file).write_text(text)
+    logs = folder / "log" / "pods" / f"shop_shop-{number}_{uid}" / "app"
+    logs.mkdir(parents=True)
+    return logs / "0.log"
+
+
 def add_pod(api: ControlPlane, folder: Path, number: int) -> TextIO:
     """Makes a pod on the node `busy`, and returns its log."""
     name, path = f"shop-{number}", "/api/v1/namespaces/shop/pods"
@@ -57,14 +69,7 @@ def add_pod(api: ControlPlane, folder: Path, number: int) -> TextIO:
     container = {"name": "app", "image": "shop:1", "containerID": f"containerd://{number:064x}", "state": {"running": {}}}
     status = {"phase": "Running", "podIP": f"10.1.0.{number + 1}", "containerStatuses": [container]}
     api.request("PATCH", f"{path}/{name}/status", {"status": status})
-    cgroup = folder / "cgroup" / "kubepods" / f"pod{uid}" / f"{number:064x}"
-    cgroup.mkdir(parents=True)
-    for file, text in CGROUP.items():
-        (cgroup / file).write_text(text)
-        (cgroup.parent / file).write_text(text)
-    logs = folder / "log" / "pods" / f"shop_{name}_{uid}" / "app"
-    logs.mkdir(parents=True)
-    return (logs / "0.log").open("a")
+    return add_container_files(folder, number, uid).open("a")
 
 
 def add_other_nodes(api: ControlPlane, count: int) -> None:

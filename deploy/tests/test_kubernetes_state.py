@@ -189,7 +189,7 @@ def metrics(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Metrics]:
 
 
 def test_rules() -> None:
-    files = [HERE / "kubernetes" / name for name in ("alerts.yaml", "records.yaml")]
+    files = [HERE / "kubernetes" / name for name in ("alerts.yaml", "collection.yaml", "records.yaml")]
     subprocess.run([PROGRAM, "rules", "test", *files], check=True)
 
 

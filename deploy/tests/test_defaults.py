@@ -1,0 +1,106 @@
+"""Settings that the chart derives from other values: limits, alerts, links, labels and namespaces."""
+
+from __future__ import annotations
+
+import helm_python as helm
+import pytest
+import yaml
+
+from chart import Object, of_kind, render
+from test_agent import with_agent
+from test_chart import EVERYTHING, S3
+
+SERIES = "max_global_series_per_user"
+
+
+def files(values: Object) -> dict[str, str]:
+    objects = of_kind(with_agent(values), "ConfigMap", "Secret")
+    return {name: text for found in objects for name, text in (found.get("data") or found["stringData"]).items()}
+
+
+def file(values: Object, name: str = "trefoil.yaml") -> Object:
+    return dict(yaml.safe_load(files(values)[name]))
+
+
+@pytest.mark.parametrize(
+    ("values", "series"),
+    [
+        ({}, 1_000_000),
+        ({"resources": {"limits": {"memory": "1.5Gi"}}}, 375_000),
+        ({"resources": {"limits": {"memory": "8590M"}}}, 2_000_000),
+        ({"resources": {"limits": {"memory": 2 << 30}}}, 500_000),
+        ({"resources": {"limits": {"memory": "256Mi"}}}, None),
+        ({"resources": {"limits": None, "requests": {"memory": "16Gi"}}}, 4_000_000),
+        ({"mode": "distributed", "bucket": S3}, 1_500_000),
+        ({"config": {"limits_config": {SERIES: 0}}}, 0),
+        ({"multiTenant": True}, None),
+    ],
+)
+def test_limits_follow_the_memory(values: Object, series: int | None) -> None:
+    assert file(values)["limits_config"].get(SERIES) == series
+
+
+def test_the_agents_tenant_has_the_limits_that_the_user_does_not_set() -> None:
+    own = {"overrides": {"kubernetes": {"max_query_series": 7}}}
+    values = {"multiTenant": True, "runtimeConfig": own, "config": {"limits_config": {"ingestion_rate_mb": 1}}}
+    limits = file(values, "runtime.yaml")["overrides"]["kubernetes"]
+    assert (limits[SERIES], limits["max_query_series"], limits.get("ingestion_rate_mb")) == (1_000_000, 7, None)
+
+
+def test_alerts_on_the_server_are_loaded_once_and_only_if_it_is_scraped() -> None:
+    assert {"rules.yaml", "agent-alerts.yaml", "general-alerts.yaml"} <= files({}).keys()
+    assert "rules.yaml" not in files({"monitoring": {"rules": True}})
+    assert "rules.yaml" in files({"monitoring": {"rules": True}, "agent": {"operator": {"ruleSelector": "a=b"}}})
+    assert "rules.yaml" not in files({"config": {"trefoil": {"require_token": True}}, "agent": {"tokenSecret": "token"}})
+
+
+def test_watchdog_reaches_only_a_route_that_takes_it() -> None:
+    own = EVERYTHING["alertmanager"]
+    made = file({"alertmanager": own}, "alertmanager.yml")
+    assert made["receivers"] == [*own["receivers"], {"name": made["route"]["routes"][0]["receiver"]}]
+    routed = own | {"route": {"receiver": "team", "routes": [{"matchers": ["alertname=Watchdog"]}]}}
+    assert file({"alertmanager": routed}, "alertmanager.yml") == routed
+
+
+@pytest.mark.parametrize(
+    ("values", "ruler"),
+    [
+        ({"ingress": EVERYTHING["ingress"]}, {"external_url": "https://trefoil.example"}),
+        ({"ingress": {"enabled": True, "host": "a.example"}}, {"external_url": "http://a.example"}),
+        ({"ingress": {"enabled": True, "host": "*.example"}}, None),
+        ({"httpRoute": EVERYTHING["httpRoute"]}, {"external_url": "https://trefoil.example"}),
+        ({"agent": {"cluster": "eu"}}, {"external_labels": {"cluster": "eu"}}),
+        ({"agent": {"cluster": "eu"}, "multiTenant": True}, None),
+    ],
+)
+def test_links_and_labels_of_alerts(values: Object, ruler: Object | None) -> None:
+    assert file(values).get("ruler") == ruler
+
+
+@pytest.mark.parametrize("search", ["", "ALL"])
+def test_objects_name_their_namespace(search: str) -> None:
+    sidecar = {"rules": {"enabled": True, "searchNamespace": search}}
+    values = {"mode": "distributed", "bucket": S3, "sidecar": sidecar, "roles": {"querier": {"autoscaling": {"enabled": True}}}}
+    for found in with_agent(EVERYTHING | values | {"config": {}, "rules": {}, "extraObjects": []}):
+        assert found["metadata"].get("namespace") == (None if found["kind"].startswith("Cluster") else "observability"), found
+
+
+def test_rendered_crds_are_no_hooks() -> None:
+    """Argo CD deletes hooks before each sync."""
+    found = of_kind(with_agent({"agent": {"operator": {"definitions": True}}}), "CustomResourceDefinition")
+    assert len(found) == 6 and "helm.sh/hook" not in str(found)
+
+
+def test_the_server_reads_secrets_only_for_routes_of_named_namespaces() -> None:
+    def namespaces(operator: Object) -> list[str]:
+        bindings = of_kind(with_agent({"agent": {"operator": operator}}), "RoleBinding")
+        return [found["metadata"]["namespace"] for found in bindings if found["subjects"][0]["name"] == "trefoil"]
+
+    assert namespaces({"secretNamespaces": ["shop"]}) == ["shop"]
+    assert namespaces({"secretNamespaces": ["shop"], "alertmanagerConfigs": {"enabled": False}}) == []
+
+
+def test_a_name_that_is_too_long_for_pods_is_rejected() -> None:
+    render({}, name="a" * 44)
+    with pytest.raises(helm.HelmError, match="53 characters and the limit is 52"):
+        render({}, name="a" * 45)

@@ -1,0 +1,94 @@
+"""The chart's CRDs beside those of the Prometheus operator, with a real API server and Helm.
+
+TREFOIL_TEST_OPERATOR_CRDS names the folder of the chart prometheus-operator-crds, and TREFOIL_PREVIOUS_CHART that of a chart of
+Trefoil which has the CRDs in its manifest.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from chart import Object
+from control_plane import VARIABLE, ControlPlane, programs
+
+NAMESPACE = "observability"
+MONITORS = f"/apis/monitoring.coreos.com/v1/namespaces/{NAMESPACE}/podmonitors"
+CRD = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/podmonitors.monitoring.coreos.com"
+# Kinds that Trefoil does not read. Their CRDs only take time.
+OPTIONS = [f"--set=crds.{kind}.enabled=false" for kind in ("alertmanagers", "prometheusagents", "prometheuses", "thanosrulers")]
+
+
+def monitor(name: str) -> Object:
+    metadata = {"name": name, "namespace": NAMESPACE}
+    return {"apiVersion": "monitoring.coreos.com/v1", "kind": "PodMonitor", "metadata": metadata, "spec": {"selector": {}}}
+
+
+VALUES: Object = {"monitoring": {"rules": True, "podMonitor": True}, "extraObjects": [monitor("extra")]}
+
+
+@pytest.fixture
+def operator() -> str:
+    return os.environ.get("TREFOIL_TEST_OPERATOR_CRDS") or pytest.skip("needs the chart in TREFOIL_TEST_OPERATOR_CRDS")
+
+
+@pytest.fixture
+def previous() -> Path:
+    return Path(os.environ.get("TREFOIL_PREVIOUS_CHART") or pytest.skip("needs the chart in TREFOIL_PREVIOUS_CHART"))
+
+
+@pytest.fixture
+def api(tmp_path: Path) -> Iterator[ControlPlane]:
+    with ControlPlane(programs() or pytest.skip(f"needs the programs of Kubernetes in {VARIABLE}"), tmp_path) as running:
+        running.add_namespace(NAMESPACE)
+        yield running
+
+
+def helm(api: ControlPlane, *arguments: str) -> str:
+    return api.run("helm", f"--namespace={NAMESPACE}", *arguments)
+
+
+def monitors(api: ControlPlane) -> set[str]:
+    return {found["metadata"]["name"] for found in api.request("GET", MONITORS)["items"]}
+
+
+def has_schema(api: ControlPlane) -> bool:
+    return "podMetricsEndpoints" in str(api.request("GET", CRD)["spec"])
+
+
+@pytest.mark.parametrize("order", ["before", "after by Helm", "after by kubectl"])
+def test_the_operators_crds_outlast_the_release(operator: str, api: ControlPlane, order: str) -> None:
+    if order == "before":
+        helm(api, "install", "crds", operator, *OPTIONS)
+    api.helm(NAMESPACE, VALUES)
+    api.apply(monitor("own"))
+    assert has_schema(api) == (order == "before")
+    if order == "after by Helm":
+        helm(api, "install", "crds", operator, "--take-ownership", *OPTIONS)
+    elif order == "after by kubectl":
+        api.run("kubectl", "apply", "--server-side", "--filename=-", text=helm(api, "template", operator, *OPTIONS))
+    assert has_schema(api) and monitors(api) == {"own", "trefoil", "extra"}
+    api.helm(NAMESPACE, VALUES)
+    helm(api, "rollback", "trefoil", "1")
+    assert has_schema(api) and monitors(api) == {"own", "trefoil", "extra"}
+    api.helm(NAMESPACE, VALUES)
+    helm(api, "uninstall", "trefoil")
+    assert has_schema(api) and monitors(api) == {"own"}
+
+
+def test_objects_outlast_an_upgrade_from_the_previous_chart(operator: str, previous: Path, api: ControlPlane) -> None:
+    api.helm(NAMESPACE, {}, chart=previous)
+    api.apply(monitor("own"))
+    api.helm(NAMESPACE, {}, "--reuse-values")
+    helm(api, "rollback", "trefoil", "1")
+    assert monitors(api) == {"own"}
+    # This removes the annotation that keeps Helm from deleting the CRDs of the old manifest.
+    helm(api, "install", "crds", operator, "--take-ownership", *OPTIONS)
+    with pytest.raises(AssertionError, match="could delete CRDs") as refusal:
+        api.helm(NAMESPACE, {})
+    api.run(*str(refusal.value).split("first run: ")[1].splitlines()[0].split())
+    api.helm(NAMESPACE, {})
+    assert has_schema(api) and monitors(api) == {"own"}
