@@ -87,20 +87,19 @@ def add_pod(api: ControlPlane, folder: Path, number: int, state: Object) -> None
 def add_operator_objects(api: ControlPlane, pods: int) -> None:
     """Makes the targets of the shop, one that is down, a monitor whose Secret cannot be read, and the route of the team."""
 
-    def of_shop(kind: str, name: str, spec: Object) -> Object:
-        metadata = {"name": name, "namespace": "shop"}
-        return {"apiVersion": "monitoring.coreos.com/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec}
+    def add(kind: str, name: str, spec: Object) -> None:
+        version = "monitoring.coreos.com/v1alpha1"
+        body = {"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec}
+        assert api.request("POST", f"/apis/{version}/namespaces/shop/{kind.lower()}s", body), f"{kind} has no CRD"
 
     targets = [{"targets": [f"127.0.0.1:{SHOP_PORT}"], "labels": {"part": str(n)}} for n in range(0, pods, PODS_PER_TARGET)]
     closed = {"staticConfigs": [{"targets": ["127.0.0.1:9"], "labels": {"namespace": "shop"}}]}
     receiver = {"name": "team", "webhookConfigs": [{"url": f"http://127.0.0.1:{SHOP_PORT}"}]}
     route = {"receiver": "team", "groupBy": ["alertname"], "groupWait": "1s"}
-    api.apply(
-        of_shop("ScrapeConfig", "shop", {"staticConfigs": targets}),
-        of_shop("ScrapeConfig", "closed", closed),
-        of_shop("ScrapeConfig", "secret", closed | {"authorization": {"credentials": {"name": "absent", "key": "token"}}}),
-        of_shop("AlertmanagerConfig", "team", {"route": route, "receivers": [receiver]}),
-    )
+    add("ScrapeConfig", "shop", {"staticConfigs": targets})
+    add("ScrapeConfig", "closed", closed)
+    add("ScrapeConfig", "secret", closed | {"authorization": {"credentials": {"name": "absent", "key": "token"}}})
+    add("AlertmanagerConfig", "team", {"route": route, "receivers": [receiver]})
 
 
 class Processes:

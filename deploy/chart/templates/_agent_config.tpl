@@ -141,7 +141,7 @@ relabel_configs:
   {{- with $logs.relabelConfigs }}{{ toYaml . | nindent 2 }}{{ end }}
 pipeline_stages:
   {{- if $hasHost }}
-  - cri: {}
+  - cri: {docker_fallback: true}
   - labeldrop: [filename]
   {{- end }}
   {{- with $logs.stages }}{{ toYaml . | nindent 2 }}{{ end }}
