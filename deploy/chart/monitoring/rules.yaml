@@ -165,13 +165,13 @@ groups:
           impact: Pushes wait for the disk.
           action: Use a faster volume, or one that no other program writes to.
       - alert: TrefoilFlushFailing
-        expr: sum by (cluster, namespace, pod, instance, signal) (increase(trefoil_store_flush_failures_total[15m])) > 0
-        for: 15m
+        expr: max by (cluster, namespace, pod, instance, signal) (trefoil_store_flush_failing_seconds) > 0
+        for: 5m
         labels: {severity: critical}
         annotations:
           summary: Rows cannot be written to the object store.
           impact: Nothing is lost, but the log grows until the disk is full.
-          action: Check the address, the credentials and the state of the object store.
+          action: '`trefoil status` has the cause. Check the address, the credentials and the state of the object store.'
       - alert: TrefoilObjectStoreErrors
         expr: |
           sum by (cluster, namespace, pod, instance, operation) (
