@@ -200,6 +200,11 @@ impl ClusterObjects {
         let refresh = settings.secret_refresh_interval.duration().max(CHANGE_PAUSE);
         let (mut references, mut known) = (References::new(refresh), BTreeMap::new());
         objects.ready().await;
+        // A list that fails does not mean that there are no objects, so notifications go on waiting for them.
+        while objects.error().is_some() && objects.all().is_empty() {
+            self.report("AlertmanagerConfig", objects.error(), BTreeMap::new(), &mut known);
+            objects.changed().await;
+        }
         loop {
             let (all, mut texts) = (objects.all(), Vec::new());
             references.refresh(&self.api, &all).await;

@@ -175,6 +175,10 @@ impl Source for KubernetesSource {
         Box::pin(self.find_all())
     }
 
+    fn partial_failure(&self) -> Option<String> {
+        self.state.lock().watches.iter().find_map(|watch| watch.objects.error())
+    }
+
     fn wait(&self) -> BoxFuture<'_, ()> {
         let is_watching = !self.state.lock().tasks.is_empty();
         Box::pin(async move {

@@ -14,6 +14,11 @@ pub trait Source: Send + Sync + 'static {
     /// The labels of all current targets.
     fn find(&self) -> BoxFuture<'_, Result<Vec<Labels>>>;
 
+    /// Reason why a successful search may have missed targets, such as one forbidden namespace.
+    fn partial_failure(&self) -> Option<String> {
+        None
+    }
+
     /// Returns when it is time to look again.
     fn wait(&self) -> BoxFuture<'_, ()>;
 }

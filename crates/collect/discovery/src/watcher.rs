@@ -91,9 +91,12 @@ impl Discovery {
         let mut tasks = task::Group::new();
         for (at, source) in sources.into_iter().enumerate() {
             let (found, errors, sender) = (found.clone(), errors.clone(), sender.clone());
+            let source = Arc::<dyn Source>::from(source);
+            let searched = source.clone();
             let was_asked = AtomicBool::new(false);
             let publish: Arc<Publish> = Arc::new(move |targets: Result<Vec<Labels>>| {
-                let error = targets.as_ref().err().map(Error::to_string);
+                let error =
+                    targets.as_ref().err().map(Error::to_string).or_else(|| searched.partial_failure());
                 let has_other_error = std::mem::replace(&mut errors.lock()[at], error.clone()) != error;
                 let targets = targets.ok();
                 let mut found = found.lock();
@@ -107,7 +110,6 @@ impl Discovery {
                     sender.send_modify(|waiting| *waiting -= usize::from(is_first));
                 }
             });
-            let source = Arc::<dyn Source>::from(source);
             tasks.spawn_restarting("discovery", move || watch(source.clone(), publish.clone()));
         }
         Self { found, errors, changes, _tasks: tasks }
