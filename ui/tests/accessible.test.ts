@@ -48,6 +48,7 @@ test.each(['light', 'dark'] as const)('every place is accessible in %s', async (
     'alerts?view=on-call',
     'alerts?view=objectives',
     'alerts?view=acknowledge',
+    'targets',
     'server',
     'server?view=agents',
     'server?view=queries',

@@ -74,7 +74,8 @@
     nav {
       grid-row: 3;
       flex-direction: row;
-      justify-content: space-around;
+      gap: 2px;
+      overflow-x: auto;
       padding: 2px 4px;
       border-right: 0;
       border-top: 1px solid var(--line);
@@ -83,8 +84,8 @@
       display: none;
     }
     .place {
-      flex: 1;
-      min-width: 0;
+      flex: 1 0 auto;
+      width: auto;
       padding: 5px 0;
     }
   }

@@ -34,6 +34,13 @@ export const PLACE_LIST: Place[] = [
   },
   { name: 'boards', title: 'Boards', icon: 'boards', key: 'b', load: () => import('../places/boards/Boards.svelte') },
   { name: 'alerts', title: 'Alerts', icon: 'alerts', key: 'a', load: () => import('../places/alerts/Alerts.svelte') },
+  {
+    name: 'targets',
+    title: 'Targets',
+    icon: 'target',
+    key: 'u',
+    load: () => import('../places/targets/Targets.svelte'),
+  },
   { name: 'server', title: 'Server', icon: 'server', key: 's', load: () => import('../places/server/Server.svelte') },
   {
     name: 'timeline',

@@ -9,6 +9,7 @@ export const PLACES = [
   'metrics',
   'traces',
   'kubernetes',
+  'targets',
   'boards',
   'alerts',
   'server',

@@ -1,0 +1,116 @@
+<!-- Scrape targets by job, with problems first: rejected objects, targets that are down, and jobs without targets. -->
+<script lang="ts">
+  import { query } from '../../api/query.svelte'
+  import { fetchTargets, type ScrapePool } from '../../api/targets'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import { go, route } from '../../state/route.svelte'
+  import { fullCount } from '../../state/units'
+  import Job from './Job.svelte'
+
+  const REFRESH_MS = 10_000
+  const TARGETS_MAX = 300
+
+  const search = $derived(route.get('search'))
+  const health = $derived(route.get('health'))
+  const scrapePool = $derived(route.get('job'))
+  const list = query(
+    (signal) => (void route.nowMs, fetchTargets({ search, health, scrapePool, limit: TARGETS_MAX }, signal)),
+  )
+
+  const matches = (...texts: string[]) => texts.some((text) => text.toLowerCase().includes(search.toLowerCase()))
+  const rank = (pool: ScrapePool) => (pool.down > 0 || pool.error ? 0 : pool.emptyReason ? 1 : 2)
+  const pools = $derived(list.data?.pools ?? [])
+  const sum = (key: 'up' | 'down') => fullCount(pools.reduce((count, pool) => count + pool[key], 0))
+  const rejected = $derived(
+    (list.data?.rejectedObjects ?? []).filter((one) => !scrapePool && matches(one.kind, one.name, one.reason)),
+  )
+  const jobs = $derived(
+    pools
+      .toSorted((a, b) => rank(a) - rank(b))
+      .map((pool) => ({ pool, targets: list.data?.activeTargets.filter((one) => one.scrapePool === pool.name) ?? [] }))
+      .filter(
+        ({ pool, targets }) =>
+          targets.length > 0 || (matches(pool.name, pool.error, pool.emptyReason) && (!health || rank(pool) < 2)),
+      ),
+  )
+
+  $effect(() => {
+    const timer = setInterval(() => list.loading || list.again(), REFRESH_MS)
+    return () => clearInterval(timer)
+  })
+</script>
+
+<div class="targets">
+  <div class="row toolbar">
+    <input
+      class="input"
+      type="search"
+      placeholder="Job, URL, label value or error"
+      aria-label="Find a target"
+      value={search}
+      oninput={(event) => go({ search: event.currentTarget.value || null }, { replace: true })}
+    />
+    <button
+      class="button small"
+      aria-pressed={health === 'down'}
+      onclick={() => go({ health: health ? null : 'down' })}
+    >
+      Only problems
+    </button>
+    {#if scrapePool}<button class="button small" onclick={() => go({ job: null })}>Show all jobs</button>{/if}
+    {#if list.data}<span class="dim">{sum('up')} up, {sum('down')} down</span>{/if}
+  </div>
+  {#if list.error}<ErrorBox error={list.error} retry={() => list.again()} />{/if}
+  {#each list.data?.warnings ?? [] as warning, at (at)}<p class="level-warn" role="status">
+      Incomplete: {warning}.
+    </p>{/each}
+  {#if rejected.length > 0}
+    <section class="card">
+      <h2>Rejected Kubernetes objects</h2>
+      {#each rejected as one, at (at)}
+        <div>
+          <p><span class="dim">{one.kind}</span> <strong>{one.name}</strong></p>
+          <p class="mono level-error">{one.reason}</p>
+        </div>
+      {/each}
+    </section>
+  {/if}
+  {#each jobs as { pool, targets }, at (at)}<Job {pool} {targets} />{/each}
+  {#if list.data && jobs.length + rejected.length === 0}
+    <section class="card">
+      {#if search || health || scrapePool}
+        <h2>Nothing matches this filter</h2>
+      {:else}
+        <h2>No scrape targets</h2>
+        <p class="dim">
+          Add <code>scrape_configs</code> to the server or an agent, or create a ServiceMonitor. By default, agents report
+          their targets every 30 seconds.
+        </p>
+      {/if}
+    </section>
+  {/if}
+</div>
+
+<style>
+  .targets {
+    display: grid;
+    align-content: start;
+    grid-auto-rows: max-content;
+    gap: 10px;
+    height: 100%;
+    overflow: auto;
+    padding: 10px 12px 24px;
+    overflow-wrap: anywhere;
+  }
+  .toolbar {
+    flex-wrap: wrap;
+  }
+  input {
+    flex: 0 1 320px;
+  }
+  section {
+    display: grid;
+    gap: 8px;
+    padding: 10px 12px;
+  }
+</style>
