@@ -3,6 +3,7 @@
 mod answer;
 mod connection;
 mod cookies;
+mod request_first;
 
 pub use connection::exchange;
 

@@ -349,3 +349,12 @@ async fn only_a_body_without_a_length_may_end_without_close_notify() {
         assert_eq!(report.failure.is_none(), is_up, "{report:?}");
     }
 }
+
+#[tokio::test]
+async fn an_answer_may_arrive_before_the_request() {
+    let (near, mut far) = tokio::io::duplex(4096);
+    far.write_all(b"HTTP/1.0 200 OK\r\n\r\n").await.unwrap();
+    let (response, _connection) =
+        crate::http::exchange(Box::new(near), false, Default::default()).await.unwrap();
+    assert_eq!(response.status(), StatusCode::OK);
+}

@@ -1,5 +1,6 @@
 //! The connection of one request by HTTP, also through a proxy.
 
+use super::request_first::RequestFirst;
 use super::{Hop, HttpProbe, PHASES};
 use crate::address::{Stream, all_addresses};
 use crate::tls::Tls;
@@ -30,7 +31,7 @@ pub async fn exchange(
     has_http2: bool,
     request: Request<Full<Bytes>>,
 ) -> Result<(Response<Incoming>, Connection)> {
-    let (stream, mut connection) = (TokioIo::new(stream), Connection::new());
+    let (stream, mut connection) = (TokioIo::new(RequestFirst::new(stream)), Connection::new());
     // Errors of the connection reach the request, too.
     let response = if has_http2 {
         let (mut sender, work) =
