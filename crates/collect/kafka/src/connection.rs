@@ -58,7 +58,7 @@ impl Connection {
                     .map_err(|_| Error::invalid(format!("{name:?} is no name of a server")))?;
                 // Made for each connection, so that renewed certificates are used.
                 let connector = TlsConnector::from(Arc::new(connect::client_config(tls)?));
-                Box::new(connector.connect(name, socket).await.map_err(failed)?)
+                Box::new(connector.connect(name, socket).await.map_err(connect::explain_tls).map_err(failed)?)
             }
         };
         let versions = vec![(ApiVersions::KEY, ApiVersions::VERSIONS)];
