@@ -16,6 +16,7 @@ const proxy = Object.fromEntries(
     '/services',
     '/log_level',
     '/ready',
+    '/cluster',
   ].map((path) => [path, { target, ws: true }]),
 )
 
