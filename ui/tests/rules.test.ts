@@ -147,7 +147,7 @@ test('fifty rules are made, changed, copied, paused, silenced and deleted, and n
       expected.push(rule)
       made += 1
     } else if (action === 'pause') {
-      await choose(page, one.name, one.paused ? 'Go on' : 'Pause')
+      await choose(page, one.name, one.paused ? 'Resume' : 'Pause')
       expected[at] = { ...one, paused: !one.paused }
     } else if (action === 'silence') {
       const card = page.getByRole('region', { name: `Rule ${one.name}`, exact: true })

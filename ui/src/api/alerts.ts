@@ -8,7 +8,9 @@ export interface ActiveAlert {
   annotations: Labels
   state: 'firing' | 'pending' | 'inactive'
   activeAt?: string
+  /** Empty for an alert of another sender. */
   value: string
+  generatorURL?: string
 }
 
 export interface Rule {
@@ -24,6 +26,8 @@ export interface Rule {
   health: string
   lastError?: string
   lastEvaluation?: string
+  /** Selectors that used to match and no longer do. */
+  blind?: { selector: string; since: string; summary: string }[]
 }
 
 /** A rule as it is written in a file. */

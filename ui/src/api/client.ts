@@ -89,7 +89,7 @@ export interface RequestOptions {
   urgent?: boolean
   method?: string
   headers?: Record<string, string>
-  body?: string
+  body?: string | ArrayBuffer
 }
 
 export function url(path: string, params: Params = {}): string {

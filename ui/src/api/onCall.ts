@@ -38,7 +38,7 @@ export const deleteCover = (schedule: string, id: string) =>
 export const calendarUrl = (schedule: string) => location.origin + url(`${pathOf(schedule)}/calendar`)
 
 /** Lets people stand in as a calendar says, and returns the number of shifts. */
-export const importCalendar = async (schedule: string, body: string) =>
+export const importCalendar = async (schedule: string, body: ArrayBuffer) =>
   (await getJson<{ shifts: number }>(`${pathOf(schedule)}/calendar`, {}, { method: 'PUT', body })).shifts
 
 const ACKNOWLEDGEMENTS = 'trefoil/api/v1/acknowledgements'

@@ -25,6 +25,9 @@ export interface Receiver {
   name: string
   /** Receivers that take turns in getting its notifications; null without a schedule. */
   people: string[] | null
+  escalation: { after: string; receiver: string }[]
+  /** Whether it is empty on purpose, like `null`. */
+  discards: boolean
   /** Each name is a kind with a position, such as `slack[0]`. */
   integrations: { name: string; target: string; sendsResolved: boolean }[]
 }
@@ -65,6 +68,14 @@ export interface ManagerConfig extends ManagerText {
   canChange: boolean
   /** File of the server's configuration; empty without one. */
   file: string
+  /** Parts of the configuration that do not work as they are written. */
+  problems: string[]
+  /** People on call who cannot be notified. */
+  onCallProblems: string[]
+  /** Whether rules also send their alerts to other Alertmanagers. */
+  hasExternal: boolean
+  /** Labels that the server adds to the alerts of all rules. */
+  externalLabels: Labels
   routing: Routing
 }
 
@@ -103,6 +114,7 @@ export interface ManagedAlert {
   labels: Labels
   annotations: Labels
   startsAt: string
+  generatorURL: string
   receivers: { name: string }[]
   acknowledgement?: { by: string; time: string }
   fingerprint: string

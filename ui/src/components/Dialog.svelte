@@ -10,8 +10,12 @@
     /** Takes most of the window. */
     full?: boolean
     top?: boolean
+    /** Whether closing would lose input, so that Escape and a click beside it ask first. */
+    isChanged?: boolean
   }
-  let { label, close, children, wide = false, full = false, top = false }: Props = $props()
+  let { label, close, children, wide = false, full = false, top = false, isChanged = false }: Props = $props()
+
+  const mayClose = () => !isChanged || confirm('Discard your changes?')
 
   function show(dialog: HTMLDialogElement): void {
     dialog.showModal()
@@ -25,7 +29,8 @@
   class:full
   class:top
   onclose={close}
-  onclick={(event) => event.target === event.currentTarget && close()}
+  oncancel={(event) => mayClose() || event.preventDefault()}
+  onclick={(event) => event.target === event.currentTarget && mayClose() && close()}
 >
   <div>{@render children()}</div>
 </dialog>

@@ -8,6 +8,7 @@
   import Waiting from '../../components/Waiting.svelte'
   import { route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
+  import Annotations from './Annotations.svelte'
   import { labelsText } from './routing'
 
   const NAME_KEY = 'trefoil.name'
@@ -51,7 +52,8 @@
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
     {#each alerts.slice(0, SHOWN_MAX) as { labels, annotations, startsAt, acknowledgement }, at (at)}
       <div>
-        <strong>{annotations.summary ?? labels.alertname}</strong>
+        <strong>{labels.alertname}</strong>
+        <Annotations {annotations} />
         <p class="mono">{labelsText(labels)}</p>
         <p class="dim">
           began {agoText(Date.parse(startsAt), Date.now())}{acknowledgement

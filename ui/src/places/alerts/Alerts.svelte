@@ -2,7 +2,7 @@
 <script lang="ts">
   import { expireSilence, fetchRules, fetchSilences, type Silence } from '../../api/alerts'
   import { asApiError } from '../../api/client'
-  import { fetchManagedAlerts, type ManagedAlert } from '../../api/routing'
+  import { fetchManagedAlerts, fetchManagerConfig, type ManagedAlert } from '../../api/routing'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Icon from '../../components/Icon.svelte'
   import Waiting from '../../components/Waiting.svelte'
@@ -17,7 +17,7 @@
   import OnCall from './OnCall.svelte'
   import RuleCard from './RuleCard.svelte'
   import RuleEditor from './RuleEditor.svelte'
-  import { rulesOf, stateRank, type FoundRule } from './rule'
+  import { rulesOf, stateRank, unsilenced, withPostedAlerts, type FoundRule } from './rule'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
@@ -32,18 +32,21 @@
   const silences = ask((signal) => (void route.nowMs, fetchSilences(signal).catch((): Silence[] => [])))
   const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const rules = $derived(rulesOf(groups.data ?? []))
-  const alerting = $derived(rules.filter(({ rule }) => rule.type === 'alerting'))
+  const listed = $derived(withPostedAlerts(rules, groups.data || groups.error ? (managed.data ?? []) : []))
+  const alerting = $derived(listed.filter(({ rule }) => rule.type === 'alerting' && rule.state !== 'inactive'))
   const active = $derived((silences.data ?? []).filter((silence) => silence.status.state !== 'expired'))
   const counts = $derived({
-    firing: alerting.filter(({ rule }) => rule.state === 'firing').length,
-    pending: alerting.filter(({ rule }) => rule.state === 'pending').length,
+    firing: alerting.flatMap(({ rule }) => unsilenced(rule, active, 'firing')).length,
+    pending: alerting.flatMap(({ rule }) => unsilenced(rule, active, 'pending')).length,
   })
-  const view = $derived(route.get('view') || (counts.firing + counts.pending > 0 ? 'active' : 'all'))
+  const view = $derived(route.get('view') || (alerting.length > 0 ? 'active' : 'all'))
+  const config = ask((signal) => (void [route.nowMs, view], fetchManagerConfig(signal).catch(() => undefined)))
+  const problems = $derived([...(config.data?.problems ?? []), ...(config.data?.onCallProblems ?? [])])
   const isOverRules = $derived(view === 'active' || view === 'all')
   const shown = $derived(
-    (view === 'active' ? alerting.filter(({ rule }) => rule.state !== 'inactive') : rules)
+    (view === 'active' ? alerting : rules)
       .filter(({ rule, group }) =>
-        `${rule.name} ${group.name} ${rule.query}`.toLowerCase().includes(wanted.toLowerCase()),
+        `${rule.name} ${group?.name ?? ''} ${rule.query}`.toLowerCase().includes(wanted.toLowerCase()),
       )
       .toSorted((a, b) => stateRank(a.rule) - stateRank(b.rule)),
   )
@@ -60,29 +63,37 @@
 
 <div class="alerts">
   <div class="row toolbar">
-    <button class="button small" aria-pressed={view === 'active'} onclick={() => go({ view: 'active' })}>
-      <span class="level-error">●</span> Firing {counts.firing} · <span class="level-warn">◐</span> Pending {counts.pending}
-    </button>
-    <button class="button small" aria-pressed={view === 'all'} onclick={() => go({ view: 'all' })}>
-      All rules {rules.length}
-    </button>
-    <button class="button small" aria-pressed={view === 'silences'} onclick={() => go({ view: 'silences' })}>
-      Silences {active.length}
-    </button>
-    <button class="button small" aria-pressed={view === 'routes'} onclick={() => go({ view: 'routes' })}>Routes</button>
-    <button class="button small" aria-pressed={view === 'receivers'} onclick={() => go({ view: 'receivers' })}>
-      Receivers
-    </button>
-    <button class="button small" aria-pressed={view === 'notifications'} onclick={() => go({ view: 'notifications' })}>
-      Notifications
-    </button>
-    <button class="button small" aria-pressed={view === 'on-call'} onclick={() => go({ view: 'on-call' })}>
-      On call
-    </button>
-    <button class="button small" aria-pressed={view === 'noise'} onclick={() => go({ view: 'noise' })}>Noise</button>
-    <button class="button small" aria-pressed={view === 'objectives'} onclick={() => go({ view: 'objectives' })}>
-      Objectives
-    </button>
+    <div class="row views">
+      <button class="button small" aria-pressed={view === 'active'} onclick={() => go({ view: 'active' })}>
+        <span class="level-error">●</span> Firing {counts.firing} · <span class="level-warn">◐</span> Pending {counts.pending}
+      </button>
+      <button class="button small" aria-pressed={view === 'all'} onclick={() => go({ view: 'all' })}>
+        All rules {rules.length}
+      </button>
+      <button class="button small" aria-pressed={view === 'silences'} onclick={() => go({ view: 'silences' })}>
+        Silences {active.length}
+      </button>
+      <button class="button small" aria-pressed={view === 'routes'} onclick={() => go({ view: 'routes' })}>
+        Routes
+      </button>
+      <button class="button small" aria-pressed={view === 'receivers'} onclick={() => go({ view: 'receivers' })}>
+        Receivers
+      </button>
+      <button
+        class="button small"
+        aria-pressed={view === 'notifications'}
+        onclick={() => go({ view: 'notifications' })}
+      >
+        Notifications
+      </button>
+      <button class="button small" aria-pressed={view === 'on-call'} onclick={() => go({ view: 'on-call' })}>
+        On call
+      </button>
+      <button class="button small" aria-pressed={view === 'noise'} onclick={() => go({ view: 'noise' })}>Noise</button>
+      <button class="button small" aria-pressed={view === 'objectives'} onclick={() => go({ view: 'objectives' })}>
+        Objectives
+      </button>
+    </div>
     {#if isOverRules}
       <input class="input" type="search" placeholder="Find a rule" aria-label="Find a rule" bind:value={wanted} />
     {/if}
@@ -95,11 +106,14 @@
       <button class="button primary" onclick={() => go({ new: true })}><Icon name="plus" size={14} />New rule</button>
     {/if}
   </div>
+  {#if view !== 'acknowledge'}{#each problems as problem, at (at)}<p class="level-warn problem">
+        ⚠ {problem}
+      </p>{/each}{/if}
   <Waiting query={groups} />
   {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
   {#if view === 'silences'}
     <SilenceList silences={active} change={(silence) => (edited = { silence })} end={(id) => void unsilence(id)} />
-  {:else if view === 'routes' || view === 'receivers'}<Manager {view} />
+  {:else if view === 'routes' || view === 'receivers'}<Manager {view} saved={() => config.again()} />
   {:else if view === 'notifications'}<Notifications />
   {:else if view === 'on-call'}<OnCall />
   {:else if view === 'acknowledge'}<Acknowledge />
@@ -111,22 +125,24 @@
         {found}
         silences={active}
         managed={managed.data ?? []}
-        edit={(copy) => (editedRule = { found, copy })}
+        edit={(copy) => (editedRule = found.group && { found, copy })}
+        config={config.data}
         unsilence={(id) => void unsilence(id)}
         changed={() => groups.again()}
         silenced={() => silences.again()}
       />
     {:else}
       {#if groups.data}
-        {#if rules.length > 0}
+        {#if rules.length > 0 || wanted}
           <p class="none">{wanted ? 'No rule contains this.' : 'Nothing fires.'}</p>
         {:else}
           <div class="first">
             <h2>There are no rules yet</h2>
             <p class="dim">
-              A rule asks a question every minute, and fires when the answer crosses a threshold. Begin with one of
-              these, with
-              <i>Alert when…</i> beside a query in Metrics, or with the rule files of Prometheus, Mimir or Loki.
+              A rule runs a query every minute, and fires when the result crosses a threshold. Begin with one of these,
+              with
+              <i>Alert when…</i> beside a query in Logs, Metrics or Traces, or with the rule files of Prometheus, Mimir or
+              Loki.
             </p>
             {#each SUGGESTIONS as one (one.name)}
               <button
@@ -156,6 +172,7 @@
 {/if}
 {#if editedRule}
   <RuleEditor
+    config={config.data}
     query={editedRule.found.definition.expr}
     original={editedRule.found}
     copy={editedRule.copy}
@@ -166,7 +183,9 @@
   />
 {:else if route.get('new')}
   <RuleEditor
+    config={config.data}
     query={route.get('q')}
+    language={(['promql', 'logql', 'traceql'] as const).find((one) => one === route.get('new'))}
     {draft}
     close={(saved) => {
       draft = undefined
@@ -185,6 +204,18 @@
   .toolbar {
     padding: 10px 0;
     flex-wrap: wrap;
+  }
+  .views {
+    max-width: 100%;
+    padding: 2px;
+    overflow-x: auto;
+  }
+  .views .button {
+    flex: none;
+  }
+  .problem {
+    margin-bottom: 8px;
+    overflow-wrap: anywhere;
   }
   .none {
     padding: 64px;

@@ -11,7 +11,7 @@
   import Routes from './Routes.svelte'
   import { labelsOf } from './routing'
 
-  let { view }: { view: 'routes' | 'receivers' } = $props()
+  let { view, saved }: { view: 'routes' | 'receivers'; saved: () => void } = $props()
 
   /** Time without a key before a changed text is checked. */
   const PAUSE_MS = 300
@@ -36,6 +36,11 @@
     return previewRouting(changed, labels, signal)
   })
   const routing = $derived(preview.data ?? config.data?.routing)
+
+  function changed(): void {
+    config.again()
+    saved()
+  }
 </script>
 
 <Waiting query={config} />
@@ -44,9 +49,9 @@
   <div class="columns">
     <div class="shown">
       {#if view === 'routes'}<Routes {routing} fault={typed.fault} />
-      {:else}<Receivers {routing} isSaved={draft === undefined} />{/if}
+      {:else}<Receivers config={config.data} {changed} {routing} isSaved={draft === undefined} />{/if}
     </div>
-    <ManagerText config={config.data} error={preview.error} changed={() => config.again()} />
+    <ManagerText config={config.data} error={preview.error} {changed} />
   </div>
 {/if}
 

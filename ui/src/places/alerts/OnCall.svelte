@@ -51,11 +51,12 @@
   }
 
   async function load(schedule: string, input: HTMLInputElement): Promise<void> {
-    const text = await input.files?.[0]?.text()
+    // A line may be folded within a character, so only the server decodes the file.
+    const file = await input.files?.[0]?.arrayBuffer()
     input.value = ''
-    if (text === undefined) return
+    if (file === undefined) return
     try {
-      notice.show(`Shifts from the calendar: ${await importCalendar(schedule, text)}.`)
+      notice.show(`Shifts from the calendar: ${await importCalendar(schedule, file)}.`)
       refusal = ''
     } catch (error) {
       refusal = asApiError(error).message
@@ -77,11 +78,11 @@
 {#if schedules.error}<ErrorBox error={schedules.error} retry={() => schedules.again()} />{/if}
 {#if refusal}<p class="level-error" role="alert">{refusal}</p>{/if}
 {#each schedules.data ?? [] as schedule (schedule.name)}
-  {@const [now] = schedule.shifts}
+  {@const current = schedule.shifts.filter((shift, at) => at === 0 || Date.parse(shift.start) <= Date.now())}
   <section class="card" aria-label="On call for {schedule.name}">
     <div class="row wrap">
       <h2>{schedule.name}</h2>
-      {#if now}<span><strong>{now.person}</strong> until {timeText(now.end)}</span>{/if}
+      {#each current as now, at (at)}<span><strong>{now.person}</strong> until {timeText(now.end)}</span>{/each}
       <span class="gap"></span>
       <button
         class="button small"

@@ -1,25 +1,39 @@
 <!-- Receivers of notifications. A test shows what their services answer. -->
 <script lang="ts">
-  import { fetchNotifications, testReceiver, type Routing, type TestResult } from '../../api/routing'
+  import {
+    fetchNotifications,
+    testReceiver,
+    type ManagerConfig,
+    type Receiver,
+    type Routing,
+    type TestResult,
+  } from '../../api/routing'
   import { asApiError } from '../../api/client'
+  import { fetchOnCall } from '../../api/onCall'
   import { query as ask } from '../../api/query.svelte'
+  import { loadPart } from '../../state/parts'
   import { href, route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
+  import { FORMS } from './integrations'
   import { nodesOf } from './routing'
 
   interface Props {
+    config: ManagerConfig
+    changed: () => void
     routing: Routing
     /** Receivers that are not saved yet cannot be tested. */
     isSaved: boolean
   }
-  let { routing, isSaved }: Props = $props()
+  let { config, changed, routing, isSaved }: Props = $props()
 
   /** Notifications among which the last one of each receiver is looked for. */
   const HISTORY_LENGTH = 200
 
   const nodes = $derived(nodesOf(routing.route))
   const history = ask((signal) => (void route.nowMs, fetchNotifications({ limit: HISTORY_LENGTH }, signal)))
+  const schedules = ask((signal) => (void route.nowMs, fetchOnCall(signal)))
   let results = $state.raw<Record<string, TestResult[] | string | undefined>>({})
+  let edited = $state.raw<{ receiver: string; integration?: Receiver['integrations'][number] }>()
   let running = $state('')
 
   async function test(name: string): Promise<void> {
@@ -38,12 +52,37 @@
 
   function usesText(name: string): string {
     const uses = nodes.filter((one) => one.receiver === name).length
-    return uses === 0 ? 'no route leads here' : uses === 1 ? 'one route leads here' : `${uses} routes lead here`
+    const duties = routing.receivers.flatMap((one) => [
+      ...(one.people?.includes(name) ? [`on call for ${one.name}`] : []),
+      ...(one.escalation.some((step) => step.receiver === name) ? [`in the escalation of ${one.name}`] : []),
+    ])
+    const overrides = (schedules.data ?? []).filter(
+      (one) => !one.people.includes(name) && one.shifts.some((shift) => shift.person === name),
+    )
+    const routes = uses === 0 ? [] : [uses === 1 ? 'one route leads here' : `${uses} routes lead here`]
+    return (
+      [...routes, ...duties, ...overrides.map((one) => `has an override in ${one.name}`)].join(' · ') ||
+      'no route leads here'
+    )
   }
 </script>
 
+<button class="button primary" disabled={!isSaved} onclick={() => (edited = { receiver: '' })}>New receiver</button>
+{#if edited}
+  {#await loadPart(() => import('./ReceiverEditor.svelte')) then part}
+    {#if part}<part.default
+        {config}
+        receiver={edited.receiver}
+        integration={edited.integration}
+        close={(saved) => {
+          edited = undefined
+          if (saved) changed()
+        }}
+      />{/if}
+  {/await}
+{/if}
 <ul>
-  {#each routing.receivers as { name, integrations, people } (name)}
+  {#each routing.receivers as { name, integrations, people, escalation, discards } (name)}
     {@const result = results[name]}
     {@const last = history.data?.find((one) => one.receiver === name)}
     <li class="card" aria-label="Receiver {name}">
@@ -51,6 +90,9 @@
         <strong>{name}</strong>
         <span class="dim">{usesText(name)}</span>
         <span class="gap"></span>
+        <button class="button small" disabled={!isSaved} onclick={() => (edited = { receiver: name })}>
+          Add an integration
+        </button>
         {#if integrations.length > 0 || people}
           <button
             class="button small"
@@ -69,6 +111,13 @@
           <span class="mono">{one.name}</span>
           {one.target}
           {#if !one.sendsResolved}<span class="dim">not told of the end</span>{/if}
+          {#if isSaved && one.name.replace(/\[.*/, '') in FORMS}<button
+              class="button small quiet"
+              aria-label="Edit {one.name} of {name}"
+              onclick={() => (edited = { receiver: name, integration: one })}
+            >
+              Edit
+            </button>{/if}
         </p>
         {#if found}
           <p class="answer" class:level-error={found.status === 'failed'} role="status">
@@ -76,7 +125,10 @@
             {found.error ?? found.answer}
           </p>
         {/if}
-      {:else}{#if !people}<p class="dim">It notifies nobody.</p>{/if}{/each}
+      {:else}{#if !people && escalation.length === 0}<p class={discards ? 'dim' : 'level-warn'}>
+            It notifies nobody.
+          </p>{/if}{/each}
+      {#each escalation as step, at (at)}<p>Escalates to {step.receiver} after {step.after}</p>{/each}
       {#if people}
         <p class="people"><a href={href('alerts', { view: 'on-call' })}>On call</a>: {people.join(', ')} take turns</p>
         {#each Array.isArray(result) ? result : [] as tested, at (at)}
@@ -101,6 +153,7 @@
   ul {
     display: grid;
     gap: 8px;
+    margin-top: 8px;
   }
   li {
     padding: 8px 12px;

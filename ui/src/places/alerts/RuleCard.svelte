@@ -2,16 +2,19 @@
 <script lang="ts">
   import { changeRule, type ActiveAlert, type GroupAddress, type RuleDefinition, type Silence } from '../../api/alerts'
   import { asApiError } from '../../api/client'
-  import type { ManagedAlert } from '../../api/routing'
+  import type { ManagedAlert, ManagerConfig } from '../../api/routing'
   import type { Labels } from '../../api/series'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
+  import { isSpanMetric } from '../../language/alertQuery'
   import { notice } from '../../state/notice.svelte'
   import { go, href, route } from '../../state/route.svelte'
   import { agoText, dateTimeText } from '../../state/time'
   import { threeDigits } from '../../state/units'
+  import Annotations from './Annotations.svelte'
   import { HOUR_MS } from './lengths'
   import RuleChart from './RuleChart.svelte'
+  import SentTo from './SentTo.svelte'
   import { endOf } from './silence'
   import SilenceMenu from './SilenceMenu.svelte'
   import { labelsText as pairsText } from './routing'
@@ -25,11 +28,12 @@
     judged,
     matchersText,
     withPause,
-    type FoundRule,
+    type ListedRule,
   } from './rule'
 
   interface Props {
-    found: FoundRule
+    found: ListedRule
+    config: ManagerConfig | undefined
     silences: Silence[]
     /** The alerts that the Alertmanager knows. */
     managed: ManagedAlert[]
@@ -39,7 +43,7 @@
     changed: () => void
     silenced: () => void
   }
-  let { found, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
+  let { found, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
 
   /** Alerts that are shown of a rule that is not open. */
   const SHOWN_MAX = 5
@@ -55,13 +59,12 @@
   const muted = $derived(alerts.filter(({ silence }) => silence))
   const mutedBy = $derived(muted.length === alerts.length ? muted[0]?.silence : undefined)
   const isFiring = $derived(alerts.some(({ alert, silence }) => alert.state === 'firing' && !silence))
-  const summary = $derived(rule.annotations?.summary ?? rule.annotations?.description)
   const address = $derived.by((): GroupAddress | undefined =>
-    group.source === 'file' ? undefined : { source: group.source, namespace: group.file, name: group.name },
+    !group || group.source === 'file' ? undefined : { source: group.source, namespace: group.file, name: group.name },
   )
   const state = $derived.by(() => {
     if (rule.type === 'recording') return 'recorded'
-    if (isPaused(definition)) return 'paused'
+    if (definition && isPaused(definition)) return 'paused'
     if (mutedBy) return `silenced by ${mutedBy.createdBy} until ${dateTimeText(endOf(mutedBy), route.utc)}`
     if (alerts.length < 2) return rule.state ?? 'inactive'
     const count = (wanted: string) => alerts.filter(({ alert }) => alert.state === wanted).length
@@ -75,7 +78,10 @@
   function lookUrl(alert?: ActiveAlert): string {
     const sinceMs = alert?.activeAt ? Date.parse(alert.activeAt) : Date.now()
     const times = { from: Math.round(sinceMs - HOUR_MS), to: Math.round(Math.min(Date.now(), sinceMs + HOUR_MS)) }
-    return href(isOverLogs(condition.query) ? 'logs' : 'metrics', { q: condition.query, ...times })
+    return href(isOverLogs(condition.query) ? 'logs' : 'metrics', {
+      q: isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query,
+      ...times,
+    })
   }
 
   /** The notifications about alerts with these labels. */
@@ -85,9 +91,6 @@
     const matchers = Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false }))
     return href('alerts', { view: 'acknowledge', labels: `{${matchersText(matchers)}}` })
   }
-
-  /** Templates of an alert that does not fire have no values yet: `{{ $labels.service }}` becomes `‹service›`. */
-  const readable = (text = '') => text.replace(/\{\{\s*\$labels\.(\w+)\s*\}\}/g, '‹$1›')
 
   const labelsText = ({ labels }: ActiveAlert) =>
     Object.entries(labels)
@@ -122,9 +125,9 @@
       <span class="state" class:level-error={rule.state === 'firing'} class:level-warn={rule.state === 'pending'}>
         {rule.state === 'firing' ? '●' : rule.state === 'pending' ? '◐' : rule.type === 'recording' ? '⟲' : '○'}
       </span>
-      <strong>{rule.name}</strong>
+      <strong>{rule.name || 'Unnamed'}</strong>
       <span class="dim">
-        {state}
+        {state}{group ? '' : ' · posted to the Alertmanager'}
         {#if alerts[0]?.alert.activeAt}· {agoText(Date.parse(alerts[0].alert.activeAt), Date.now())}{/if}
       </span>
       {#if alerts[0] && condition.threshold !== undefined}
@@ -138,7 +141,7 @@
           cannot be evaluated: {rule.lastError}
         </span>{/if}
     </button>
-    <a class="button small" href={lookUrl(alerts[0]?.alert)}>Look</a>
+    {#if group}<a class="button small" href={lookUrl(alerts[0]?.alert)}>Explore</a>{/if}
     {#if isFiring}
       <a class="button small" href={acknowledgeUrl(commonLabels(rule))}>
         {takers.every(Boolean) ? `Acknowledged by ${[...new Set(takers)].join(', ')}` : 'Acknowledge'}
@@ -158,7 +161,7 @@
         {#if address}
           <button class="button quiet choice" onclick={choose(() => edit(false))}>Change</button>
         {/if}
-        <button class="button quiet choice" onclick={choose(() => edit(true))}>Copy</button>
+        {#if group}<button class="button quiet choice" onclick={choose(() => edit(true))}>Copy</button>{/if}
         {#if rule.type === 'alerting'}
           {@const labels = alerts[0]?.alert.labels ?? commonLabels(rule)}
           <a class="button quiet choice" href={href('alerts', { view: 'routes', labels: pairsText(labels) })}>
@@ -166,14 +169,14 @@
           </a>
           <a class="button quiet choice" href={toldUrl(commonLabels(rule))}>Who was told</a>
         {/if}
-        {#if address}
+        {#if address && definition}
           {#if rule.type === 'alerting'}
             {@const pause = !isPaused(definition)}
             <button
               class="button quiet choice"
               onclick={choose(() => change(withPause(definition, pause), pause ? 'Paused.' : 'It is evaluated again.'))}
             >
-              {pause ? 'Pause' : 'Go on'}
+              {pause ? 'Pause' : 'Resume'}
             </button>
           {/if}
           <button
@@ -182,11 +185,21 @@
           >
             Delete
           </button>
-        {:else}<p class="dim">It comes from the file {group.file}, and is changed there.</p>{/if}
+        {:else if group}<p class="dim">It comes from the file {group.file}, and is changed there.</p>{/if}
       {/snippet}
     </Menu>
   </header>
-  {#if summary}<p>{main?.annotations.summary ?? readable(summary)}</p>{/if}
+  <div class="about">
+    {#each rule.blind ?? [] as { summary }, at (at)}<p class="level-warn">⚠ {summary}</p>{/each}
+    <Annotations annotations={main?.annotations ?? rule.annotations ?? {}} sourceUrl={main?.generatorURL} />
+    {#if config && rule.type === 'alerting'}
+      <SentTo
+        config={group ? config : { ...config, hasExternal: false, externalLabels: {} }}
+        alerts={main ? alerts.map(({ alert }) => alert.labels) : [commonLabels(rule)]}
+        isPrediction={!main}
+      />
+    {/if}
+  </div>
   {#if main?.annotations.evidence}
     <div class="evidence">
       {#each main.annotations.evidence.split('\n') as line, at (at)}
@@ -195,16 +208,16 @@
           {#if trace}<a href={href('traces', { id: trace[2] })}>{trace[1]}</a>{:else}{line}{/if}
         </p>
       {/each}
-      {#if rowsUrl(main)}<a class="button small" href={rowsUrl(main)}>What it is about</a>{/if}
+      {#if rowsUrl(main)}<a class="button small" href={rowsUrl(main)}>Evidence</a>{/if}
     </div>
   {/if}
-  {#if alerts.length > 1 || isOpen || heldBack[0]}
+  {#if alerts.length > 1 || isOpen || heldBack[0] || !group}
     <ul>
       {#each isOpen ? alerts : alerts.slice(0, SHOWN_MAX) as { alert, silence }, at (at)}
         <li>
           <b class:level-error={alert.state === 'firing' && !silence}>{silence ? 'silenced' : alert.state}</b>
           {#if heldBack[at]}<span>held back by {heldBack[at]}</span>{/if}
-          <span class="mono">{threeDigits(Number(alert.value))}</span>
+          {#if alert.value}<span class="mono">{threeDigits(Number(alert.value))}</span>{/if}
           <span class="mono labels">{labelsText(alert)}</span>
           {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), Date.now())}</span>{/if}
           <a class="button small" href={toldUrl(alert.labels)} aria-label="Who was told of {labelsText(alert)}">Told</a>
@@ -235,7 +248,7 @@
       </p>
     {/if}
   {/if}
-  {#if isOpen}
+  {#if isOpen && group && definition}
     <RuleChart query={rule.query} />
     <pre>{rule.query}</pre>
     <p class="dim">
@@ -248,6 +261,7 @@
 
 <style>
   section {
+    --indent: 38px;
     margin-bottom: 8px;
     border-left-width: 3px;
   }
@@ -256,12 +270,14 @@
   }
   header {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
     gap: 8px;
     padding: 6px 10px;
   }
   .name {
-    flex: 1;
+    flex: 1 1 280px;
+    overflow-wrap: anywhere;
     display: flex;
     flex-wrap: wrap;
     align-items: baseline;
@@ -280,33 +296,45 @@
     display: flex;
     width: 100%;
   }
+  .about,
   section > p {
-    padding: 0 12px 6px 38px;
+    overflow-wrap: anywhere;
+    padding: 0 12px 6px var(--indent);
   }
   .evidence {
-    padding: 0 12px 6px 38px;
+    padding: 0 12px 6px var(--indent);
     color: var(--dim);
   }
   ul {
-    padding: 0 10px 6px 38px;
+    padding: 0 10px 6px var(--indent);
   }
   li {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
-    gap: 10px;
+    gap: 2px 10px;
     padding: 2px 0;
   }
   .labels {
-    flex: 1;
+    flex: 1 1 240px;
     min-width: 0;
     overflow-wrap: anywhere;
   }
   pre {
-    margin: 4px 12px 8px 38px;
+    margin: 4px 12px 8px var(--indent);
     padding: 6px 10px;
     border-radius: 4px;
     background: var(--sunk);
     font: var(--mono);
     white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
+  @media (max-width: 600px) {
+    section {
+      --indent: 10px;
+    }
+    .name {
+      gap: 0 10px;
+    }
   }
 </style>

@@ -5,11 +5,12 @@
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
-  import { unitOf, withIntervals } from '../../language/promql'
+  import { isSpanMetric, withFixedWindow } from '../../language/alertQuery'
+  import { unitOf } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
-  import { unitFormat } from '../../state/units'
+  import { secondsText, unitFormat } from '../../state/units'
   import { conditionOf, isOverLogs } from './rule'
 
   let { query }: { query: string } = $props()
@@ -18,11 +19,18 @@
   const SERIES_MAX = 50
 
   const condition = $derived(conditionOf(query))
+  const stepS = $derived(niceStep(route.range, POINTS))
+  const values = $derived(
+    withFixedWindow(isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query),
+  )
+  const isLowerBound = $derived(
+    condition.operator.startsWith('<') || (condition.operator === '==' && condition.threshold === 0),
+  )
+  // A rule sees every minute. With a longer step, each point is the value that came closest to firing.
+  const text = $derived(stepS > 60 ? `${isLowerBound ? 'min' : 'max'}_over_time((${values}\n)[${stepS}s:1m])` : values)
   const answer = ask((signal) => {
-    if (query.trim() === '') return undefined
-    const stepS = niceStep(route.range, POINTS)
-    const text = withIntervals(condition.query, stepS, (route.range.endMs - route.range.startMs) / 1000)
-    if (isOverLogs(text))
+    if (values.trim() === '') return undefined
+    if (isOverLogs(values))
       return fetchLogSeries(text, route.range, stepS * 1000, { signal }).then((found) => found.frame)
     return fetchSeries(text, route.range, stepS, { signal })
   })
@@ -46,10 +54,16 @@
     />
   {/if}
 </div>
+{#if stepS > 60}<small class="dim">
+    Each point is the {isLowerBound ? 'min' : 'max'} of {secondsText(stepS)}.
+  </small>{/if}
 
 <style>
   .chart {
     height: 160px;
+  }
+  small {
+    padding: 0 12px;
   }
   p {
     padding: 8px;

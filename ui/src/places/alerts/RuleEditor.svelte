@@ -1,27 +1,52 @@
-<!-- Makes a rule from a question, changes one or copies it. The chart shows when it would have fired. -->
+<!-- Makes a rule from a query, changes one or copies it. The chart shows when it would have fired. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { changeRule, type GroupAddress, type RuleDefinition } from '../../api/alerts'
   import { asApiError } from '../../api/client'
+  import type { ManagerConfig } from '../../api/routing'
   import Dialog from '../../components/Dialog.svelte'
   import Editor from '../../components/Editor.svelte'
+  import { alertQuery, withFixedWindow } from '../../language/alertQuery'
+  import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
   import RuleChart from './RuleChart.svelte'
-  import { isOverLogs, pairsOf, pairsText, WAIT_FOR_CAUSE, type FoundRule } from './rule'
+  import {
+    commonLabels,
+    conditionOf,
+    isOverLogs,
+    pairsOf,
+    pairsText,
+    WAIT_FOR_CAUSE,
+    withThreshold,
+    type FoundRule,
+  } from './rule'
+  import SentTo from './SentTo.svelte'
   import type { RuleDraft } from './suggestions'
 
   interface Props {
     query: string
+    /** Language of the page that the query comes from. */
+    language?: Language | undefined
+    config: ManagerConfig | undefined
     draft?: RuleDraft | undefined
     /** The rule to change or copy. */
     original?: FoundRule
     copy?: boolean
     close: (saved: boolean) => void
   }
-  let { query, draft, original, copy = false, close }: Props = $props()
+  let { query, language, config, draft, original, copy = false, close }: Props = $props()
 
   /** Namespace of rules that are made here. */
   const NAMESPACE = 'web'
   const SEVERITIES = ['critical', 'warning', 'info']
+  const OPERATORS = {
+    '>': 'above',
+    '>=': 'at least',
+    '<': 'below',
+    '<=': 'at most',
+    '==': 'equal to',
+    '!=': 'not equal to',
+  }
   const DURATION = String.raw`(\d+(ms|[smhdwy]))*`
 
   // The dialog is made anew for each rule.
@@ -34,43 +59,76 @@
   // svelte-ignore state_referenced_locally
   const {
     summary: oldSummary = draft?.summary ?? '',
+    description: oldDescription = '',
+    runbook_url: oldRunbook = '',
     [WAIT_FOR_CAUSE]: oldWaits = before ? '' : 'true',
     ...otherAnnotations
   } = before?.annotations ?? {}
   // svelte-ignore state_referenced_locally
   const title = changes ? 'Change the rule' : original ? 'Copy of a rule' : 'New rule'
 
-  // svelte-ignore state_referenced_locally
-  let text = $state(query)
-  // svelte-ignore state_referenced_locally
-  let charted = $state(query)
+  const start: ReturnType<typeof alertQuery> = untrack(() => (language ? alertQuery(query, language) : { query }))
+  const firstText = start.counts ? withThreshold(start.query, '>', 0) : start.query
+
+  let text = $state(firstText)
+  let charted = $state(firstText)
+  const condition = $derived(conditionOf(text))
+  let operator = $derived(condition.operator || '>')
+  let threshold = $derived<number | null | undefined>(condition.threshold)
   // svelte-ignore state_referenced_locally
   let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
   let group = $state(changes?.group.name ?? 'alerts')
-  let forText = $state(before ? (before.for ?? '') : '5m')
+  // A single match leaves the window of a count before five minutes of waiting are over.
+  let forText = $state(before ? (before.for ?? '') : start.counts ? '' : '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
   let summary = $state(oldSummary)
+  let description = $state(oldDescription)
+  let runbook = $state(oldRunbook)
+  let isTouched = $state(false)
   let waits = $state(oldWaits === 'true')
   let labelsText = $state(pairsText(otherLabels))
   let annotationsText = $state(pairsText(otherAnnotations))
   let fault = $state('')
   const hasCondition = $derived(/(>=|<=|==|!=|>|<)/.test(text.replace(/\{[^}]*\}/g, '')) || /absent/.test(text))
+  const fixedLabels = $derived.by(() => {
+    try {
+      return commonLabels({ name, labels: written().labels ?? {} })
+    } catch {
+      // A line is half typed.
+      return undefined
+    }
+  })
+
+  /** A search without matches has no value, so a rule that waits for too few needs a zero in its place. */
+  const counted = (comparison: string) =>
+    start.counts && condition.query === start.query && /^(<|==)/.test(comparison)
+      ? `${start.query} or on () vector(0)`
+      : text
+
+  function compare(nextOperator: string, next: number | null | undefined): void {
+    operator = nextOperator
+    threshold = next
+    if (typeof next === 'number' && text.trim() !== '')
+      charted = text = withThreshold(counted(nextOperator), nextOperator, next)
+  }
 
   /** The rule as the form describes it. */
   function written(): RuleDefinition {
     const labels = { ...(severity && { severity }), ...pairsOf(labelsText) }
-    if (isRecorded) return { ...before, record: name, expr: text, labels }
+    if (isRecorded) return { ...before, record: name, expr: withFixedWindow(text), labels }
     const { for: _for, keep_firing_for: _keep, ...kept } = before ?? { expr: text }
     return {
       ...kept,
       alert: name,
-      expr: text,
+      expr: withFixedWindow(text),
       ...(forText && { for: forText }),
       ...(keepText && { keep_firing_for: keepText }),
       labels,
       annotations: {
         ...(summary && { summary }),
+        ...(description && { description }),
+        ...(runbook && { runbook_url: runbook }),
         ...(waits && { [WAIT_FOR_CAUSE]: 'true' }),
         ...pairsOf(annotationsText),
       },
@@ -105,8 +163,8 @@
   }
 </script>
 
-<Dialog label={title} close={() => close(false)} wide>
-  <form onsubmit={save}>
+<Dialog label={title} close={() => close(false)} isChanged={isTouched || text !== firstText} wide>
+  <form onsubmit={save} oninput={() => (isTouched = true)}>
     <h2>{title}</h2>
     <div class="row">
       <Editor
@@ -118,8 +176,26 @@
       />
       <button type="button" class="button" onclick={() => (charted = text)}>Chart</button>
     </div>
+    {#if !isRecorded}
+      <div class="row wrap">
+        Fire when the {start.counts && text.includes(start.query) ? `number of ${start.counts} in 5 minutes` : 'value'} is
+        <select class="input" aria-label="Comparison" bind:value={() => operator, (next) => compare(next, threshold)}>
+          {#each Object.entries(OPERATORS) as [value, words] (value)}<option {value}>{words}</option>{/each}
+        </select>
+        <input
+          class="input"
+          type="number"
+          step="any"
+          aria-label="Threshold"
+          placeholder="threshold"
+          disabled={text.trim() === ''}
+          required={condition.threshold !== undefined}
+          bind:value={() => threshold, (next) => compare(operator, next)}
+        />
+      </div>
+    {/if}
     {#if text && !hasCondition && !isRecorded}<p class="level-warn">
-        Without a comparison such as <code>&gt; 5</code> the rule fires as long as there is any value.
+        Without a threshold the rule fires as long as there is any value.
       </p>{/if}
     {#if charted}<RuleChart query={charted} />{/if}
     <div class="grid">
@@ -143,6 +219,10 @@
     </div>
     {#if !isRecorded}
       <label>Message <input class="input" placeholder="Payments fail" bind:value={summary} /></label>
+      <div class="grid">
+        <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
+        <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>
+      </div>
       <label class="row">
         <input type="checkbox" bind:checked={waits} />
         One message for one cause: a service that fails because of another one rings only if it outlives it
@@ -158,12 +238,13 @@
         {#if !isRecorded}
           <label>
             Notes (annotations), one in each line
-            <textarea class="input mono" rows="3" placeholder="runbook_url: https://…" bind:value={annotationsText}
+            <textarea class="input mono" rows="3" placeholder="dashboard_url: https://…" bind:value={annotationsText}
             ></textarea>
           </label>
         {/if}
       </div>
     </details>
+    {#if config && fixedLabels && !isRecorded}<SentTo {config} alerts={[fixedLabels]} isPrediction />{/if}
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
     <div class="row">
       <span class="gap"></span>
@@ -176,6 +257,7 @@
 <style>
   form {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: 12px;
     padding: 16px 20px;
   }
@@ -186,6 +268,7 @@
   }
   label:not(.row) {
     display: grid;
+    align-content: start;
     gap: 2px;
   }
   textarea {

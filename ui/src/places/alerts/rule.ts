@@ -4,6 +4,7 @@ import type { ActiveAlert, Rule, RuleDefinition, RuleGroup, Silence, SilenceMatc
 import type { ManagedAlert } from '../../api/routing'
 import type { Labels } from '../../api/series'
 import { selectorOf } from '../../language/logql'
+import { tokenize } from '../../language/tokens'
 
 /** A rule with its group. */
 export interface FoundRule {
@@ -24,6 +25,37 @@ export const rulesOf = (groups: RuleGroup[]): FoundRule[] =>
       return definition ? [{ rule, definition, group, key }] : []
     }),
   )
+
+/** A rule of this server, or the alerts of one name that come from elsewhere. */
+export type ListedRule = FoundRule | { rule: Rule; key: string; definition?: undefined; group?: undefined }
+
+/** The rules, followed by the alerts that only the Alertmanager knows: those of other senders, and built-in ones. */
+export function withPostedAlerts(rules: FoundRule[], managed: ManagedAlert[]): ListedRule[] {
+  // The Alertmanager's copy can have more labels, so it is looked up by the label names of each rule's alerts.
+  const keyOf = (labels: Labels, names: string[]) => JSON.stringify(names.map((name) => [name, labels[name] ?? '']))
+  const [own, shapes] = [new Set<string>(), new Map<string, string[]>()]
+  for (const { labels, state } of rules.flatMap(({ rule }) => rule.alerts ?? [])) {
+    const names = Object.keys(labels)
+    shapes.set(names.join(), names)
+    if (state === 'firing') own.add(keyOf(labels, names))
+  }
+  const posted = new Map<string, ActiveAlert[]>()
+  for (const { labels, annotations, startsAt, generatorURL } of managed) {
+    if ([...shapes.values()].some((names) => own.has(keyOf(labels, names)))) continue
+    const alerts = posted.get(labels.alertname ?? '') ?? []
+    alerts.push({ labels, annotations, state: 'firing', activeAt: startsAt, value: '', generatorURL })
+    posted.set(labels.alertname ?? '', alerts)
+  }
+  const others = [...posted].map(([name, alerts]): ListedRule => ({
+    rule: { type: 'alerting', name, query: '', alerts, state: 'firing', health: 'ok' },
+    key: `posted/${name}`,
+  }))
+  return [...rules, ...others]
+}
+
+/** The alerts of a rule that are in `state` and not silenced. Every count of alerts counts these. */
+export const unsilenced = (rule: Rule, silences: Silence[], state: ActiveAlert['state']): ActiveAlert[] =>
+  judged(rule, silences).flatMap(({ alert, silence }) => (alert.state === state && !silence ? [alert] : []))
 
 /** Annotation that pauses a rule. */
 const PAUSED = 'trefoil_paused'
@@ -58,7 +90,7 @@ export function heldBackBy(labels: Labels, all: ManagedAlert[]): string {
 }
 
 /** Labels that all alerts of a rule have, also later ones: its name, and labels without a template. */
-export const commonLabels = (rule: Rule): Labels => ({
+export const commonLabels = (rule: Pick<Rule, 'name' | 'labels'>): Labels => ({
   alertname: rule.name,
   ...Object.fromEntries(Object.entries(rule.labels ?? {}).filter(([, value]) => !value.includes('{{'))),
 })
@@ -112,34 +144,45 @@ export function conditionOf(query: string): Condition {
   if (!found) return { query, operator: '', threshold: undefined }
   const [, left = '', operator = '', number] = found
   // A comparison inside of parentheses is not the last one.
-  const depth = [...left].reduce((sum, char) => sum + (char === '(' ? 1 : char === ')' ? -1 : 0), 0)
+  const depth = tokenize(left).reduce((sum, { text }) => sum + Number(text === '(') - Number(text === ')'), 0)
   return depth === 0
     ? { query: left, operator, threshold: Number(number) }
     : { query, operator: '', threshold: undefined }
 }
 
+/** The query with this comparison in place of the one at its end. */
+export function withThreshold(text: string, operator: string, threshold: number): string {
+  const { query, threshold: before } = conditionOf(text)
+  const tokens = tokenize(query)
+  const left = query.slice(0, tokens.at(-1)?.to)
+  // These operators bind less tightly than a comparison.
+  const needsParentheses = before === undefined && tokens.some((token) => /^(or|and|unless)$/i.test(token.text))
+  return `${needsParentheses ? `(${left})` : left} ${operator} ${threshold}`
+}
+
 /** Whether the query reads log lines: their range functions contain a selector without a metric. */
-export const isOverLogs = (query: string): boolean => /[([]\s*\{[^}]*\}[^[]*\[/.test(query) && selectorOf(query) !== ''
+export function isOverLogs(query: string): boolean {
+  const tokens = tokenize(query)
+  const open = tokens.findIndex(({ text }) => text === '{')
+  const namesMetric = /^\{\s*"[^"]*"\s*[,}]|\b__name__\b/.test(selectorOf(query))
+  return tokens[open - 1]?.text === '(' && tokens.slice(open).some(({ text }) => text === '[') && !namesMetric
+}
+
+export function isMatch({ name, value, isRegex, isEqual = true }: SilenceMatcher, labels: Labels): boolean {
+  const own = labels[name] ?? ''
+  if (!isRegex) return (own === value) === isEqual
+  // JavaScript has no inline flags.
+  const pattern = value.replace(/^\(\?i\)/, '')
+  try {
+    return new RegExp(`^(?:${pattern})$`, pattern === value ? '' : 'i').test(own) === isEqual
+  } catch {
+    return !isEqual
+  }
+}
 
 /** The silence that covers an alert with these labels. */
-export function silenceOf(labels: Record<string, string>, silences: Silence[]): Silence | undefined {
-  return silences.find(
-    (silence) =>
-      silence.status.state === 'active' &&
-      silence.matchers.every(({ name, value, isRegex, isEqual = true }) => {
-        const own = labels[name] ?? ''
-        let matches = own === value
-        if (isRegex) {
-          try {
-            matches = new RegExp(`^(?:${value})$`).test(own)
-          } catch {
-            matches = false
-          }
-        }
-        return matches === isEqual
-      }),
-  )
-}
+export const silenceOf = (labels: Labels, silences: Silence[]): Silence | undefined =>
+  silences.find(({ status, matchers }) => status.state === 'active' && matchers.every((one) => isMatch(one, labels)))
 
 /** Matchers as in a selector: `alertname="DiskFull", host=~"db.*"`. */
 export const matchersText = (matchers: SilenceMatcher[]): string =>

@@ -2,20 +2,21 @@
 <script lang="ts">
   import { fetchRules, fetchSilences, type Silence } from '../../api/alerts'
   import { query as ask } from '../../api/query.svelte'
+  import { fetchManagedAlerts, type ManagedAlert } from '../../api/routing'
   import { href, route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
-  import { judged, rulesOf } from '../alerts/rule'
+  import { rulesOf, unsilenced, withPostedAlerts } from '../alerts/rule'
 
   const SHOWN_MAX = 6
 
   const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
   // A server without an Alertmanager has no silences.
   const silences = ask((signal) => (void route.nowMs, fetchSilences(signal).catch((): Silence[] => [])))
+  const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const firing = $derived(
-    rulesOf(groups.data ?? []).flatMap(({ rule, key }) => {
-      const all = judged(rule, silences.data ?? []).filter(({ alert }) => alert.state === 'firing')
-      const alerts = all.filter(({ silence }) => !silence)
-      return alerts.length > 0 ? [{ rule, key, count: alerts.length, activeAt: alerts[0]?.alert.activeAt }] : []
+    withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key }) => {
+      const alerts = unsilenced(rule, silences.data ?? [], 'firing')
+      return alerts.length > 0 ? [{ rule, key, count: alerts.length, activeAt: alerts[0]?.activeAt }] : []
     }),
   )
   const count = $derived(firing.reduce((sum, one) => sum + one.count, 0))
@@ -25,7 +26,7 @@
   <div class="firing" role="status">
     <strong>{count} {count === 1 ? 'alert fires' : 'alerts fire'}</strong>
     {#each firing.slice(0, SHOWN_MAX) as { rule, key, count, activeAt } (key)}
-      <a href={href('alerts', { alert: key })}>{rule.name}{count > 1 ? ` (${count})` : ''}</a>
+      <a href={href('alerts', { alert: key })}>{rule.name || 'Unnamed'}{count > 1 ? ` (${count})` : ''}</a>
       {#if activeAt}<span class="dim">{agoText(Date.parse(activeAt), route.nowMs)}</span>{/if}
     {/each}
     {#if firing.length > SHOWN_MAX}<a href={href('alerts')}>all</a>{/if}

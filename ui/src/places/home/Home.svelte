@@ -80,6 +80,7 @@
 {#if server.error}
   <ErrorBox error={server.error} retry={() => void server.load()} />
 {:else if server.isEmpty}
+  {#if server.has('alerts')}<FiringAlerts />{/if}
   <FirstVisit />
 {:else if server.start}
   <div class="home">

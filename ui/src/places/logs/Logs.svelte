@@ -9,6 +9,7 @@
   import { asApiError } from '../../api/client'
   import { traceOf } from '../../api/lineFields'
   import { formatLogQuery, type Line } from '../../api/loki'
+  import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
@@ -230,6 +231,7 @@
       onrun={() => run()}
     />
     <button class="button primary">Run</button>
+    {#if isMetric}<AlertWhen {query} language="logql" />{/if}
   </form>
   {#if loader.first.error}
     <ErrorBox

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import type { Line } from '../../api/loki'
+  import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
   import { selectorOf } from '../../language/logql'
@@ -171,6 +172,7 @@
   >
     Fetch detail
   </button>
+  <AlertWhen {query} language="logql" />
   <Menu label="Download" align="right" quiet small>
     {#snippet button()}<Icon name="download" size={14} />{/snippet}
     {#snippet children(close)}

@@ -15,6 +15,7 @@
   import { server } from '../../api/info.svelte'
   import { seriesNames, type Labels } from '../../api/series'
   import AddToBoard from '../../components/AddToBoard.svelte'
+  import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import ExplainSteps from '../../components/ExplainSteps.svelte'
@@ -237,9 +238,7 @@
         </button>
         <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
         {#if server.has('documents')}<AddToBoard source="prometheus" {queries} unit={unitOf(queries[0] ?? '')} />{/if}
-        {#if server.has('alerts')}<a class="button small quiet" href={href('alerts', { new: true, q: queries[0] })}>
-            Alert when…
-          </a>{/if}
+        <AlertWhen query={queries[0] ?? ''} language="promql" />
         <span class="gap"></span>
         <span class="dim">Compare with</span>
         {#each Object.entries(COMPARED) as [value, title] (value)}

@@ -3,6 +3,7 @@
   import { untrack } from 'svelte'
   import { fetchDetail } from '../../api/fetchDetail'
   import { fetchSearchCost, fetchSpanSeries, searchTraces, type FoundTrace } from '../../api/tempo'
+  import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SaveMenu from '../../components/SaveMenu.svelte'
@@ -180,6 +181,7 @@
           </button>
         {/if}
         <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
+        <AlertWhen {query} language="traceql" />
         <button
           class="button small quiet"
           aria-pressed={route.get('view') === 'differs'}

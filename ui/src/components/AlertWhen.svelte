@@ -1,0 +1,12 @@
+<!-- Begins an alerting rule from the query of a page. -->
+<script lang="ts">
+  import { server } from '../api/info.svelte'
+  import type { Language } from '../language/complete'
+  import { href } from '../state/route.svelte'
+
+  let { query, language }: { query: string; language: Language } = $props()
+</script>
+
+{#if server.has('alerts')}
+  <a class="button small quiet" href={href('alerts', { new: language, q: query })}>Alert when…</a>
+{/if}

@@ -1,0 +1,37 @@
+// Turns the query of a page into one whose values a rule can compare with a threshold.
+
+import type { Language } from './complete'
+import { countQuery, parseLogQuery, STATS_STAGE } from './logql'
+import { withIntervals } from './promql'
+import { tokenize } from './tokens'
+
+/** Time over which a new rule counts or averages. */
+const WINDOW_S = 300
+
+const SPAN_FUNCTION = /^(rate|\w+_over_time)$/
+
+/** Whether the text is a TraceQL metrics query, such as `{ status = error } | rate()`. */
+export const isSpanMetric = (text: string): boolean =>
+  tokenize(text).some(
+    (token, at, all) => token.text === '|' && SPAN_FUNCTION.test(all[at + 1]?.text ?? '') && all[at + 2]?.text === '(',
+  )
+
+/** A rule has no time range, so `$__rate_interval` and its like become a fixed window. */
+export const withFixedWindow = (text: string): string =>
+  withIntervals(text.replace(/\[\$\{?__(rate_interval|interval|auto|range)\}?\]/g, '[5m]'), WINDOW_S, WINDOW_S)
+
+/** A search becomes the number of its log lines or spans in five minutes. So does a table, for each of its groups. */
+export function alertQuery(query: string, language: Language): { query: string; counts?: string } {
+  // A comment at the end would swallow whatever is appended.
+  const text = withFixedWindow(query.slice(0, tokenize(query).at(-1)?.to))
+  if (language === 'traceql') {
+    if (isSpanMetric(text)) return { query: `traceql(${text})` }
+    return { query: `sum_over_time(traceql(${text} | count_over_time())[5m:1m])`, counts: 'spans' }
+  }
+  const stages = language === 'logql' ? parseLogQuery(text)?.stages : undefined
+  if (!stages) return { query: text }
+  const end = stages.find((stage) => STATS_STAGE.test(stage.text) || /^\|\s*limit\s+\d/i.test(stage.text))
+  const [, by = ''] = /\bby\b\s*\(?([\w\s,]+)\)?$/i.exec(end?.text ?? '') ?? []
+  const count = countQuery(text.slice(0, end?.from).trimEnd(), WINDOW_S * 1000, [by.trim()])
+  return { query: count.replace(/^sum by \(\) /, 'sum').replace(/\[\d+ms\]\)\)$/, '[5m]))'), counts: 'log lines' }
+}

@@ -1,0 +1,55 @@
+// Finds the receivers of a rule in the routing tree, before its alerts and all their labels exist.
+
+import type { RouteNode, Routing } from '../../api/routing'
+import type { Labels } from '../../api/series'
+import { unquoted } from '../../language/tokens'
+import { isMatch } from './rule'
+
+export interface Destination {
+  /** Receivers of an alert that has no further labels. */
+  receivers: string[]
+  /** Labels that the rule does not fix, and that can choose other routes. */
+  dependsOn: string[]
+}
+
+function parseMatcher(text: string) {
+  const [, name = '', operator = '=', value = '""'] = /^("(?:[^"\\]|\\.)*"|[^=!]+)(=~|!~|!=|=)([^]*)$/.exec(text) ?? []
+  return {
+    name: name.startsWith('"') ? unquoted(name) : name,
+    value: unquoted(value),
+    isRegex: operator.endsWith('~'),
+    isEqual: operator.startsWith('='),
+  }
+}
+
+export function destinationOf(root: RouteNode, labels: Labels): Destination {
+  const dependsOn = new Set<string>()
+  function receiversOf(node: RouteNode): string[] {
+    const matchers = node.matchers.map(parseMatcher)
+    if (matchers.some((one) => one.name in labels && !isMatch(one, labels))) return []
+    for (const { name } of matchers) if (!(name in labels)) dependsOn.add(name)
+    if (!matchers.every((one) => isMatch(one, labels))) return []
+    const found: string[] = []
+    for (const child of node.routes) {
+      const more = receiversOf(child)
+      found.push(...more)
+      if (more.length > 0 && !child.continue) break
+    }
+    return found.length > 0 ? found : [node.receiver]
+  }
+  return { receivers: [...new Set(receiversOf(root))], dependsOn: [...dependsOn] }
+}
+
+/** Whether a receiver has an integration: its own, or one in its rotation or escalation. */
+export function notifies(routing: Routing, name: string): boolean {
+  const receiver = routing.receivers.find((one) => one.name === name)
+  if (!receiver) return false
+  const others = [...(receiver.people ?? []), ...receiver.escalation.map((step) => step.receiver)]
+  return receiver.integrations.length > 0 || others.some((other) => notifies(routing, other))
+}
+
+/** Whether a route of its own discards alerts. An empty default receiver also gets those that nobody has thought of. */
+export function isDiscardedOnPurpose(routing: Routing, labels: Labels): boolean {
+  const { receivers } = destinationOf({ ...routing.route, receiver: '' }, labels)
+  return receivers.every((name) => routing.receivers.some((one) => one.name === name && one.discards))
+}

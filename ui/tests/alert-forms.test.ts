@@ -1,0 +1,99 @@
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import type { RuleGroup } from '../src/api/alerts.ts'
+import { expectNoErrors, openPage, startServer } from './harness.ts'
+
+const PHONE = { viewport: { width: 390, height: 760 } }
+
+const post = (url: string, body: unknown) =>
+  fetch(url, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
+
+test('a query of each signal becomes a rule with a threshold', async () => {
+  const server = await startServer(['ruler.evaluation_interval=1s'])
+  const page = await openPage(`${server.url}/ui/alerts`)
+  const cases = [
+    ['metrics', 'sum(rate({"http.requests"}[$__rate_interval]))', '>', 'sum(rate({"http.requests"}[5m])) > 0.05'],
+    ['logs', '{app="a"} |= "(" # note', '<', '(sum(count_over_time({app="a"} |= "(" [5m])) or on () vector(0)) < 0.05'],
+    [
+      'traces',
+      '{ status = error }',
+      '>',
+      'sum_over_time(traceql({ status = error } | count_over_time())[5m:1m]) > 0.05',
+    ],
+  ] as const
+  for (const [place, q, operator] of cases) {
+    await page.goto(`${server.url}/ui/${place}?${new URLSearchParams({ q })}`)
+    await page.getByRole('link', { name: 'Alert when…' }).click()
+    const dialog = page.getByRole('dialog', { name: 'New rule' })
+    await dialog.getByText('Nobody is notified').waitFor()
+    await dialog.getByLabel('Comparison').selectOption(operator)
+    await dialog.getByLabel('Threshold').clear()
+    await dialog.getByLabel('Threshold').pressSequentially('0.05')
+    await dialog.getByLabel('Name', { exact: true }).fill(place)
+    // The question whether to discard the rule is answered with no.
+    await page.keyboard.press('Escape')
+    await dialog.getByRole('button', { name: 'Save' }).click()
+    await dialog.waitFor({ state: 'detached' })
+  }
+  const stored = async () => {
+    const { data } = (await (await fetch(`${server.url}/trefoil/api/v1/rules`)).json()) as {
+      data: { groups: RuleGroup[] }
+    }
+    return data.groups
+      .flatMap(({ rules, definition }) =>
+        rules.map((rule, at) => [definition.rules[at]?.expr, rule.health, rule.state]),
+      )
+      .toSorted()
+  }
+  await expect
+    .poll(stored)
+    .toEqual(cases.map(([, , operator, expr]) => [expr, 'ok', operator === '<' ? 'firing' : 'inactive']).toSorted())
+  expectNoErrors(page)
+})
+
+test('on a phone, a form makes a receiver, and a posted alert is listed with its runbook and destination', async () => {
+  const paths: (string | undefined)[] = []
+  const hook = createServer((request, response) => response.end(paths.push(request.url) && 'ok'))
+  await new Promise<void>((resolve) => hook.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void hook.close())
+  const server = await startServer(['alertmanager.enable_api=true'])
+  const alertmanager_config = `route: {receiver: 'null', group_wait: 0s, routes: [{matchers: [alertname=Watchdog]}]}\nreceivers: [{name: 'null'}]`
+  await post(`${server.url}/api/v1/alerts`, { alertmanager_config })
+  const page = await openPage(`${server.url}/ui/alerts?view=receivers`, PHONE)
+  const dialog = page.getByRole('dialog')
+  await page.getByRole('button', { name: 'New receiver' }).click()
+  await dialog.getByLabel('Name').fill('db')
+  await dialog.getByLabel('Webhook URL').fill(`http://127.0.0.1:${(hook.address() as AddressInfo).port}/key`)
+  await dialog.getByLabel('It gets').selectOption('some')
+  await dialog.getByLabel('Labels', { exact: true }).fill('team=db')
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('button', { name: 'Edit slack[0] of db' }).click()
+  await dialog.getByLabel('Channel').fill('#db')
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('listitem', { name: 'Receiver db' }).getByText('#db').waitFor()
+
+  const annotations = {
+    summary: 'Down',
+    description: 'The primary does not answer.',
+    runbook_url: 'https://example.org/db',
+  }
+  await post(`${server.url}/alertmanager/api/v2/alerts`, [
+    ...['a', 'b'].map((host) => ({ labels: { alertname: 'DatabaseDown', team: 'db', host }, annotations })),
+    { labels: { alertname: 'Forgotten' }, annotations: { runbook_url: 'javascript:alert(1)' } },
+    { labels: { alertname: 'Watchdog' } },
+  ])
+  await expect.poll(() => paths).toEqual(['/key'])
+  await page.goto(`${server.url}/ui/alerts`)
+  await page.getByRole('button', { name: /Firing 4/ }).waitFor()
+  const card = (name: string) => page.getByRole('region', { name: `Rule ${name}` })
+  await card('DatabaseDown').getByText('Sent to db.').waitFor()
+  await card('DatabaseDown').getByText(annotations.description).waitFor()
+  await card('Forgotten').getByText('Nobody is notified').waitFor()
+  await card('Watchdog').getByText('Its route discards it.').waitFor()
+  expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe(annotations.runbook_url)
+  expect((await page.getByText('host=a team=db').boundingBox())?.height).toBeLessThan(30)
+  await page.goto(`${server.url}/ui/home`)
+  await page.getByText('4 alerts fire').waitFor()
+  expectNoErrors(page)
+})
