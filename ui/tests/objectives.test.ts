@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
 
-test('an objective is one line, and gets a budget and alerts', async () => {
+test('an SLO is one line, and gets a budget and alerts', async () => {
   const server = await startServer(['ruler.evaluation_interval=1s'])
   // For ten minutes, 5 of 1,000 requests have failed.
   const counter = (status: string, perMinute: number) =>
@@ -25,13 +25,13 @@ test('an objective is one line, and gets a budget and alerts', async () => {
   page.on('dialog', (dialog) => void dialog.accept())
   await page.getByLabel('Target in percent').fill('99')
   await page.getByLabel('Service').fill('payment')
-  await page.getByRole('button', { name: 'Add objective' }).click()
+  await page.getByRole('button', { name: 'Add SLO' }).click()
   const row = page.getByRole('row', { name: /^payment 99 % in 30d/ })
   await row.getByRole('link', { name: '50 %' }).waitFor()
 
   await page.getByLabel('Target in percent').fill('99.99')
-  await page.getByRole('button', { name: 'Add objective' }).click()
-  await page.getByRole('link', { name: 'used 50 times' }).waitFor()
+  await page.getByRole('button', { name: 'Add SLO' }).click()
+  await page.getByRole('link', { name: 'burn rate 50' }).waitFor()
   const pending = async () => {
     const answer = await fetch(`${server.url}/prometheus/api/v1/alerts`)
     const { data } = (await answer.json()) as { data: { alerts: { labels: Record<string, string> }[] } }
@@ -40,6 +40,12 @@ test('an objective is one line, and gets a budget and alerts', async () => {
   await expect.poll(pending).toContain('ErrorBudgetBurnsFast payment')
 
   await page.getByRole('button', { name: 'Delete payment' }).click()
-  await page.getByText('There is no objective yet.').waitFor()
+  await page.getByText('There is no SLO yet.').waitFor()
+
+  await page.getByLabel('Service').fill('paymnet')
+  const warning = page.waitForEvent('dialog')
+  await page.getByRole('button', { name: 'Add SLO' }).click()
+  expect((await warning).message()).toContain('No service named paymnet')
+  await page.getByText('No data from paymnet.').waitFor()
   expectNoErrors(page)
 })

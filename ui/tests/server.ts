@@ -38,6 +38,8 @@ export async function launchServer(settings: string[] = []): Promise<TestServer>
     'server.otlp_http_port=0',
     'server.otlp_grpc_port=0',
     'server.log_level=error',
+    // Scenes push their whole past at once.
+    'limits_config.metrics_generator_ingestion_time_range_slack=0s',
     'limits_config.ingestion_rate_mb=1000',
     'limits_config.ingestion_burst_size_mb=1000',
     'limits_config.per_stream_rate_limit=1GB',

@@ -99,7 +99,7 @@ pub(crate) fn counter_rates(requests: &str, errors: &str, range: Period) -> (Str
 fn at_least(number: &str) -> String {
     let integer_digits = number.find('.').unwrap_or(number.len());
     let mut prefixes = vec![number.to_owned(), "[0-9]".repeat(integer_digits + 1)];
-    for (at, digit) in number.bytes().enumerate().filter(|(_, digit)| (b'0'..b'9').contains(digit)) {
+    for (at, digit) in number.bytes().enumerate().filter(|(_, digit)| (b'0'..=b'8').contains(digit)) {
         let rest = "[0-9]".repeat(integer_digits.saturating_sub(at + 1));
         prefixes.push(format!("{}[{}-9]{rest}", &number[..at], char::from(digit + 1)));
     }

@@ -23,7 +23,7 @@ static SERIES: Metric = Metric::gauge(
 
 static OVERFLOWED: Metric = Metric::counter(
     "tempo_metrics_generator_registry_series_limited_total",
-    "Observations that went to a series with metric_overflow=\"true\", because the tenant has metrics_generator_max_active_series.",
+    "Observations that went to a series with the label metric_overflow, because the tenant has metrics_generator_max_active_series.",
     &["tenant"],
 );
 

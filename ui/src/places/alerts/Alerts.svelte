@@ -91,7 +91,7 @@
       </button>
       <button class="button small" aria-pressed={view === 'noise'} onclick={() => go({ view: 'noise' })}>Noise</button>
       <button class="button small" aria-pressed={view === 'objectives'} onclick={() => go({ view: 'objectives' })}>
-        Objectives
+        SLOs
       </button>
     </div>
     {#if isOverRules}

@@ -7,8 +7,9 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import { notice } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
-  import { threeDigits } from '../../state/units'
-  import { rulesOf, WAIT_FOR_CAUSE } from './rule'
+  import { secondsText } from '../../state/units'
+  import { WAIT_FOR_CAUSE } from './rule'
+  import { BUDGET, budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
 
   interface Props {
     groups: RuleGroup[]
@@ -16,27 +17,18 @@
   }
   let { groups, changed }: Props = $props()
 
-  /** Namespace of objectives that are made here. Each is a group of its own. */
+  /** Namespace of SLOs that are made here. Each is a group of its own. */
   const NAMESPACE = 'web-slos'
-  const BUDGET = 'slo:budget_left:ratio'
+  const SERVICES =
+    'count by (service) (last_over_time(traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}[1h]))'
 
-  const rules = $derived(rulesOf(groups))
-  const objectives = $derived(rules.filter(({ rule }) => rule.name === 'slo:target:ratio'))
-  const budgets = ask((signal) => (void groups, fetchValues(BUDGET, Date.now(), { signal })))
-  const services = ask((signal) =>
-    fetchValues('count by (service) (traces_spanmetrics_calls_total)', route.nowMs, { signal }),
-  )
+  const slos = $derived(slosOf(groups))
+  const states = ask((signal) => fetchStates(slos, signal))
+  const services = ask((signal) => fetchValues(SERVICES, route.nowMs, { signal }))
   let service = $state('')
   let target = $state(99.9)
   let latency = $state('')
   let fault = $state('')
-
-  /** Text about the alerts of an objective that fire. */
-  function burning(name: string): string {
-    const firing = rules.filter(({ rule }) => rule.labels?.slo === name && rule.state === 'firing')
-    if (firing.length === 0) return ''
-    return firing.some(({ rule }) => rule.name.endsWith('Fast')) ? 'burns fast' : 'burns slowly'
-  }
 
   async function attempt(change: Promise<unknown>, message: string): Promise<void> {
     try {
@@ -52,19 +44,25 @@
   async function add(event: SubmitEvent): Promise<void> {
     event.preventDefault()
     const name = latency ? `${service}-latency` : service
-    const same = objectives.find(({ rule }) => rule.labels?.slo === name)
+    const same = slos.find((slo) => slo.name === name)
     if (same && same.group.file !== NAMESPACE) {
-      fault = `${name} has an objective in ${same.group.file} already. Change it there.`
+      fault = `${name} has an SLO in ${same.group.file} already. Change it there.`
       return
     }
-    if (same && !confirm(`Replace the objective of ${name}?`)) return
+    if (same && !confirm(`Replace the SLO of ${name}?`)) return
+    const isUnknown = services.data?.every(({ labels }) => labels.service !== service)
+    if (
+      isUnknown &&
+      !confirm(`No service named ${service} has answered requests in the last hour. Add the SLO anyway?`)
+    )
+      return
     const own = latency ? { latency } : { annotations: { [WAIT_FOR_CAUSE]: 'true' } }
     const group = { name, slos: [{ service, target, ...own }] }
     await attempt(saveGroup('prometheus', NAMESPACE, group), 'Saved. The budget appears within a minute.')
   }
 
   function remove(name: string): void {
-    if (confirm(`Delete the objective of ${name}?`))
+    if (confirm(`Delete the SLO of ${name}?`))
       void attempt(deleteGroup({ source: 'prometheus', namespace: NAMESPACE, name }), 'Deleted.')
   }
 </script>
@@ -87,14 +85,14 @@
   </datalist>
   succeed, or take at most
   <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />
-  <button class="button primary">Add objective</button>
+  <button class="button primary">Add SLO</button>
 </form>
 {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
-{#if budgets.error}<ErrorBox error={budgets.error} retry={() => budgets.again()} />{/if}
+{#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
 <table class="data">
   <thead>
     <tr>
-      <th>Objective</th>
+      <th>SLO</th>
       <th>Target</th>
       <th>Error budget left</th>
       <th>Now</th>
@@ -102,22 +100,25 @@
     </tr>
   </thead>
   <tbody>
-    {#each objectives as { rule, group, key } (key)}
-      {@const name = rule.labels?.slo ?? ''}
-      {@const left = budgets.data?.find(({ labels }) => labels.slo === name)?.value}
+    {#each slos as slo (slo.key)}
+      {@const { name, group } = slo}
+      {@const now = states.data?.get(name)}
       <tr>
         <td><strong>{name}</strong></td>
-        <td>{Number((Number(/[\d.]+/.exec(rule.query)) * 100).toFixed(6))} % in {rule.labels?.window}</td>
+        <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
         <td>
-          {#if left === undefined}<span class="dim">no requests yet</span>
+          {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
           {:else}
-            <meter value={left} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
+            <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
             <a href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}>
-              {left < 0 ? `used ${threeDigits(1 - left)} times` : `${Math.round(left * 100)} %`}
+              {budgetText(now.budgetLeft, now.ageS !== undefined)}
             </a>
+            {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
           {/if}
         </td>
-        <td class="level-error">{burning(name)}</td>
+        <td>
+          <span class="level-error">{burnText(slo)}</span> <span class="level-warn">{dataWarning(slo, now)}</span>
+        </td>
         <td>
           {#if group.file === NAMESPACE}
             <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>Delete</button>
@@ -127,7 +128,7 @@
     {:else}
       <tr>
         <td colspan="5" class="dim">
-          There is no objective yet. Each one gets an error budget, and alerts when that is used up too fast.
+          There is no SLO yet. Each one gets an error budget, and alerts when that is used up too fast.
         </td>
       </tr>
     {/each}
