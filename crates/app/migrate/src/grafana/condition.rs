@@ -310,9 +310,9 @@ fn with_replacement(points: Operand, value: &Value) -> Result<Operand> {
             "the input of replaceNN is longer than {REPEATED_BYTES_MAX} bytes"
         )));
     }
-    // Both sides lose the name of the metric, so that they form one series.
+    // The sum drops the name of the metric, so that both sides form one series.
     let text = format!(
-        "({}) + 0 or ({} != bool 0) * 0 + {value}",
+        "sum without () ({} or ({} != bool 0) * 0 + {value})",
         finite(points.clone()).text,
         enclosed(&points.text)
     );
