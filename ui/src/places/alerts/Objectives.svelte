@@ -134,3 +134,19 @@
     {/each}
   </tbody>
 </table>
+
+<style>
+  form {
+    margin-bottom: 8px;
+  }
+
+  @media (width <= 600px) {
+    table.data th {
+      white-space: normal;
+    }
+
+    meter {
+      display: none;
+    }
+  }
+</style>
