@@ -40,11 +40,20 @@ pub struct Translator<'a> {
     pub notes: BTreeSet<&'static str>,
     /// Whether the labels of the data decide if series are paired as in Grafana.
     pub has_uncertain_pairs: bool,
+    /// Whether a threshold has a second value for active alerts, which is not translated.
+    pub has_recovery_threshold: bool,
 }
 
 impl<'a> Translator<'a> {
     pub fn new(data: &'a [Value]) -> Self {
-        Self { data, parts: 0, queries: BTreeMap::new(), notes: BTreeSet::new(), has_uncertain_pairs: false }
+        Self {
+            data,
+            parts: 0,
+            queries: BTreeMap::new(),
+            notes: BTreeSet::new(),
+            has_uncertain_pairs: false,
+            has_recovery_threshold: false,
+        }
     }
 
     /// The text of `operand` for a rule.
@@ -243,9 +252,7 @@ impl<'a> Translator<'a> {
         let first = list(model, "conditions")
             .first()
             .ok_or_else(|| Error::invalid("a threshold has no condition"))?;
-        if first.get("unloadEvaluator").is_some() {
-            self.notes.insert("the recovery threshold is left out; keep_firing_for calms an alert, too");
-        }
+        self.has_recovery_threshold |= first["unloadEvaluator"].is_object();
         comparison(&Math::Reference(input(model).to_owned()), &first["evaluator"])
     }
 
@@ -359,7 +366,13 @@ fn comparison(values: &Math, evaluator: &Value) -> Result<Math> {
 }
 
 fn with_bounds(values: &str, evaluator: &Value) -> Result<String> {
-    let (bounds, join) = bounds(evaluator)?;
+    let (mut bounds, join) = bounds(evaluator)?;
+    // Classic conditions accept the ends of a range in either order.
+    if let [(_, low), (_, high)] = bounds.as_mut_slice()
+        && *low > *high
+    {
+        std::mem::swap(low, high);
+    }
     let parts: Vec<_> =
         bounds.iter().map(|(operator, number)| format!("{values} {operator} {number}")).collect();
     Ok(parts.join(if join == "&&" { " and " } else { " or " }))

@@ -11,9 +11,20 @@ use std::collections::BTreeSet;
 /// Label that leads the alerts of a rule to the contact point that it names. Its value is the number of the route.
 const ROUTE_LABEL: &str = "grafana_route";
 
-/// Note that fails the import, although the rule is written.
+/// Notes that fail the import although the rule is written, because it may be quiet while Grafana's fires.
+const FAILING_NOTES: [&str; 4] = [UNCERTAIN_PAIRS, FIRES_ON_ERROR, KEEPS_LAST_STATE, RECOVERY_THRESHOLD];
+const FIRES_ON_ERROR: &str = "it is written without execErrState: Alerting, so it does not fire when its query fails; \
+    send RuleGroupFrozen to the same receiver";
+const KEEPS_LAST_STATE: &str = "it is written without noDataState: KeepLast, so its alerts are resolved when the data ends; \
+    set keep_firing_for to the longest gap in the data";
+const RECOVERY_THRESHOLD: &str = "it is written without its recovery threshold, so a value between the two thresholds ends \
+    a pending or firing alert; set keep_firing_for, or move the threshold";
 const UNCERTAIN_PAIRS: &str = "it is written, but may never fire, because the labels by which Grafana pairs the series of its \
     queries depend on the data; check that its expression has results, or group each query with by (…)";
+
+/// Difference that all rules share.
+const QUERY_ERRORS: &str = "a rule whose query fails starts no alert of its own, such as DatasourceError; \
+    RuleGroupFrozen reports outages and timeouts, and cortex_prometheus_rule_evaluation_failures_total counts errors";
 
 /// Returns the groups, and routes for the rules that name a contact point.
 pub fn translate(
@@ -33,9 +44,8 @@ pub fn translate(
             match own.and_then(|own| own.iter().try_for_each(check).map(|()| own)) {
                 Ok(own) => {
                     rules.extend(own);
-                    report
-                        .left_out
-                        .extend(notes.take(UNCERTAIN_PAIRS).map(|note| format!("rule {title:?}: {note}")));
+                    let failing = FAILING_NOTES.into_iter().filter(|note| notes.remove(*note));
+                    report.left_out.extend(failing.map(|note| format!("rule {title:?}: {note}")));
                     report.changed.extend(notes.iter().map(|note| format!("rule {title:?}: {note}")));
                 }
                 Err(reason) => report.left_out.push(format!("rule {title:?}: {reason}")),
@@ -48,6 +58,9 @@ pub fn translate(
             translated
                 .push(json!({"name": name.trim_start_matches('/'), "interval": interval, "rules": rules}));
         }
+    }
+    if !translated.is_empty() {
+        report.changed.push(QUERY_ERRORS.to_owned());
     }
     let route = |(number, settings): (usize, Value)| {
         let mut route = settings.as_object().cloned().unwrap_or_default();
@@ -87,6 +100,7 @@ fn rules_of(
     };
     let (expr, no_data) = (translator.finish(&operand), translator.no_data());
     notes.extend(translator.has_uncertain_pairs.then_some(UNCERTAIN_PAIRS));
+    notes.extend(translator.has_recovery_threshold.then_some(RECOVERY_THRESHOLD));
     notes.extend(translator.notes);
     if !metric.is_empty() {
         return match rule["isPaused"] == true {
@@ -111,11 +125,10 @@ fn rules_of(
         }
     }
     if text(rule, "execErrState") == "Alerting" {
-        notes
-            .insert("it does not fire when its query fails; the server's own alerts tell of rules that fail");
+        notes.insert(FIRES_ON_ERROR);
     }
     if text(rule, "noDataState") == "KeepLast" {
-        notes.insert("its alerts are resolved when the data ends, instead of keeping their state");
+        notes.insert(KEEPS_LAST_STATE);
     }
     let mut without_data = alert.clone();
     annotations.retain(|name, _| name == "trefoil_paused" || name == "runbook_url");

@@ -178,3 +178,34 @@ fn the_import_fails_if_a_rule_might_not_fire() {
         assert!(report.left_out.concat().contains(expected), "{expected}: {report:?}");
     }
 }
+
+#[test]
+fn a_rule_that_would_be_quiet_while_grafana_fires_is_written_and_fails_the_import() {
+    for (states, recovery, expected) in [
+        ("execErrState: Alerting", "null", Some("execErrState")),
+        ("noDataState: KeepLast", "null", Some("KeepLast")),
+        ("execErrState: OK", "{type: lt, params: [3]}", Some("recovery threshold")),
+        ("execErrState: Error", "null", None),
+    ] {
+        let file = "{apiVersion: 1, groups: [{name: g, rules: [{title: T, condition: C, STATES, data: [\
+            {refId: A, datasourceUid: p, model: {expr: a, instant: true}}, \
+            {refId: C, datasourceUid: __expr__, model: {type: threshold, expression: A, conditions: [\
+            {evaluator: {type: gt, params: [5]}, unloadEvaluator: RECOVERY}]}}]}]}]}";
+        let alerting = translated(&file.replace("STATES", states).replace("RECOVERY", recovery));
+        let report = &alerting.report;
+        assert_eq!(alerting.groups[0]["rules"][0]["expr"], "a > 5");
+        assert_eq!(report.left_out.len(), usize::from(expected.is_some()), "{report:?}");
+        assert!(expected.is_none_or(|word| report.left_out[0].contains(word)), "{report:?}");
+        assert!(report.changed.concat().contains("DatasourceError"), "{report:?}");
+    }
+}
+
+#[test]
+fn the_ends_of_a_classic_range_may_have_either_order() {
+    let classic = "C: {type: classic_conditions, conditions: [\
+        {query: {params: [B]}, reducer: {type: max}, evaluator: {type: within_range, params: [ENDS]}}]}";
+    let [rising, falling] =
+        ["1, 9", "9, 1"].map(|ends| expression(&[classic.replace("ENDS", ends).as_str()]));
+    assert!(rising.contains("> 1 and"), "{rising}");
+    assert_eq!(rising, falling);
+}
