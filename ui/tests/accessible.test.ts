@@ -72,7 +72,9 @@ test('the keyboard alone leads from the first page to a line and its trace', asy
   const page = await openPage(`${url}/ui/home?from=${startMs}&to=${endMs}`)
   const link = page.getByRole('link', { name: 'Its errors' })
   await link.waitFor()
-  for (let steps = 0; steps < 40 && !(await link.evaluate((one) => one === document.activeElement)); steps += 1) {
+  await page.keyboard.press('Tab')
+  await page.keyboard.press('Enter')
+  for (let steps = 0; steps < 5 && !(await link.evaluate((one) => one === document.activeElement)); steps += 1) {
     await page.keyboard.press('Tab')
   }
   await page.keyboard.press('Enter')

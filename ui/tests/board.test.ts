@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { expectNoErrors, openPage, openShop, savedText } from './harness.ts'
+import { expectNoErrors, openPage, openShop, savedText, startServer } from './harness.ts'
 
 const rate = (by: string) =>
   `sum by (${by}) (rate(http_server_request_duration_seconds_count{job=~"$service"}[$__rate_interval]))`
@@ -114,5 +114,38 @@ test('a dashboard of Grafana is imported, used, edited and given back', async ()
   const expected = structuredClone(DASHBOARD)
   if (expected.panels[1]) expected.panels[1].title = 'Refused'
   expect(JSON.parse(await savedText(download))).toEqual(expected)
+  expectNoErrors(page)
+})
+
+test('variables may refer to later ones, and only silent panels ask for a hint', async () => {
+  const server = await startServer()
+  const stat = (title: string, expr: string) => ({
+    type: 'stat',
+    title,
+    targets: [{ expr }],
+    gridPos: { x: 0, y: 0, w: 12, h: 5 },
+  })
+  const body = JSON.stringify({
+    title: 'Hints',
+    __inputs: [{ name: 'VAR_N', type: 'constant', value: '4' }],
+    templating: {
+      list: [
+        { name: 'a', type: 'custom', query: '${b}2' },
+        { name: 'b', type: 'constant', query: '${VAR_N}' },
+      ],
+    },
+    panels: [stat('', 'vector($a)'), stat('Gone', 'renamed_total')],
+  })
+  await fetch(`${server.url}/trefoil/api/v1/documents/board/hints`, { method: 'PUT', body })
+  const page = await openPage('about:blank')
+  const asked: unknown[] = []
+  await page.route('**/blind_selectors?*', (route) => {
+    asked.push(new URL(route.request().url()).searchParams.get('query'))
+    return route.fulfill({ json: { blind: [{ summary: 'Nothing since <b>cart</b> 1.9.0' }] } })
+  })
+  await page.goto(`${server.url}/ui/boards?board=hints&from=${Date.now() - 600_000}&to=${Date.now()}`)
+  await page.getByText('Nothing since <b>cart</b> 1.9.0').waitFor()
+  await expect.poll(async () => (await page.getByRole('region', { name: 'stat' }).innerText()).trim()).toBe('42')
+  expect(asked).toEqual(['renamed_total'])
   expectNoErrors(page)
 })

@@ -11,8 +11,10 @@
     source: 'prometheus' | 'loki' | 'tempo'
     queries: string[]
     unit?: string | undefined
+    /** Kind of the panel, as in Grafana. */
+    type?: string
   }
-  let { source, queries, unit }: Props = $props()
+  let { source, queries, unit, type = 'timeseries' }: Props = $props()
 
   let boards = $state.raw<DocumentEntry[] | undefined>()
   let added = $state('')
@@ -35,6 +37,7 @@
       const datasource = { type: source }
       const panel = {
         ...newPanel(board),
+        type,
         title: queries[0]?.slice(0, 80) ?? '',
         datasource,
         targets: queries.map((expr, at) => ({ refId: String.fromCharCode(65 + at), expr, datasource })),

@@ -48,7 +48,9 @@
     <h2>How this query is answered</h2>
     {#if explained.error}<ErrorBox error={explained.error} />{/if}
     <table class="data">
-      <thead><tr><th></th><th>Part of the query</th><th>What the server does</th></tr></thead>
+      <thead>
+        <tr><th><span class="hidden">Step</span></th><th>Part of the query</th><th>What the server does</th></tr>
+      </thead>
       <tbody>
         {#each explained.data ?? [] as step, at (at)}
           {@const series = counts.data?.get(step.selector ?? '')}

@@ -41,11 +41,11 @@
   {#each fields as field, index (index)}
     {@const scattered = scatteredIn(field)}
     <section class="card">
-      <h3>
+      <h2>
         <span class="cut">{field.name}</span><span class="score" title="0: alike, 1: nothing in common">
           {percentText(field.differs ?? 0)} apart
         </span>
-      </h3>
+      </h2>
       {#if scattered}<p class="scattered dim">Many different values, mostly in: {scattered}</p>{/if}
       {#each scattered ? [] : field.values.slice(0, VALUES_MAX) as [value, first, second], index (index)}
         <div class="value">
@@ -93,7 +93,7 @@
   section {
     padding: 8px 12px;
   }
-  h3 {
+  h2 {
     display: flex;
     justify-content: space-between;
     gap: 8px;

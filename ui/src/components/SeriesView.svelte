@@ -125,7 +125,7 @@
               <button onclick={() => sortBy(column as Column)}>{title}</button>
             </th>
           {/each}
-          <th></th>
+          <th><span class="hidden">Actions</span></th>
         </tr>
       </thead>
       <tbody>

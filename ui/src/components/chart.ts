@@ -352,7 +352,7 @@ export function createChart(host: HTMLElement, range: TimeRange, options: ChartO
   const plot = new uPlot(
     {
       ...size(),
-      padding: [8, 8, 0, 0],
+      padding: [8, 16, 0, 0],
       legend: { show: false },
       tzDate: (seconds) => (options.utc ? uPlot.tzDate(new Date(seconds * 1000), 'Etc/UTC') : new Date(seconds * 1000)),
       cursor: {

@@ -88,7 +88,7 @@ export function withStreamMatcher(text: string, matcher: string): string {
 }
 
 /** Time between two samples that is assumed, as in Grafana. */
-const SCRAPE_S = 15
+export const SCRAPE_S = 15
 
 /** Fills in `$__rate_interval` and its like for a step, as Grafana does: short peaks survive long ranges. */
 export function withIntervals(text: string, stepS: number, rangeS: number): string {
@@ -100,6 +100,19 @@ export function withIntervals(text: string, stepS: number, rangeS: number): stri
     .replace(/\$(__range_ms\b|\{__range_ms\})/g, String(Math.round(rangeS * 1000)))
     .replace(/\$(__range_s\b|\{__range_s\})/g, String(Math.round(rangeS)))
     .replace(/\$(__range\b|\{__range\})/g, range)
+}
+
+/** Most evaluations within one step of a chart of peaks. */
+const PEAK_POINTS_MAX = 40
+
+/** Seconds between the evaluations from which `peakQuery` takes the highest. */
+export const peakResolutionS = (stepS: number): number => Math.max(SCRAPE_S, Math.ceil(stepS / PEAK_POINTS_MAX))
+
+/** Makes a query give the highest value within each step. A rate over a whole step would flatten short peaks. */
+export function peakQuery(text: string, stepS: number, rangeS: number): string {
+  const fineS = peakResolutionS(stepS)
+  // The line break ends a comment.
+  return `max_over_time((${withIntervals(text, fineS, rangeS)}\n)[${stepS}s:${fineS}s])`
 }
 
 /** Unit of a query's values, as far as names of metrics tell it. */

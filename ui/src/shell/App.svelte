@@ -32,6 +32,12 @@
   let isHelpOpen = $state(false)
   let shown = $state.raw<{ name: PlaceName; View: Component }>()
   let fault = $state('')
+  let main: HTMLElement
+
+  function skipToContent(): void {
+    main.tabIndex = -1
+    main.focus()
+  }
 
   /** Places whose server side may be missing. */
   const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', boards: 'documents' }
@@ -94,10 +100,13 @@
 <svelte:window onkeydown={handleKey} />
 <div class={route.isPrint ? 'print' : 'window'}>
   {#if !route.isPrint}
+    <nav class="skip" aria-label="Skip">
+      <button class="button primary" onclick={skipToContent}>Skip to content</button>
+    </nav>
     <Rail {places} />
     <Bar title={place?.title ?? ''} openPalette={() => (isPaletteOpen = true)} openHelp={() => (isHelpOpen = true)} />
   {/if}
-  <main>
+  <main bind:this={main} onblur={() => main.removeAttribute('tabindex')}>
     {#if fault && connection.awaySinceMs !== undefined}
       <div class="message">This place opens when the server is back.</div>
     {:else if fault}
@@ -107,6 +116,9 @@
       </div>
     {:else if needsTenant}
       <TenantForm />
+    {:else if route.place === 'alerts' && server.start?.incident}
+      {#await loadPart(() => import('./incident/IncidentAlerts.svelte')) then part}{#if part}<part.default
+          />{/if}{/await}
     {:else if shown && shown.name === route.place}
       <shown.View />
     {/if}
@@ -119,6 +131,18 @@
 <div class="notice" class:shown={notice.text} role="status">{notice.text}</div>
 
 <style>
+  .skip {
+    position: fixed;
+    top: 6px;
+    left: 6px;
+    z-index: 100;
+  }
+  .skip:not(:focus-within) {
+    top: -100px;
+  }
+  main:focus {
+    outline: none;
+  }
   .window {
     height: 100%;
     display: grid;

@@ -30,7 +30,7 @@
 
 <header>
   <h1>{title}</h1>
-  <button class="button search" onclick={openPalette}>
+  <button class="button search" title="Search or jump to…" onclick={openPalette}>
     <Icon name="search" size={14} /><span class="words">Search or jump to…</span><kbd>Ctrl K</kbd>
   </button>
   <span class="gap"></span>

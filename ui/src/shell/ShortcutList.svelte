@@ -8,7 +8,7 @@
   const keysOf = (keys: string) =>
     keys
       .replace(/\+([A-Z])$/, '+Shift+$1')
-      .split(/ |\+/)
+      .split(/ |\+(?=.)/)
       .map((key) => (key.length === 1 && keys.includes('+') ? key.toUpperCase() : key))
 </script>
 

@@ -8,7 +8,7 @@ rules:
     for: 30s
     labels: {severity: critical}
     annotations:
-      summary: '{{ $labels.service }} fails in {{ $value | humanizePercentage }} of its requests in the last minute'
+      summary: '{{ $labels.service }} fails in {{ $value | humanizePercentage }} of its requests in the last 2 minutes'
       trefoil_wait_for_cause: 'true'
   - alert: ErrorsInLogs
     expr: sum by (service_name) (rate({namespace="shop"} | detected_level="error" [2m])) > 0

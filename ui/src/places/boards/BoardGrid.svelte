@@ -99,6 +99,7 @@
       class="place"
       class:dragged={drag?.panel === one.panel}
       style:grid-column="{place.x + 1} / span {place.w}"
+      style:--height="{place.h * CELL_PX}px"
       style:grid-row="{place.y + 1} / span {place.h}"
     >
       <PanelBox {dashboard} panel={one.panel} values={one.values} {boards} {events} actions={actionsOf(one.panel)} />
@@ -173,7 +174,7 @@
       flex-direction: column;
     }
     .place {
-      height: 240px;
+      height: min(var(--height), 400px);
     }
   }
 </style>

@@ -11,12 +11,13 @@
   import { incomplete } from '../../state/incomplete.svelte'
   import { download } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
+  import { fetchBlindHints } from './blindHints'
   import { whyEmpty } from './emptiness'
   import { panelTable } from './exports'
   import { savePicture } from './print'
   import { shownLinks } from './links'
   import type { Dashboard, Panel } from './model'
-  import { modernized } from './older'
+  import { modernized, SINGLE_VALUES } from './older'
   import { fetchPanel, queryOf } from './panelData'
   import { PANEL_KINDS, type PanelProps } from './panels/kinds'
   import { valueOfNothing } from './panels/values'
@@ -32,6 +33,9 @@
     actions?: { title: string; run: () => void }[]
   }
   let { dashboard, panel: stored, values, boards, events, actions = [] }: Props = $props()
+
+  /** Lower panels have room only for a mark with the hint as its tooltip. */
+  const HINT_ROWS_MIN = 4
 
   let isSeen = $state(false)
   let box = $state<HTMLElement>()
@@ -56,7 +60,11 @@
   )
   const hasValues = $derived(frames.some((frame) => frame.columns.some((column) => column.values.length > 0)))
   const isEmpty = $derived(
-    answer.data !== undefined && !hasValues && lines.length === 0 && kind?.reads !== 'lines' && !valueOfNothing(panel),
+    answer.data !== undefined &&
+      !hasValues &&
+      lines.length === 0 &&
+      kind?.reads !== 'lines' &&
+      !(SINGLE_VALUES.has(panel.type) && valueOfNothing(panel)),
   )
   const traced = $derived(
     panel.type === 'timeseries'
@@ -72,9 +80,15 @@
     const asked = queries.filter((query) => query.signal === 'metrics').map((query) => query.text)
     return isEmpty && asked.length > 0 ? whyEmpty(asked, range) : undefined
   })
+  const hints = ask((signal) =>
+    answer.data?.silent.length
+      ? fetchBlindHints(answer.data.silent, Math.min(range.endMs, Date.now()), signal)
+      : undefined,
+  )
+  const hint = $derived(hints.data?.join('\n') ?? '')
   const text = (source: string | undefined) =>
     withIntervals(interpolate(source ?? '', values, 'text'), stepS, (range.endMs - range.startMs) / 1000)
-  const title = $derived(text(panel.title))
+  const title = $derived(text(panel.title).trim())
   const description = $derived(text(panel.description))
   const times = $derived(
     panel.hideTimeOverride
@@ -125,21 +139,22 @@
   {@attach watch}
 >
   {#if title || queries.length > 0 || actions.length > 0}
-    <header>
-      {#if queries[0]}<a
+    <header class:floating={!title}>
+      {#if title && queries[0]}<a
           class="cut"
           href={queries[0].url}
-          title={description ? `${title}\n${description}` : title || 'Opens the question'}
+          title={description ? `${title}\n${description}` : title}
         >
-          {title || queries[0].text}
+          {title}
         </a>
-      {:else}<h3 class="cut" title={description}>{title}</h3>{/if}
+      {:else if title}<h3 class="cut" title={description}>{title}</h3>{/if}
       {#if times}<span class="dim times cut">{times}</span>{/if}
       {#if answer.error}<span class="level-error" title={answer.error.message}>!</span>{/if}
       {#if answer.data?.notes.length}<span class="level-warn" title={answer.data.notes.join('\n')}>!</span>{/if}
+      {#if hint}<span class="level-warn" title={hint}>!</span>{/if}
       <span class="gap"></span>
       <span class="more">
-        <Menu label="More: {title}" align="right" quiet small>
+        <Menu label="More: {title || panel.type}" align="right" quiet small>
           {#snippet button()}<Icon name="more" size={14} />{/snippet}
           {#snippet children(close)}
             <div class="menu">
@@ -201,11 +216,22 @@
     {:else if answer.error && frames.length === 0}
       <p class="fault">{answer.error.message}</p>
     {:else if isEmpty}
-      <p class="none dim"><span>No data</span><small>{reason.data ?? ''}</small></p>
+      <p class="none dim" title={hint || reason.data}>
+        <span>{panel.fieldConfig?.defaults?.noValue || 'No data'}</span><small class:level-warn={hint}>
+          {hint || reason.data}
+        </small>
+      </p>
     {:else if answer.data || !asks}
       <kind.component {panel} {values} {frames} {lines} {range} {stepS} {events} marks={marks.data ?? []} {linksOf} />
     {:else}<p class="none dim late">Waiting …</p>{/if}
   </div>
+  {#if hint && !isEmpty && (panel.gridPos?.h ?? HINT_ROWS_MIN) >= HINT_ROWS_MIN}<p
+      class="hint level-warn"
+      role="note"
+      title={hint}
+    >
+      {hint}
+    </p>{/if}
 </section>
 
 <style>
@@ -226,6 +252,27 @@
     gap: 6px;
     height: 26px;
     padding: 4px 4px 0 10px;
+  }
+  /* A panel without a title gives all its room to its content. */
+  .floating {
+    position: absolute;
+    inset: 0 0 auto;
+    pointer-events: none;
+  }
+  .floating > :not(.gap) {
+    z-index: 1;
+    pointer-events: auto;
+  }
+  .floating > .more:focus-within {
+    z-index: 4;
+  }
+  .hint {
+    flex: none;
+    max-height: 34px;
+    padding: 0 10px 4px;
+    overflow: auto;
+    font-size: 11px;
+    line-height: 15px;
   }
   header > a,
   h3 {
@@ -282,9 +329,10 @@
   }
   .none {
     display: grid;
-    place-content: center;
+    container-type: size;
+    place-content: safe center;
     height: 100%;
-    padding: 0 12px;
+    padding: 0 4px;
     text-align: center;
     overflow: hidden;
   }
@@ -292,6 +340,11 @@
     font-size: 11px;
     line-height: 15px;
     overflow-wrap: anywhere;
+  }
+  @container (height < 64px) or (width < 130px) or ((height < 110px) and (width < 260px)) {
+    .none small {
+      display: none;
+    }
   }
   /* Most answers come before anybody could read this. */
   .late {

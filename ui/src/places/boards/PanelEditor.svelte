@@ -153,7 +153,7 @@
   }
   @media (max-width: 900px) {
     .editor {
-      grid-template-columns: 1fr;
+      grid-template-columns: minmax(0, 1fr);
       grid-template-rows: 240px 1fr;
     }
   }

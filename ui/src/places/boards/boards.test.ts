@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { moved, placed } from './layout'
 import { dashboardOf, sectionsOf, type Panel } from './model'
 import { importNotes } from './notes'
-import { blocks } from './panels/markdown'
 import { ALL, filtered, interpolate, matchersOf, signalOf, type Values, type VariableState } from './variables'
 
 const values: Values = new Map([
@@ -162,21 +161,6 @@ test('an import names everything that will be missing', () => {
     'The annotation “Deploys” asks elasticsearch, which is not here.',
     'The annotation “Notes” marks what people wrote into Grafana, which is not in a board.',
     'Links to “brother” appear as soon as these boards are here, too.',
-  ])
-})
-
-test('texts of panels have no HTML and only links to the web', () => {
-  expect(blocks('# T\n- [x](https://a.b) [y](javascript:alert)\n<b>')).toEqual([
-    { kind: 'heading', parts: [{ kind: 'text', text: 'T' }] },
-    {
-      kind: 'item',
-      parts: [
-        { kind: 'link', text: 'x', url: 'https://a.b' },
-        { kind: 'text', text: ' ' },
-        { kind: 'text', text: 'y' },
-      ],
-    },
-    { kind: 'paragraph', parts: [{ kind: 'text', text: '<b>' }] },
   ])
 })
 

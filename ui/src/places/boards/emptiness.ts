@@ -35,7 +35,7 @@ export async function whyEmpty(queries: string[], range: TimeRange): Promise<str
   const stored = await knownMetrics(range)
   const missing = names.filter((name) => !stored.has(name))
   const [first] = missing
-  if (first === undefined) return 'Its metrics are here, but none with all labels that the query asks for.'
+  if (first === undefined) return 'The metrics exist, but no series fits the query’s labels, conditions and window.'
   const others = missing.length > 1 ? ` and ${missing.length - 1} more` : ''
   return first.includes(':')
     ? `${first}${others} ${others ? 'are missing. Recording rules make them' : 'is missing. A recording rule makes it'}: load the rules of this dashboard.`

@@ -17,6 +17,8 @@ export interface Column {
   legend?: string | undefined
   /** Title that it had among all columns, before others were left out. */
   title?: string | undefined
+  /** Step of the query that gave these values. Queries of one panel may have different steps. */
+  stepS?: number | undefined
   /** Points over time behind each value, for tables that draw them. */
   trends?: (number | null)[][] | undefined
 }

@@ -18,6 +18,8 @@ export interface Target {
   format?: string
   hide?: boolean
   interval?: string
+  /** Multiplies the least step, in older dashboards. */
+  intervalFactor?: number
   step?: number
   datasource?: Datasource | string | null
   queryType?: string

@@ -152,6 +152,27 @@ function singlestat(panel: Panel): Panel {
   }
 }
 
+/** The pie of the plugin that came before Grafana's own. */
+function pie(panel: Panel): Panel {
+  const old = panel as unknown as Old
+  const legend = objectOf(old.legend)
+  const values = [...(legend.values ? ['value'] : []), ...(legend.percentage ? ['percent'] : [])]
+  const isOnGraph = old.legendType === 'On graph'
+  const defaults = { unit: panel.format ?? 'short', decimals: numberOf(old.decimals) }
+  const options = {
+    pieType: old.pieType,
+    reduceOptions: { calcs: [CALCULATIONS[panel.valueName ?? ''] ?? 'lastNotNull'] },
+    displayLabels: isOnGraph ? ['name', ...values] : [],
+    legend: {
+      showLegend: legend.show !== false && !isOnGraph,
+      displayMode: 'table',
+      placement: old.legendType === 'Right side' ? 'right' : 'bottom',
+      values,
+    },
+  }
+  return { ...panel, type: 'piechart', fieldConfig: { defaults, overrides: graphOverrides(panel, undefined) }, options }
+}
+
 /** Tables with `styles`: each is an override. */
 function table(panel: Panel, styles: Old[]): Panel {
   const overrides = styles.map((style): Override => {
@@ -194,7 +215,14 @@ function withFieldOptions(panel: Panel): Panel {
   const { fieldOptions, ...options } = (panel.options ?? {}) as Old
   if (!fieldOptions) return panel
   const { calcs, values, defaults, override } = objectOf(fieldOptions)
-  const own = { ...objectOf(defaults), ...objectOf(override) } as FieldSettings
+  const { title, thresholds, ...rest } = { ...objectOf(defaults), ...objectOf(override) }
+  const own = {
+    ...rest,
+    ...(Boolean(title) && { displayName: title }),
+    ...(Boolean(thresholds) && {
+      thresholds: Array.isArray(thresholds) ? { mode: 'absolute', steps: thresholds } : thresholds,
+    }),
+  } as FieldSettings
   return {
     ...panel,
     options: { ...options, reduceOptions: options.reduceOptions ?? { calcs, values } },
@@ -205,7 +233,7 @@ function withFieldOptions(panel: Panel): Panel {
   }
 }
 
-const SINGLE_VALUES = new Set(['stat', 'gauge', 'bargauge'])
+export const SINGLE_VALUES = new Set(['stat', 'gauge', 'bargauge'])
 
 /** Before version 8, panels of single values showed percentages on their whole scale. */
 function withScale(panel: Panel): Panel {
@@ -217,17 +245,37 @@ function withScale(panel: Panel): Panel {
   return { ...panel, fieldConfig: { ...panel.fieldConfig, defaults: scaled } }
 }
 
+/** Converts the old mappings of a panel's defaults and overrides. */
+function withNewMappings(panel: Panel): Panel {
+  if (!panel.fieldConfig) return panel
+  const { defaults, overrides } = panel.fieldConfig
+  const converted = (override: Override): Override => ({
+    ...override,
+    properties: listOf(override.properties).map(({ id, value }) => ({
+      id: String(id),
+      value:
+        id === 'mappings' && Array.isArray(value) ? withMappings({ mappings: value as Mapping[] }).mappings : value,
+    })),
+  })
+  return {
+    ...panel,
+    fieldConfig: {
+      ...(defaults && { defaults: withMappings(defaults) }),
+      ...(overrides && { overrides: overrides.map(converted) }),
+    },
+  }
+}
+
 /** A panel with the settings that are read here, whichever version wrote it. */
 export function modernized(stored: Panel): Panel {
-  const panel = withScale(withFieldOptions(stored))
+  const panel = withNewMappings(withScale(withFieldOptions(stored)))
   const styles = listOf((panel as unknown as Old).styles)
   if (panel.type === 'graph' || panel.type === 'grafana-graph-panel') return graph(panel)
   if (panel.type === 'singlestat') return singlestat(panel)
-  if (panel.type === 'grafana-piechart-panel') return { ...panel, type: 'piechart' }
+  if (panel.type === 'grafana-piechart-panel') return pie(panel)
   if (panel.type === 'table' || panel.type === 'table-old')
     return styles.length > 0 ? table({ ...panel, type: 'table' }, styles) : { ...panel, type: 'table' }
   if (panel.type === 'text' && panel.content !== undefined)
     return { ...panel, options: { content: panel.content, mode: panel.mode } }
-  const defaults = panel.fieldConfig?.defaults
-  return defaults ? { ...panel, fieldConfig: { ...panel.fieldConfig, defaults: withMappings(defaults) } } : panel
+  return panel
 }

@@ -1,9 +1,10 @@
 // Asks the queries of a panel and brings the answers into tables.
 
 import type { Line } from '../../api/loki'
-import { withMatcher, withStreamMatcher } from '../../language/promql'
+import { SCRAPE_S, withIntervals, withMatcher, withStreamMatcher } from '../../language/promql'
 import { niceStep, parseDuration, parseTime, type TimeRange } from '../../state/time'
 import { route } from '../../state/route.svelte'
+import { endsEarly, type SilentQuery } from './blindHints'
 import { modernized } from './older'
 import { panelsOf, type Dashboard, type Panel, type Target } from './model'
 import { answerOf, type Answer, type Question } from './queries'
@@ -19,6 +20,8 @@ export interface PanelData {
   range: TimeRange
   /** Parts that are left out, in words. */
   notes: string[]
+  /** Queries without data at the end of the range. */
+  silent: SilentQuery[]
 }
 
 export interface PanelQuery {
@@ -69,27 +72,39 @@ async function ask(
   values: Values,
   range: TimeRange,
   signal: AbortSignal,
-): Promise<{ answers: Answer[]; stepS: number }> {
+): Promise<{ answers: (Answer & { silent: SilentQuery[] })[]; stepS: number }> {
   const targets = withRefIds(panel.targets ?? []).filter((target) => !target.hide && (target.expr || target.query))
   const seconds = (text: string | null | undefined) =>
     (parseDuration(interpolate(text ?? '', values).replace('>', '')) ?? 0) / 1000
   const niceS = niceStep(range, Math.min(POINTS, panel.maxDataPoints || POINTS))
-  const stepS = Math.max(niceS, seconds(panel.interval))
+  const stepOf = (target: Target) => {
+    // Windows of `$__interval` below the scrape interval would be empty.
+    const floorS = signalOf(dashboard, target.datasource, panel.datasource) === 'metrics' ? SCRAPE_S : 0
+    const minS = seconds(target.interval) || seconds(panel.interval)
+    return Math.max(niceS, minS || floorS * (target.intervalFactor || 1))
+  }
   const tables = targets.filter((target) => target.format === 'table').length
   const answers = await Promise.all(
-    targets.map((target) => {
+    targets.map(async (target) => {
       const question: Question = {
         ...queryOf(dashboard, panel, target, values),
         target,
         legend: interpolate(target.legendFormat ?? '', values),
         range,
-        stepS: Math.max(stepS, seconds(target.interval)),
+        stepS: stepOf(target),
         isNumbered: tables > 1,
       }
-      return answerOf(question, signal)
+      const answer = await answerOf(question, signal)
+      const silent: SilentQuery = {
+        language: question.signal === 'logs' ? 'logql' : 'promql',
+        query: withIntervals(question.text, question.stepS, (range.endMs - range.startMs) / 1000),
+      }
+      const isSilent =
+        question.signal !== 'traces' && endsEarly(answer.frames, Math.min(range.endMs, Date.now()), question.stepS)
+      return { ...answer, silent: isSilent ? [silent] : [] }
     }),
   )
-  return { answers, stepS }
+  return { answers, stepS: Math.max(niceS, ...targets.map(stepOf)) }
 }
 
 export async function fetchPanel(
@@ -113,6 +128,7 @@ export async function fetchPanel(
     lines: answers.flatMap((answer) => answer.lines),
     stepS,
     range,
+    silent: answers.flatMap((answer) => answer.silent),
     notes: skipped.length > 0 ? [`Not applied: ${skipped.join(', ')}`] : [],
   }
 }

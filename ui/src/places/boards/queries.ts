@@ -54,9 +54,9 @@ function legendOf(labels: Labels, legend: string, query: string): string {
   return Object.keys(labels).length > 0 ? labelsText(sorted) : query
 }
 
-function seriesFrame({ labels, timesMs, values }: Series, { target, legend, text }: Question): DataFrame {
+function seriesFrame({ labels, timesMs, values }: Series, { target, legend, text, stepS }: Question): DataFrame {
   const name = legendOf(labels, legend, text) || undefined
-  const value = { ...columnOf('Value', 'number', values), labels, legend: name }
+  const value = { ...columnOf('Value', 'number', values), labels, legend: name, stepS }
   return { refId: target.refId ?? 'A', name, columns: [columnOf('Time', 'time', timesMs), value] }
 }
 

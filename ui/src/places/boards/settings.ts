@@ -80,7 +80,7 @@ export function withSettings(frames: DataFrame[], panel: Panel, { fill, utc }: C
         if (!matches({ ...column, settings }, frame, frames, matcher)) continue
         for (const { id, value } of properties) settings = withProperty(settings, id, value)
       }
-      if (settings.displayName) settings.displayName = withLabels(fill(settings.displayName), column)
+      if (settings.displayName) settings.displayName = withLabels(fill(settings.displayName), column, frame)
       return { ...column, settings }
     })
     return { ...frame, columns }
@@ -108,7 +108,8 @@ export function withSettings(frames: DataFrame[], panel: Panel, { fill, utc }: C
 }
 
 /** Puts labels into a name such as `${__field.labels.pod}`. */
-const withLabels = (text: string, column: Column): string =>
+const withLabels = (text: string, column: Column, frame: DataFrame): string =>
   text
+    .replace(/\$\{__series\.name\}/g, () => frame.name ?? column.legend ?? '')
     .replace(/\$\{__field\.labels\.([\w.]+)\}/g, (_, name: string) => column.labels[name] ?? '')
     .replace(/\$\{__field\.name\}/g, column.name)

@@ -19,10 +19,12 @@ import {
   groupBy,
   groupingToMatrix,
   limit,
+  partitionByValues,
   prepareTimeSeries,
   reduce,
   sortBy,
   timeSeriesTable,
+  transpose,
 } from './transforms/rows'
 
 export type Options = Record<string, unknown>
@@ -45,6 +47,7 @@ const TRANSFORMS: Record<string, Transform> = {
   limit,
   merge,
   organize,
+  partitionByValues,
   prepareTimeSeries,
   reduce,
   renameByRegex,
@@ -52,6 +55,7 @@ const TRANSFORMS: Record<string, Transform> = {
   seriesToRows,
   sortBy,
   timeSeriesTable,
+  transpose,
 }
 
 /** Transformations that the editor offers. */

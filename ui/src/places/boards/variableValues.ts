@@ -8,9 +8,11 @@ import type { TimeRange } from '../../state/time'
 import { variablesOf, type Dashboard, type Variable } from './model'
 import {
   ALL,
+  extracted,
   filtered,
   interpolate,
   isOwnSource,
+  referencesIn,
   signalOf,
   sourceTypeOf,
   type SignalKind,
@@ -100,17 +102,18 @@ async function optionsOf(
       if (type && !isOwnSource(type)) return { values: storedOf(variable) }
       const text = withIntervals(interpolate(queryText(variable), values), 60, (range.endMs - range.startMs) / 1000)
       const found = await queried(text, signalOf(dashboard, variable.datasource), range, abort)
-      return { values: sorted(filtered(found, variable.regex), variable.sort) }
+      const texts = extracted(found, interpolate(variable.regex ?? '', values, 'pattern'))
+      return { values: sorted([...texts.keys()], variable.sort), texts }
     }
     case 'custom':
     case 'interval':
-      if (variable.query) return listed(String(variable.query))
+      if (variable.query) return listed(interpolate(String(variable.query), values, 'csv'))
       return { values: storedOf(variable) }
     case 'datasource':
       return { values: ['Trefoil'] }
     case 'constant':
     case 'textbox':
-      return { values: [String(variable.query ?? '')] }
+      return { values: [interpolate(String(variable.query ?? ''), values)] }
     case 'adhoc':
       return { values: (variable.filters ?? []).map(({ key, operator, value }) => [key, operator, value].join('|')) }
     default:
@@ -132,15 +135,39 @@ function chosenOf(variable: Variable, options: string[], asked: string[]): strin
       : options.slice(0, 1)
 }
 
-/** Finds the values of all variables in their order, because later ones may depend on earlier ones. */
+/** Orders variables so that each one follows those that it refers to. A cycle is cut where it closes. */
+function inDependencyOrder(variables: Variable[]): Variable[] {
+  const waiting = new Map(variables.map((variable) => [variable.name, variable]))
+  const visit = (name: string): Variable[] => {
+    const variable = waiting.get(name)
+    if (!variable) return []
+    waiting.delete(name)
+    const texts = [queryText(variable), variable.regex, variable.allValue]
+    return [...referencesIn(texts.join(' ')).flatMap(visit), variable]
+  }
+  return variables.flatMap(({ name }) => visit(name))
+}
+
+/** Constants of an export, such as `${VAR_JOB}`, with the values that Grafana's import proposes. */
+const inputsOf = ({ __inputs = [] }: Dashboard): Values =>
+  new Map(
+    __inputs
+      .filter(({ type }) => type === 'constant')
+      .map(({ name, value = '' }) => [
+        name,
+        { variable: { name, type: 'constant' }, options: [value], chosen: [value], error: '' },
+      ]),
+  )
+
+/** Finds the values of all variables. */
 export async function loadVariables(
   dashboard: Dashboard,
   asked: (name: string) => string[],
   range: TimeRange,
   abort: AbortSignal,
 ): Promise<Values> {
-  const values: Values = new Map()
-  for (const variable of variablesOf(dashboard)) {
+  const values = inputsOf(dashboard)
+  for (const variable of inDependencyOrder(variablesOf(dashboard))) {
     let options: Options = { values: [] }
     let error = ''
     try {

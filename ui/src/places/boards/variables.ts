@@ -72,6 +72,8 @@ const FORMATS: Record<string, (values: string[]) => string> = {
   singlequote: (values) => values.map((value) => `'${value.replaceAll("'", "\\'")}'`).join(','),
   percentencode: (values) => encodeURIComponent(values.join(',')),
   regex: (values) => asRegex(values),
+  // For the regular expression of another variable, which does not stand in a string.
+  pattern: (values) => `(?:${values.map(escapedRegex).join('|')})`,
 }
 
 /** Backslashes are doubled, because the expression stands in a string of the query. */
@@ -80,13 +82,17 @@ function asRegex(values: string[]): string {
   return escaped.length > 1 ? `(${escaped.join('|')})` : (escaped[0] ?? '')
 }
 
-function replacement(state: VariableState, format: string | undefined): string {
+function replacement(state: VariableState, format: string | undefined, all: Values): string {
   const { variable, options, chosen, texts } = state
   const isAll = chosen[0] === ALL
   if (format === 'text') return isAll ? 'All' : chosen.map((value) => texts?.get(value) ?? value).join(' + ')
   if (format === 'queryparam')
     return chosen.map((value) => `var-${variable.name}=${encodeURIComponent(value)}`).join('&')
-  if (isAll && variable.allValue) return variable.allValue
+  if (isAll && variable.allValue) {
+    // Without the variable itself, a cycle of references ends.
+    const others = new Map([...all].filter(([name]) => name !== variable.name))
+    return interpolate(variable.allValue, others)
+  }
   const values = chosenValues(state)
   const formatter = format ? FORMATS[format] : undefined
   if (formatter) return formatter(values)
@@ -94,37 +100,49 @@ function replacement(state: VariableState, format: string | undefined): string {
   return variable.multi || variable.includeAll ? asRegex(values) : (values[0] ?? '')
 }
 
+const REFERENCE = /\$\{(\w+)(?:\.[^:}]*)?(?::(\w+))?\}|\$(\w+)|\[\[(\w+)(?::(\w+))?\]\]/g
+
+/** Names of the variables that a text refers to. */
+export const referencesIn = (text: string): string[] =>
+  [...text.matchAll(REFERENCE)].map((found) => found[1] ?? found[3] ?? found[4] ?? '')
+
 /**
  * Puts variables into a text: `$name`, `${name}`, `${name:format}` and `[[name]]`. Without a format they get that of
  * queries; titles have `text`.
  */
 export function interpolate(text: string, values: Values, otherFormat?: string): string {
-  return text.replace(
-    /\$\{(\w+)(?:\.[^:}]*)?(?::(\w+))?\}|\$(\w+)|\[\[(\w+)(?::(\w+))?\]\]/g,
-    (whole, braced, braceFormat, plain, old, oldFormat) => {
-      const state = values.get((braced ?? plain ?? old) as string)
-      return state ? replacement(state, (braceFormat ?? oldFormat ?? otherFormat) as string | undefined) : whole
-    },
-  )
+  return text.replace(REFERENCE, (whole, braced, braceFormat, plain, old, oldFormat) => {
+    const state = values.get((braced ?? plain ?? old) as string)
+    return state ? replacement(state, (braceFormat ?? oldFormat ?? otherFormat) as string | undefined, values) : whole
+  })
 }
 
-/** Applies the regular expression of a variable: a group takes a part of each value. */
-export function filtered(values: string[], regex: string | undefined): string[] {
+/**
+ * Applies the regular expression of a variable, and returns the values with their texts. A group takes a part of each value;
+ * the groups `value` and `text` may be in different matches if the expression has the flag `g`.
+ */
+export function extracted(values: string[], regex: string | undefined): Map<string, string> {
   const parts = /^\/(.*)\/([a-z]*)$/s.exec(regex ?? '')
   const source = parts ? parts[1] : regex
-  if (!source) return values
+  const all = new Map(values.map((value) => [value, value]))
+  if (!source) return all
   let pattern: RegExp
   try {
-    pattern = new RegExp(source, parts?.[2]?.replace('g', '') ?? '')
+    pattern = new RegExp(source, parts?.[2] ?? '')
   } catch {
-    return values
+    return all
   }
-  const found = values.flatMap((value) => {
-    const match = pattern.exec(value.slice(0, 10_000))
-    return match ? [match.groups?.value ?? match[1] ?? match[0]] : []
+  const found = values.flatMap((whole): [string, string][] => {
+    const start = whole.slice(0, 10_000)
+    const matches = pattern.global ? [...start.matchAll(pattern)] : [pattern.exec(start)].filter((one) => one !== null)
+    const [value, text] = ['value', 'text'].map((name) => matches.map(({ groups }) => groups?.[name]).find(Boolean))
+    const named = value ?? text
+    return named ? [[named, text ?? named]] : matches.map(([, part = whole]) => [part, part])
   })
-  return [...new Set(found)]
+  return new Map(found)
 }
+
+export const filtered = (values: string[], regex: string | undefined): string[] => [...extracted(values, regex).keys()]
 
 /** The same values with one variable fixed, for repeated panels. */
 export function withValue(values: Values, name: string, value: string): Values {

@@ -84,6 +84,12 @@
   <FirstVisit />
 {:else if server.start}
   <div class="home">
+    {#if server.start.incident?.services.length}
+      <p class="level-warn" role="note">
+        This file has only the data of {server.start.incident.services.join(', ')}. Figures of other services count only
+        the requests in those traces.
+      </p>
+    {/if}
     {#if server.has('alerts')}<FiringAlerts />{/if}
     {#if health.data}
       <div class="causes card" role="status">
@@ -119,7 +125,7 @@
           <a href={href('metrics')}>Look at them</a>
         </p>
       {/if}
-      {#if hasSpans}<ServiceMap {services} {calls} />{/if}
+      {#if hasSpans}<ServiceMap {services} {calls} {wanted} />{/if}
       {#if messages.data?.length}<ErrorTable messages={messages.data} />{/if}
       {#if readings.data?.length}<MeasureTable readings={readings.data} />{/if}
     {/if}

@@ -6,19 +6,26 @@
   import { href } from '../../state/route.svelte'
   import { percentText, secondsText, threeDigits } from '../../state/units'
   import type { Call } from './map'
-  import { layout, type MapPoint } from './mapLayout'
+  import { foldCalls, layout, namesIn, type MapPoint } from './mapLayout'
   import type { ServiceHealth } from './services'
 
-  let { services, calls }: { services: ServiceHealth[]; calls: Query<Call[]> } = $props()
+  let { services, calls, wanted }: { services: ServiceHealth[]; calls: Query<Call[]>; wanted: string } = $props()
 
   const [NODE_W, NODE_H, GAP_X, GAP_Y] = [176, 52, 130, 30]
 
-  const map = $derived(
-    layout(
-      services.map((one) => one.name),
-      calls.data ?? [],
-    ),
-  )
+  const PEER_ATTRIBUTES = ['peer.service', 'db.namespace', 'db.name', 'db.system', 'db.system.name', 'server.address']
+  const ROWS_MAX = 9
+  const [ZOOM_MIN, ZOOM_STEP] = [0.15, 1.4]
+
+  let isUnfolded = $state(false)
+  let zoom = $state(1)
+
+  const isWanted = (name: string) => name.toLowerCase().includes(wanted.trim().toLowerCase())
+  const matching = $derived((calls.data ?? []).filter(({ from, to }) => isWanted(from) || isWanted(to)))
+  const folded = $derived(foldCalls(matching, ROWS_MAX))
+  const shown = $derived(isUnfolded ? matching : folded)
+  const map = $derived(layout(namesIn(shown).sort(), shown))
+  const known = $derived(new Map(services.map((one) => [one.name, one])))
   const most = $derived(Math.max(0.001, ...(calls.data ?? []).map((call) => call.perSecond)))
   const x = (column: number) => 16 + column * (NODE_W + GAP_X)
   const y = (row: number) => 16 + row * (NODE_H + GAP_Y)
@@ -45,18 +52,39 @@
   }
   const colour = (share: number) =>
     share > 0.02 ? 'var(--bar-error)' : share > 0.005 ? 'var(--bar-warn)' : 'var(--edge)'
+  /** A database or external service sends no spans, so its link leads to the client spans that name it. */
+  const peerUrl = (name: string) =>
+    href('traces', { q: `{ ${PEER_ATTRIBUTES.map((key) => `span.${key} = ${JSON.stringify(name)}`).join(' || ')} }` })
   const callUrl = (call: Call) =>
-    href('traces', {
-      q: `{ resource.service.name = ${JSON.stringify(call.from)} } > { resource.service.name = ${JSON.stringify(call.to)}${call.failedShare > 0 ? ' && status = error' : ''} }`,
-    })
+    !known.has(call.to)
+      ? peerUrl(call.to)
+      : href('traces', {
+          q: `{ resource.service.name = ${JSON.stringify(call.from)} } > { resource.service.name = ${JSON.stringify(call.to)}${call.failedShare > 0 ? ' && status = error' : ''} }`,
+        })
 </script>
 
-<h2>Who calls whom</h2>
+<div class="row heading">
+  <h2>Service map</h2>
+  {#if folded.length < matching.length}
+    <span class="dim">{shown.length} of {matching.length} connections, by failures and traffic</span>
+    <button class="button small" aria-pressed={isUnfolded} onclick={() => (isUnfolded = !isUnfolded)}>Show all</button>
+  {/if}
+  {#if shown.length > 0}
+    <button class="button small quiet" disabled={zoom <= ZOOM_MIN} onclick={() => (zoom /= ZOOM_STEP)}>Smaller</button>
+    <button class="button small quiet" disabled={zoom > 0.99} onclick={() => (zoom *= ZOOM_STEP)}>Larger</button>
+  {/if}
+</div>
 <Waiting query={calls} />
 {#if calls.error}<ErrorBox error={calls.error} retry={() => calls.again()} />{/if}
 {#if map.services.size > 0}
   <div class="map">
-    <svg width={x(map.columns)} height={y(map.rows)} role="group" aria-label="Map of services">
+    <svg
+      viewBox="0 0 {x(map.columns)} {y(map.rows)}"
+      width={x(map.columns) * zoom}
+      height={y(map.rows) * zoom}
+      role="group"
+      aria-label="Map of services"
+    >
       {#each map.lines as { call, points } (call.from + '\n' + call.to)}
         <a href={callUrl(call)}>
           <title>
@@ -71,43 +99,54 @@
             style:stroke-width="{1.5 + 4 * (call.perSecond / most)}px"
             stroke-dasharray={call.failedShare > 0.02 ? '10 4' : undefined}
           />
-          <text x={label(points).x} y={label(points).y} class:failed={call.failedShare > 0.005}>
-            {threeDigits(call.perSecond)}/s{call.failedShare > 0.005 ? ` · ${percentText(call.failedShare)}` : ''}
-          </text>
         </a>
       {/each}
+      <!-- Labels follow all lines, so that no line strikes through one. -->
+      {#each map.lines as { call, points }, at (at)}
+        <text x={label(points).x} y={label(points).y} class:failed={call.failedShare > 0.005}>
+          {threeDigits(call.perSecond)}/s{call.failedShare > 0.005 ? ` · ${percentText(call.failedShare)}` : ''}
+        </text>
+      {/each}
       {#each map.services as [name, point] (name)}
-        {@const service = services.find((one) => one.name === name)}
-        <a href={href('traces', { q: `{ resource.service.name = ${JSON.stringify(name)} }` })}>
+        {@const service = known.get(name)}
+        <a
+          href={service ? href('traces', { q: `{ resource.service.name = ${JSON.stringify(name)} }` }) : peerUrl(name)}
+        >
+          <title>{name}</title>
           <rect
             x={x(point.column)}
             y={y(point.row)}
             width={NODE_W}
             height={NODE_H}
             rx="6"
+            stroke-dasharray={service ? undefined : '4 3'}
             style:stroke={colour(service?.failedShare ?? 0)}
           />
           <text class="name" x={x(point.column) + 12} y={y(point.row) + 21}>
             {name.length > 21 ? name.slice(0, 20) + '…' : name}
           </text>
           <text class="facts" x={x(point.column) + 12} y={y(point.row) + 39}>
-            {service?.requestRate ? `${threeDigits(service.requestRate)}/s` : ''}{service?.p95S
-              ? ` · ${secondsText(service.p95S)}`
-              : ''}{service && service.failedShare > 0.0005 ? ` · ${percentText(service.failedShare)} fail` : ''}
+            {service ? '' : 'database or external'}{service?.requestRate
+              ? `${threeDigits(service.requestRate)}/s`
+              : ''}{service?.p95S ? ` · ${secondsText(service.p95S)}` : ''}{service && service.failedShare > 0.0005
+              ? ` · ${percentText(service.failedShare)} fail`
+              : ''}
           </text>
         </a>
       {/each}
     </svg>
   </div>
 {:else if calls.data && !calls.loading}
-  <p class="dim">No calls between services in this range.</p>
+  <p class="dim">No calls between {wanted ? 'matching ' : ''}services in this range.</p>
 {/if}
 
 <style>
-  h2 {
+  .heading {
+    flex-wrap: wrap;
     margin: 20px 0 4px;
   }
   .map {
+    max-height: 780px;
     overflow: auto;
   }
   path {
@@ -131,6 +170,7 @@
     fill: var(--dim);
     stroke: var(--page);
     stroke-width: 4px;
+    pointer-events: none;
     paint-order: stroke;
     font-size: 11px;
     text-anchor: middle;

@@ -52,14 +52,14 @@
       {#if hasRequests}
         <th class="number">Requests</th>
         <th class="number">Failed</th>
-        <th class="spark"></th>
+        <th class="spark"><span class="hidden">Trend</span></th>
         <th class="number">95 % under</th>
-        <th class="spark"></th>
+        <th class="spark"><span class="hidden">Trend</span></th>
       {/if}
       {#if hasLines}
         <th class="number lines">Lines</th>
         <th class="number lines">Errors in lines</th>
-        <th class="spark"></th>
+        <th class="spark"><span class="hidden">Trend</span></th>
       {/if}
     </tr>
   </thead>

@@ -1,5 +1,6 @@
 // Service map: calls between services, as the server counted them, or from the spans of a sample of traces.
 
+import { server as info } from '../../api/info.svelte'
 import { fetchServiceCalls } from '../../api/server'
 import { fetchCallSpans } from '../../api/tempo'
 import type { TimeRange } from '../../state/time'
@@ -17,13 +18,15 @@ export interface Call {
 const PARTS = 6
 const TRACES = 50
 
-/** Calls between `services`. */
+/** Calls that `services` make, also to databases and external services. */
 export async function fetchCalls(services: ServiceHealth[], range: TimeRange, signal: AbortSignal): Promise<Call[]> {
+  // An incident file of some services has whole traces, but only these services' part of the service graph.
+  if (info.start?.incident?.services.length) return estimateCalls(services, range, signal)
   const names = new Set(services.map((service) => service.name))
   const counted = (await fetchServiceCalls(range, signal)).filter(
-    ({ client, server }) => client !== server && names.has(client) && names.has(server),
+    ({ client, server }) => client !== server && names.has(client),
   )
-  if (counted.length === 0) return estimateCalls(services, range, signal)
+  const estimated = counted.some(({ server }) => names.has(server)) ? [] : await estimateCalls(services, range, signal)
   const calls = new Map<string, { from: string; to: string; perSecond: number; failures: number }>()
   for (const { client, server, requestsPerSecond, failuresPerSecond } of counted) {
     const key = JSON.stringify([client, server])
@@ -32,12 +35,13 @@ export async function fetchCalls(services: ServiceHealth[], range: TimeRange, si
     call.failures += failuresPerSecond
     calls.set(key, call)
   }
-  return [...calls.values()].map(({ from, to, perSecond, failures }) => ({
+  const exact = [...calls.values()].map(({ from, to, perSecond, failures }) => ({
     from,
     to,
     perSecond,
-    failedShare: failures / perSecond,
+    failedShare: failures / (perSecond || 1),
   }))
+  return [...exact, ...estimated.filter(({ from, to }) => !calls.has(JSON.stringify([from, to])))]
 }
 
 /**

@@ -70,3 +70,19 @@ export function layout(services: string[], calls: Call[]): MapLayout {
     rows: height,
   }
 }
+
+/** The services at either end of `calls`. */
+export const namesIn = (calls: Call[]): string[] => [...new Set(calls.flatMap(({ from, to }) => [from, to]))]
+
+/** Most calls of a folded map. */
+const FOLDED_CALLS_MAX = 40
+
+/** Folds a map to `rowsMax` rows. Calls with many failures stay first, then busy ones. */
+export function foldCalls(calls: Call[], rowsMax: number): Call[] {
+  const failures = (call: Call) => call.perSecond * call.failedShare
+  const kept = calls
+    .toSorted((a, b) => failures(b) - failures(a) || b.perSecond - a.perSecond)
+    .slice(0, FOLDED_CALLS_MAX)
+  while (kept.length > 1 && layout(namesIn(kept), kept).rows > rowsMax) kept.pop()
+  return calls.filter((call) => kept.includes(call))
+}

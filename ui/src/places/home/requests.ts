@@ -180,7 +180,12 @@ export async function fetchMeasuredRequests(
     const windowS = Math.max(WINDOW_S_MIN, stepS)
     const rate = (condition: string) => `rate(${selected(counter, selector, condition)}[${windowS}s])`
     const ask = (rates: string[]) =>
-      fetchSeries(`${stepS} * sum by (${service}) (${rates.join(' or ')})`, steps.ends, stepS, { signal })
+      fetchSeries(
+        `${stepS} * sum by (${[...new Set([service, SERVICE_LABEL])].join(', ')}) (${rates.join(' or ')})`,
+        steps.ends,
+        stepS,
+        { signal },
+      )
     const [counts, failures, durations] = await Promise.all([
       ask([rate('')]),
       ask(failed.map(rate)),
@@ -189,6 +194,9 @@ export async function fetchMeasuredRequests(
     const own = new Set<string>()
     const of = (labels: Labels): Requests | undefined => {
       const name = serviceOf(labels[service] ?? labels.service)
+      // A job that reports for several known services is not a service itself.
+      const inner = labels[SERVICE_LABEL] ?? name
+      if (inner !== name && (known(inner) || (found.has(inner) && !own.has(inner)))) return undefined
       // The first family that has a service tells all about it.
       if (name === '' || known(name) || (found.has(name) && !own.has(name))) return undefined
       own.add(name)
@@ -208,7 +216,7 @@ export async function fetchMeasuredRequests(
       if (requests) requests.failures = added(requests.failures, countsBySteps(failures, values, steps))
     }
     for (const one of durations.frame.series) {
-      const requests = of(one.labels)
+      const requests = own.has(one.labels[SERVICE_LABEL] ?? '') ? of(one.labels) : undefined
       setDurations(requests, durations.frame, one, steps)
       if (requests) requests.p95S = durations.values.get(one.labels.service ?? '')
     }

@@ -27,6 +27,8 @@
 
   let wanted = $state('')
   let toggled = $state.raw<Record<string, boolean>>({})
+  /** Numbers of values that open fields list. */
+  const counted = $state<Record<string, number>>({})
 
   const labels = ask((signal) => fetchDetectedLabels(selectorOf(query), route.range, signal))
   const fields = ask((signal) => fetchFields(query, route.range, signal))
@@ -68,6 +70,7 @@
     const { startMs, endMs } = route.range
     const all = countQuery(withParser(query, field), endMs - startMs, [field.name])
     const found = await fetchLogValues(`topk(${VALUES_MAX}, ${all})`, endMs, { signal })
+    counted[field.origin + field.name] = found.filter(({ labels }) => labels[field.name]).length
     return found
       .map(({ labels, value }) => ({ value: labels[field.name] ?? '', count: value }))
       .sort((a, b) => b.count - a.count)
@@ -75,6 +78,12 @@
 
   const isOpen = (field: Field) =>
     toggled[field.origin + field.name] ?? (FIRST.slice(0, 2).includes(field.name) && field.distinct > 0)
+  /** Only labels are counted exactly. Other fields are counted in a sample of lines, until their values are listed. */
+  function countText(field: Field): string {
+    if (field.origin === 'label') return String(field.distinct)
+    const listed = isOpen(field) ? (counted[field.origin + field.name] ?? 0) : 0
+    return listed > 0 && listed < VALUES_MAX - 1 ? String(listed) : `${Math.max(listed, field.distinct)}+`
+  }
   const toggle = (field: Field) => (toggled = { ...toggled, [field.origin + field.name]: !isOpen(field) })
 </script>
 
@@ -82,12 +91,12 @@
   <input class="input" type="search" placeholder="Find a field" aria-label="Find a field" bind:value={wanted} />
   {#each groups as group (group.title)}
     <section>
-      <h3>{group.title}</h3>
+      <h2>{group.title}</h2>
       {#each group.fields as field (field.origin + field.name)}
         <div class="field">
           <button class="name" aria-expanded={isOpen(field)} onclick={() => toggle(field)}>
             <span class="cut">{field.name === 'detected_level' ? 'level' : field.name}</span><span class="count">
-              {field.distinct}
+              {countText(field)}
             </span>
           </button>
           <button
@@ -127,7 +136,7 @@
   section {
     margin-top: 12px;
   }
-  h3 {
+  h2 {
     padding: 0 6px 2px;
     color: var(--dim);
     font-size: 11px;

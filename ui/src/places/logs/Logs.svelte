@@ -59,7 +59,6 @@
   })
   const isTable = $derived(isTableQuery(query))
   const isMetric = $derived(isTable || isMetricQuery(query))
-  const columns = $derived(route.get('cols').split(',').filter(Boolean))
   const wrap = $derived(route.get('wrap') === '1' || innerWidth < 720)
   const view = $derived(route.get('view'))
   const isLive = $derived(route.get('live') === '1' && !isMetric)
@@ -69,6 +68,8 @@
     isMetric || isLive ? undefined : { query, range: route.range, forward: route.get('order') === 'oldest', partial },
   )
   const lines = $derived(tail ? tail.lines : loader.lines)
+  const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
+  const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
   const openId = $derived(route.get('open'))
   const opened = $derived(openId ? lines.find((line) => line.id === openId) : undefined)
   const searched = $derived([...searchedTexts(query), ...(found ? [found] : [])])
@@ -106,7 +107,8 @@
   const keep = (field: FieldName, value: string, kept: boolean) => run(withValue(query, field, value, kept))
   const toggleColumn = (name: string) =>
     go(
-      { cols: (columns.includes(name) ? columns.filter((one) => one !== name) : [...columns, name]).join(',') },
+      // A lone comma keeps the default column from coming back.
+      { cols: (columns.includes(name) ? columns.filter((one) => one !== name) : [...columns, name]).join(',') || ',' },
       { replace: true },
     )
   const toggleView = (name: string) => go({ view: view === name ? null : name, open: null })

@@ -104,7 +104,11 @@
   <Waiting query={groups} />
   <table class="data">
     <thead>
-      <tr><th class="number">Lines</th><th class="number">Share</th><th>Over time</th><th>Pattern</th><th></th></tr>
+      <tr>
+        <th class="number">Lines</th><th class="number">Share</th><th>Over time</th><th>Pattern</th><th>
+          <span class="hidden">Actions</span>
+        </th>
+      </tr>
     </thead>
     <tbody>
       {#each shown as group, index (index)}

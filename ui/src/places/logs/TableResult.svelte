@@ -1,8 +1,11 @@
 <!-- Answer of a query with `| stats`. -->
 <script lang="ts">
-  import { fetchLogTable } from '../../api/logTable'
+  import { server } from '../../api/info.svelte'
+  import { fetchLogTable, type LogTable } from '../../api/logTable'
   import { query as ask } from '../../api/query.svelte'
+  import AddToBoard from '../../components/AddToBoard.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import SaveMenu from '../../components/SaveMenu.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { linesOfRow, tableOrder, tableSortedBy } from '../../language/logqlTable'
   import { route } from '../../state/route.svelte'
@@ -13,6 +16,10 @@
   const table = $derived(answer.error ? undefined : answer.data)
   const order = $derived(tableOrder(query) ?? { column: table?.statistics[0], descending: true })
 
+  const fileColumns = ({ by, statistics, rows }: LogTable) => [
+    ...by.map((title, at) => ({ title, cells: rows.map((row) => row.labels[at] ?? '') })),
+    ...statistics.map((title, at) => ({ title, cells: rows.map((row) => row.values[at] ?? null) })),
+  ]
   const numberText = (value: number | null) =>
     value?.toLocaleString('en', Math.abs(value) < 1000 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 0 })
 </script>
@@ -21,6 +28,10 @@
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
   {#if table}
+    <div class="row">
+      <SaveMenu title="statistics" columns={() => fileColumns(table)} />
+      {#if server.has('documents')}<AddToBoard source="loki" queries={[query]} type="table" />{/if}
+    </div>
     {#each table.warnings as warning, at (at)}<p class="dim" role="status">{warning}</p>{/each}
     <table class="data" aria-label="Statistics">
       <thead>

@@ -48,7 +48,7 @@
 </script>
 
 <a class="card" href={hrefHere({ q: query })} title={help || name} {@attach watch}>
-  <h3 class="cut">{name.replace(/_bucket$/, '')}</h3>
+  <h2 class="cut">{name.replace(/_bucket$/, '')}</h2>
   <div class="plot">
     {#if answer.data && answer.data.series.length > 0}
       <Chart

@@ -52,7 +52,7 @@
 <aside aria-label="Metrics">
   {#if labels.length > 0}
     <section>
-      <h3>Labels of <span class="mono">{current}</span></h3>
+      <h2>Labels of <span class="mono">{current}</span></h2>
       {#each labels as { name, count } (name)}
         <button title="Split by {name}" onclick={() => group(name)}>
           <span class="cut">{name}</span><span class="dim">{count}</span>
@@ -61,7 +61,7 @@
     </section>
   {/if}
   <section>
-    <h3>Metrics</h3>
+    <h2>Metrics</h2>
     <input
       class="input"
       type="search"
@@ -97,7 +97,7 @@
   section {
     margin-bottom: 16px;
   }
-  h3 {
+  h2 {
     padding: 0 6px 4px;
     color: var(--dim);
     font-size: 11px;

@@ -29,6 +29,8 @@
     unitOf,
     withGrouping,
     withIntervals,
+    peakQuery,
+    peakResolutionS,
     withMatcher,
     type MetricKind,
   } from '../../language/promql'
@@ -56,6 +58,10 @@
   const queries = $derived(route.all('q').filter((one) => one.trim() !== ''))
   const vs = $derived(route.get('vs'))
   const stacked = $derived(route.get('stack') === '1')
+  const pointS = $derived(niceStep(route.range, POINTS))
+  const canHidePeaks = $derived(pointS >= 60)
+  const showsPeaks = $derived(canHidePeaks && route.get('peaks') === '1')
+  const withStep = $derived(showsPeaks ? peakQuery : withIntervals)
 
   const names = ask(async (signal) =>
     byInterest(await fetchMetricLabelValues('__name__', route.range, undefined, signal)),
@@ -74,7 +80,7 @@
     const shiftMs = parseDuration(vs.slice(1)) ?? 0
     const frames = await Promise.all(
       queries.map(async (query) => {
-        const text = withIntervals(query, stepS, lengthS)
+        const text = withStep(query, stepS, lengthS)
         const earlier = { startMs: range.startMs - shiftMs, endMs: range.endMs - shiftMs }
         const [now, before] = await Promise.all([
           fetchSeries(text, range, stepS, { signal, urgent: true }),
@@ -152,7 +158,7 @@
   const evaluated = $derived.by(() => {
     const { startMs, endMs } = route.range
     const stepS = niceStep(route.range, POINTS)
-    return { text: withIntervals(queries[0] ?? '', stepS, (endMs - startMs) / 1000), stepS }
+    return { text: withStep(queries[0] ?? '', stepS, (endMs - startMs) / 1000), stepS }
   })
 
   async function costText(signal: AbortSignal): Promise<string> {
@@ -240,6 +246,19 @@
         {#if server.has('documents')}<AddToBoard source="prometheus" {queries} unit={unitOf(queries[0] ?? '')} />{/if}
         <AlertWhen query={queries[0] ?? ''} language="promql" />
         <span class="gap"></span>
+        {#if canHidePeaks}
+          <span class="dim">{showsPeaks ? 'Max' : 'One point'} per {secondsText(pointS)}</span>
+          <button
+            class="button small quiet"
+            aria-pressed={showsPeaks}
+            title="Evaluates the query every {secondsText(
+              peakResolutionS(pointS),
+            )} and draws the highest value of each step"
+            onclick={() => go({ peaks: showsPeaks ? null : '1' })}
+          >
+            Peaks
+          </button>
+        {/if}
         <span class="dim">Compare with</span>
         {#each Object.entries(COMPARED) as [value, title] (value)}
           <button

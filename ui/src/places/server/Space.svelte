@@ -38,7 +38,9 @@
 
 {#snippet table(title: string, unit: string, rows: Row[] | undefined, error: string | undefined)}
   <table class="data">
-    <thead><tr><th>{title}</th><th class="number">{unit}</th><th class="bar"></th></tr></thead>
+    <thead>
+      <tr><th>{title}</th><th class="number">{unit}</th><th class="bar"><span class="hidden">Share</span></th></tr>
+    </thead>
     <tbody>
       {#each rows ?? [] as row, at (at)}
         <tr>

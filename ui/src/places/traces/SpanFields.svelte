@@ -47,7 +47,7 @@
   <input class="input" type="search" placeholder="Find a field" aria-label="Find a field" bind:value={wanted} />
   {#each groups as group (group.title)}
     <section>
-      <h3>{group.title}</h3>
+      <h2>{group.title}</h2>
       {#each group.names as name, at (at)}
         <button
           class="name"
@@ -84,7 +84,7 @@
   section {
     margin-top: 12px;
   }
-  h3 {
+  h2 {
     padding: 0 6px 2px;
     color: var(--dim);
     font-size: 11px;

@@ -21,6 +21,7 @@
   import { dateTimeText, niceStep } from '../../state/time'
   import { bytesText, fullCount, secondsText } from '../../state/units'
   import Differs from './Differs.svelte'
+  import { withEmptyRows } from './durationRows'
   import SpanFields from './SpanFields.svelte'
   import TraceView from './TraceView.svelte'
 
@@ -52,9 +53,12 @@
   async function loadDurations(signal: AbortSignal): Promise<HeatmapData> {
     const stepS = niceStep(route.range, COLUMNS)
     const frame = await fetchSpanSeries(`${spanset} | histogram_over_time(duration)`, route.range, stepS, { signal })
-    const rows = frame.series
-      .map((one) => ({ bound: Number(one.labels.__bucket), counts: one.values.map((value) => value ?? 0) }))
-      .sort((a, b) => a.bound - b.bound)
+    const rows = withEmptyRows(
+      frame.series.map((one) => ({
+        bound: Number(one.labels.__bucket),
+        counts: one.values.map((value) => value ?? 0),
+      })),
+    )
     // A value belongs to the time before its step.
     return {
       times: frame.times.map((time) => time - stepS),

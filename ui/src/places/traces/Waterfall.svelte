@@ -198,37 +198,38 @@
               {#if !one.isOpen && !one.folded}<span class="dim">+{one.node.below}</span>{/if}
             </div>
             <div class="times" role="gridcell">
-              {#if one.folded}
-                {#each one.folded.slice(0, 200) as { span: other }, position (position)}
-                  <i
-                    class="bar thin"
-                    style:left="{share(other.startMs)}%"
-                    style:width="max(1px, {share(other.endMs) - share(other.startMs)}%)"
-                    style:background={colourOf(span.service)}
-                  ></i>
-                {/each}
-              {:else}
-                <i
-                  class="bar"
-                  style:left="{left}%"
-                  style:width="max(2px, {width}%)"
-                  style:background={colourOf(span.service)}
-                ></i>
-                {#if showCritical}
-                  {#each one.node.critical as [from, to], position (position)}
-                    <i class="critical" style:left="{share(from)}%" style:width="max(2px, {share(to) - share(from)}%)"
+              <div class="bars">
+                {#if one.folded}
+                  {#each one.folded.slice(0, 200) as { span: other }, position (position)}
+                    <i
+                      class="bar thin"
+                      style:left="{share(other.startMs)}%"
+                      style:width="max(1px, {share(other.endMs) - share(other.startMs)}%)"
+                      style:background={colourOf(span.service)}
                     ></i>
                   {/each}
+                {:else}
+                  <i
+                    class="bar"
+                    style:left="{left}%"
+                    style:width="max(2px, {width}%)"
+                    style:background={colourOf(span.service)}
+                  ></i>
+                  {#if showCritical}
+                    {#each one.node.critical as [from, to], position (position)}
+                      <i class="critical" style:left="{share(from)}%" style:width="max(2px, {share(to) - share(from)}%)"
+                      ></i>
+                    {/each}
+                  {/if}
+                  {#each lines?.slice(0, 50) ?? [] as line, position (position)}
+                    <span class="mark level-{line.level}" style:left="{share(line.ms)}%" title={line.shown}>▲</span>
+                  {/each}
                 {/if}
-                {#each lines?.slice(0, 50) ?? [] as line, position (position)}
-                  <span class="mark level-{line.level}" style:left="{share(line.ms)}%" title={line.shown}>▲</span>
-                {/each}
-              {/if}
+              </div>
               <span
                 class="duration"
                 class:level-error={span.isError}
-                style:left={left + width < 85 ? `calc(${Math.max(0, left + width)}% + 6px)` : undefined}
-                class:inside={left + width >= 85}
+                style:left="calc({one.folded ? 100 : Math.min(100, Math.max(0, left + width))}% + 6px)"
               >
                 {secondsText(
                   (one.folded
@@ -246,6 +247,8 @@
 
 <style>
   .waterfall {
+    /* Room for the duration beside a bar that reaches the end. */
+    --label: 60px;
     --name: minmax(200px, 38%);
     display: grid;
     grid-template-rows: 44px 24px minmax(0, 1fr);
@@ -290,7 +293,7 @@
   }
   .ticks {
     position: relative;
-    margin-right: 12px;
+    margin-right: var(--label);
   }
   .ticks span {
     position: absolute;
@@ -350,7 +353,11 @@
   .times {
     position: relative;
     height: 100%;
-    margin-right: 12px;
+    margin-right: var(--label);
+  }
+  .bars {
+    position: absolute;
+    inset: 0;
     overflow: hidden;
   }
   .bar {
@@ -385,11 +392,5 @@
     color: var(--dim);
     font-variant-numeric: tabular-nums;
     white-space: nowrap;
-  }
-  .duration.inside {
-    right: 6px;
-    padding: 0 4px;
-    border-radius: 3px;
-    background: color-mix(in srgb, var(--card) 85%, transparent);
   }
 </style>

@@ -5,6 +5,7 @@
   import Dialog from '../../components/Dialog.svelte'
   import { go, href, route } from '../../state/route.svelte'
   import { dateTimeText } from '../../state/time'
+  import IncidentAlerts from './IncidentAlerts.svelte'
 
   let { incident }: { incident: Incident } = $props()
 
@@ -14,10 +15,6 @@
   const times = $derived({ from: incident.startMs, to: incident.endMs })
   const title = $derived(incident.title || 'Incident')
   const timeText = (ms: number) => dateTimeText(ms, route.utc)
-  const labelsText = (labels: Record<string, string>) =>
-    Object.entries(labels)
-      .map(([name, value]) => `${name}=${value}`)
-      .join(', ')
 
   onMount(() => {
     // "Last 5 minutes" are those of the incident.
@@ -44,28 +41,7 @@
         {timeText(incident.createdMs)}; secrets were {incident.secretsRemoved === null ? 'kept' : 'removed'}.
       </p>
       {#each incident.warnings as warning, at (at)}<p class="level-warn">{warning}</p>{/each}
-      {#if incident.alerts.length > 0}
-        <table class="data">
-          <thead><tr><th>Alert</th><th>Fired</th><th>Resolved</th></tr></thead>
-          <tbody>
-            {#each incident.alerts as alert, at (at)}
-              {@const query = `ALERTS{alertname=${JSON.stringify(alert.name)}}`}
-              <tr>
-                <td>
-                  <a href={href('metrics', { ...times, q: query })} onclick={() => (isOpen = false)}>{alert.name}</a>
-                  <span class="dim">{labelsText(alert.labels)}</span>
-                  <p class="mono dim">{alert.query}</p>
-                  <p>{[alert.annotations.summary, alert.annotations.evidence].filter(Boolean).join('\n')}</p>
-                </td>
-                <td>{timeText(alert.startMs)}</td>
-                <td>{alert.endMs === null ? 'not in this range' : timeText(alert.endMs)}</td>
-              </tr>
-            {/each}
-          </tbody>
-        </table>
-      {:else}
-        <p>No alert fired.</p>
-      {/if}
+      <IncidentAlerts onleave={() => (isOpen = false)} />
     </section>
   </Dialog>
 {/if}
@@ -80,12 +56,5 @@
     display: grid;
     gap: 8px;
     padding: 16px;
-  }
-  td {
-    vertical-align: top;
-  }
-  td p {
-    white-space: pre-wrap;
-    overflow-wrap: anywhere;
   }
 </style>

@@ -102,10 +102,12 @@
 <style>
   .queries {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: 12px;
   }
   fieldset {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: 6px;
     min-width: 0;
     padding: 8px;
@@ -118,6 +120,9 @@
   .wide {
     flex: 1;
     min-width: 100px;
+  }
+  .row {
+    flex-wrap: wrap;
   }
   .row .input {
     max-width: 170px;

@@ -1,13 +1,14 @@
 <script lang="ts">
   import { isNumber } from '../frames'
   import type { PanelProps } from './kinds'
-  import { scaleOf, singleValues } from './values'
+  import { scaleOf, singleValues, tileColumns } from './values'
 
   let { panel, frames }: PanelProps = $props()
 
-  const VALUES_MAX = 12
+  let width = $state(200)
+  let height = $state(100)
 
-  const values = $derived(singleValues(panel, frames).slice(0, VALUES_MAX))
+  const values = $derived(singleValues(panel, frames))
   const scale = $derived(scaleOf(values))
   /** The arc is 240 degrees of a circle with radius 40. */
   const ARC = (240 / 360) * 2 * Math.PI * 40
@@ -17,7 +18,12 @@
       : 0
 </script>
 
-<div class="gauges">
+<div
+  class="gauges"
+  style:--columns={tileColumns(panel, values.length, width / height)}
+  bind:clientWidth={width}
+  bind:clientHeight={height}
+>
   {#each values as one, at (at)}
     <figure>
       <svg viewBox="0 0 100 80" role="img" aria-label="{one.name}: {one.text}">
@@ -29,26 +35,30 @@
         />
         <text x="50" y="56" font-size={Math.min(18, 90 / one.text.length)}>{one.text}</text>
       </svg>
-      {#if values.length > 1}<figcaption class="cut" title={one.name}>{one.name}</figcaption>{/if}
+      {#if values.length > 1 || one.column.settings.displayName}<figcaption class="cut" title={one.name}>
+          {one.name}
+        </figcaption>{/if}
     </figure>
   {:else}<span class="dim">No data</span>{/each}
 </div>
 
 <style>
   .gauges {
-    display: flex;
-    justify-content: space-evenly;
-    align-items: center;
+    display: grid;
+    grid-template-columns: repeat(var(--columns), minmax(36px, 1fr));
+    grid-auto-rows: minmax(36px, 1fr);
+    place-items: center;
     height: 100%;
-    overflow: hidden;
+    overflow: auto;
   }
   figure {
-    flex: 1;
+    width: 100%;
     display: flex;
     flex-direction: column;
     min-width: 0;
     height: 100%;
     max-width: 220px;
+    max-height: 200px;
   }
   svg {
     flex: 1;

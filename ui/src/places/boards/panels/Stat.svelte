@@ -1,8 +1,7 @@
 <script lang="ts">
-  import Spark from '../../../components/Spark.svelte'
   import type { PanelProps } from './kinds'
   import PanelLink from './PanelLink.svelte'
-  import { singleValues } from './values'
+  import { areaPoints, singleValues, tileColumns } from './values'
 
   let { panel, frames, linksOf }: PanelProps = $props()
 
@@ -11,21 +10,32 @@
   const textMode = $derived(String(panel.options?.textMode ?? 'auto'))
   const isFilled = $derived(colorMode.startsWith('background'))
   const showsHistory = $derived((panel.options?.graphMode ?? 'area') !== 'none')
-  const showsName = $derived(textMode === 'auto' ? values.length > 1 : /name/.test(textMode))
+  const showsName = $derived(
+    textMode === 'auto'
+      ? values.length > 1 || (!panel.title && Boolean(values[0]?.column.settings.displayName))
+      : textMode === 'value_and_name',
+  )
   let width = $state(200)
   let height = $state(80)
+  const columns = $derived(
+    Math.min(tileColumns(panel, values.length, width / height / 2), Math.max(1, Math.floor(width / 40))),
+  )
+  const tileWidth = $derived(width / columns)
+  const tileHeight = $derived(height / Math.max(1, Math.ceil(values.length / columns)))
+  /** Low tiles have the name beside the value. */
+  const isInline = $derived(showsName && tileHeight < 32)
   const fontPx = $derived.by(() => {
-    const columns = Math.max(1, Math.round(Math.sqrt((values.length * width) / Math.max(1, height) / 2)))
     const longest = Math.max(3, ...values.map((one) => (textMode === 'name' ? one.name : one.text).length))
-    const rows = Math.ceil(values.length / columns)
-    return Math.max(14, Math.min(44, (width / columns - 24) / (longest * 0.7), (height / rows) * 0.42))
+    const wanted = (panel.options?.text as { valueSize?: number } | undefined)?.valueSize || 56
+    const byWidth = (tileWidth * (isInline ? 0.5 : 0.9)) / (longest * 0.68)
+    return Math.max(9, Math.min(wanted, byWidth, (tileHeight - (showsName && !isInline ? 16 : 0)) * 0.6))
   })
 </script>
 
-<div class="stats" bind:clientWidth={width} bind:clientHeight={height}>
+<div class="stats" style:--columns={columns} bind:clientWidth={width} bind:clientHeight={height}>
   {#each values as one, at (at)}
-    <div class="stat" class:filled={isFilled} style:--own={one.colour}>
-      {#if showsName && textMode !== 'name'}<span class="name cut" title={one.name}>{one.name}</span>{/if}
+    <div class="stat" class:inline={isInline} class:filled={isFilled} style:--own={one.colour}>
+      {#if showsName}<span class="name cut" title={one.name}>{one.name}</span>{/if}
       {#if textMode !== 'none'}
         <strong class:coloured={colorMode === 'value'} style:font-size="{fontPx}px" title={one.text}>
           <PanelLink links={linksOf(one.column, undefined, one.text)}>
@@ -33,14 +43,13 @@
           </PanelLink>
         </strong>
       {/if}
-      {#if showsHistory && one.history.length > 1 && height > 70 && values.length < 4}
-        <Spark
-          values={one.history}
-          width={Math.min(300, Math.max(60, width / values.length - 32))}
-          height={20}
-          colour={isFilled ? 'currentColor' : colorMode === 'none' ? 'var(--bar-info)' : one.colour}
-          label="over time"
-        />
+      {#if showsHistory && one.history.length > 1 && tileHeight > 50}
+        <svg viewBox="0 0 1 1" preserveAspectRatio="none" role="img" aria-label="over time">
+          <polygon
+            points={areaPoints(one.history)}
+            style:fill={isFilled ? 'white' : colorMode === 'none' ? 'var(--bar-info)' : one.colour}
+          />
+        </svg>
       {/if}
     </div>
   {:else}<span class="dim">No data</span>{/each}
@@ -48,26 +57,41 @@
 
 <style>
   .stats {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    justify-content: space-evenly;
+    display: grid;
+    grid-template-columns: repeat(var(--columns), minmax(0, 1fr));
+    grid-auto-rows: minmax(14px, 1fr);
+    gap: 1px;
     height: 100%;
+    border-radius: 5px;
     overflow: auto;
   }
+  .stats > .dim {
+    place-self: center;
+  }
   .stat {
-    display: grid;
-    justify-items: center;
-    gap: 2px;
-    padding: 2px 8px;
-    min-width: 0;
-    max-width: 100%;
+    position: relative;
+    isolation: isolate;
+    display: flex;
+    flex-direction: column;
+    align-items: center;
+    justify-content: center;
+    overflow: hidden;
+  }
+  .inline {
+    flex-direction: row;
+    justify-content: space-between;
+    gap: 4px;
+    padding: 0 6px;
+  }
+  svg {
+    position: absolute;
+    z-index: -1;
+    bottom: 0;
+    width: 100%;
+    height: 35%;
+    opacity: 0.25;
   }
   .filled {
-    flex: 1;
-    align-content: center;
-    height: 100%;
-    border-radius: 0 0 6px 6px;
     background: var(--own);
     color: #10140f;
     /* White on dark colours, black on pale ones. */
@@ -83,6 +107,10 @@
     color: var(--dim);
   }
   strong {
+    flex: none;
+    max-width: 100%;
+    overflow: hidden;
+    text-overflow: ellipsis;
     line-height: 1.15;
     font-weight: 600;
     font-variant-numeric: tabular-nums;

@@ -24,12 +24,13 @@
         .filter((column) => column.type !== 'time')
         .map((column) => {
           const blocks: Block[] = []
+          const stepMs = (column.stepS ?? stepS) * 1000
           column.values.forEach((cell, at) => {
             const from = times[at] ?? 0
             const last = blocks.at(-1)
-            const isNext = last !== undefined && from - last.to < stepS * 500
-            if (joins && isNext && last.cell === cell) last.to = from + stepS * 1000
-            else if (cell !== null && !Number.isNaN(cell)) blocks.push({ from, to: from + stepS * 1000, cell })
+            const isNext = last !== undefined && from - last.to < stepMs / 2
+            if (joins && isNext && last.cell === cell) last.to = from + stepMs
+            else if (cell !== null && !Number.isNaN(cell)) blocks.push({ from, to: from + stepMs, cell })
           })
           return { column, blocks }
         })

@@ -1,63 +1,92 @@
 <script lang="ts">
+  import { serverPath } from '../../../state/route.svelte'
   import type { Panel } from '../model'
   import { interpolate, type Values } from '../variables'
-  import { blocks } from './markdown'
+  import { textNodes, type TextNode } from './markdown'
 
   let { panel, values }: { panel: Panel; values: Values } = $props()
 
-  /** Tags of HTML are left out; their text and links remain. */
-  const content = $derived(
-    interpolate(String(panel.options?.content ?? ''), values, 'text')
-      .replace(/<a\s[^>]*href="([^"\s]*)"[^>]*>([^<\]]*)<\/a>/gi, (_, url: string, text: string) =>
-        /^https?:/.test(url) ? `[${text}](${url})` : text,
-      )
-      .replace(/<h\d[^>]*>/gi, '\n# ')
-      .replace(/<li[^>]*>/gi, '\n- ')
-      .replace(/<br\s*\/?>|<\/(p|div|h\d|li)>/gi, '\n')
-      .replace(/<\/?[a-z][^>]*>/gi, ''),
-  )
+  const content = $derived(interpolate(String(panel.options?.content ?? ''), values, 'text'))
 </script>
 
-<div>
-  {#each blocks(content) as block, at (at)}
-    <p class={block.kind}>
-      {#each block.parts as part, index (index)}
-        {#if part.kind === 'link'}<a href={part.url} target="_blank" rel="noopener noreferrer">{part.text}</a>
-        {:else if part.kind === 'strong'}<strong>{part.text}</strong>
-        {:else if part.kind === 'em'}<em>{part.text}</em>
-        {:else if part.kind === 'code'}<code>{part.text}</code>
-        {:else}{part.text}{/if}
-      {/each}
-    </p>
+{#snippet tree(nodes: TextNode[])}
+  {#each nodes as node, at (at)}
+    {#if typeof node === 'string'}{node}
+    {:else if node.tag === 'br'}<br />
+    {:else if node.tag === 'hr'}<hr />
+    {:else if node.href}
+      {#if node.children.length > 0}<a
+          href={node.href.startsWith('/') ? serverPath + node.href.slice(1) : node.href}
+          target="_blank"
+          rel="noopener noreferrer"
+        >
+          {@render tree(node.children)}
+        </a>{/if}
+    {:else if node.tag === 'a'}{@render tree(node.children)}
+    {:else if node.tag === 'ol'}<ol start={node.start}>{@render tree(node.children)}</ol>
+    {:else}<svelte:element this={node.tag} style:text-align={node.align}>
+        {@render tree(node.children)}
+      </svelte:element>{/if}
   {/each}
-</div>
+{/snippet}
+
+<div class="prose">{@render tree(textNodes(content, String(panel.options?.mode ?? 'markdown')))}</div>
 
 <style>
-  div {
+  .prose {
     height: 100%;
     overflow: auto;
     padding: 4px 12px;
-  }
-  p {
-    margin-bottom: 6px;
     overflow-wrap: anywhere;
   }
-  .heading {
-    font-weight: 600;
-    font-size: 15px;
+  .prose > :global(:not(:last-child)) {
+    margin-bottom: 6px;
   }
-  .item {
-    padding-left: 16px;
-    text-indent: -12px;
+  a {
+    text-decoration: underline;
   }
-  .item::before {
-    content: '• ';
-  }
-  .code {
-    padding: 6px 8px;
-    border-radius: 4px;
-    background: var(--sunk);
-    font: var(--mono);
-    white-space: pre-wrap;
+  .prose :global {
+    h1,
+    h2,
+    h3,
+    h4,
+    h5,
+    h6 {
+      margin-top: 0;
+      font-size: 14px;
+      line-height: 1.25;
+    }
+    h1 {
+      font-size: 22px;
+    }
+    h2 {
+      font-size: 18px;
+    }
+    ul,
+    ol {
+      margin-top: 0;
+      padding-left: 24px;
+      list-style: revert;
+    }
+    pre {
+      padding: 6px 8px;
+      border-radius: 4px;
+      background: var(--sunk);
+      font: var(--mono);
+      white-space: pre-wrap;
+    }
+    blockquote {
+      margin: 6px 0;
+      padding-left: 10px;
+      border-left: 3px solid var(--line);
+    }
+    table {
+      border-collapse: collapse;
+    }
+    th,
+    td {
+      padding: 2px 8px;
+      border: 1px solid var(--line);
+    }
   }
 </style>

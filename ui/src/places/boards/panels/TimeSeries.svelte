@@ -6,7 +6,7 @@
   import { isNumber, type Cell } from '../frames'
   import { isBinaryUnit, valueFormat } from '../valueFormat'
   import type { PanelProps } from './kinds'
-  import { legendValue, shownSeries, type ShownSeries } from './series'
+  import { bridged, legendValue, shownSeries, type ShownSeries } from './series'
 
   let { panel, frames, range, stepS, events, marks }: PanelProps = $props()
 
@@ -59,10 +59,12 @@
     const opacity = (custom?.fillOpacity ?? 0) / 100
     const kinds: Record<string, ChartSeries['kind']> = { bars: 'bars', points: 'points' }
     const isStepped = custom?.lineInterpolation?.startsWith('step')
+    const spannedMs =
+      custom?.spanNulls === true ? Infinity : Math.max(custom?.spanNulls || 0, (column.stepS ?? 0) * 1500)
     return {
       name,
       colour,
-      values: custom?.spanNulls === true ? joined(values) : values,
+      values: bridged(values, times, spannedMs, isStepped),
       kind: kinds[custom?.drawStyle ?? ''] ?? (isStepped ? 'steps' : 'line'),
       // An area between two lines is seen also where the panel names no opacity.
       fill: opacity > 0 ? opacity : custom?.fillBelowTo ? 0.35 : undefined,
@@ -75,20 +77,6 @@
         (custom?.stacking?.mode === 'none' || (custom?.stacking?.group ?? common?.group) !== common?.group),
       format: (unit ?? '') !== (settings.unit ?? '') && stacking === 'none' ? formatOf(unit, decimals) : undefined,
     }
-  }
-
-  /** Fills gaps between two values with the straight line between them. */
-  function joined(values: (number | null)[]): (number | null)[] {
-    const result = [...values]
-    let last = -1
-    values.forEach((value, at) => {
-      if (value === null) return
-      const before = values[last] ?? 0
-      for (let gap = last + 1; last >= 0 && gap < at; gap += 1)
-        result[gap] = before + ((value - before) * (gap - last)) / (at - last)
-      last = at
-    })
-    return result
   }
 
   /** Each value as its share of the sum at that time. */
@@ -154,7 +142,9 @@
         {#if isTable && rows[0]?.values.length}
           <thead>
             <tr>
-              <th></th>{#each rows[0].values as { title }, index (index)}<th>{title}</th>{/each}
+              <th><span class="hidden">Series</span></th>{#each rows[0].values as { title }, index (index)}<th>
+                  {title}
+                </th>{/each}
             </tr>
           </thead>
         {/if}
@@ -192,6 +182,7 @@
     font-size: 11px;
   }
   .legend {
+    position: relative;
     max-height: 40px;
     overflow: auto;
     padding: 0 8px;
@@ -217,6 +208,9 @@
     display: flex;
     gap: 6px;
     max-width: 100%;
+  }
+  .side .legend:not(.table) tbody {
+    flex-direction: column;
   }
   .table table {
     width: 100%;

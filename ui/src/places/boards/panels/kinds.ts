@@ -16,6 +16,7 @@ import BoardList from './BoardList.svelte'
 import Gauge from './Gauge.svelte'
 import HeatmapPanel from './HeatmapPanel.svelte'
 import LogLines from './LogLines.svelte'
+import Pie from './Pie.svelte'
 import Stat from './Stat.svelte'
 import States from './States.svelte'
 import Table from './Table.svelte'
@@ -54,7 +55,7 @@ export const PANEL_KINDS = new Map<string, PanelKind>([
   ['bargauge', { component: Bars, title: 'Bars' }],
   ['barchart', { component: BarChart }],
   ['histogram', { component: Bars, title: 'Histogram' }],
-  ['piechart', { component: Bars, title: 'Shares' }],
+  ['piechart', { component: Pie, title: 'Pie chart' }],
   ['table', { component: Table, title: 'Table' }],
   ['heatmap', { component: HeatmapPanel, title: 'Heat map' }],
   ['state-timeline', { component: States, title: 'States over time' }],

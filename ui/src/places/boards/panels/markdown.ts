@@ -1,50 +1,112 @@
-// A small reader of Markdown: headings, lists, links, code, emphasis. HTML stays text.
+// Markdown and HTML of text panels as a tree of harmless elements. The browser never parses the text, so nothing in it can run.
 
-export type Inline =
-  { kind: 'text' | 'code' | 'strong' | 'em'; text: string } | { kind: 'link'; text: string; url: string }
-export interface Block {
-  kind: 'heading' | 'paragraph' | 'item' | 'code'
-  parts: Inline[]
+import { marked } from 'marked'
+
+export interface TextElement {
+  tag: string
+  children: TextNode[]
+  href?: string
+  start?: number
+  align?: string
+}
+export type TextNode = string | TextElement
+
+const words = (text: string) => new Set(text.split(' '))
+const KEPT = words(
+  'a b blockquote br center code del div em h1 h2 h3 h4 h5 h6 hr i kbd li ol p pre small span strong sub sup table tbody td th thead tr u ul',
+)
+const EMPTY = words('br hr')
+/** Elements whose content is not meant for readers. */
+const DROPPED = words('script style svg iframe title')
+/** Elements that the next one of their kind closes. */
+const SELF_ENDING = words('p li td th')
+const DEPTH_MAX = 32
+const TAG = /<!--[^]*?(?:-->|$)|<(\/?)([a-z][a-z0-9]*)([\s/][^<>]*)?>/gi
+
+const ENTITIES = new Map(
+  Object.entries({
+    amp: '&',
+    lt: '<',
+    gt: '>',
+    quot: '"',
+    apos: "'",
+    nbsp: '\u00a0',
+    emsp: '\u2003',
+    copy: '©',
+    mdash: '—',
+    ndash: '–',
+    rarr: '→',
+    larr: '←',
+    middot: '·',
+    bull: '•',
+    deg: '°',
+    times: '×',
+  }),
+)
+
+const decoded = (text: string): string =>
+  text.replace(/&(#\d+|#x[\da-f]+|[a-z]+);/gi, (whole, name: string) => {
+    const code = name.startsWith('#') ? Number(`0${name.slice(1)}`) : NaN
+    return code <= 0x10ffff ? String.fromCodePoint(code) : (ENTITIES.get(name) ?? whole)
+  })
+
+function attribute(attributes: string, name: string): string {
+  const found = new RegExp(`\\s${name}\\s*=\\s*(?:"([^"]*)"|'([^']*)'|(\\S+))`, 'i').exec(attributes)
+  return decoded(found?.[1] ?? found?.[2] ?? found?.[3] ?? '')
 }
 
-const INLINE = /`([^`]+)`|\*\*([^*]+)\*\*|\*([^*\s][^*]*)\*|\[([^\]]+)\]\(([^)\s]+)\)|(https?:\/\/[^\s)]+)/g
-
-export function inlines(text: string): Inline[] {
-  const parts: Inline[] = []
-  let at = 0
-  for (const found of text.matchAll(INLINE)) {
-    if (found.index > at) parts.push({ kind: 'text', text: text.slice(at, found.index) })
-    const [whole, code, strong, em, label, url, bare] = found
-    const address = url ?? bare
-    if (code) parts.push({ kind: 'code', text: code })
-    else if (strong) parts.push({ kind: 'strong', text: strong })
-    else if (em) parts.push({ kind: 'em', text: em })
+function elementOf(tag: string, attributes: string): TextElement {
+  const [href, start] = [attribute(attributes, 'href'), parseInt(attribute(attributes, 'start'))]
+  const align = /align\s*[:=]["'\s]*(left|center|right)/i.exec(attributes)?.[1]
+  return {
+    tag,
+    children: [],
     // Other schemes could run something.
-    else if (address && /^https?:\/\//.test(address)) parts.push({ kind: 'link', text: label ?? address, url: address })
-    else parts.push({ kind: 'text', text: label ?? whole })
-    at = found.index + whole.length
+    ...(tag === 'a' && /^(https?:\/\/|mailto:|\/d\/)/i.test(href) && { href }),
+    ...(tag === 'ol' && start >= 0 && { start }),
+    ...(align && { align }),
   }
-  if (at < text.length) parts.push({ kind: 'text', text: text.slice(at) })
-  return parts
 }
 
-export function blocks(text: string): Block[] {
-  const result: Block[] = []
-  let code: string[] | undefined
-  for (const line of text.split('\n')) {
-    if (line.startsWith('```')) {
-      if (code) result.push({ kind: 'code', parts: [{ kind: 'text', text: code.join('\n') }] })
-      code = code ? undefined : []
-    } else if (code) {
-      code.push(line)
-    } else if (/^#{1,6} /.test(line)) {
-      result.push({ kind: 'heading', parts: inlines(line.replace(/^#+ /, '')) })
-    } else if (/^\s*([-*+]|\d+\.) /.test(line)) {
-      result.push({ kind: 'item', parts: inlines(line.replace(/^\s*([-*+]|\d+\.) /, '')) })
-    } else if (line.trim() !== '') {
-      result.push({ kind: 'paragraph', parts: inlines(line) })
+function treeOf(html: string): TextNode[] {
+  const root: TextElement = { tag: '', children: [] }
+  const open = [root]
+  let [at, dropped] = [0, '']
+  const add = (node: TextNode) => node !== '' && !dropped && open.at(-1)?.children.push(node)
+  for (const found of html.matchAll(TAG)) {
+    const [whole, slash, name = '', attributes = ''] = found
+    const tag = name.toLowerCase()
+    add(decoded(html.slice(at, found.index)))
+    at = found.index + whole.length
+    if (dropped) {
+      if (slash && tag === dropped) dropped = ''
+    } else if (slash) {
+      const depth = open.findLastIndex((one) => one.tag === tag)
+      if (depth > 0) open.length = depth
+    } else if (DROPPED.has(tag)) {
+      if (!attributes.endsWith('/')) dropped = tag
+    } else if (tag === 'img') {
+      // The UI loads nothing from other servers.
+      add(attribute(attributes, 'alt'))
+    } else if (KEPT.has(tag) && open.length < DEPTH_MAX) {
+      if (SELF_ENDING.has(tag) && open.at(-1)?.tag === tag) open.pop()
+      const element = elementOf(tag, attributes)
+      add(element)
+      if (!EMPTY.has(tag)) open.push(element)
     }
   }
-  if (code) result.push({ kind: 'code', parts: [{ kind: 'text', text: code.join('\n') }] })
-  return result
+  add(decoded(html.slice(at)))
+  return root.children
+}
+
+/** Reads the content of a text panel in its mode: `markdown`, `html`, `code` or `text`. */
+export function textNodes(content: string, mode: string): TextNode[] {
+  const plain = [{ tag: 'pre', children: [content] }]
+  if (mode === 'code' || mode === 'text') return plain
+  try {
+    return treeOf(mode === 'html' ? content : marked.parse(content, { async: false }))
+  } catch {
+    // Thousands of nested quotes exhaust the parser's stack.
+    return plain
+  }
 }

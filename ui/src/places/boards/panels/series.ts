@@ -43,3 +43,25 @@ export function legendValue(column: ShownColumn, calculation: string): LegendVal
       : cellText(value, column)
   return { title: calculationTitle(calculation), value, text }
 }
+
+/** Fills gaps of up to `gapMsMax` between two values: with a straight line, or with the earlier value. */
+export function bridged(
+  values: (number | null)[],
+  timesMs: number[],
+  gapMsMax: number,
+  isStepped = false,
+): (number | null)[] {
+  const result = [...values]
+  let last = -1
+  const sinceLast = (at: number) => (timesMs[at] ?? 0) - (timesMs[last] ?? 0)
+  values.forEach((value, at) => {
+    if (value === null) return
+    if (last >= 0 && sinceLast(at) <= gapMsMax) {
+      const before = values[last] ?? 0
+      const rise = isStepped ? 0 : value - before
+      for (let gap = last + 1; gap < at; gap += 1) result[gap] = before + (rise * sinceLast(gap)) / sinceLast(at)
+    }
+    last = at
+  })
+  return result
+}

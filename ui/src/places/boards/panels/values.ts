@@ -105,3 +105,24 @@ export function scaleOf(values: SingleValue[]): { min: number; max: number } {
   const most = unit === 'percent' ? 100 : unit === 'percentunit' ? 1 : Math.max(1e-9, ...numbers)
   return { min: min ?? 0, max: max ?? most }
 }
+
+/** Columns for `count` tiles in a panel. `ratio` is the panel's width to its height, divided by that of an ideal tile. */
+export function tileColumns(panel: Panel, count: number, ratio: number): number {
+  const orientation = panel.options?.orientation
+  if (count <= 1 || orientation === 'horizontal') return 1
+  if (orientation === 'vertical') return count
+  const rows = Math.min(count, Math.max(1, Math.round(Math.sqrt(count / ratio)) || 1))
+  return Math.ceil(count / rows)
+}
+
+/** Outline of the area below `history` in a square of side 1. */
+export function areaPoints(history: (number | null)[]): string {
+  const numbers = history.filter((value) => value !== null)
+  const min = numbers.reduce((a, b) => Math.min(a, b), Infinity)
+  const max = numbers.reduce((a, b) => Math.max(a, b), -Infinity)
+  const height = (value: number) => (max > min ? 0.1 + (0.9 * (value - min)) / (max - min) : value === 0 ? 0.05 : 0.5)
+  const points = history.flatMap((value, at) =>
+    value === null ? [] : [`${at / (history.length - 1)},${1 - height(value)}`],
+  )
+  return ['0,1', ...points, '1,1'].join(' ')
+}

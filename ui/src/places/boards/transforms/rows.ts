@@ -290,3 +290,52 @@ export function prepareTimeSeries(frames: DataFrame[], options: Options): DataFr
       })
   })
 }
+
+/** Splits each frame into one for each combination of values in the chosen columns. */
+export function partitionByValues(frames: DataFrame[], options: Options): DataFrame[] {
+  const wanted = (options.fields ?? []) as string[]
+  const naming = (options.naming ?? {}) as { asLabels?: boolean; append?: boolean; withNames?: boolean }
+  const asLabels = naming.asLabels ?? true
+  return frames.flatMap((frame) => {
+    const keys = frame.columns.filter((one) => wanted.includes(one.name) || wanted.includes(titleOf(one, frame)))
+    if (keys.length === 0) return [frame]
+    const kept = frame.columns.filter((one) => options.keepFields || !keys.includes(one))
+    const parts = new Map<string, { pairs: [string, string][]; rows: number[] }>()
+    for (const row of placesOf(frame)) {
+      const pairs = keys.map((key): [string, string] => [key.name, String(key.values[row] ?? '')])
+      const id = JSON.stringify(pairs)
+      const part = parts.get(id) ?? { pairs, rows: [] }
+      part.rows.push(row)
+      parts.set(id, part)
+    }
+    return [...parts.values()].map(({ pairs, rows }) => {
+      const words = pairs.map(([name, value]) => (naming.withNames ? `${name}=${value}` : value))
+      const name = asLabels ? frame.name : [...(naming.append && frame.name ? [frame.name] : []), ...words].join(' ')
+      const labels = asLabels ? Object.fromEntries(pairs) : {}
+      const columns = kept.map((one) => ({ ...one, title: undefined, labels: { ...one.labels, ...labels } }))
+      return picked({ ...frame, name, columns }, rows)
+    })
+  })
+}
+
+/** Turns rows into columns, which the values of the first column name. */
+export function transpose(frames: DataFrame[], options: Options): DataFrame[] {
+  return frames.map((frame) => {
+    const [first] = frame.columns
+    const heads = first?.type === 'number' ? undefined : first
+    const rest = frame.columns.filter((one) => one !== heads)
+    const type = rest.every((one) => one.type === 'number') ? 'number' : 'string'
+    const titles = columnOf(
+      String(options.firstFieldName || 'Field'),
+      'string',
+      rest.map((one) => titleOf(one, frame)),
+    )
+    const columns = placesOf(frame).map((row): Column => {
+      const cells = rest.map(({ values }) => values[row] ?? null)
+      const values = cells.map((cell) => (type === 'string' && cell !== null ? String(cell) : cell))
+      const labels = { [heads?.name ?? 'row']: String(heads ? (heads.values[row] ?? '') : row + 1) }
+      return { ...columnOf(String(options.restFieldsName || 'Value'), type, values), labels }
+    })
+    return { ...frame, columns: [titles, ...columns] }
+  })
+}
