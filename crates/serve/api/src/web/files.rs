@@ -1,10 +1,12 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-a73f1d3b055c";
+pub const VERSION: &str = "v-6bb6e769e22a";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
+    ("AddToBoard.js", include_bytes!("files/AddToBoard.js")),
+    ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
     ("Boards.js", include_bytes!("files/Boards.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
@@ -17,16 +19,19 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Heatmap.js", include_bytes!("files/Heatmap.js")),
     ("Home.js", include_bytes!("files/Home.js")),
     ("Incident.js", include_bytes!("files/Incident.js")),
+    ("IncidentAlerts.js", include_bytes!("files/IncidentAlerts.js")),
     ("Kubernetes.js", include_bytes!("files/Kubernetes.js")),
     ("Logs.js", include_bytes!("files/Logs.js")),
     ("MetricResult.js", include_bytes!("files/MetricResult.js")),
     ("Metrics.js", include_bytes!("files/Metrics.js")),
     ("Patterns.js", include_bytes!("files/Patterns.js")),
+    ("ReceiverEditor.js", include_bytes!("files/ReceiverEditor.js")),
     ("SaveMenu.js", include_bytes!("files/SaveMenu.js")),
     ("SeriesView.js", include_bytes!("files/SeriesView.js")),
     ("Server.js", include_bytes!("files/Server.js")),
     ("Spark.js", include_bytes!("files/Spark.js")),
     ("TableResult.js", include_bytes!("files/TableResult.js")),
+    ("Targets.js", include_bytes!("files/Targets.js")),
     ("Timeline.js", include_bytes!("files/Timeline.js")),
     ("Traces.js", include_bytes!("files/Traces.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
@@ -50,6 +55,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("messages.js", include_bytes!("files/messages.js")),
     ("model.js", include_bytes!("files/model.js")),
     ("query.svelte.js", include_bytes!("files/query.svelte.js")),
+    ("rolldown-runtime.js", include_bytes!("files/rolldown-runtime.js")),
     ("rule.js", include_bytes!("files/rule.js")),
     ("style.css", include_bytes!("files/style.css")),
     ("tempo.js", include_bytes!("files/tempo.js")),
