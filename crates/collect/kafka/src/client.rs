@@ -6,7 +6,7 @@ use crate::connection::Connection;
 use crate::log_limiter::LogLimiter;
 use crate::protocol::Request;
 use crate::sasl::Sasl;
-use base::{Error, Result};
+use base::{Error, ErrorKind, Result};
 use config::client::TlsClientConfig;
 use config::kafka::{KafkaAuthenticationConfig, KafkaSaslConfig};
 use model::BoxFuture;
@@ -75,7 +75,8 @@ impl Client {
         self.call_waiting(address, request, Duration::ZERO).await
     }
 
-    /// Sends a request whose answer the broker may hold back for `wait`.
+    /// Sends a request whose answer the broker may hold back for `wait`. [`ErrorKind::Limit`] means that the broker accepted a new
+    /// connection and then closed it at a write.
     pub async fn call_waiting<R: Request>(
         &self,
         address: &str,
@@ -98,6 +99,9 @@ impl Client {
                     self.keep(address, connection);
                     self.note_throttle(address, R::KEY, R::NAME, throttle);
                     return Ok(answer);
+                }
+                Err(error) if is_new && error.kind() == ErrorKind::Limit => {
+                    return Err(Error::limit(format!("broker {address}: {error}")));
                 }
                 Err(error) if is_new => return Err(failed(error)),
                 // Brokers close connections that are idle, or whose token has expired.

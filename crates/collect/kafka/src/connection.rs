@@ -87,17 +87,24 @@ impl Connection {
         out.i32(0).i16(R::KEY).i16(version).i32(self.requests).text(&self.client_id);
         request.write(version, &mut out);
         let bytes = out.0.len();
-        let mut answer = self.exchange(out.0).await.map_err(|error| match R::KEY == Produce::KEY {
-    true => Error::unavailable(format!(
-        "the connection was lost at a request of {bytes} bytes; if it always is, lower max_message_bytes: {error}"
-    )),
-// A port with SASL answers ApiVersions, and closes the connection at the next request.
-false if self.requests <= 2 => Error::unavailable(format!("{error}; if this lasts, check `authentication`")),
-false => error,
-})?;
+        let mut answer = self.exchange(out.0).await.map_err(|error| self.explain(error, R::KEY, bytes))?;
         let throttle_ms = R::throttle_field(version, &answer.0).map_or(0, |field| i32::from_be_bytes(*field));
         self.throttle = Duration::from_millis(throttle_ms.max(0) as u64);
         R::read(version, &mut answer)
+    }
+
+    /// Adds the likely cause to the `error` of a request. Brokers close the connection at one that is too large or not authenticated.
+    fn explain(&self, error: Error, key: i16, bytes: usize) -> Error {
+        if key == Produce::KEY {
+            Error::limit(format!(
+                "the connection was lost at a request of {bytes} bytes; if it always is, lower max_message_bytes: {error}"
+            ))
+        } else if self.requests <= 2 {
+            // A port with SASL still answers the first request, ApiVersions.
+            Error::unavailable(format!("{error}; if this lasts, check `authentication`"))
+        } else {
+            error
+        }
     }
 
     /// Sends a request whose first four bytes are left for its length. Returns the body of the answer.

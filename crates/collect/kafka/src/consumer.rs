@@ -4,6 +4,7 @@ mod assign;
 mod broken;
 mod delivery;
 mod fetch;
+mod heartbeat;
 mod metrics;
 mod partition;
 mod position;
@@ -28,6 +29,7 @@ use session::Session;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::time::Duration;
 use topics::Topics;
 use wire::port::{PushError, PushOutcome};
@@ -66,7 +68,7 @@ pub trait Handler: Send + Sync {
 /// A consumer with checked settings.
 pub struct Consumer {
     config: KafkaConsumerConfig,
-    client: Client,
+    client: Arc<Client>,
     topics: Topics,
     initial_offset: End,
     assignors: Vec<&'static str>,
@@ -120,7 +122,7 @@ impl Consumer {
         }
         let tenant = Some(config.tenant_id.as_str()).filter(|name| !name.is_empty());
         Ok(Self {
-            client: Client::new(&config.brokers, &config.client_id, &config.authentication)?,
+            client: Arc::new(Client::new(&config.brokers, &config.client_id, &config.authentication)?),
             topics: Topics::new(config)?,
             initial_offset,
             assignors: assign::offered(&config.assignor)?,

@@ -12,7 +12,7 @@ use crate::encoding::{Encoding, check_topic, default_topic, section};
 use crate::protocol::log::{Layout, Produce};
 use crate::protocol::{Code, PartitionId, Request as _};
 use base::unit::MS_NS;
-use base::{Backoff, Clock, Error, Result};
+use base::{Backoff, Clock, Error, ErrorKind, Result};
 use config::kafka::KafkaProducerConfig;
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -31,6 +31,8 @@ const LAYOUT_AGE_MAX: Duration = Duration::from_secs(60);
 const MESSAGE_BYTES: std::ops::RangeInclusive<u64> = 1024..=32 << 20;
 /// Bytes of a request for each partition, beside its batch.
 const PARTITION_BYTES: usize = 8;
+/// New connections in a row that a broker must close at a record above `max_message_bytes` before that counts as a rejection.
+const DISCONNECTS_MAX: u32 = 5;
 
 /// Data that are written.
 #[derive(Clone, Copy)]
@@ -48,7 +50,7 @@ pub enum Outgoing<'a> {
 pub struct WriteOutcome {
     /// Bytes of the batches that brokers have taken.
     pub bytes: u64,
-    /// Rows that are larger than the topic allows, and were left out.
+    /// Rows that are larger than the topic or broker allows, and were left out.
     pub too_large: u64,
 }
 
@@ -72,6 +74,8 @@ struct Pending<'a> {
     queues: BTreeMap<usize, VecDeque<Record>>,
     /// Size of a batch. It sinks when the topic allows less than the settings say.
     bytes_max: usize,
+    /// Connections in a row that were closed at the first record of a partition.
+    disconnects: BTreeMap<i32, u32>,
     written: WriteOutcome,
 }
 
@@ -165,6 +169,7 @@ impl Producer {
                 records,
                 queues,
                 bytes_max: self.batch_bytes_max,
+                disconnects: BTreeMap::new(),
                 written: WriteOutcome::default(),
             };
             while !pending.queues.is_empty() {
@@ -234,7 +239,12 @@ impl Producer {
             let request = Produce { batches, timeout_ms: ms(REPLICAS_TIMEOUT) };
             calls.push(async move { self.client.call_waiting(leader, &request, REPLICAS_TIMEOUT).await });
         }
-        for answer in join_all(calls).await {
+        let answers = join_all(calls).await;
+        for (answer, batches) in answers.into_iter().zip(requests.values()) {
+            let answer = match batches.as_slice() {
+                [(id, batch)] if batch.len() > self.batch_bytes_max => pending.judge_oversized(id, answer),
+                _ => answer,
+            };
             for (id, code) in answer.map_err(|error| result = Err(error)).unwrap_or_default() {
                 let Some((count, bytes)) = sizes.remove(&id) else { continue };
                 if !self.falls_back(code, compression) {
@@ -283,6 +293,23 @@ fn fitting(queue: &VecDeque<Record>, bytes_max: usize) -> usize {
 }
 
 impl Pending<'_> {
+    /// Turns repeated disconnects at a batch above `max_message_bytes` into a rejection. A broker gives no other answer to a request
+    /// above its limit, and all later data would wait for ever.
+    fn judge_oversized(
+        &mut self,
+        id: &PartitionId,
+        answer: Result<Vec<(PartitionId, Code)>>,
+    ) -> Result<Vec<(PartitionId, Code)>> {
+        let disconnects = self.disconnects.remove(&id.index).unwrap_or(0) + 1;
+        if answer.as_ref().is_err_and(|error| error.kind() == ErrorKind::Limit) {
+            if disconnects >= DISCONNECTS_MAX {
+                return Ok(vec![(id.clone(), Code::MESSAGE_TOO_LARGE)]);
+            }
+            self.disconnects.insert(id.index, disconnects);
+        }
+        answer
+    }
+
     /// Acts on the answer to a batch of `bytes` with the first `count` records of a partition.
     fn settle(&mut self, id: &PartitionId, code: Code, count: usize, bytes: usize) -> Result<()> {
         let Some(queue) = self.queues.get_mut(&(id.index as usize)) else { return Ok(()) };

@@ -243,14 +243,14 @@ impl Partition {
 
     async fn store_batches(&self, session: &Session<'_>, batches: Batches) -> Result<(), SessionEnd> {
         let mut next = self.offset().unwrap_or(0);
-        let (mut records, mut bytes, mut epoch) = (Vec::new(), 0, NO_EPOCH);
+        let mut epoch = self.position().map_or(NO_EPOCH, |position| position.epoch);
+        let (mut records, mut bytes) = (Vec::new(), 0);
         let leader_epoch = self.state.lock().validated_epoch.unwrap_or(NO_EPOCH);
         for batch in batches {
             if batch.end.is_some_and(|end| end <= next) {
                 continue;
             }
-            // No checksum covers the epoch of a batch.
-            let batch_epoch = batch.leader_epoch.min(leader_epoch);
+            let batch_epoch = position::epoch_after(epoch, batch.leader_epoch, leader_epoch);
             if batch_epoch != epoch {
                 self.store_records(session, epoch, &std::mem::take(&mut records)).await?;
                 (bytes, epoch) = (0, batch_epoch);

@@ -23,9 +23,23 @@ pub fn latest(committed: Position, session: &str, known: &[Option<String>]) -> P
     })
 }
 
+/// Epoch of the position behind a `batch`, which no checksum covers and the epoch of the `leader` bounds. It does not fall below the
+/// `previous` one: a new group starts with the leader's epoch, and [`latest`] would prefer that start to its progress in older records.
+pub fn epoch_after(previous: i32, batch: i32, leader: i32) -> i32 {
+    batch.max(previous).min(leader)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn progress_in_records_of_an_earlier_leader_counts() {
+        let start = Position { offset: 0, epoch: 5 };
+        let stored = Position { offset: 100, epoch: epoch_after(start.epoch, 2, 5) };
+        assert_eq!(latest(start, "ab", &[Some(position_text(0xab, stored))]), stored);
+        assert_eq!([epoch_after(2, 3, 5), epoch_after(2, 99, 5)], [3, 5]);
+    }
 
     #[test]
     fn the_latest_position_of_the_committing_session_counts() {

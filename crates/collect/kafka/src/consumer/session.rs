@@ -1,11 +1,12 @@
 //! One generation of the group: reads from the leader of each partition, sends heartbeats and commits offsets.
 
 use super::assign::Sizes;
+use super::heartbeat::Heartbeats;
 use super::metrics::Failure;
 use super::partition::Partition;
 use super::position::position_text;
 use super::{Consumer, Handler, Membership, backoff};
-use crate::protocol::group::{Heartbeat, Member, OffsetCommit, OffsetFetch};
+use crate::protocol::group::{Member, OffsetCommit, OffsetFetch};
 use crate::protocol::log::{End, Layout, ListOffsets};
 use crate::protocol::{Code, PartitionId};
 use base::{Error, Result};
@@ -197,13 +198,11 @@ impl<'c> Session<'c> {
     }
 
     async fn send_heartbeats(&self) -> Result<()> {
-        loop {
-            sleep(self.consumer.config.heartbeat_interval.duration()).await;
-            let code = self.consumer.client.call(&self.coordinator, &Heartbeat(&self.member)).await?;
-            if !self.consumer.is_member(code)? {
-                return Ok(());
-            }
-        }
+        let (client, interval) =
+            (self.consumer.client.clone(), self.consumer.config.heartbeat_interval.duration());
+        let heartbeats = Heartbeats::start(client, self.coordinator.clone(), self.member.clone(), interval);
+        let code = heartbeats.rejection().await?;
+        self.consumer.is_member(code).map(|_| ())
     }
 
     async fn commit_progress(&self) -> Result<()> {

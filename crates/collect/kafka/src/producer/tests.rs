@@ -7,7 +7,7 @@ use crate::protocol::codec::{Reader, Writer};
 use crate::protocol::log::Metadata;
 use model::Labels;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 const THROTTLE: Duration = Duration::from_millis(20);
 const MESSAGE_BYTES_MAX: usize = 4096;
@@ -55,15 +55,62 @@ impl Broker {
 
     /// Serves a single connection: a producer must not evade the throttle with another.
     async fn serve(&mut self, listener: TcpListener) {
-        let (mut socket, _) = listener.accept().await.unwrap();
+        let (socket, _) = listener.accept().await.unwrap();
         drop(listener);
+        self.serve_connection(socket, u32::MAX).await;
+    }
+
+    /// Closes the connection at a request above `bytes_max`.
+    async fn serve_connection(&mut self, mut socket: TcpStream, bytes_max: u32) {
         while let Ok(length) = socket.read_u32().await {
+            if length > bytes_max {
+                return;
+            }
             let mut request = vec![0; length as usize];
             socket.read_exact(&mut request).await.unwrap();
             let answer = self.answer(Reader(request.into())).unwrap();
             socket.write_all(&Writer::default().bytes(&answer).0).await.unwrap();
         }
     }
+}
+
+/// Writes a line of `bytes` between two short ones to a broker that closes so many connections at it. Returns the numbers of written and
+/// dropped lines.
+async fn write_with_disconnects(bytes: usize, disconnects: u32) -> (usize, u64) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut broker = Broker { port: listener.local_addr().unwrap().port(), ..Broker::default() };
+    let mut config = KafkaProducerConfig {
+        brokers: vec![format!("127.0.0.1:{}", broker.port)],
+        compression: "none".to_owned(),
+        ..KafkaProducerConfig::default()
+    };
+    (config.max_message_bytes.0, config.logs.encoding) = (MESSAGE_BYTES_MAX as u64, "raw".to_owned());
+    let (labels, text) = (Labels::from_pairs([("job", "app")]), vec![b'x'; bytes]);
+    let rows =
+        [1, bytes, 1].map(|length| RowRef { ts_ns: 1, body: &text[..length], metadata: labels.as_ref() });
+    let streams = [(labels.as_ref(), Vec::from(rows))];
+    let writing = async {
+        let (producer, pauses) = (Producer::new(&config).unwrap(), Backoff::new(THROTTLE, THROTTLE));
+        producer.write(Outgoing::Lines(&streams), &[], pauses, &|_| {}).await.unwrap()
+    };
+    let serving = async {
+        for connection in 0..100 {
+            let (socket, _) = listener.accept().await.unwrap();
+            broker.serve_connection(socket, if connection < disconnects { 1000 } else { u32::MAX }).await;
+        }
+    };
+    let outcome = tokio::select! {
+        outcome = writing => outcome,
+        () = serving => panic!("the producer never gives up"),
+    };
+    (broker.records.len(), outcome.too_large)
+}
+
+#[tokio::test]
+async fn only_an_oversized_row_that_always_breaks_the_connection_is_dropped() {
+    assert_eq!(write_with_disconnects(2 * MESSAGE_BYTES_MAX, u32::MAX).await, (2, 1));
+    assert_eq!(write_with_disconnects(2 * MESSAGE_BYTES_MAX, DISCONNECTS_MAX - 1).await, (3, 0));
+    assert_eq!(write_with_disconnects(MESSAGE_BYTES_MAX / 2, 4 * DISCONNECTS_MAX).await, (3, 0));
 }
 
 #[tokio::test]
