@@ -42,6 +42,7 @@ const NEEDS: &[(&str, When)] = &[
     ("a Kubernetes API server", When::ByHand),
     ("a control group of 1 GB", When::ByHand),
     ("the program of a new release", When::ByHand),
+    ("three nodes of Apache Kafka", When::ByHand),
     ("a long run: cargo x kafka", When::ByHand),
     ("a long run: cargo x chaos --replace", When::ByHand),
 ];

@@ -481,7 +481,7 @@ async fn check_client_certificate_and_oauth(broker: &Program) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs Apache Kafka"]
+#[ignore = "needs three nodes of Apache Kafka"]
 async fn a_partition_without_a_leader_waits_while_the_others_go_on() {
     let mut broker = Program::apache_kafka(3, &[]);
     // Node 3 has the only replica of partition 0.
