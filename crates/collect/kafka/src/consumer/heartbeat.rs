@@ -7,16 +7,15 @@ use crate::protocol::group::{Heartbeat, Member};
 use base::{Error, Result};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
 
 /// The heartbeats of one member. They stop when this is dropped.
-pub struct Heartbeats(JoinSet<Result<Code>>);
+pub struct Heartbeats(task::Group<Result<Code>>);
 
 impl Heartbeats {
     pub fn start(client: Arc<Client>, coordinator: String, member: Member, interval: Duration) -> Self {
-        let mut task = JoinSet::new();
-        task.spawn(send(client, coordinator, member, interval));
-        Self(task)
+        let mut group = task::Group::new();
+        group.spawn_job("kafka_heartbeats", send(client, coordinator, member, interval));
+        Self(group)
     }
 
     /// Waits until the coordinator rejects a heartbeat, and returns its code.
