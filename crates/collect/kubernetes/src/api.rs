@@ -138,16 +138,21 @@ impl Api {
 
     /// Sends the request for a list, watch or log, and waits for the start of its answer. A `Retry-After` delays all later ones.
     pub async fn open(&self, request: RequestBuilder) -> Result<Response> {
-        let pause = self.paused_until.lock().saturating_duration_since(Instant::now());
-        if !pause.is_zero() {
-            tokio::time::sleep(pause + jittered(pause / 4)).await;
-        }
+        self.obey_retry_after().await;
         let response = in_time(self.client.send(request)).await??;
         let seconds = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
         if let Some(seconds) = seconds {
             *self.paused_until.lock() = Instant::now() + Duration::from_secs(seconds).min(RETRY_AFTER_MAX);
         }
         Ok(response)
+    }
+
+    /// Waits for the end of the pause that the server has asked for, if any.
+    pub async fn obey_retry_after(&self) {
+        let pause = self.paused_until.lock().saturating_duration_since(Instant::now());
+        if !pause.is_zero() {
+            tokio::time::sleep(pause + jittered(pause / 4)).await;
+        }
     }
 
     /// URLs of the lists of `resource`, one for each namespace.

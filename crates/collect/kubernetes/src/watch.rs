@@ -196,6 +196,8 @@ impl Objects {
                 let path = api.path_of(&url);
                 usable -= 1;
                 if usable == 0 {
+                    // The caller may retry with a new client, which knows nothing of the pause.
+                    api.obey_retry_after().await;
                     return Err(Error::unavailable(format!("cannot list {path}: {error}")));
                 }
                 tracing::warn!(path, %error, "cannot list objects of Kubernetes; trying again");

@@ -110,3 +110,34 @@ async fn lists_use_the_cache_never_go_back_and_obey_retry_after() {
     let starts = ["resourceVersion=0", "resourceVersion=9&resourceVersionMatch=NotOlderThan", "continue="];
     assert_eq!(server.await.unwrap(), starts.map(|start| format!("/pods?limit=500&{start}")));
 }
+
+/// Answers the first request for pod logs with `answer`, which must make the start fail. Returns the client's first bytes.
+async fn fail_to_start_pod_logs(scheme: &str, answer: &[u8]) -> Vec<u8> {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let api_server = format!("{scheme}://{}", listener.local_addr().unwrap());
+    let config = KubernetesDiscoveryConfig { api_server, enable_http2: true, ..Default::default() };
+    let server = async move {
+        let (mut stream, mut request) = (listener.accept().await.unwrap().0, [0; 4096]);
+        let length = stream.read(&mut request).await.unwrap();
+        stream.write_all(answer).await.unwrap();
+        request[..length].to_vec()
+    };
+    let (request, started) = tokio::join!(server, crate::pod_logs::PodLogs::start(&config));
+    assert!(started.is_err());
+    request
+}
+
+#[tokio::test]
+async fn a_source_that_fails_to_start_obeys_retry_after() {
+    let begin = Instant::now();
+    fail_to_start_pod_logs("http", b"HTTP/1.1 429 Too Many Requests\r\nretry-after: 1\r\n\r\n").await;
+    assert!(begin.elapsed() >= Duration::from_secs(1));
+}
+
+#[tokio::test]
+async fn pod_logs_never_offer_http2() {
+    let hello = fail_to_start_pod_logs("https", b"").await;
+    // The ALPN extension of a ClientHello: its type, its length, and a list with one protocol.
+    let alpn: &[u8] = b"\x00\x10\x00\x0b\x00\x09\x08http/1.1";
+    assert!(hello.windows(alpn.len()).any(|bytes| bytes == alpn), "{hello:?}");
+}
