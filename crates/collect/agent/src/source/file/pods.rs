@@ -11,7 +11,7 @@ use discovery::Discovery;
 use model::{Labels, LabelsBuilder};
 use std::collections::HashMap;
 use std::fs::{self, DirEntry};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -106,6 +106,18 @@ impl Pods {
         }
         self.waits_for_labels.store(waits_for_labels, Ordering::Relaxed);
         found
+    }
+
+    /// Labels of the container that wrote the removed `file`, if the API server has named its pod.
+    pub fn container_of(&self, file: &Path) -> Option<LabelsBuilder> {
+        let folder = file.parent()?;
+        let container = folder.file_name()?.to_str()?;
+        let mut parts = folder.parent()?.file_name()?.to_str()?.splitn(3, '_');
+        let (namespace, pod, uid) = (parts.next()?, parts.next()?, parts.next()?);
+        let known = self.known_labels();
+        let namesakes = known.get(&(namespace.to_owned(), pod.to_owned(), container.to_owned()))?;
+        let own = namesakes.iter().find(|labels| has_uid(labels, uid))?;
+        Some(labels_of(&format!("{}/*.log", folder.display()), [namespace, pod, uid, container], Some(own)))
     }
 
     /// Whether [`Pods::containers`] has last seen a new pod that the API server has not named.

@@ -1,14 +1,20 @@
 //! Keeps the logs of a follower in step with the files that its targets name.
 
+use super::targets::{RemovedFile, Targets};
 use super::{FileFollower, Log};
 use std::io;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// Time after its opening for which a removed file waits for the labels of its pod. Then it is read with the labels in its path.
+const REMOVED_LABELS_WAIT: Duration = Duration::from_secs(5);
 
 impl FileFollower {
     /// Whether there may be new files or labels before the next regular search.
     pub(super) fn needs_search(&self) -> bool {
-        self.targets.waits_for_labels() || self.folders.has_changed()
+        self.targets.waits_for_labels()
+            || self.logs.values().any(|log| log.labels.are_pending)
+            || self.folders.has_changed()
     }
 
     /// Adds logs that are new, and forgets logs whose files are gone.
@@ -31,13 +37,13 @@ impl FileFollower {
                 log.labels = labels.clone();
             }
         }
-        let job = &self.job;
+        let (job, targets) = (&self.job, &self.targets);
         self.logs.retain(|path, log| {
             if found.contains_key(path) {
                 return true;
             }
-            // A waiting file that still exists was dropped by a rule. A removed one is read with the labels in its path.
-            let is_dropped = std::mem::take(&mut log.labels.are_pending) && path.exists();
+            // A waiting file that still exists was dropped by a rule.
+            let is_dropped = log.labels.are_pending && (path.exists() || !label_removed(targets, path, log));
             let is_kept = !is_dropped && log.files().next().is_some();
             if !is_kept {
                 job.sources.remove(&job.name, &path.to_string_lossy());
@@ -59,4 +65,20 @@ impl FileFollower {
             _ => Ok(()),
         }
     }
+}
+
+/// Updates the labels of a waiting log whose file is removed. Returns whether the rules keep it.
+fn label_removed(targets: &Targets, path: &Path, log: &mut Log) -> bool {
+    match targets.relabel_removed(path) {
+        RemovedFile::Dropped => return false,
+        RemovedFile::Kept(labels) => {
+            log.labels.add(None, labels);
+            log.labels.are_pending = false;
+        }
+        RemovedFile::Unknown => {
+            let is_recent = log.files().any(|file| file.changed.elapsed() < REMOVED_LABELS_WAIT);
+            log.labels.are_pending = is_recent;
+        }
+    }
+    true
 }

@@ -51,6 +51,16 @@ type ListedGroups = BTreeMap<PathBuf, (Vec<StaticLogsConfig>, String)>;
 /// Files with their labels.
 pub type FoundFiles = BTreeMap<PathBuf, FileLabels>;
 
+/// The fate of a pod's file that was removed while it waited for labels.
+pub enum RemovedFile {
+    /// The API server has not named the pod.
+    Unknown,
+    /// A relabeling rule drops it.
+    Dropped,
+    /// It is read with these labels.
+    Kept(Labels),
+}
+
 impl Targets {
     /// Reads the settings of a job.
     ///
@@ -114,6 +124,21 @@ impl Targets {
     /// Whether the last search has seen a new pod without its labels.
     pub fn waits_for_labels(&self) -> bool {
         self.pods.iter().any(Pods::waits_for_labels)
+    }
+
+    /// Applies the rules to the removed file of a pod, which a search no longer finds.
+    pub(super) fn relabel_removed(&self, path: &Path) -> RemovedFile {
+        let Some(mut labels) = self.pods.iter().find_map(|pods| pods.container_of(path)) else {
+            return RemovedFile::Unknown;
+        };
+        if self.relabelings.is_empty() && self.file_relabelings.is_empty() {
+            set_usual_labels(&mut labels);
+        }
+        if !Relabeling::apply_to(&self.relabelings, &mut labels) {
+            return RemovedFile::Dropped;
+        }
+        self.relabel_file(path.to_owned(), labels)
+            .map_or(RemovedFile::Dropped, |(_, labels)| RemovedFile::Kept(labels))
     }
 
     /// Identity of the settings that say which files there are.

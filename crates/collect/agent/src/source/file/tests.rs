@@ -440,6 +440,38 @@ async fn the_file_of_a_pod_is_read_although_it_is_removed_before_its_labels_come
     logs.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn rules_see_the_labels_of_deleted_pods_whose_files_are_removed() {
+    use serde_json::json;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let (changes, served) = watch::channel(String::new());
+    let app = axum::Router::new().fallback(move |uri: axum::http::Uri| {
+        let text = if uri.to_string().contains("watch=") { served.borrow().clone() } else { "{}".to_owned() };
+        std::future::ready(text)
+    });
+    tokio::spawn(async { axum::serve(listener, app).await });
+    let (mut logs, mut events) = (Logs::new(), Vec::new());
+    for name in ["public", "secret"] {
+        std::fs::create_dir_all(logs.path(&format!("pods/shop_{name}_u1/app"))).unwrap();
+        logs.append(&format!("pods/shop_{name}_u1/app/0.log"), format!("{name}\n"));
+        let metadata = json!({"namespace": "shop", "name": name, "uid": "u1", "labels": {"app": name}});
+        let pod = json!({"metadata": metadata, "spec": {"containers": [{"name": "app"}]}});
+        events.extend(["ADDED", "DELETED"].map(|kind| format!("{}\n", json!({"type": kind, "object": pod}))));
+    }
+    logs.start_job(json!({
+        "kubernetes_sd_configs": [{"api_server": url, "directory": logs.path("pods")}],
+        "relabel_configs": [{"source_labels": ["__meta_kubernetes_pod_label_app"], "regex": "secret", "action": "drop"}],
+    }));
+    wait_for_source(&logs, |lag_bytes, _| lag_bytes == Some(7)).await;
+    logs.expect_silence().await;
+    std::fs::remove_dir_all(logs.path("pods")).unwrap();
+    changes.send_replace(events.concat());
+    assert_eq!(logs.lines(1).await, ["public"]);
+    logs.expect_silence().await;
+    logs.stop().await;
+}
+
 /// Waits for a source whose lag and error pass `test`.
 async fn wait_for_source(logs: &Logs, test: impl Fn(Option<u64>, &str) -> bool) {
     let deadline = Instant::now() + Duration::from_secs(20);
