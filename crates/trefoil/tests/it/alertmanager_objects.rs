@@ -26,6 +26,14 @@ async fn expect_rejected(server: &Server, expected: &[(&str, &str)]) {
     .await;
 }
 
+/// The preview of another main configuration.
+async fn preview(server: &Server) -> String {
+    let main = json!({"route": {"receiver": "new"}, "receivers": [{"name": "new"}]});
+    let body = json!({"config": {"text": main.to_string(), "version": 0}});
+    let post = reqwest::Client::new().post(format!("{}/trefoil/api/v1/alertmanager/preview", server.url()));
+    post.body(body.to_string()).send().await.unwrap().text().await.unwrap()
+}
+
 async fn objects_route_the_alerts_of_their_namespace(cluster: TestCluster) {
     let (mut server, (url, mut messages)) = (Server::new(""), webhook().await);
     let main = json!({
@@ -70,6 +78,8 @@ async fn objects_route_the_alerts_of_their_namespace(cluster: TestCluster) {
         assert_eq!(post.body(alerts.to_string()).send().await.unwrap().status(), 200);
         assert_eq!(wait_for("a notification", async || messages.try_recv().ok()).await["receiver"], receiver);
     }
+    let routing = preview(&server).await;
+    assert!(routing.contains("/good/team"), "{routing}");
     for name in ["inherits", "good"] {
         cluster.delete(KIND, name).await;
     }

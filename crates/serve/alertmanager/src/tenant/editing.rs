@@ -56,14 +56,15 @@ impl Alertmanager {
     ) -> BoxFuture<'_, Result<Setup>> {
         Box::pin(async move {
             let own = self.own_setup(version)?;
-            match access {
+            let main = match access {
                 SecretAccess::Granted => {
                     self.shared
                         .prepare(with_secrets(files, own).await?, Author::Tenant, ObjectKind::Preview)
                         .await
                 }
                 SecretAccess::Denied => self.shared.prepare(files, Author::Reader, ObjectKind::Preview).await,
-            }
+            }?;
+            Ok(self.shared.with_fragments(main).await)
         })
     }
 

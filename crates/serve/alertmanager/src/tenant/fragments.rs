@@ -129,6 +129,15 @@ impl AlertmanagerState {
         Ok(Arc::new(fragment))
     }
 
+    /// The configuration that would be in force with `main`.
+    pub(super) async fn with_fragments(&self, main: Setup) -> Setup {
+        let fragments = self.state.lock().fragments.by_name.clone();
+        if fragments.is_empty() {
+            return main;
+        }
+        task::run_blocking(move || merge(&main, &fragments, &mut BTreeMap::new())).await
+    }
+
     /// Waits for the first fragments, so that a restart does not send the alerts of teams to the default receiver.
     pub(super) async fn wait_for_fragments(&self) {
         let started = Instant::now();
