@@ -23,13 +23,17 @@ test('the page says why targets are down or missing, and filters them', async ()
       { ...target, url: 'http://cart', health: 'up', lastError: '' },
       { ...target, url: 'http://till', health: 'down', lastError: '<b>401</b>' },
     ],
-    rejected: [{ kind: 'PodMonitor', name: 'shop/typo', reason: 'unknown field' }],
+    rejected: [
+      { kind: 'PodMonitor', name: 'shop/typo', reason: 'unknown field' },
+      { kind: 'Probe', name: 'shop/other', reason: 'not selected: the labels do not match' },
+    ],
   }
   try {
     const body = JSON.stringify({ agent: 'web-1', intervalMs: 600_000, list })
     expect((await fetch(`${server.url}/trefoil/api/v1/targets`, { method: 'POST', body })).status).toBe(204)
     const page = await openPage(`${server.url}/ui/targets`)
     await page.getByText('http://cart').waitFor()
+    await page.getByRole('heading', { name: 'Monitors that an agent does not select' }).waitFor()
     await page.getByRole('button', { name: 'Only problems' }).click()
     await page.getByText('http://cart').waitFor({ state: 'detached' })
     for (const text of ['<b>401</b>', 'no pod matches', 'unknown field']) await page.getByText(text).waitFor()

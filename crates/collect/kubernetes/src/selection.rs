@@ -74,6 +74,17 @@ impl<T: PartialEq + Send + Sync + 'static> SelectedObjects<T> {
         all
     }
 
+    /// Number of the objects that are left out only because of the labels of their namespaces.
+    pub fn count_in_other_namespaces(&self) -> usize {
+        let Some(namespaces) = &self.namespaces else { return 0 };
+        self.objects.all().iter().filter(|object| namespaces.get("", &object.namespace).is_none()).count()
+    }
+
+    /// Whether the object `name` in `namespace` has the labels that are asked for.
+    pub fn has_labels(&self, namespace: &str, name: &str) -> bool {
+        self.objects.get(namespace, name).is_some()
+    }
+
     /// Reason for which objects may be missing. A kind that the cluster does not know has none.
     pub fn error(&self) -> Option<String> {
         self.objects.error().or_else(|| self.namespaces.as_ref()?.error())

@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use wire::targets::{ListedTarget, ScrapePool, TargetList};
 
+/// Beginning of the reason for an object that a selector leaves out. Clients of the API tell it from an error by this text.
+pub(crate) const NOT_SELECTED: &str = "not selected: ";
 /// Longest error or reason.
 const TEXT_BYTES_MAX: usize = 1000;
 /// Warnings of a merged list.
@@ -104,7 +106,10 @@ pub fn merge<'a>(lists: impl IntoIterator<Item = &'a TargetList>, filter: &Targe
             pools.entry(&pool.name).and_modify(|sum| add(sum, pool)).or_insert_with(|| pool.clone());
         }
         targets.extend(list.targets.iter().filter(|target| filter.allows(target)).cloned());
-        rejected.extend(list.rejected.iter().map(|object| ((&object.kind, &object.name), object)));
+        // Errors come first, and an agent that does not select an object cannot hide the error of one that does.
+        for object in &list.rejected {
+            rejected.insert((object.reason.starts_with(NOT_SELECTED), &object.kind, &object.name), object);
+        }
         warnings.extend(&list.warnings);
     }
     sort(&mut targets);

@@ -5,6 +5,7 @@
 
 mod fields;
 mod jobs;
+mod unselected;
 
 use crate::{JobSettings, Scraper};
 use base::{Error, Result};
@@ -19,6 +20,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use unselected::UnselectedObjects;
 use wire::targets::RejectedObject;
 
 /// Pause after a change, because changes come in groups.
@@ -159,6 +161,7 @@ impl Monitors {
             let mut objects = SelectedObjects::start(&self.api, self.kind.resource(), selection, spec);
             let mut references = References::new(self.config.secret_refresh_interval.duration());
             let (mut applied, mut reported, mut retry) = (Vec::new(), None, RETRY_PAUSE);
+            let mut unselected: Option<UnselectedObjects<'_>> = None;
             objects.ready().await;
             loop {
                 let (mut jobs, mut rejections) = (Vec::new(), Rejections::new());
@@ -185,12 +188,21 @@ impl Monitors {
                 let pause = self.config.secret_refresh_interval.duration().clamp(CHANGE_PAUSE, TOKEN_AGE_MAX);
                 let pause = if rejections.is_empty() { pause } else { pause.min(retry) };
                 retry = pause * 2;
+                // One member of a group is enough for this further watch.
+                if !scraper.is_elected() {
+                    unselected = None;
+                } else if unselected.is_none() {
+                    unselected = Some(UnselectedObjects::start(&self.api, self.kind.resource(), selection));
+                }
+                let mut listed =
+                    unselected.as_ref().map(|others| others.reasons(&objects)).unwrap_or_default();
+                listed.extend(rejections.clone());
+                scraper.set_rejected(self.listed(&listed));
                 if reported.as_ref() != Some(&rejections) {
                     report(&rejections);
-                    scraper.set_rejected(self.listed(&rejections));
                     reported = Some(rejections);
                 }
-                if tokio::time::timeout(pause, objects.changed()).await.is_ok() {
+                if tokio::time::timeout(pause, next_change(&mut objects, unselected.as_mut())).await.is_ok() {
                     retry = RETRY_PAUSE;
                     tokio::time::sleep(CHANGE_PAUSE).await;
                 }
@@ -250,6 +262,14 @@ impl Monitors {
             connect::HttpClient::new(&job.client_options(), None)?;
         }
         Ok(jobs)
+    }
+}
+
+async fn next_change(objects: &mut SelectedObjects<Value>, unselected: Option<&mut UnselectedObjects<'_>>) {
+    let Some(unselected) = unselected else { return objects.changed().await };
+    tokio::select! {
+        () = objects.changed() => {}
+        () = unselected.changed() => {}
     }
 }
 

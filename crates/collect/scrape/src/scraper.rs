@@ -139,7 +139,7 @@ impl Scraper {
         let mut list = crate::list::of_jobs(self.status(), agent);
         list.rejected.clone_from(&self.0.rejected.lock());
         // Most jobs have nothing on most nodes. One member is enough to say that they exist.
-        if !self.0.shared.group.is_elected() {
+        if !self.is_elected() {
             list.pools
                 .retain(|pool| crate::list::target_count(pool) + pool.dropped > 0 || !pool.error.is_empty());
         }
@@ -149,6 +149,10 @@ impl Scraper {
     /// Whether other agents of the group may have targets of the same jobs.
     pub fn is_divided(&self) -> bool {
         self.0.shared.has_other_members()
+    }
+
+    pub(crate) fn is_elected(&self) -> bool {
+        self.0.shared.group.is_elected()
     }
 
     pub(crate) fn set_rejected(&self, objects: Vec<RejectedObject>) {

@@ -16,6 +16,7 @@ use crate::request_resources::{RequestResources, RequestResourcesByTenant};
 use crate::slow_queries::SlowQueries;
 use base::budget::Refusal;
 use base::metrics::Registry;
+use base::unit::MS_NS;
 use base::{ByteBudget, Clock, ErrorKind, Pool};
 use config::Config;
 use dashboards::TenantDashboards;
@@ -161,7 +162,7 @@ impl Context {
     pub fn new(parts: ContextParts) -> Self {
         Self(Arc::new(Inner {
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
-            targets: TargetRegistry::new(parts.core.quotas.clone()),
+            targets: TargetRegistry::new(parts.core.quotas.clone(), parts.core.clock.now_ns() / MS_NS),
             agents: AgentRegistry::new(parts.core.quotas.clone()),
             slow_queries: Arc::default(),
             request_resources: RequestResourcesByTenant::default(),

@@ -14,6 +14,8 @@ const LIFETIME_MS_MIN: i64 = 5000;
 const LIFETIME_MS_MAX: i64 = 3_600_000;
 /// Time for which lists mention a silent agent or a rejected report.
 const WARNING_MS: i64 = 300_000;
+/// Time after the start in which agents with the default interval may not have reported yet.
+const START_MS: i64 = 30_000;
 /// Time between two searches for silent agents.
 const SWEEP_MS: u64 = 1000;
 /// Memory of a report without entries, and of an entry besides its JSON.
@@ -26,6 +28,7 @@ const NAME_CHARS_MAX: usize = 253;
 #[derive(Debug)]
 pub struct TargetRegistry {
     quotas: Quotas,
+    start_ms: i64,
     state: Mutex<State>,
 }
 
@@ -39,6 +42,8 @@ struct State {
 struct TenantTargets {
     /// By agent and instance.
     reports: BTreeMap<(String, String), Entry>,
+    /// Time by which all agents should have reported: one interval after the first report to this node.
+    complete_ms: i64,
     /// Time and reason of the last rejection.
     rejection: Option<(i64, String)>,
 }
@@ -65,9 +70,9 @@ impl State {
 }
 
 impl TargetRegistry {
-    /// A registry without targets.
-    pub fn new(quotas: Quotas) -> Self {
-        Self { quotas, state: Mutex::default() }
+    /// A registry without targets, in a process that starts at `start_ms`.
+    pub fn new(quotas: Quotas, start_ms: i64) -> Self {
+        Self { quotas, start_ms, state: Mutex::default() }
     }
 
     /// Replaces the targets of an agent with a report that had `json_bytes` and came at `now_ms`, in Unix milliseconds.
@@ -80,6 +85,10 @@ impl TargetRegistry {
         let (mut state, key) = (self.state.lock(), (agent, instance));
         state.sweep(now_ms);
         let own = state.tenants.entry(tenant.clone()).or_default();
+        // The tenant may have come from another node, or come back from it.
+        if own.reports.values().all(|entry| now_ms > entry.expires_ms) {
+            own.complete_ms = now_ms + interval_ms.clamp(0, WARNING_MS);
+        }
         let known = own.reports.remove(&key);
         if entries == 0 {
             return Ok(());
@@ -100,7 +109,11 @@ impl TargetRegistry {
     pub fn lists(&self, tenant: &Tenant, now_ms: i64) -> Vec<Arc<TargetList>> {
         let mut state = self.state.lock();
         state.sweep(now_ms);
-        let Some(own) = state.tenants.get(tenant) else { return Vec::new() };
+        let unknown = TenantTargets { complete_ms: self.start_ms + START_MS, ..TenantTargets::default() };
+        let own = state.tenants.get(tenant).unwrap_or(&unknown);
+        let start = (now_ms < own.complete_ms).then(|| {
+            "the targets of agents may be missing: this server has only just begun to collect their reports".to_owned()
+        });
         let (current, silent): (Vec<_>, Vec<_>) =
             own.reports.iter().partition(|(_, entry)| now_ms <= entry.expires_ms);
         let silence = silent.first().map(|((name, _), _)| {
@@ -112,7 +125,8 @@ impl TargetRegistry {
             .rejection
             .iter()
             .map(|(_, reason)| format!("the targets of some agents are missing: {reason}"));
-        let warnings = TargetList { warnings: rejection.chain(silence).collect(), ..TargetList::default() };
+        let warnings =
+            TargetList { warnings: rejection.chain(silence).chain(start).collect(), ..TargetList::default() };
         current.into_iter().map(|(_, entry)| entry.list.clone()).chain([Arc::new(warnings)]).collect()
     }
 }
@@ -145,7 +159,7 @@ mod tests {
     #[test]
     fn lists_say_which_targets_are_missing_and_memory_returns() {
         let quotas = Quotas::new(Limits::default().fixed(), 50_000, Clock::System, Default::default());
-        let (registry, tenant) = (TargetRegistry::new(quotas.clone()), Tenant::single());
+        let (registry, tenant) = (TargetRegistry::new(quotas.clone(), 0), Tenant::single());
         let add = |agent: &str| {
             let list = TargetList { targets: vec![Arc::default()], ..TargetList::default() };
             let report =
@@ -153,11 +167,15 @@ mod tests {
             registry.add(&tenant, report, 20_000, 0).is_ok()
         };
         assert_eq!(["a", "a", "b"].map(add), [true, true, false]);
-        assert!(registry.lists(&Tenant::new("other").unwrap(), 0).is_empty());
+        let (other, nothing) = (Tenant::new("other").unwrap(), [Arc::new(TargetList::default())]);
+        assert!(registry.lists(&other, 0)[0].warnings[0].contains("only just begun"));
+        assert!(registry.lists(&tenant, 9999)[1].warnings[1].contains("only just begun"));
+        assert_eq!(registry.lists(&tenant, 10_000)[1].warnings.len(), 1);
+        assert_eq!(registry.lists(&other, START_MS), nothing);
         let lists = registry.lists(&tenant, 30_000);
         assert!(lists[0].targets.len() == 1 && lists[1].warnings[0].contains("object_memory"));
         assert!(registry.lists(&tenant, 30_001)[0].warnings[1].ends_with("the agent a stopped reporting"));
-        assert!(registry.lists(&tenant, 30_000 + WARNING_MS).is_empty());
+        assert_eq!(registry.lists(&tenant, 30_000 + WARNING_MS), nothing);
         assert_eq!(quotas.charged_bytes(&tenant, ObjectKind::TargetReport), 0);
     }
 }

@@ -49,8 +49,8 @@ mod signals;
 mod slos;
 mod snapshot;
 mod suite;
-#[cfg(debug_assertions)]
 mod targets;
+#[cfg(debug_assertions)]
 mod task_panics;
 mod token_server;
 mod tools;

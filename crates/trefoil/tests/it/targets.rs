@@ -5,7 +5,10 @@ use crate::alerts::wait_for;
 use crate::cluster::Node;
 use crate::kubernetes_api::TestCluster;
 use crate::process::free_ports;
+use axum::http::StatusCode;
 use serde_json::json;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 async fn create_monitors(cluster: &TestCluster, port: u16) {
     cluster.define("PodMonitor").await;
@@ -23,10 +26,11 @@ async fn create_monitors(cluster: &TestCluster, port: u16) {
             .apply(
                 "PodMonitor",
                 name,
-                json!({"spec": {"selector": {key: {"app": app}}, "podMetricsEndpoints": [endpoint]}}),
+                json!({"metadata": {"labels": {"release": "shop"}}, "spec": {"selector": {key: {"app": app}}, "podMetricsEndpoints": [endpoint]}}),
             )
             .await;
     }
+    cluster.apply("PodMonitor", "no-release", json!({"spec": {}})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,7 +48,9 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
         "outbox": {"directory": folder.path().join("outbox")},
         "clients": [client("a"), client("b")],
         "prometheus": {"global": {"scrape_interval": "1s"}},
-        "prometheus_operator": {"enabled": true, "kubeconfig_file": cluster.kubeconfig, "pod_monitors": {"send_to": ["a"]}},
+        "prometheus_operator": {
+            "enabled": true, "kubeconfig_file": cluster.kubeconfig, "pod_monitors": {"send_to": ["a"], "selector": "release=shop"},
+        },
     });
     let _agent = AgentProcess::start(folder.path(), &config, agent_port).await;
     let expected = [
@@ -52,6 +58,11 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
         ("/data/pools/1/emptyReason", "matches the selector app=card"),
         ("/data/pools/2/emptyReason", r#"port name "metrics"; their port names include "web""#),
         ("/data/rejectedObjects/0/reason", "spec.selector.matchLabel: unknown field"),
+        ("/data/rejectedObjects/1/name", "/no-release"),
+        (
+            "/data/rejectedObjects/1/reason",
+            "not selected: the labels do not match an agent's selector release=shop",
+        ),
     ];
     for node in [&first, &second] {
         for (path, text) in expected {
@@ -64,5 +75,35 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
         for (tenant, path) in [("b", "/api/v1/targets"), ("a", "/api/v1/targets?health=up")] {
             assert_eq!(node.get(tenant, path).await.unwrap()["data"]["activeTargets"], json!([]));
         }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_gets_targets_only_after_it_has_accepted_an_empty_report() {
+    let (sender, mut reports) = tokio::sync::mpsc::unbounded_channel::<String>();
+    let count = Arc::new(AtomicUsize::new(0));
+    let answer = move |body: String| {
+        let _ = sender.send(body);
+        std::future::ready(match count.fetch_add(1, Ordering::Relaxed) {
+            0 => StatusCode::FORBIDDEN,
+            1 => StatusCode::NOT_FOUND,
+            _ => StatusCode::NO_CONTENT,
+        })
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let app = axum::Router::new().route("/trefoil/api/v1/targets", axum::routing::post(answer));
+    tokio::spawn(async { axum::serve(listener, app).await });
+    let (folder, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let config = json!({
+        "server": {"http_listen_address": "127.0.0.1", "http_listen_port": port, "log_level": "error"},
+        "outbox": {"directory": folder.path().join("outbox")},
+        "clients": [{"url": format!("http://{address}"), "report_interval": "100ms"}],
+        "prometheus": {"scrape_configs": [{"job_name": "checkout", "static_configs": [{"targets": [address]}]}]},
+    });
+    let _agent = AgentProcess::start(folder.path(), &config, port).await;
+    for has_job in [false, false, false, true] {
+        let report = wait_for("a report", async || reports.try_recv().ok()).await;
+        assert_eq!(report.contains("checkout"), has_job, "{report}");
     }
 }

@@ -21,9 +21,12 @@
   const rank = (pool: ScrapePool) => (pool.down > 0 || pool.error ? 0 : pool.emptyReason ? 1 : 2)
   const pools = $derived(list.data?.pools ?? [])
   const sum = (key: 'up' | 'down') => fullCount(pools.reduce((count, pool) => count + pool[key], 0))
-  const rejected = $derived(
+  const objects = $derived(
     (list.data?.rejectedObjects ?? []).filter((one) => !scrapePool && matches(one.kind, one.name, one.reason)),
   )
+  const isUnselected = (one: { reason: string }) => one.reason.startsWith('not selected: ')
+  const rejected = $derived(objects.filter((one) => !isUnselected(one)))
+  const unselected = $derived(health ? [] : objects.filter(isUnselected))
   const jobs = $derived(
     pools
       .toSorted((a, b) => rank(a) - rank(b))
@@ -76,7 +79,18 @@
     </section>
   {/if}
   {#each jobs as { pool, targets }, at (at)}<Job {pool} {targets} />{/each}
-  {#if list.data && jobs.length + rejected.length === 0}
+  {#if unselected.length > 0}
+    <section class="card">
+      <h2>Monitors that an agent does not select</h2>
+      {#each unselected as one, at (at)}
+        <div>
+          <p><span class="dim">{one.kind}</span> <strong>{one.name}</strong></p>
+          <p class="mono dim">{one.reason}</p>
+        </div>
+      {/each}
+    </section>
+  {/if}
+  {#if list.data && jobs.length + rejected.length + unselected.length === 0}
     <section class="card">
       {#if search || health || scrapePool}
         <h2>Nothing matches this filter</h2>

@@ -23,29 +23,45 @@ impl Client {
         let Some(url) = self.targets_url().filter(|_| !interval.is_zero()) else {
             return std::future::pending().await;
         };
-        let (mut pause, mut server_has_list, mut last_status) =
-            (FIRST_PAUSE.min(interval), false, StatusCode::OK);
+        let (mut pause, mut pause_max) = (FIRST_PAUSE.min(interval), interval);
+        let (mut takes_reports, mut server_has_list, mut last_status) = (false, false, StatusCode::OK);
         loop {
-            tokio::time::sleep(pause).await;
-            pause = pause.saturating_mul(2).min(interval);
+            tokio::time::sleep(pause.min(pause_max)).await;
+            pause = pause.saturating_mul(2).min(pause_max);
             let list = self.facts.sources.scrapers.list_for(&self.server);
             let has_list = list != TargetList::default();
             if !has_list && !server_has_list {
                 continue;
             }
-            let Ok(body) = serde_json::to_vec(&self.target_report(list, interval)) else { continue };
+            // Other products have the same paths for remote write. They get only this empty report.
+            let mut answer = None;
+            if !takes_reports {
+                answer = self.post_targets(&url, TargetList::default(), interval).await;
+                takes_reports = answer == Some(StatusCode::NO_CONTENT);
+            }
+            if takes_reports {
+                answer = self.post_targets(&url, list, interval).await;
+            }
             // The pushes of samples report a server that is down.
-            let Ok(response) = self.post_json(&url, &self.config.tenant_id, body).await else { continue };
-            match response.status() {
-                StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => pause = UNKNOWN_PAUSE,
-                status if status.is_success() => server_has_list = has_list,
-                status if status.is_client_error() && status != last_status => {
+            let Some(status) = answer.filter(|status| !status.is_server_error()) else { continue };
+            match status {
+                StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED => takes_reports = false,
+                StatusCode::NO_CONTENT => server_has_list = has_list,
+                _ if status.is_client_error() && status != last_status => {
                     tracing::warn!(client = self.server, %status, "the server rejects the report of scrape targets, so it does not list them");
                 }
                 _ => {}
             }
-            last_status = response.status();
+            last_status = status;
+            // The pause grows slowly, because the server may be upgraded a moment after its agents.
+            pause_max = if takes_reports { interval } else { UNKNOWN_PAUSE.max(interval) };
         }
+    }
+
+    /// Returns the status of the answer, if there is one.
+    async fn post_targets(&self, url: &Url, list: TargetList, interval: Duration) -> Option<StatusCode> {
+        let body = serde_json::to_vec(&self.target_report(list, interval)).ok()?;
+        Some(self.post_json(url, &self.config.tenant_id, body).await.ok()?.status())
     }
 
     /// `None` unless this client sends samples by remote write to a path that Trefoil has.
