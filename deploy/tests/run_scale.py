@@ -144,7 +144,7 @@ class Processes:
         self.api.request("PATCH", f"{path}/trefoil-0/status", {"status": {"phase": "Running", "podIP": "127.0.0.1"}})
         files = {f"etc/trefoil/{name}": text for name, text in self.files("configmaps/trefoil").items()}
         for name, text in self.files("configmaps/trefoil-cluster-rules").items():
-            files[f"cluster-rules/{name}"] = re.sub(r"for: [1-9]\d*m", "for: 1m", text) if is_quick else text
+            files[f"cluster-rules/{name}"] = re.sub(r"for: [1-9]\d*m", "for: 0s", text) if is_quick else text
         for name, text in self.files("secrets/trefoil-alertmanager").items():
             files[f"alertmanager/{name}"] = base64.b64decode(text).decode()
         self.start("server", "trefoil", files, "-config.file=etc/trefoil/trefoil.yaml")
@@ -160,11 +160,12 @@ class Processes:
         for name, process in self.running.items():
             assert process.poll() is None, f"{name} has ended: {(self.folder / name / 'output.log').read_text()[-2000:]}"
 
-    def wait_for_count(self, what: str, product: str, query: str, wanted: int) -> None:
+    def wait_for_count(self, what: str, product: str, wanted: int, *queries: str) -> None:
         def problem() -> str:
             time.sleep(10)
             self.check()
-            count = sum(float(found["value"][1]) for found in ask(f"{product}/api/v1/query", query=query)["result"])
+            results = (ask(f"{product}/api/v1/query", query=query)["result"] for query in queries)
+            count = sum(float(found["value"][1]) for result in results for found in result)
             print(f"{what}: {count:.0f} of {wanted}", flush=True)
             return "too few" if count < wanted else ""
 
@@ -203,13 +204,16 @@ def play(api: ControlPlane, folder: Path, options: argparse.Namespace) -> None:
     processes.start_server(options.quick)
     processes.template("elected", "daemonsets/trefoil-agent")
     processes.start_agent("elected", 9080, "scrape_configs", "container_metrics")
-    processes.wait_for_count("servers that are scraped", "prometheus", "count(loki_build_info)", 1)
     wait_for("the first agent is elected", lambda: not api.request("GET", f"{LEASES}/trefoil-agent"))
     processes.start_agent("all", 9090)
-    processes.wait_for_count("pods", "prometheus", 'count(kube_pod_info{namespace="shop"})', pods)
-    processes.wait_for_count("containers", "prometheus", 'count(container_cpu_usage_seconds_total{container="app"})', pods)
-    processes.wait_for_count("log streams", "loki", 'count(count_over_time({namespace="shop"}[1h]))', 2 * pods)
-    processes.wait_for_count("series", "prometheus", 'count({__name__=~"(kube|container|shop)_.+"})', SERIES_PER_POD * pods)
+    processes.wait_for_count("pods", "prometheus", pods, 'count(kube_pod_info{namespace="shop"})')
+    processes.wait_for_count("containers", "prometheus", pods, 'count(container_cpu_usage_seconds_total{container="app"})')
+    processes.wait_for_count("log streams", "loki", 2 * pods, 'count(count_over_time({namespace="shop"}[1h]))')
+    processes.wait_for_count("servers that are scraped", "prometheus", 1, "count(loki_build_info)")
+    processes.wait_for_count("targets", "prometheus", pods // PODS_PER_TARGET, 'sum(up{job="scrapeConfig/shop/shop"})')
+    # One query over all series would time out in a debug build.
+    counts = (f'count({{__name__=~"{prefix}_.+"}})' for prefix in ("kube", "container", "shop"))
+    processes.wait_for_count("series", "prometheus", SERIES_PER_POD * pods, *counts)
     processes.report()
     started = time.monotonic()
     add_pod(api, folder, pods, {"waiting": {"reason": "CrashLoopBackOff"}})
@@ -231,7 +235,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", type=Path)
     parser.add_argument("--pods", type=int, default=5000)
-    parser.add_argument("--quick", action="store_true", help="alerts are pending for one minute instead of ten")
+    parser.add_argument("--quick", action="store_true", help="alerts fire without a pending period")
     parser.add_argument("--values", type=Path, help="values of the chart for one server and one tenant")
     parser.add_argument("--keep", type=Path, help="new folder for logs and data, which stays")
     options, tools = parser.parse_args(), programs()
