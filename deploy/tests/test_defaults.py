@@ -11,6 +11,8 @@ from test_agent import with_agent
 from test_chart import EVERYTHING, S3
 
 SERIES = "max_global_series_per_user"
+# Memory of a series without its samples: the mean of `container_*` (835 bytes) and `kube_*` (490), weighted by their numbers.
+SERIES_BYTES = 650
 
 
 def files(values: Object) -> dict[str, str]:
@@ -25,13 +27,13 @@ def file(values: Object, name: str = "trefoil.yaml") -> Object:
 @pytest.mark.parametrize(
     ("values", "series"),
     [
-        ({}, 1_000_000),
-        ({"resources": {"limits": {"memory": "1.5Gi"}}}, 375_000),
-        ({"resources": {"limits": {"memory": "8590M"}}}, 2_000_000),
-        ({"resources": {"limits": {"memory": 2 << 30}}}, 500_000),
+        ({}, 800_000),
+        ({"resources": {"limits": {"memory": "1.5Gi"}}}, 187_500),
+        ({"resources": {"limits": {"memory": "8590M"}}}, 1_600_000),
+        ({"resources": {"limits": {"memory": 2 << 30}}}, 250_000),
         ({"resources": {"limits": {"memory": "256Mi"}}}, None),
-        ({"resources": {"limits": None, "requests": {"memory": "16Gi"}}}, 4_000_000),
-        ({"mode": "distributed", "bucket": S3}, 1_500_000),
+        ({"resources": {"limits": None, "requests": {"memory": "16Gi"}}}, 2_000_000),
+        ({"mode": "distributed", "bucket": S3}, 1_200_000),
         ({"config": {"limits_config": {SERIES: 0}}}, 0),
         ({"multiTenant": True}, None),
     ],
@@ -40,11 +42,18 @@ def test_limits_follow_the_memory(values: Object, series: int | None) -> None:
     assert file(values)["limits_config"].get(SERIES) == series
 
 
+@pytest.mark.parametrize("mebibytes", [2048, 4096, 8192])
+def test_the_permitted_series_do_not_cause_a_flush_by_themselves(mebibytes: int) -> None:
+    config = file({"resources": {"limits": {"memory": f"{mebibytes}Mi"}}})
+    head_bytes = int(config["trefoil"].get("head_memory", f"{mebibytes // 4}MiB").removesuffix("MiB")) << 20
+    assert config["limits_config"][SERIES] * SERIES_BYTES < head_bytes / 3
+
+
 def test_the_agents_tenant_has_the_limits_that_the_user_does_not_set() -> None:
     own = {"overrides": {"kubernetes": {"max_query_series": 7}}}
     values = {"multiTenant": True, "runtimeConfig": own, "config": {"limits_config": {"ingestion_rate_mb": 1}}}
     limits = file(values, "runtime.yaml")["overrides"]["kubernetes"]
-    assert (limits[SERIES], limits["max_query_series"], limits.get("ingestion_rate_mb")) == (1_000_000, 7, None)
+    assert (limits[SERIES], limits["max_query_series"], limits.get("ingestion_rate_mb")) == (800_000, 7, None)
 
 
 def test_alerts_on_the_server_are_loaded_once_and_only_if_it_is_scraped() -> None:
@@ -60,6 +69,12 @@ def test_watchdog_reaches_only_a_route_that_takes_it() -> None:
     assert made["receivers"] == [*own["receivers"], {"name": made["route"]["routes"][0]["receiver"]}]
     routed = own | {"route": {"receiver": "team", "routes": [{"matchers": ["alertname=Watchdog"]}]}}
     assert file({"alertmanager": routed}, "alertmanager.yml") == routed
+
+
+@pytest.mark.parametrize(("matchers", "first"), [([], "trefoil-unrouted-watchdog"), (['severity="none"'], "team")])
+def test_watchdog_does_not_reach_a_catch_all_route(matchers: list[str], first: str) -> None:
+    own = EVERYTHING["alertmanager"] | {"route": {"receiver": "team", "routes": [{"receiver": "team", "matchers": matchers}]}}
+    assert file({"alertmanager": own}, "alertmanager.yml")["route"]["routes"][0]["receiver"] == first
 
 
 @pytest.mark.parametrize(

@@ -87,6 +87,7 @@ external_labels: {{ mustMergeOverwrite $labels (dig "global" "external_labels" d
 {{- end }}
 {{- if .Values.boards }}{{ $_ := set $trefoil "boards_directory" (include "trefoil.boardsFolder" .) }}{{ end }}
 {{- with include "trefoil.followed" . | fromYaml }}{{ $_ := set $trefoil "kubernetes" . }}{{ end }}
+{{- with include "trefoil.headMemory" . }}{{ $_ := set $trefoil "head_memory" . }}{{ end }}
 {{- $limits := ternary dict (include "trefoil.limits" . | fromYaml) (not (empty .Values.multiTenant)) }}
 {{- if and (include "trefoil.hasAgent" .) .Values.agent.otlp.enabled }}
 {{- /* Otherwise only the series `target_info` would say which pod has sent a metric in OTLP. */}}

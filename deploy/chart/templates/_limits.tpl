@@ -7,13 +7,29 @@
 {{- divf (mulf (trimSuffix $unit $text) (get $units $unit)) 1048576 | int64 }}
 {{- end }}
 
+{{- /* Resources of a pod that stores data. */}}
+{{- define "trefoil.storeResources" -}}
+{{- if eq .Values.mode "distributed" }}{{ dig "ingester" "resources" dict .Values.roles | default dict | toYaml }}
+{{- else }}{{ .Values.resources | default dict | toYaml }}
+{{- end }}
+{{- end }}
+
+{{- /*
+`trefoil.head_memory` for the series of a whole cluster; empty for the program's default, a quarter of the memory up to 3 GiB. Metrics
+are flushed at a third of it, and a series takes about 650 bytes. If the active series alone take more, every scrape causes a flush.
+Below 4 GiB, a larger share would leave no room for the caches and the rows of a pod that is down.
+*/}}
+{{- define "trefoil.headMemory" -}}
+{{- $mebibytes := include "trefoil.mebibytes" (((include "trefoil.storeResources" . | fromYaml).limits).memory | default 0) | int64 }}
+{{- if and (include "trefoil.hasAgent" .) (ge $mebibytes 4096) }}{{ min 3072 (div (mul 3 $mebibytes) 8) }}MiB{{ end }}
+{{- end }}
+
 {{- /*
 Limits of a tenant that follow the memory of one pod that stores data. They do not grow with the number of pods: the others take
 over the series of a pod that is down, and scaling must not restart them. A limit is never set below the program's default.
 */}}
 {{- define "trefoil.limits" -}}
-{{- $resources := .Values.resources | default dict }}
-{{- if eq .Values.mode "distributed" }}{{ $resources = dig "ingester" "resources" dict .Values.roles }}{{ end }}
+{{- $resources := include "trefoil.storeResources" . | fromYaml }}
 {{- $mebibytes := max 4096 (include "trefoil.mebibytes" (($resources.requests).memory | default 0)) }}
 {{- with ($resources.limits).memory }}{{ $mebibytes = include "trefoil.mebibytes" . | int64 }}{{ end }}
 {{- range $name, $limit := include "trefoil.limitTable" . | fromYaml }}
@@ -25,7 +41,7 @@ over the series of a pod that is down, and scaling must not restart them. A limi
 {{- end }}
 
 {{- define "trefoil.limitTable" -}}
-max_global_series_per_user: {perGiB: 250000, default: 150000}
+max_global_series_per_user: {perGiB: {{ if include "trefoil.headMemory" . }}200000{{ else }}125000{{ end }}, default: 150000}
 # A query can count all series, with the reserve of a fifth.
 cardinality_limit: {perGiB: 300000, default: 150000}
 max_global_streams_per_user: {perGiB: 25000, default: 5000}

@@ -62,7 +62,7 @@ data:
       cardinality_limit: 1200000
       ingestion_burst_size_mb: 64
       ingestion_rate_mb: 32
-      max_global_series_per_user: 1000000
+      max_global_series_per_user: 500000
       max_global_streams_per_user: 100000
       max_query_series: 10000
     memberlist:
@@ -165,7 +165,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: 734e18fbf89b30b3dd8ff1e7698d2176f82df5bed7117449800a41e2ce4b80c1
+        checksum/config: bfc2d198eb52d4f18e85e39a04ed26c717a66ff6a8bb2ce1448ea11f462cf456
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false

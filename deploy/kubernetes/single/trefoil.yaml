@@ -52,7 +52,7 @@ data:
       cardinality_limit: 1200000
       ingestion_burst_size_mb: 64
       ingestion_rate_mb: 32
-      max_global_series_per_user: 1000000
+      max_global_series_per_user: 500000
       max_global_streams_per_user: 100000
       max_query_series: 10000
     runtime_config:
@@ -143,7 +143,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: dfacf0ef56cfb780603eb815ca19059cd4f43663647b69810c68af6ba34ed310
+        checksum/config: 345ae9f12e39c17cf5f5d5ee52d5638a615a0c317b2d3bbd9e27f2e18c5b30a7
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false
