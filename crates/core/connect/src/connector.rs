@@ -68,7 +68,7 @@ impl Connector {
     /// Checks `options` as [`Connector::new`] does, without the cost of a client.
     pub fn check(options: &ClientOptions) -> Result<()> {
         tls::check_client_config(&options.tls_config)?;
-        proxies(options).map(drop)
+        proxies(options, None).map(drop)
     }
 
     fn create(
@@ -114,6 +114,10 @@ impl Connector {
                 self.firewall.check_literal(request.url())?;
                 if let Some(proxy) = Proxies::new(&self.options)?.of(request.url()).cloned() {
                     self.firewall.check_literal(&proxy)?;
+                    // The resolver blocks this, too, but the SOCKS client drops the cause of the error.
+                    if proxy.scheme() == "socks5h" {
+                        self.firewall.check_behind_proxy(&proxy).await?;
+                    }
                     self.firewall.check_behind_proxy(request.url()).await?;
                 }
                 let copy = request.try_clone().filter(|_| self.options.follow_redirects);
@@ -137,7 +141,9 @@ impl Connector {
         let mut url = Url::parse(url).map_err(|error| Error::invalid(format!("invalid URL: {error}")))?;
         let name = &self.options.tls_config.server_name;
         // A certificate can be for an address, but nobody asks for one by an address.
-        if name.is_empty() || name.parse::<IpAddr>().is_ok() || url.scheme() != "https" {
+        let has_no_name = name.is_empty() || name.parse::<IpAddr>().is_ok() || url.scheme() != "https";
+        // A proxy connects to the host in the URL, so that must remain the target.
+        if has_no_name || Proxies::new(&self.options)?.of(&url).is_some() {
             return Ok(self.client(purpose)?.request(method, url));
         }
         // A server with several certificates chooses one by the name in the URL.
@@ -157,7 +163,8 @@ impl Connector {
         // With HTTP/2 only the URL has a host.
         let has_http2 = self.options.enable_http2 && purpose.host.is_none();
         let options = ClientOptions { enable_http2: has_http2, ..self.options.clone() };
-        let mut builder = with_options(&options, clients.tls.clone())?;
+        let direct_host = purpose.host.is_some().then_some(options.tls_config.server_name.as_str());
+        let mut builder = with_options(&options, clients.tls.clone(), direct_host)?;
         if let Some(timeout) = self.timeout {
             builder = builder.timeout(timeout);
         }
@@ -201,7 +208,7 @@ pub fn whole_redirects() -> Policy {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for files and options that cannot be used.
 pub fn client_builder(options: &ClientOptions) -> Result<ClientBuilder> {
-    with_options(options, tls::client_config(&options.tls_config)?)
+    with_options(options, tls::client_config(&options.tls_config)?, None)
 }
 
 /// A client for requests without any settings. The environment names the proxy.
@@ -213,7 +220,11 @@ pub fn plain_client(timeout: Duration) -> Result<Client> {
     client_builder(&options)?.timeout(timeout).build().map_err(invalid("cannot create an HTTP client"))
 }
 
-fn with_options(options: &ClientOptions, mut tls: ClientConfig) -> Result<ClientBuilder> {
+fn with_options(
+    options: &ClientOptions,
+    mut tls: ClientConfig,
+    direct_host: Option<&str>,
+) -> Result<ClientBuilder> {
     let redirects = match options.follow_redirects {
         true => Policy::default(),
         false => Policy::none(),
@@ -231,12 +242,12 @@ fn with_options(options: &ClientOptions, mut tls: ClientConfig) -> Result<Client
         .http1_allow_obsolete_multiline_headers_in_responses(true)
         .http1_allow_spaces_after_header_name_in_responses(true)
         .http1_max_headers(HEADERS_MAX);
-    builder = proxies(options)?.into_iter().fold(builder.no_proxy(), ClientBuilder::proxy);
+    builder = proxies(options, direct_host)?.into_iter().fold(builder.no_proxy(), ClientBuilder::proxy);
     Ok(builder.tls_backend_preconfigured(tls))
 }
 
-/// The proxies of `options`, in the form of the library.
-fn proxies(options: &ClientOptions) -> Result<Vec<Proxy>> {
+/// The proxies of `options`, in the form of the library. `direct_host` stands in URLs for a target that has no proxy.
+fn proxies(options: &ClientOptions, direct_host: Option<&str>) -> Result<Vec<Proxy>> {
     let headers = connect_headers(&options.proxy_connect_header)?;
     if !headers.is_empty() && options.proxy_url.is_empty() && !options.proxy_from_environment {
         return Err(Error::invalid("proxy_connect_header has no effect without proxy_url"));
@@ -246,8 +257,11 @@ fn proxies(options: &ClientOptions) -> Result<Vec<Proxy>> {
         return Ok(Vec::new());
     }
     let for_scheme = |scheme: &'static str| {
-        let proxies = proxies.clone();
-        Proxy::custom(move |url| proxies.of(url).filter(|_| url.scheme() == scheme).cloned())
+        let (proxies, direct_host) = (proxies.clone(), direct_host.map(str::to_lowercase));
+        Proxy::custom(move |url| {
+            let applies = url.scheme() == scheme && url.host_str() != direct_host.as_deref();
+            proxies.of(url).filter(|_| applies).cloned()
+        })
     };
     // Only encrypted connections are opened by a request to the proxy, which has the headers.
     Ok(vec![for_scheme("https").headers(headers), for_scheme("http")])

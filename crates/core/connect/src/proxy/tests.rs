@@ -1,4 +1,6 @@
 use super::*;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::net::TcpListener;
 
 fn proxies(proxy_url: &str, no_proxy: &str) -> Result<Proxies> {
     let options = serde_json::json!({"proxy_url": proxy_url, "no_proxy": no_proxy});
@@ -48,4 +50,28 @@ fn upper_case_variables_win_and_loopback_is_direct() {
     });
     let found = ["http://b", "https://b", "http://b:81", "http://[::1]"].map(|url| proxy_of(&proxies, url));
     assert_eq!(found, ["http://upper/", "http://all/", "", ""]);
+}
+
+#[tokio::test]
+async fn server_name_changes_neither_the_target_nor_its_proxy() {
+    // One listener is both the target and the proxy. The first bytes tell which of them is meant.
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let (tunnel, handshake) = (format!("CONNECT {address} "), "\x16");
+    for (no_proxy, expected) in [("", tunnel.as_str()), ("127.0.0.0/8", handshake)] {
+        let tls = serde_json::json!({"server_name": "Shop.invalid"});
+        let options =
+            serde_json::json!({"proxy_url": address.to_string(), "no_proxy": no_proxy, "tls_config": tls});
+        let options: ClientOptions = serde_json::from_value(options).unwrap();
+        let client = crate::HttpClient::new(&options, None).unwrap();
+        let request = client.request(reqwest::Method::GET, &format!("https://{address}")).unwrap();
+        let receiving = async {
+            let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+            String::from_utf8_lossy(stream.fill_buf().await.unwrap()).into_owned()
+        };
+        tokio::select! {
+            received = receiving => assert!(received.starts_with(expected), "{received:?}"),
+            answer = client.send(request) => panic!("nothing was sent: {answer:?}"),
+        }
+    }
 }

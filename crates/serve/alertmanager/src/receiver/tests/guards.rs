@@ -177,10 +177,14 @@ async fn redirects_and_proxies_pass_the_firewall() {
         through(&redirecting, &allowed),
         through(&allowed, &blocked),
         through(&blocked, &allowed),
+        through(&allowed.replace("http:", "socks5:"), &blocked),
+        through(&blocked.replace("http:", "socks5:"), &allowed),
         through(blocked.trim_start_matches("http://"), &allowed),
     ] {
         assert_blocked(notify("127.0.0.2/32", &receiver).await, &receiver);
     }
+    let by_name = through(&allowed.replace("http://127.0.0.1", "socks5://localhost"), &blocked);
+    assert_blocked(notify("127.0.0.1/32,::1/128", &by_name).await, &by_name);
     assert!(requests.try_recv().is_err());
 
     let (redirecting, _requests) =
