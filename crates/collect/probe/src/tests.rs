@@ -7,7 +7,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -357,4 +357,36 @@ async fn an_answer_may_arrive_before_the_request() {
     let (response, _connection) =
         crate::http::exchange(Box::new(near), false, Default::default()).await.unwrap();
     assert_eq!(response.status(), StatusCode::OK);
+}
+
+/// A SOCKS proxy for one request of the user `u` to `shop.invalid:80`, which it passes on to `behind`.
+async fn socks_proxy(behind: SocketAddr) -> String {
+    let (listener, address) = listener().await;
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let dialogue: [(&[u8], &[u8]); 3] = [
+            (b"\x05\x01\x02", b"\x05\x02"),
+            (b"\x01\x01u\x04p@ss", b"\x01\x00"),
+            (b"\x05\x01\x00\x03\x0cshop.invalid\x00\x50", b"\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00"),
+        ];
+        for (expected, answer) in dialogue {
+            let mut received = vec![0u8; expected.len()];
+            stream.read_exact(&mut received).await.unwrap();
+            assert_eq!(received, expected);
+            stream.write_all(answer).await.unwrap();
+        }
+        let mut behind = TcpStream::connect(behind).await.unwrap();
+        tokio::io::copy_bidirectional(&mut stream, &mut behind).await
+    });
+    format!("socks5://u:p%40ss@{address}")
+}
+
+#[tokio::test]
+async fn a_socks_proxy_gets_the_password_and_resolves_the_target() {
+    let proxy = socks_proxy(web_server().await).await;
+    let http = format!(
+        "{{proxy_url: '{proxy}', skip_resolve_phase_with_proxy: true, fail_if_body_matches_regexp: [authorization]}}"
+    );
+    let report = probe(&format!("{{prober: http, http: {http}}}"), "shop.invalid/echo").await;
+    assert_eq!(report.failure, None);
 }

@@ -156,3 +156,35 @@ impl Gossip {
         notices
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::member::Member;
+    use crate::members::Members;
+
+    #[tokio::test(start_paused = true)]
+    async fn other_nodes_report_a_failing_flush_after_two_minutes() {
+        let bucket = bucket::Bucket::memory();
+        let presence =
+            Presence::new(bucket.clone(), Members::new(Member::new("a", "", Vec::new()), Clock::System));
+        let reported = || {
+            let sent = serde_json::to_string(&Notices::of(&Arc::from("a"), &presence)).unwrap();
+            let mut notices = Notices::default();
+            notices.add(serde_json::from_str(&sent).unwrap());
+            notices.flush_failure()
+        };
+        let failure = bucket.begin_write_failure("logs");
+        failure.set_cause(&base::Error::unavailable("upload acme/1.block: status code: 403 Forbidden"));
+        tokio::time::advance(Duration::from_secs(119)).await;
+        assert_eq!(reported(), None);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        let text = reported().unwrap();
+        assert!(
+            text.starts_with("a could not store a block for 2 minutes: the bucket answers 403;"),
+            "{text}"
+        );
+        drop(failure);
+        assert_eq!(reported(), None);
+    }
+}
