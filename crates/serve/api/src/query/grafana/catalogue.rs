@@ -50,16 +50,19 @@ pub fn new_uid(kind: Kind, title: &str) -> String {
     format!("{prefix}-{:0RANDOM_DIGITS$x}", rand::random::<u64>() >> (64 - 4 * RANDOM_DIGITS))
 }
 
-/// Finds a folder by the numeric id that older clients use.
+/// Finds a dashboard or folder by the numeric id that older clients use.
 ///
 /// # Errors
-/// 400 if several folders have the id, which is a hash of the uid.
-pub async fn folder_by_id(documents: &TenantDashboards, id: u64) -> HttpResult<Option<Arc<Entry>>> {
-    let folders = documents.list(Kind::Folder).await?;
-    let mut found = folders.into_iter().filter(|folder| u64::from(number_of(folder.uid())) == id);
+/// 400 if several have the id, which is a hash of the uid.
+pub async fn find_by_id(documents: &TenantDashboards, kind: Kind, id: u64) -> HttpResult<Option<Arc<Entry>>> {
+    let entries = documents.list(kind).await?;
+    let mut found = entries.into_iter().filter(|entry| u64::from(number_of(entry.uid())) == id);
     let first = found.next();
     if found.next().is_some() {
-        return Err(HttpError::bad_request(format!("several folders have the id {id}; use the uid")));
+        return Err(HttpError::bad_request(format!(
+            "several {}s have the id {id}; use the uid",
+            kind.noun()
+        )));
     }
     Ok(first)
 }

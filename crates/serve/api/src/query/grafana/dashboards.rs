@@ -70,7 +70,7 @@ impl SaveRequest {
     async fn folder_uid(&self, documents: &TenantDashboards) -> HttpResult<String> {
         match (self.folder.as_str(), self.folder_id) {
             ("", 0) => Ok(String::new()),
-            ("", id) => match catalogue::folder_by_id(documents, id).await? {
+            ("", id) => match catalogue::find_by_id(documents, Kind::Folder, id).await? {
                 Some(folder) => Ok(folder.uid().to_owned()),
                 None => Err(HttpError::bad_request(format!("there is no folder with the id {id}"))),
             },
@@ -127,9 +127,15 @@ pub async fn save(
     if summary.title.trim().is_empty() {
         return Err(HttpError::bad_request("a dashboard must have a title"));
     }
-    let (uid, present) = match summary.uid.as_str() {
-        "" => (new_uid(Kind::Dashboard, &summary.title), None),
-        uid => (valid_uid(uid)?.to_owned(), catalogue::find(&documents, Kind::Dashboard, uid).await?),
+    // Terraform names the dashboard that it changes only by its id, unless the JSON has a uid.
+    let numbered = match request.id.filter(|id| *id > 0 && summary.uid.is_empty()) {
+        Some(id) => catalogue::find_by_id(&documents, Kind::Dashboard, id).await?,
+        None => None,
+    };
+    let (uid, present) = match (summary.uid.as_str(), numbered) {
+        (_, Some(entry)) => (entry.uid().to_owned(), Some(Entry::clone(&entry))),
+        ("", None) => (new_uid(Kind::Dashboard, &summary.title), None),
+        (uid, None) => (valid_uid(uid)?.to_owned(), catalogue::find(&documents, Kind::Dashboard, uid).await?),
     };
     let folder = request.folder_uid(&documents).await?;
     if let Some(present) = present.as_ref().filter(|_| !request.overwrite) {

@@ -69,7 +69,7 @@ pub async fn read_by_id(
     let documents = context.dashboards_of(tenants.single()?)?;
     let missing = || HttpError::new(StatusCode::NOT_FOUND, format!("there is no folder with the id {id:?}"));
     let number = id.parse().map_err(|_| missing())?;
-    let folder = catalogue::folder_by_id(&documents, number).await?.ok_or_else(missing)?;
+    let folder = catalogue::find_by_id(&documents, Kind::Folder, number).await?.ok_or_else(missing)?;
     json(&described(&folder))
 }
 

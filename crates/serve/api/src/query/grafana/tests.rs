@@ -313,3 +313,12 @@ async fn lists_honour_selectors() {
     let (_, found) = client.get(&format!("{search}?type=dashboard&folder=shop&sort=-title&limit=1")).await;
     assert_eq!((&found["totalHits"], &found["hits"][0]["name"]), (&json!(3), &json!("c")));
 }
+
+#[tokio::test]
+async fn a_dashboard_without_a_uid_is_changed_by_its_id() {
+    let client = Client::new();
+    let (_, first) = client.call("POST", "/api/dashboards/db", json!({"dashboard": {"title": "a"}})).await;
+    let change = json!({"dashboard": {"title": "b", "id": first["id"]}, "overwrite": true});
+    let (_, second) = client.call("POST", "/api/dashboards/db", change).await;
+    assert_eq!((&second["uid"], &second["version"]), (&first["uid"], &json!(2)));
+}
