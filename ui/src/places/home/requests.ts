@@ -165,6 +165,12 @@ async function measuredDurations(family: Family, steps: Steps, signal: AbortSign
 /** The job of OpenTelemetry's metrics begins with the namespace of the service. */
 const serviceOf = (job: string | undefined): string => job?.split('/').at(-1) ?? ''
 
+/** Finds the services in `label` that are not known. A job that reports only for known services is not a service itself. */
+function newServices(series: Series[], label: string, isKnown: (service: string) => boolean): Set<string> {
+  const own = series.filter(({ labels }) => !labels[SERVICE_LABEL] || !isKnown(labels[SERVICE_LABEL]))
+  return new Set(own.map(({ labels }) => serviceOf(labels[label])).filter((name) => name !== '' && !isKnown(name)))
+}
+
 /** Requests of services that are not `known` already, from the metrics with these `names`. */
 export async function fetchMeasuredRequests(
   names: Set<string>,
@@ -191,15 +197,11 @@ export async function fetchMeasuredRequests(
       ask(failed.map(rate)),
       measuredDurations(family, steps, signal),
     ])
-    const own = new Set<string>()
+    // The first family that has a service tells all about it.
+    const own = newServices(counts.series, service, (name) => known(name) || found.has(name))
     const of = (labels: Labels): Requests | undefined => {
       const name = serviceOf(labels[service] ?? labels.service)
-      // A job that reports for several known services is not a service itself.
-      const inner = labels[SERVICE_LABEL] ?? name
-      if (inner !== name && (known(inner) || (found.has(inner) && !own.has(inner)))) return undefined
-      // The first family that has a service tells all about it.
-      if (name === '' || known(name) || (found.has(name) && !own.has(name))) return undefined
-      own.add(name)
+      if (!own.has(name)) return undefined
       const ofService = `${service}=~${quoted(`(.+/)?${escapedRegex(name)}`)}`
       const selectorOf = (condition: string) => selected(counter, selector, ofService, condition)
       const counters = { all: selectorOf(''), failed: failed.map(selectorOf) }
@@ -216,7 +218,7 @@ export async function fetchMeasuredRequests(
       if (requests) requests.failures = added(requests.failures, countsBySteps(failures, values, steps))
     }
     for (const one of durations.frame.series) {
-      const requests = own.has(one.labels[SERVICE_LABEL] ?? '') ? of(one.labels) : undefined
+      const requests = of(one.labels)
       setDurations(requests, durations.frame, one, steps)
       if (requests) requests.p95S = durations.values.get(one.labels.service ?? '')
     }
