@@ -134,7 +134,11 @@ test('variables may refer to later ones, and only silent panels ask for a hint',
         { name: 'b', type: 'constant', query: '${VAR_N}' },
       ],
     },
-    panels: [stat('', 'vector($a)'), stat('Gone', 'renamed_total')],
+    panels: [
+      stat('', 'vector($a)'),
+      stat('Gone', 'renamed_total'),
+      { type: 'text', options: { content: '[Sister](/d/hints/x?var-a=$a)' }, gridPos: { x: 12, y: 0, w: 12, h: 5 } },
+    ],
   })
   await fetch(`${server.url}/trefoil/api/v1/documents/board/hints`, { method: 'PUT', body })
   const page = await openPage('about:blank')
@@ -147,5 +151,6 @@ test('variables may refer to later ones, and only silent panels ask for a hint',
   await page.getByText('Nothing since <b>cart</b> 1.9.0').waitFor()
   await expect.poll(async () => (await page.getByRole('region', { name: 'stat' }).innerText()).trim()).toBe('42')
   expect(asked).toEqual(['renamed_total'])
+  expect(await page.getByRole('link', { name: 'Sister' }).getAttribute('href')).toContain('board=hints')
   expectNoErrors(page)
 })

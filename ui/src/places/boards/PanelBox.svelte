@@ -222,7 +222,18 @@
         </small>
       </p>
     {:else if answer.data || !asks}
-      <kind.component {panel} {values} {frames} {lines} {range} {stepS} {events} marks={marks.data ?? []} {linksOf} />
+      <kind.component
+        {panel}
+        {values}
+        {boards}
+        {frames}
+        {lines}
+        {range}
+        {stepS}
+        {events}
+        marks={marks.data ?? []}
+        {linksOf}
+      />
     {:else}<p class="none dim late">Waiting …</p>{/if}
   </div>
   {#if hint && !isEmpty && (panel.gridPos?.h ?? HINT_ROWS_MIN) >= HINT_ROWS_MIN}<p

@@ -156,6 +156,9 @@
   .head {
     border-bottom: 1px solid var(--line);
     color: var(--dim);
+  }
+  /* The grid is measured in characters, so the head itself keeps the font of the lines. */
+  .head > * {
     font-size: 11px;
   }
   .head button {

@@ -135,4 +135,8 @@
     text-align: right;
     white-space: nowrap;
   }
+  b + b {
+    min-width: 6ch;
+    font-weight: 400;
+  }
 </style>

@@ -1,10 +1,11 @@
 <script lang="ts">
-  import { serverPath } from '../../../state/route.svelte'
+  import type { DocumentEntry } from '../../../api/server'
+  import { shownLink } from '../links'
   import type { Panel } from '../model'
   import { interpolate, type Values } from '../variables'
   import { textNodes, type TextNode } from './markdown'
 
-  let { panel, values }: { panel: Panel; values: Values } = $props()
+  let { panel, values, boards }: { panel: Panel; values: Values; boards: DocumentEntry[] } = $props()
 
   const content = $derived(interpolate(String(panel.options?.content ?? ''), values, 'text'))
 </script>
@@ -14,12 +15,11 @@
     {#if typeof node === 'string'}{node}
     {:else if node.tag === 'br'}<br />
     {:else if node.tag === 'hr'}<hr />
+    {:else if node.href?.startsWith('/')}
+      {@const link = shownLink({ title: '', url: node.href }, { boards, values })}
+      {#if link}<a href={link.url}>{@render tree(node.children)}</a>{:else}{@render tree(node.children)}{/if}
     {:else if node.href}
-      {#if node.children.length > 0}<a
-          href={node.href.startsWith('/') ? serverPath + node.href.slice(1) : node.href}
-          target="_blank"
-          rel="noopener noreferrer"
-        >
+      {#if node.children.length > 0}<a href={node.href} target="_blank" rel="noopener noreferrer">
           {@render tree(node.children)}
         </a>{/if}
     {:else if node.tag === 'a'}{@render tree(node.children)}

@@ -3,6 +3,7 @@
 import type { Component } from 'svelte'
 import type { TraceMark } from '../../../api/exemplars'
 import type { Line } from '../../../api/loki'
+import type { DocumentEntry } from '../../../api/server'
 import type { ChartEvent } from '../../../components/chartOptions'
 import type { TimeRange } from '../../../state/time'
 import type { ShownLink } from '../links'
@@ -26,6 +27,8 @@ import TimeSeries from './TimeSeries.svelte'
 export interface PanelProps {
   panel: Panel
   values: Values
+  /** Dashboards to which links may lead. */
+  boards: DocumentEntry[]
   frames: ShownFrame[]
   lines: Line[]
   /** Times that the panel shows, and the distance of its points. */

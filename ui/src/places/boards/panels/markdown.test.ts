@@ -15,6 +15,8 @@ test.each([
   ['3. a\n   - b\n4. c', 'ol 3(li(aul(li(b)))li(c))'],
   ['a|b\n-|-:\n1|`<i>`', 'table(thead(tr(th(a)th right(b)))tbody(tr(td(1)td right(code(<i>)))))'],
   ['<div onclick="x()"><script>x()</script><img src=x alt=logo><a href="&#106;avascript:x">y', 'div(logoa(y))'],
+  ['[a](//b.c) [d](data:text/html,x) [e](/d/x)', 'p(a(a)a(d)a /d/x(e))'],
+  ['<form action=x><input onfocus=x()><svg onload=x()><a>b</a></svg><style>*{}</style><base href=x>c', 'c'],
   ['1 < 2 &#x41; &#99999999;', 'p(1 < 2 A &#99999999;)'],
 ])('%j becomes harmless elements', (text, expected) => expect(outline(textNodes(text, 'markdown'))).toBe(expected))
 
