@@ -6,7 +6,7 @@ test('the field that sets errors apart comes first, in lines and in spans', asyn
   const times = `from=${startMs}&to=${endMs}`
   const page = await openPage(`${url}/ui/logs?${times}&view=differs&q={service_name="payment"}`)
   const fields = page.locator('.fields section')
-  const titles = async () => (await fields.locator('h3').allInnerTexts()).map((title) => title.split('\n')[0])
+  const titles = async () => (await fields.locator('h2').allInnerTexts()).map((title) => title.split('\n')[0])
   await fields.first().waitFor()
   const names = await titles()
   expect(names.slice(0, 5)).toContain('card_network')
