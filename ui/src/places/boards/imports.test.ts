@@ -2,6 +2,8 @@
 
 import { expect, test } from 'vitest'
 import { columnOf, titleOf } from './frames'
+import type { Panel } from './model'
+import { modernized } from './older'
 import { slicesOf } from './panels/pie'
 import { bridged } from './panels/series'
 import { partitionByValues, transpose } from './transforms/rows'
@@ -19,6 +21,18 @@ test('variables in the value for all are replaced, and a cycle ends', () => {
 test('the expression of a variable finds texts and values', () => {
   expect([...extracted(['{name="A",id="7"}'], '/name="(?<text>[^"]+)|id="(?<value>[^"]+)/g')]).toEqual([['7', 'A']])
   expect([...extracted(['prod-1', 'dev-1'], '/^prod/').keys()]).toEqual(['prod-1'])
+})
+
+test('an old mapping that was never filled in matches no value', () => {
+  const mappings = [
+    { type: 1, from: '', to: '', text: '' },
+    { type: 2, from: '0', to: '', text: 'up' },
+  ]
+  const panel = modernized({ type: 'table', fieldConfig: { defaults: { mappings } } } as unknown as Panel)
+  expect(panel.fieldConfig?.defaults?.mappings).toEqual([
+    { type: 'value', options: {} },
+    { type: 'range', options: { from: 0, to: null, result: { text: 'up' } } },
+  ])
 })
 
 const FRAME = {

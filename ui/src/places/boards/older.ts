@@ -24,9 +24,11 @@ function mappingOf(old: Old, steps: Threshold[] = []): Mapping {
   const result = { text, ...(color && { color: color.color }) }
   const isNull = [old.value, old.from, old.to].includes('null')
   if (isNull) return { type: 'special', options: { match: 'null', result } }
-  return old.type === 2 || (old.from !== undefined && old.value === undefined)
-    ? { type: 'range', options: { from: numberOf(old.from), to: numberOf(old.to), result } }
-    : { type: 'value', options: { [String(old.value)]: result } }
+  const [from, to] = [numberOf(old.from), numberOf(old.to)]
+  // Old editors saved rows that nobody filled in. As a range without bounds, one would replace every number.
+  return (old.type === 2 || old.value === undefined) && (from ?? to) !== null
+    ? { type: 'range', options: { from, to, result } }
+    : { type: 'value', options: old.value === undefined ? {} : { [String(old.value)]: result } }
 }
 
 const withMappings = (settings: FieldSettings): FieldSettings =>
