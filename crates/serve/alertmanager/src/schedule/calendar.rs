@@ -83,6 +83,11 @@ impl Expansion {
         for event in events {
             let Some(moment) = &event.replaces else { continue };
             let time = series.first().map_or_else(|| moment.utc(), |first| first.occurrence_at(moment));
+            if let Some(first) = series.first()
+                && self.is_obsolete(event, first, time)?
+            {
+                continue;
+            }
             if changes.get(&time).is_none_or(|known| known.version <= event.version) {
                 changes.insert(time, event);
             }
@@ -100,6 +105,18 @@ impl Expansion {
             self.add(event, event.length.period(event.start.local, &event.start.zone))?;
         }
         Ok(())
+    }
+
+    /// Whether `change` is left over from an older version of `series`, which no longer has an occurrence at `time`.
+    fn is_obsolete(&mut self, change: &Event<'_>, series: &Event<'_>, time: DateTime) -> Result<bool> {
+        if change.component.value("RRULE").is_empty() || change.version.0 >= series.version.0 {
+            return Ok(false);
+        }
+        self.budget.spend(series.component.size())?;
+        let starts = series
+            .starts(&(time..=time), &self.zones, &mut self.budget)
+            .map_err(|error| in_event(&series.summary, &error))?;
+        Ok(!starts.contains_key(&time))
     }
 
     /// Adds the occurrences of `series` that are neither deleted nor replaced.

@@ -88,7 +88,7 @@ impl Length {
 
 /// A `VEVENT`: a single event, a series, or a change of a series.
 pub struct Event<'a> {
-    component: &'a Component<'a>,
+    pub component: &'a Component<'a>,
     pub summary: Arc<str>,
     pub start: Moment,
     pub length: Length,

@@ -96,6 +96,11 @@ impl<'a> Component<'a> {
         self.name.eq_ignore_ascii_case(name)
     }
 
+    /// Approximate length of its own lines in bytes.
+    pub fn size(&self) -> usize {
+        self.properties.iter().map(|one| one.parameters.len() + one.value.len() + 1).sum()
+    }
+
     /// The properties `name` that have a value.
     pub fn all(&self, name: &'static str) -> impl Iterator<Item = &Property<'a>> {
         self.properties.iter().filter(move |one| one.name.eq_ignore_ascii_case(name) && !one.value.is_empty())

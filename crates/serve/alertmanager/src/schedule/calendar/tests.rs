@@ -127,6 +127,16 @@ fn the_newest_version_counts_and_a_change_can_hold_for_the_future() {
 }
 
 #[test]
+fn a_shortened_series_loses_the_changes_beyond_its_end() {
+    let events = [
+        "UID:1\nSEQUENCE:2\nSUMMARY:anna\nDTSTART:20260302T090000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY;COUNT=2",
+        "UID:1\nSEQUENCE:1\nSUMMARY:ben\nRECURRENCE-ID:20260303T090000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY",
+        "UID:1\nSEQUENCE:1\nSUMMARY:deleted\nRECURRENCE-ID:20260304T090000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY",
+    ];
+    assert_eq!(read(&events).unwrap(), ["anna 03-02T09:00 03-02T10:00", "ben 03-03T09:00 03-03T10:00"]);
+}
+
+#[test]
 fn a_line_may_be_folded_within_a_character() {
     assert_eq!(syntax::unfold(b"j\xc3\r\n \xb6rg\r\n"), "jörg\n");
 }
