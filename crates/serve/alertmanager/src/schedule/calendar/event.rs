@@ -145,15 +145,22 @@ impl<'a> Event<'a> {
         budget: &mut Budget,
     ) -> Result<BTreeMap<DateTime, Length>> {
         let Self { start, length, component, .. } = self;
-        let mut times = |rule: &Property<'_>| -> Result<Vec<DateTime>> {
-            let times = Recurrence::parse(rule.value, start.local, &|utc| start.zone.local(utc))?
-                .times(window, budget)?;
+        let parse = |text: &str| Recurrence::parse(text, start.local, &|utc| start.zone.local(utc));
+        let mut times = |rule: Recurrence| -> Result<Vec<DateTime>> {
+            let times = rule.times(window, budget)?;
             // Occurrences stay in memory, so they cost more than a look at a day.
             budget.spend(16 * times.len())?;
             Ok(times)
         };
-        let mut starts = BTreeMap::from([(start.local, *length)]);
-        for rule in component.all("RRULE") {
+        let mut starts = BTreeMap::new();
+        if component.value("RRULE").is_empty() {
+            starts.insert(start.local, *length);
+        }
+        for property in component.all("RRULE") {
+            let rule = parse(property.value)?;
+            if !rule.ends_before_first() {
+                starts.insert(start.local, *length);
+            }
             starts.extend(times(rule)?.into_iter().map(|time| (time, *length)));
         }
         for property in component.all("RDATE") {
@@ -169,7 +176,7 @@ impl<'a> Event<'a> {
             }
         }
         for rule in component.all("EXRULE") {
-            for time in times(rule)? {
+            for time in times(parse(rule.value)?)? {
                 starts.remove(&time);
             }
         }

@@ -157,6 +157,11 @@ impl Recurrence {
         self.seconds.default_to(first.second());
     }
 
+    /// Whether the series ends before its first time, which is how programs delete all of its occurrences.
+    pub fn ends_before_first(&self) -> bool {
+        self.until.is_some_and(|until| until < self.first)
+    }
+
     /// The times of the series within `window`, in order.
     pub fn times(&self, window: &RangeInclusive<DateTime>, budget: &mut Budget) -> Result<Vec<DateTime>> {
         let last = self.until.unwrap_or(DateTime::MAX).min(*window.end());

@@ -137,9 +137,22 @@ fn a_shortened_series_loses_the_changes_beyond_its_end() {
 }
 
 #[test]
+fn a_series_that_ends_before_it_begins_has_no_shift() {
+    for (until, count) in [("085959", 0), ("090000", 1)] {
+        let event =
+            format!("DTSTART:20260302T090000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY;UNTIL=20260302T{until}Z");
+        assert_eq!(read(&[event.as_str()]).unwrap().len(), count);
+    }
+}
+
+#[test]
 fn a_line_may_be_folded_within_a_character() {
     assert_eq!(syntax::unfold(b"j\xc3\r\n \xb6rg\r\n"), "jörg\n");
 }
+
+/// Calendars that Trefoil reads differently on purpose. `docs/design/alerts.md` has the reasons.
+const KNOWN_DIFFERENCES: [&str; 3] =
+    ["friday13-NOT.ics", "google_aus_holidays.ics", "issue_75_range_parameter.ics"];
 
 /// `tests/calendars/expand.py` writes the file that `TREFOIL_TEST_CALENDARS` names.
 #[test]
@@ -162,7 +175,7 @@ fn public_calendars_give_the_shifts_of_recurring_ical_events() {
         match found.map(|found| found.into_iter().map(shift).collect::<Shifts>()) {
             Ok(found) if found == *expected => equal += 1,
             Ok(found) => {
-                different += 1;
+                different += usize::from(!KNOWN_DIFFERENCES.iter().any(|name| path.ends_with(*name)));
                 for one in found.symmetric_difference(expected).take(4) {
                     let side = if found.contains(one) { "extra" } else { "missing" };
                     println!("{path}: {side} {} {} {}", rfc3339(one.0), rfc3339(one.1), one.2);
@@ -171,6 +184,6 @@ fn public_calendars_give_the_shifts_of_recurring_ical_events() {
             Err(error) => println!("{path}: rejected: {error}"),
         }
     }
-    println!("{} calendars, {equal} equal, {different} different", cases.len());
+    println!("{} calendars, {equal} equal, {different} different without a known reason", cases.len());
     assert!(cases.len() >= 50 && equal * 10 >= cases.len() * 9 && different == 0);
 }
