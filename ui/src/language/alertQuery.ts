@@ -26,10 +26,14 @@ export function alertQuery(query: string, language: Language): { query: string; 
   const text = withFixedWindow(query.slice(0, tokenize(query).at(-1)?.to))
   if (language === 'traceql') {
     if (isSpanMetric(text)) return { query: `traceql(${text})` }
-    return { query: `sum_over_time(traceql(${text} | count_over_time())[5m:1m])`, counts: 'spans' }
+    // Hints such as `with (most_recent=true)` only steer a search, and no stage may follow them.
+    const hints = tokenize(text).find((token, at, all) => token.text === 'with' && all[at + 1]?.text === '(')
+    const search = text.slice(0, hints?.from).trimEnd()
+    return { query: `sum_over_time(traceql(${search} | count_over_time())[5m:1m])`, counts: 'spans' }
   }
   const stages = language === 'logql' ? parseLogQuery(text)?.stages : undefined
-  if (!stages) return { query: text }
+  // A comparison with `bool` always has a value, so the rule would always fire.
+  if (!stages) return { query: text.replace(/([<>=])\s*bool\s+(?=[-+\d.e]+$)/i, '$1 ') }
   const end = stages.find((stage) => STATS_STAGE.test(stage.text) || /^\|\s*limit\s+\d/i.test(stage.text))
   const [, by = ''] = /\bby\b\s*\(?([\w\s,]+)\)?$/i.exec(end?.text ?? '') ?? []
   const count = countQuery(text.slice(0, end?.from).trimEnd(), WINDOW_S * 1000, [by.trim()])

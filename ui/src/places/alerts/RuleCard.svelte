@@ -50,6 +50,7 @@
 
   const { rule, definition, group, key } = $derived(found)
   const isOpen = $derived(route.get('alert') === key)
+  const prefersPromql = $derived(group?.source === 'prometheus')
   const condition = $derived(conditionOf(rule.query))
   const alerts = $derived(judged(rule, silences))
   const heldBack = $derived(alerts.map(({ alert }) => heldBackBy(alert.labels, managed)))
@@ -78,7 +79,7 @@
   function lookUrl(alert?: ActiveAlert): string {
     const sinceMs = alert?.activeAt ? Date.parse(alert.activeAt) : Date.now()
     const times = { from: Math.round(sinceMs - HOUR_MS), to: Math.round(Math.min(Date.now(), sinceMs + HOUR_MS)) }
-    return href(isOverLogs(condition.query) ? 'logs' : 'metrics', {
+    return href(isOverLogs(condition.query, prefersPromql) ? 'logs' : 'metrics', {
       q: isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query,
       ...times,
     })
@@ -249,7 +250,7 @@
     {/if}
   {/if}
   {#if isOpen && group && definition}
-    <RuleChart query={rule.query} />
+    <RuleChart query={rule.query} {prefersPromql} />
     <pre>{rule.query}</pre>
     <p class="dim">
       Group {group.name} in {group.file}, every {group.interval} s{definition.for

@@ -13,7 +13,7 @@
   import { secondsText, unitFormat } from '../../state/units'
   import { conditionOf, isOverLogs } from './rule'
 
-  let { query }: { query: string } = $props()
+  let { query, prefersPromql }: { query: string; prefersPromql: boolean } = $props()
 
   const POINTS = 240
   const SERIES_MAX = 50
@@ -30,7 +30,7 @@
   const text = $derived(stepS > 60 ? `${isLowerBound ? 'min' : 'max'}_over_time((${values}\n)[${stepS}s:1m])` : values)
   const answer = ask((signal) => {
     if (values.trim() === '') return undefined
-    if (isOverLogs(values))
+    if (isOverLogs(values, prefersPromql))
       return fetchLogSeries(text, route.range, stepS * 1000, { signal }).then((found) => found.frame)
     return fetchSeries(text, route.range, stepS, { signal })
   })

@@ -72,6 +72,7 @@
 
   let text = $state(firstText)
   let charted = $state(firstText)
+  const prefersPromql = $derived(original ? original.group.source === 'prometheus' : language === 'promql')
   const condition = $derived(conditionOf(text))
   let operator = $derived(condition.operator || '>')
   let threshold = $derived<number | null | undefined>(condition.threshold)
@@ -139,7 +140,7 @@
   function target(): GroupAddress {
     if (changes && changes.group.source !== 'file')
       return { source: changes.group.source, namespace: changes.group.file, name: group }
-    return { source: isOverLogs(text) ? 'loki' : 'prometheus', namespace: NAMESPACE, name: group }
+    return { source: isOverLogs(text, prefersPromql) ? 'loki' : 'prometheus', namespace: NAMESPACE, name: group }
   }
 
   async function save(event: SubmitEvent): Promise<void> {
@@ -197,7 +198,7 @@
     {#if text && !hasCondition && !isRecorded}<p class="level-warn">
         Without a threshold the rule fires as long as there is any value.
       </p>{/if}
-    {#if charted}<RuleChart query={charted} />{/if}
+    {#if charted}<RuleChart query={charted} {prefersPromql} />{/if}
     <div class="grid">
       <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
       <label>Group <input class="input" bind:value={group} required /></label>

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { ActiveAlert, Rule, Silence } from '../../api/alerts'
 import {
   commonLabels,
+  isOverLogs,
   isPaused,
   judged,
   matchersOf,
@@ -78,4 +79,16 @@ test('a paused rule keeps its other notes', () => {
   const down = { alert: 'Down', expr: 'up == 0', annotations: { summary: 'down' } }
   expect(isPaused(withPause(down, true))).toBe(true)
   expect(withPause(withPause(down, true), false)).toEqual(down)
+})
+
+test.each([
+  ['count_over_time({job="a"}[5m]) > 0', true, false],
+  ['quantile_over_time(0.5, {app="a"} | json | unwrap d [5m]) > 1', true, true],
+  ['rate({app="a"} != "ok" [5m]) > 1', true, true],
+  ['bytes_rate({app="a"}[5m]) > 1', true, true],
+  ['up{job=~"a|b"} != 1', false, false],
+  ['logql(rate({app="a"} |= "x" [5m])) > 1', false, false],
+  ['{ status = error } | rate() > 1', false, false],
+])('the origin of a query decides its language only if both are possible: %s', (query, usually, fromMetrics) => {
+  expect([isOverLogs(query), isOverLogs(query, true)]).toEqual([usually, fromMetrics])
 })

@@ -3,6 +3,7 @@
 import type { ActiveAlert, Rule, RuleDefinition, RuleGroup, Silence, SilenceMatcher } from '../../api/alerts'
 import type { ManagedAlert } from '../../api/routing'
 import type { Labels } from '../../api/series'
+import { isSpanMetric } from '../../language/alertQuery'
 import { selectorOf } from '../../language/logql'
 import { tokenize } from '../../language/tokens'
 
@@ -160,9 +161,14 @@ export function withThreshold(text: string, operator: string, threshold: number)
   return `${needsParentheses ? `(${left})` : left} ${operator} ${threshold}`
 }
 
-/** Whether the query reads log lines: their range functions contain a selector without a metric. */
-export function isOverLogs(query: string): boolean {
+/** Whether the query reads log lines. `prefersPromql` decides for one that both languages allow: `rate({app="a"}[5m])`. */
+export function isOverLogs(query: string, prefersPromql = false): boolean {
   const tokens = tokenize(query)
+  const isStage = (text: string, at: number) =>
+    text.startsWith('|') || (text.startsWith('!') && tokens[at - 1]?.text === '}' && tokens[at + 1]?.type === 'string')
+  if (tokens.some(({ text }, at) => isStage(text, at))) return !isSpanMetric(query)
+  if (prefersPromql)
+    return tokens.some(({ text }, at) => /^bytes_(rate|over_time)$/.test(text) && tokens[at + 1]?.text === '(')
   const open = tokens.findIndex(({ text }) => text === '{')
   const namesMetric = /^\{\s*"[^"]*"\s*[,}]|\b__name__\b/.test(selectorOf(query))
   return tokens[open - 1]?.text === '(' && tokens.slice(open).some(({ text }) => text === '[') && !namesMetric

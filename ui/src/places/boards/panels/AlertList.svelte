@@ -2,8 +2,10 @@
 <script lang="ts">
   import { fetchRules } from '../../../api/alerts'
   import { query as ask } from '../../../api/query.svelte'
+  import { fetchManagedAlerts, type ManagedAlert } from '../../../api/routing'
   import { href, route } from '../../../state/route.svelte'
   import { agoText } from '../../../state/time'
+  import { rulesOf, withPostedAlerts } from '../../alerts/rule'
   import type { Panel } from '../model'
   import { interpolate, type Values } from '../variables'
   import { matchersOf } from './alertMatchers'
@@ -11,12 +13,13 @@
   let { panel, values }: { panel: Panel; values: Values } = $props()
 
   const rules = ask((signal) => (void route.nowMs, fetchRules(signal)))
+  // A server without an Alertmanager has only the alerts of its rules.
+  const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const name = $derived(interpolate(String(panel.options?.alertName ?? ''), values).toLowerCase())
   const fits = $derived(matchersOf(interpolate(String(panel.options?.alertInstanceLabelFilter ?? ''), values)))
   const alerts = $derived(
-    (rules.data ?? [])
-      .flatMap((group) => group.rules)
-      .flatMap((rule) => (rule.alerts ?? []).map((alert) => ({ rule, alert })))
+    withPostedAlerts(rulesOf(rules.data ?? []), managed.data ?? [])
+      .flatMap(({ rule }) => (rule.alerts ?? []).map((alert) => ({ rule, alert })))
       .filter(({ rule, alert }) => rule.name.toLowerCase().includes(name) && fits(alert.labels))
       .sort((a, b) => a.alert.state.localeCompare(b.alert.state))
       .slice(0, Number(panel.options?.maxItems ?? 100)),

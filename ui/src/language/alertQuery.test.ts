@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest'
+import { alertQuery } from './alertQuery'
+
+test('a count of spans leaves out the hints of the search', () => {
+  expect(alertQuery('{ name = "with (" } with (most_recent=true)', 'traceql').query).toBe(
+    'sum_over_time(traceql({ name = "with (" } | count_over_time())[5m:1m])',
+  )
+})
+
+test('only the last comparison loses its bool', () => {
+  expect(alertQuery('sum(up == bool 0) > bool 2', 'promql').query).toBe('sum(up == bool 0) > 2')
+})
