@@ -2,6 +2,7 @@
 
 use crate::command_line::trefoil;
 use crate::shop_incident::{Shop, TRACE, call_tool, send};
+use base::unit::{HOUR_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -148,6 +149,32 @@ async fn rights_and_limits_apply(shop: &Shop) {
     assert_eq!(send(Method::GET, &url("/mcp"), &shop.reader, &Value::Null).await.0, 405);
 }
 
+/// Two days take two requests. Each has an extreme value that lasts for one scrape.
+async fn short_peaks_are_found(shop: &Shop) {
+    let now_ns = base::Clock::System.now_ns();
+    let mut points = Vec::new();
+    for (hours, values) in [(30, [1, -7, 1]), (2, [1, 900, 1])] {
+        for (seconds, value) in [0, 15, 30].into_iter().zip(values) {
+            let ts_ns: i64 = now_ns - hours * HOUR_NS + seconds * SECOND_NS;
+            points.push(json!({"timeUnixNano": ts_ns.to_string(), "asDouble": value}));
+        }
+    }
+    let metric = json!({"name": "backlog", "gauge": {"dataPoints": points}});
+    let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]});
+    let url = format!("{}/otlp/v1/metrics", shop.server.url());
+    assert_eq!(send(Method::POST, &url, &shop.writer, &body).await.0, 200);
+    let answer = shop.tool("ask", &json!({"query": "{__name__=~\"backlog|other\"}", "since": "47h"})).await;
+    let series = &answer["series"][0];
+    assert_eq!(
+        json!([series["min"], series["max"], answer["stepSeconds"]]),
+        json!([-7, 900, 15]),
+        "{answer}"
+    );
+    // This query cannot be split, so its step is longer.
+    let answer = shop.tool("ask", &json!({"query": "backlog or backlog @ end()", "since": "47h"})).await;
+    assert!(answer["notes"].to_string().contains("only every 17s"), "{answer}");
+}
+
 fn standard_input_is_answered(shop: &Shop) {
     let mut command = trefoil(&["mcp", "--addr", &shop.server.url(), "--token", &shop.reader]);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
@@ -168,4 +195,5 @@ async fn tools_answer_as_described_within_the_rights_of_their_caller() {
     answers_are_as_described(&shop).await;
     rights_and_limits_apply(&shop).await;
     standard_input_is_answered(&shop);
+    short_peaks_are_found(&shop).await;
 }
