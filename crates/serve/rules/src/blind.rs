@@ -65,8 +65,8 @@ pub struct Check<'a> {
 /// State of the selectors of one query, which spares later checks most of their reading.
 #[derive(Clone, Debug, Default)]
 pub struct QueryWatch {
-    /// For each selector, its own state and that of its [broad form](Selector::broad).
-    selectors: Vec<[SelectorWatch; 2]>,
+    /// For each selector, its own state and those of [`Selector::with_any_values`] and [`Selector::broad`].
+    selectors: Vec<[SelectorWatch; 3]>,
     /// Time before which a check would find nothing new.
     next_ns: i64,
 }
@@ -89,6 +89,13 @@ enum Verdict {
     Blind(BlindSelector),
 }
 
+/// Evidence that a selector needs to be reported.
+#[derive(Clone, Copy, PartialEq)]
+enum Proof {
+    Silence,
+    SimilarName,
+}
+
 impl QueryWatch {
     pub fn is_due(&self, now_ns: i64) -> bool {
         now_ns >= self.next_ns
@@ -100,7 +107,7 @@ impl QueryWatch {
             Verdict::Blind(blind) => Some(blind.clone()),
             Verdict::Harmless | Verdict::TooShort(_) => None,
         };
-        let mut all: Vec<_> = self.selectors.iter().filter_map(|both| both.iter().find_map(of)).collect();
+        let mut all: Vec<_> = self.selectors.iter().filter_map(|forms| forms.iter().find_map(of)).collect();
         all.sort_by(|a, b| a.selector.cmp(&b.selector));
         all.dedup_by(|a, b| a.selector == b.selector);
         all
@@ -121,15 +128,24 @@ impl QueryWatch {
             let (selectors, mut next_ns) =
                 (selector::all_of(language, query)?, check.now_ns + SILENCE_NS_MIN);
             self.selectors.resize_with(selectors.len(), Default::default);
-            for (selector, [own, broad]) in selectors.iter().zip(&mut self.selectors) {
-                own.update(selector, check).await?;
-                // A rule that waits for a rare error is blind as well if the metric or the stream is gone.
-                let is_silent = own.last_match_ns.is_none_or(|ns| check.now_ns - ns >= SILENCE_NS_MIN);
-                match selector.broad().filter(|_| is_silent && !matches!(own.verdict, Verdict::Blind(_))) {
-                    Some(selector) => broad.update(&selector, check).await?,
-                    None => *broad = SelectorWatch::default(),
+            for (selector, watches) in selectors.iter().zip(&mut self.selectors) {
+                // A rule that waits for a rare error is blind as well if its label, its metric or its stream is gone.
+                let forms = [
+                    (Some(selector.clone()), Proof::Silence),
+                    (selector.with_any_values(), Proof::SimilarName),
+                    (selector.broad(), Proof::Silence),
+                ];
+                let mut is_undecided = true;
+                for ((form, proof), watch) in forms.into_iter().zip(watches.iter_mut()) {
+                    let (true, Some(form)) = (is_undecided, form) else {
+                        *watch = SelectorWatch::default();
+                        continue;
+                    };
+                    watch.update(&form, proof, check).await?;
+                    let is_silent = watch.last_match_ns.is_none_or(|ns| check.now_ns - ns >= SILENCE_NS_MIN);
+                    is_undecided = is_silent && !matches!(watch.verdict, Verdict::Blind(_));
+                    next_ns = next_ns.min(watch.examination_ns());
                 }
-                next_ns = next_ns.min(own.examination_ns()).min(broad.examination_ns());
             }
             self.next_ns = next_ns;
             Ok(())
@@ -146,7 +162,7 @@ impl SelectorWatch {
         }
     }
 
-    async fn update(&mut self, selector: &Selector, check: Check<'_>) -> Result<()> {
+    async fn update(&mut self, selector: &Selector, proof: Proof, check: Check<'_>) -> Result<()> {
         let (reader, now_ns) = (Reader { engines: check.engines, scope: check.scope }, check.now_ns);
         let found_ns = match self.searched_ns.filter(|ns| (0..HOUR_NS).contains(&(now_ns - ns))) {
             // The overlap finds rows that arrive late.
@@ -163,7 +179,7 @@ impl SelectorWatch {
         if now_ns - last_ns > REPORT_NS {
             self.verdict = Verdict::Harmless;
         } else if now_ns >= self.examination_ns() {
-            self.verdict = examine(selector, last_ns, check).await?;
+            self.verdict = examine(selector, proof, last_ns, check).await?;
         }
         Ok(())
     }
@@ -184,7 +200,7 @@ async fn search_last_match_ns(reader: Reader<'_>, selector: &Selector, now_ns: i
 }
 
 /// Judges the silence since `last_ns`. The cheap reasons to call it harmless come first.
-async fn examine(selector: &Selector, last_ns: i64, check: Check<'_>) -> Result<Verdict> {
+async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'_>) -> Result<Verdict> {
     let (reader, silence_ns) =
         (Reader { engines: check.engines, scope: check.scope }, check.now_ns - last_ns);
     let mut pauses = Pauses::default();
@@ -206,6 +222,9 @@ async fn examine(selector: &Selector, last_ns: i64, check: Check<'_>) -> Result<
     let times = FailureTimes { since_ns: last_ns, until_ns: check.now_ns };
     let deployment = deployments::near(check.engines, check.scope, &service, times).await?;
     if !renaming.as_ref().is_some_and(|renaming| renaming.is_similar) {
+        if proof == Proof::SimilarName {
+            return Ok(Verdict::Harmless);
+        }
         // A counter of rare errors vanishes with each restart, until the next error.
         let events = match selector.increase() {
             Some(increase) => Pauses::read(reader, &increase, last_ns, DAY_NS).await?,
@@ -241,4 +260,4 @@ async fn was_alerting(reader: Reader<'_>, alert: &str, last_ns: i64) -> Result<b
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -2,19 +2,23 @@
 //! Each condition is left out in turn, and the rows that then match are compared before and after the last match.
 
 use super::pauses::PAUSE_NS_MAX;
-use super::reader::{Fields, Reader, VALUES_MAX};
-use super::selector::{Condition, SERVICE_FIELDS, Selector, TEXT};
+use super::reader::{Fields, Reader, VALUES_MAX, parts};
+use super::selector::{Condition, SERVICE_FIELDS, Selector, TEXT, WINDOW_NS};
 use super::similarity::{similarity, words};
 use base::Result;
-use base::unit::MINUTE_NS;
+use base::unit::{DAY_NS, MINUTE_NS};
 use model::labels::GoQuoted;
 use model::{MatchOp, Matcher, Signal, TimeRange};
+use query::join::Language;
 use query::logql::reserved_labels::ERROR_LABEL;
 use query::promql::parse::ast::METRIC_NAME;
 use std::collections::BTreeSet;
 
 /// Longest rollout, in which old and new names are sent side by side.
 const ROLLOUT_NS: i64 = 45 * MINUTE_NS;
+
+/// A counter that counts for less than this time of a day counts rare events.
+const RARE_NS_MAX: i64 = 60 * MINUTE_NS;
 
 /// Least score of a similar name.
 const SIMILAR: f64 = 0.5;
@@ -99,7 +103,40 @@ pub(super) async fn find(
         }
     }
     let text = format!("{} began {when}", candidate.subject(selector.signal, quotes_lines));
-    Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar: candidate.score >= SIMILAR }) }))
+    let is_similar = candidate.score >= SIMILAR
+        && !is_other_rare_event(reader, selector, &candidate, &relaxed, last_ns).await?;
+    Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar }) }))
+}
+
+/// Whether `candidate` may just be the first of several rare errors to occur after a restart. Their counters have similar names,
+/// and begin with their first event. A counter that is sent with the value 0 does not wait for one.
+async fn is_other_rare_event(
+    reader: Reader<'_>,
+    selector: &Selector,
+    candidate: &Candidate,
+    relaxed: &Selector,
+    last_ns: i64,
+) -> Result<bool> {
+    let (Some(increase), Some(value)) = (selector.increase(), &candidate.value) else { return Ok(false) };
+    let condition = Condition::equal(selector.signal, &candidate.field, value)?;
+    if condition.selects_sender() {
+        return Ok(false);
+    }
+    let mut new = relaxed.clone();
+    new.conditions.push(condition);
+    let zeros = (Language::PromQl, format!("count({new} == 0)"));
+    let rollout = TimeRange::new(last_ns - ROLLOUT_NS, last_ns + PAUSE_NS_MAX);
+    if !reader.active_times_ns(&zeros, rollout).await?.is_empty() {
+        return Ok(false);
+    }
+    let mut counting_ns = 0;
+    for part in parts(TimeRange::new(last_ns - DAY_NS, last_ns)) {
+        counting_ns += reader.active_times_ns(&increase, part).await?.len() as i64 * WINDOW_NS;
+        if counting_ns >= RARE_NS_MAX {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Name of the service that sent the matches in `range`, and a condition for its rows.
@@ -192,6 +229,10 @@ fn candidates(field: &str, old: &BTreeSet<String>, before: &Fields, now: &Fields
 
 /// Similarity without the parts that unrelated names share.
 fn name_similarity(a: &str, b: &str) -> f64 {
+    // Prometheus 3 stores the bound `1` of a bucket as `1.0`.
+    if let (Ok(a), Ok(b)) = (a.parse::<f64>(), b.parse::<f64>()) {
+        return if a.total_cmp(&b).is_eq() { 1.0 } else { 0.0 };
+    }
     let [a, b] = [a, b].map(|name| {
         name.trim_end_matches("_total").trim_start_matches("span.").trim_start_matches("resource.")
     });

@@ -103,6 +103,31 @@ impl Selector {
         (has_conditions && broad != *self).then_some(broad)
     }
 
+    /// The selector of rows that have the tested fields, whatever their values and their text; `None` if that is the same as
+    /// itself or its broad form. A log query keeps its stream selector.
+    pub fn with_any_values(&self) -> Option<Self> {
+        let mut conditions = Vec::new();
+        for condition in self.conditions.iter().filter(|one| one.field != TEXT) {
+            let field = condition.field.as_str();
+            let is_kept = field.is_empty() || field.starts_with("__") || condition.selects_sender();
+            conditions.push(match (self.signal, &condition.matcher) {
+                _ if is_kept => condition.clone(),
+                (Signal::Line, Some(_)) => condition.clone(),
+                (Signal::Line, None) => Condition::new(field, format!(r#"| {field}!="""#)),
+                (_, Some(matcher)) if !matcher.matches_empty() => {
+                    Condition::of_matcher(&Matcher::new(field, MatchOp::NotEqual, "").ok()?)
+                }
+                (Signal::Span, _) if field.starts_with("span.") => {
+                    Condition::new(field, format!("{field} != nil"))
+                }
+                _ => continue,
+            });
+        }
+        let wide = Self { signal: self.signal, conditions };
+        let is_new = wide != *self && self.broad().as_ref() != Some(&wide);
+        (is_new && !wide.conditions.is_empty() && wide.is_valid()).then_some(wide)
+    }
+
     /// Query for the rows that match. Filters on numbers pass the lines that they cannot parse, which are no matches.
     pub fn matches(&self) -> String {
         let has_parser =

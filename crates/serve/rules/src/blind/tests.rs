@@ -9,13 +9,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// Time of the release, which is minute 0.
-const RELEASE_NS: i64 = 28_000_000 * MINUTE_NS;
+pub(crate) const RELEASE_NS: i64 = 29_000_000 * MINUTE_NS;
 const BEFORE: Range<i64> = -1500..0;
 const AFTER: Range<i64> = 0..60;
 
 /// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
 /// metric counts up unless its name has `rare`.
-async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
+pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
     let (mut span, mut origin) = (Span::default(), Origin::default());
     let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
     let (signal, labels) = if let [service, name, key, value] = row.split(';').collect::<Vec<_>>()[..] {
@@ -148,4 +148,41 @@ async fn a_new_process_finds_a_renaming_of_the_last_week() {
             "{found:?}"
         );
     }
+}
+
+#[tokio::test]
+async fn a_bucket_bound_is_found_in_its_new_spelling() {
+    let store = cart(true, AFTER.end).await;
+    write(&store, r#"took_bucket{job="cart",le="2"}"#, BEFORE).await;
+    for bound in ["1.0", "2.0", "5.0"] {
+        write(&store, &format!(r#"took_bucket{{job="cart",le="{bound}"}}"#), AFTER).await;
+    }
+    let found = watch(&store, r#"took_bucket{le="2"}"#, 4..5).await;
+    assert!(found[0].1.ends_with(r#"le="2.0" began in the same minute."#), "{found:?}");
+}
+
+#[tokio::test]
+async fn another_rare_error_after_a_restart_is_no_renaming() {
+    let rare = r#"rare_write_errors_total{job="cart",type="TimeoutException"}"#;
+    let frequent = r#"write_errors_total{job="cart",type="TimeoutException"}"#;
+    // A counter without `rare` is 0 at minute 0.
+    for (old, new, count) in [
+        (rare, rare.replace("write", "read"), 0),
+        (rare, rare.replace("Timeout", "IO"), 0),
+        (rare, frequent.to_owned(), 1),
+        (frequent, rare.to_owned(), 1),
+    ] {
+        let store = cart(false, AFTER.end).await;
+        write(&store, old, BEFORE).await;
+        write(&store, &new, AFTER).await;
+        assert_eq!(watch(&store, old, 4..5).await.len(), count, "{old} to {new}");
+    }
+}
+
+#[tokio::test]
+async fn a_field_that_ends_with_another_error_is_no_renaming() {
+    let store = cart(true, AFTER.end).await;
+    write(&store, r#"{service_name="cart"} {"error":"timeout"}"#, BEFORE).await;
+    let query = r#"rate({service_name="cart"} | json | error="disk full" [5m])"#;
+    assert_eq!(watch(&store, query, 20..21).await, []);
 }

@@ -1,5 +1,6 @@
 //! Checks in the background whether rules of a group have gone blind, and keeps the alert about them.
 
+use super::sending::AlertSource;
 use super::{GroupEvaluator, RULE_GROUP};
 use crate::alert::{AlertTiming, AlertTracker, Resending};
 use crate::blind::{BlindSelector, Check, QueryWatch};
@@ -13,6 +14,9 @@ use tokio::task::JoinHandle;
 /// Name of the alert about a blind rule.
 const RULE_BLIND: &str = "RuleBlind";
 
+/// End of the link of that alert.
+const URL_SUFFIX: &str = "/ui/alerts";
+
 /// Longest wait for a check after an evaluation. The next evaluation takes the results of a slower one.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 
@@ -22,6 +26,8 @@ pub(super) struct BlindRules {
     /// One for each rule.
     watches: Vec<RuleWatch>,
     running: Option<JoinHandle<Vec<RuleWatch>>>,
+    /// Whether a check has ended since the group came to this process.
+    has_results: bool,
     alerts: AlertTracker,
 }
 
@@ -47,7 +53,12 @@ impl BlindRules {
             Some(watch) if !rule.is_paused => (*watch).clone(),
             _ => RuleWatch::default(),
         });
-        Self { watches: watches.collect(), running: None, alerts: std::mem::take(&mut self.alerts) }
+        Self {
+            watches: watches.collect(),
+            running: None,
+            has_results: self.has_results,
+            alerts: std::mem::take(&mut self.alerts),
+        }
     }
 
     /// Blind selectors of the rule at the position `at`.
@@ -79,6 +90,7 @@ impl GroupEvaluator {
             && let Ok(watches) = tokio::time::timeout(wait, running).await
         {
             (self.blind.running, self.blind.watches) = (None, watches.unwrap_or_default());
+            self.blind.has_results = true;
             self.group.set_blind(self.blind.watches.iter().map(|watch| watch.query.blind()));
         }
         let found = self.blind_alerts();
@@ -87,10 +99,18 @@ impl GroupEvaluator {
         let environment = &self.environment;
         let resending =
             Resending::new(environment.resend_ns, self.interval_ns, environment.clock.now_ns().max(ts_ns));
-        let messages =
-            self.blind.alerts.take_due(ts_ns, resending, &format!("{}/ui/alerts", environment.external.url));
+        let messages = self.blind.alerts.take_due(
+            ts_ns,
+            resending,
+            &format!("{}{URL_SUFFIX}", environment.external.url),
+        );
         if !messages.is_empty() {
             environment.sink.send(&self.group.key.tenant, messages);
+        }
+        // After a start, the checks of all groups queue up. The alerts of the previous ruler must not expire meanwhile.
+        if self.blind.running.is_some() && !self.blind.has_results {
+            let source = AlertSource { name: RULE_BLIND.to_owned(), url_suffix: URL_SUFFIX.to_owned() };
+            environment.sink.prolong(&self.group.key.tenant, vec![source]);
         }
     }
 
@@ -150,3 +170,6 @@ impl GroupEvaluator {
         by_name.into_iter().map(alert).collect()
     }
 }
+
+#[cfg(test)]
+mod tests;

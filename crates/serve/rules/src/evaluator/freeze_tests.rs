@@ -334,3 +334,13 @@ async fn a_group_that_moves_during_an_outage_neither_resolves_nor_delays_alerts(
         assert_eq!(*node.prolonged.lock(), [""; 0]);
     }
 }
+
+#[tokio::test]
+async fn alerts_about_blind_rules_are_prolonged_while_the_first_check_waits() {
+    let (node, environment) = Node::new();
+    let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0}");
+    let share = group.share.clone();
+    let _permits = environment.shares.blind_check(&share).await;
+    node.run(&mut [group], 0, 0, Some(1.0)).await;
+    assert!(node.prolonged.lock().contains(&"RuleBlind".to_owned()));
+}
