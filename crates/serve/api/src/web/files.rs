@@ -1,13 +1,13 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-6bb6e769e22a";
+pub const VERSION: &str = "v-df4caa21bf75";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
     ("AddToBoard.js", include_bytes!("files/AddToBoard.js")),
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
-    ("Alerts2.js", include_bytes!("files/Alerts2.js")),
+    ("Alerts.js", include_bytes!("files/Alerts.js")),
     ("Boards.js", include_bytes!("files/Boards.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
     ("Differs.js", include_bytes!("files/Differs.js")),
@@ -36,7 +36,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Traces.js", include_bytes!("files/Traces.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
-    ("alerts.js", include_bytes!("files/alerts.js")),
     ("app.js", include_bytes!("files/app.js")),
     ("chart.js", include_bytes!("files/chart.js")),
     ("chartOptions.js", include_bytes!("files/chartOptions.js")),
