@@ -408,9 +408,10 @@ fn the_old_name_of_scopes_is_read_in_all_signals() {
     let decoded = |scope: &str| {
         let body = |signal: &str, list: &str| {
             let item = json!({"name": "a", "severityText": "b", "traceId": "1".repeat(32), "spanId": "2".repeat(16), "startTimeUnixNano": "1"});
-            let scopes = json!([{scope: {"name": "library"}, list: [item]}]);
-            json!({format!("resource{signal}"): [{format!("{scope}{signal}"): scopes}]})
+            let scopes = json!([{"scope": {"name": "library"}, list: [item]}]);
+            json!({format!("resource{signal}"): [{format!("scope{signal}"): scopes}]})
                 .to_string()
+                .replace("scope", scope)
                 .into_bytes()
         };
         let (metrics, logs, spans) =

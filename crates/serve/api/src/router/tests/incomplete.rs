@@ -27,6 +27,7 @@ const NOT_ASKED: &[(&str, &[&str])] = &[
             "/uid/{uid}",
             "/uid/{uid}/versions",
             "/folders/{uid}",
+            "/folders/id/{id}",
             "/{plural}/{name}",
             "/ui/{version}/{name}",
         ],
@@ -37,6 +38,7 @@ const NOT_ASKED: &[(&str, &[&str])] = &[
 /// they count or replay alerts.
 const FAILING: &[&str] = &[
     "/federate",
+    "/blind_selectors",
     "/api/v1/read",
     "/user_stats",
     "/all_user_stats",
@@ -82,6 +84,7 @@ const PARAMS: &[(&str, &str)] = &[
     ("/api/v2/traceMany", "traceIds=1a"),
     ("/api/v2/spans", "serviceName=shop"),
     ("/incident", ""),
+    ("/blind_selectors", "language=promql&query=up"),
     ("", "query=up&match[]=up&label_names[]=job&service=shop"),
 ];
 
