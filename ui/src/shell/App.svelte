@@ -41,9 +41,9 @@
 
   /** Places whose server side may be missing. */
   const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', boards: 'documents' }
-  const places = $derived(
-    PLACE_LIST.filter(({ name, isHidden }) => !isHidden && (NEEDED[name] === undefined || server.has(NEEDED[name]))),
-  )
+  const isAvailable = (name: PlaceName) =>
+    NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
+  const places = $derived(PLACE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
   const place = $derived(PLACE_LIST.find((one) => one.name === route.place))
   const needsTenant = $derived((server.start?.tenantRequired ?? false) && route.tenant === '')
 

@@ -72,7 +72,10 @@
 
   let text = $state(firstText)
   let charted = $state(firstText)
-  const prefersPromql = $derived(original ? original.group.source === 'prometheus' : language === 'promql')
+  // A copy may get any query, so it inherits the language only if the original's text does not tell it.
+  const prefersPromql = $derived(
+    original ? original.group.source === 'prometheus' && (!copy || isOverLogs(query, false)) : language === 'promql',
+  )
   const condition = $derived(conditionOf(text))
   let operator = $derived(condition.operator || '>')
   let threshold = $derived<number | null | undefined>(condition.threshold)

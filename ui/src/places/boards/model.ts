@@ -335,7 +335,8 @@ export const annotationsOf = (dashboard: Dashboard): Annotation[] =>
 export const hasLinks = (dashboard: Dashboard): boolean =>
   Boolean(dashboard.links?.length) ||
   panelsOf(dashboard).some(
-    ({ links, fieldConfig }) =>
+    ({ links, fieldConfig, options }) =>
+      String(options?.content ?? '').includes('/d/') ||
       Boolean(links?.length) ||
       Boolean(fieldConfig?.defaults?.links?.length) ||
       fieldConfig?.overrides?.some(({ properties }) => properties.some(({ id }) => id === 'links')),

@@ -170,7 +170,7 @@
     font-variant-numeric: tabular-nums;
   }
   .column {
-    width: 22px;
+    width: 24px;
     padding: 0;
     border: 0;
     background: none;
