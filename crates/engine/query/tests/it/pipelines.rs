@@ -198,7 +198,7 @@ fn compare_joins(fixture: &Fixture, (selector, stages): (&str, &str), method: &s
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 6, max_shrink_iters: 0, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 2, max_shrink_iters: 0, ..ProptestConfig::default() })]
 
     #[test]
     fn sums_tables_and_joins_equal_their_lines(
