@@ -21,8 +21,7 @@ Below 4 GiB, a larger share would leave no room for the caches and the rows of a
 */}}
 {{- define "trefoil.headMemory" -}}
 {{- $mebibytes := include "trefoil.mebibytes" (((include "trefoil.storeResources" . | fromYaml).limits).memory | default 0) | int64 }}
-{{- $hasSeries := or .Values.agent.state.enabled .Values.agent.containers.enabled .Values.agent.operator.enabled }}
-{{- if and (include "trefoil.hasAgent" .) $hasSeries (ge $mebibytes 4096) }}{{ min 3072 (div (mul 3 $mebibytes) 8) }}MiB{{ end }}
+{{- if and (include "trefoil.hasAgent" .) (or .Values.agent.state.enabled .Values.agent.containers.enabled .Values.agent.operator.enabled) (ge $mebibytes 4096) }}{{ min 3072 (div (mul 3 $mebibytes) 8) }}MiB{{ end }}
 {{- end }}
 
 {{- /*
