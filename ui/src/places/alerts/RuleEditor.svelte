@@ -72,9 +72,13 @@
 
   let text = $state(firstText)
   let charted = $state(firstText)
-  // A copy may get any query, so it inherits the language only if the original's text does not tell it.
+  // A copy has the language of its original until its query is written anew.
+  let wasCleared = $state(false)
+  $effect(() => {
+    if (text.trim() === '') wasCleared = true
+  })
   const prefersPromql = $derived(
-    original ? original.group.source === 'prometheus' && (!copy || isOverLogs(query, false)) : language === 'promql',
+    original ? original.group.source === 'prometheus' && !(copy && wasCleared) : language === 'promql',
   )
   const condition = $derived(conditionOf(text))
   let operator = $derived(condition.operator || '>')
