@@ -39,6 +39,8 @@ function name(event: KeyboardEvent): string {
 export function handleKey(event: KeyboardEvent): void {
   if (event.defaultPrevented || event.altKey || event.isComposing) return
   const pressed = name(event)
+  // A shortcut of the page would keep the dialog from closing.
+  if (pressed === 'Escape' && document.querySelector(':modal')) return
   if (!pressed.startsWith('Ctrl+') && isTyping(event)) return
   const all = activeShortcuts()
   const sequence = Date.now() - prefixMs < 1500 ? `${prefix} ${pressed}` : ''
