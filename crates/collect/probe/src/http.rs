@@ -256,7 +256,7 @@ impl Hop {
     fn redirected(mut self, url: Url, response: &Response<Incoming>) -> Self {
         self.cookies.store(&self.url, response.headers());
         let loses_tls = url.scheme() == "http" && self.url.scheme() == "https";
-        // As in browsers, another site does not learn the path and the query, which may have a token.
+        // The path and the query may hold a token, so another site does not get them, as in browsers.
         let path = if url.origin() == self.url.origin() { path_and_query(&self.url) } else { "/".to_owned() };
         let referer = HeaderValue::try_from(format!("{}{path}", self.url.origin().ascii_serialization()));
         if url.host() != self.url.host() {

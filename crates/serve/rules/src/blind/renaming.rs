@@ -148,7 +148,7 @@ async fn service_of(
     let (senders, rows) = (reader.senders(selector, range).await?, reader.fields(selector, "", range).await?);
     for field in SERVICE_FIELDS.into_iter().chain(["instance"]) {
         let Some(values) = senders.get(field) else { continue };
-        // Of the streams of lines, only some may have had matches.
+        // A log selector may choose streams in which no line matched.
         let has_matches = |value: &&String| rows.get(field).is_none_or(|matched| matched.contains(*value));
         if let Some(value) = values.iter().find(has_matches) {
             // The job of OpenTelemetry's metrics begins with the namespace.

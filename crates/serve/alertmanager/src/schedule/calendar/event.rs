@@ -98,7 +98,7 @@ pub struct Event<'a> {
     /// Whether it changes the later occurrences, too.
     pub changes_future: bool,
     pub exceptions: Vec<Moment>,
-    /// Of several versions of an event, the highest counts.
+    /// Version of the event. The highest one counts.
     pub version: (i64, &'a str),
 }
 
