@@ -1,5 +1,6 @@
 //! Requests to the brokers of a cluster, over connections that are kept.
 
+mod coordinator;
 mod metadata;
 
 use crate::connection::Connection;

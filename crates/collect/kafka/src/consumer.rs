@@ -15,7 +15,7 @@ pub use delivery::Delivery;
 
 use crate::client::{Client, ms};
 use crate::connection::ANSWER_BYTES_MAX;
-use crate::protocol::group::{Assignment, FindCoordinator, JoinGroup, LeaveGroup, Member, SyncGroup};
+use crate::protocol::group::{Assignment, JoinGroup, LeaveGroup, Member, SyncGroup};
 use crate::protocol::log::End;
 use crate::protocol::{Code, PartitionId};
 use base::metrics::Registry;
@@ -188,10 +188,10 @@ impl Consumer {
         })
     }
 
-    /// Asks a broker with current metadata about `topics` for the coordinator of the group.
+    /// Looks up the coordinator of the group at the brokers that current metadata about `topics` lists.
     async fn find_coordinator(&self, topics: &[String]) -> Result<String> {
         let layout = self.client.layout(Some(topics), false).await?;
-        self.client.call(&layout.source, &FindCoordinator(&self.config.group_id)).await
+        self.client.find_coordinator(&self.config.group_id, layout.brokers).await
     }
 
     /// Joins the next generation of the group. Returns the partitions of this member, and as the leader of the group also the sizes of

@@ -1,0 +1,42 @@
+//! Finds the coordinator of a group. A broker that is cut off goes on naming the coordinator that it knew, and leader epochs do not show
+//! this while the group's topics keep their leaders, so a second broker has to confirm each answer.
+
+use super::Client;
+use crate::protocol::group::FindCoordinator;
+use base::{Error, Result};
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use rand::seq::{IndexedRandom as _, SliceRandom as _};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Brokers that are asked; enough to outvote one.
+const VOTERS: usize = 3;
+/// Time for which an answer waits for the next one.
+const CONFIRMATION_TIME: Duration = Duration::from_secs(2);
+
+impl Client {
+    /// Returns the address of the coordinator of `group` that two of the `brokers` name. Without an agreement it returns a random
+    /// answer, so that repeated attempts cannot stay with a wrong one.
+    pub async fn find_coordinator(&self, group: &str, mut brokers: Vec<String>) -> Result<String> {
+        brokers.shuffle(&mut rand::rng());
+        let request = FindCoordinator(group);
+        let mut calls: FuturesUnordered<_> =
+            brokers.iter().take(VOTERS).map(|address| self.call(address, &request)).collect();
+        let (mut answers, mut first_error) = (Vec::new(), None);
+        loop {
+            match timeout(CONFIRMATION_TIME, calls.next()).await {
+                Ok(Some(Ok(address))) if answers.contains(&address) => return Ok(address),
+                Ok(Some(Ok(address))) => answers.push(address),
+                Ok(Some(Err(error))) => _ = first_error.get_or_insert(error),
+                Err(_) if answers.is_empty() => {}
+                Ok(None) | Err(_) => break,
+            }
+        }
+        let failure =
+            || first_error.unwrap_or_else(|| Error::unavailable("the metadata of Kafka lists no broker"));
+        answers.choose(&mut rand::rng()).cloned().ok_or_else(failure)
+    }
+}
+
+#[cfg(test)]
+mod tests;
