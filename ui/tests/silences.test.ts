@@ -58,6 +58,7 @@ test('a silence repeats each night of chosen days', async () => {
   const page = await openPage(`${server.url}/ui/alerts?view=silences`, { timezoneId: 'Europe/Berlin' })
   const silences = async () => {
     const all = (await (await fetch(`${server.url}/alertmanager/api/v2/silences`)).json()) as {
+      startsAt: string
       repeats?: object
       occurrence: { startsAt: string; endsAt: string }
       status: { state: string }
@@ -76,8 +77,12 @@ test('a silence repeats each night of chosen days', async () => {
   const [made] = await silences()
   const repeats = { weekdays: ['wednesday', 'sunday'], startTime: '22:00', endTime: '06:00', location: 'Europe/Berlin' }
   expect(made?.repeats).toEqual(repeats)
-  const length = Date.parse(made?.occurrence.endsAt ?? '') - Date.parse(made?.occurrence.startsAt ?? '')
-  expect(Math.abs(length / 3_600_000 - 8)).toBeLessThanOrEqual(1)
+  const clock = { timeZone: 'Europe/Berlin', weekday: 'short', hour: '2-digit', minute: '2-digit' } as const
+  const inBerlin = (time = '') => new Date(time).toLocaleString('en-GB', clock)
+  expect(inBerlin(made?.occurrence.endsAt)).toMatch(/^(Mon|Thu),? 06:00$/)
+  // A silence that is made during one of its nights begins at once.
+  if (made?.status.state === 'active') expect(made.occurrence.startsAt).toBe(made.startsAt)
+  else expect(inBerlin(made?.occurrence.startsAt)).toMatch(/^(Sun|Wed),? 22:00$/)
 
   await row.getByRole('button', { name: 'Change' }).click()
   const change = page.getByRole('dialog', { name: 'Change the silence' })
