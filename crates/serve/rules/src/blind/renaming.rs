@@ -85,7 +85,8 @@ pub(super) async fn find(
         }
         let old = reader.fields(selector, field, last).await?.remove(field).unwrap_or_default();
         let found = candidates(field, &old, &reader.fields(&relaxed, field, before).await?, &now);
-        for candidate in found {
+        // Only a similar name shows that a silent service goes on sending: an outage starts other streams, such as that of alerts.
+        for candidate in found.into_iter().filter(|candidate| sends || candidate.score >= SIMILAR) {
             if best.as_ref().is_none_or(|(best, _)| candidate.score > best.score) {
                 best = Some((candidate, relaxed.clone()));
             }

@@ -186,3 +186,12 @@ async fn a_field_that_ends_with_another_error_is_no_renaming() {
     let query = r#"rate({service_name="cart"} | json | error="disk full" [5m])"#;
     assert_eq!(watch(&store, query, 20..21).await, []);
 }
+
+#[tokio::test]
+async fn a_service_that_stops_is_not_taken_for_an_unrelated_one_that_begins() {
+    let store = MemoryStore::new();
+    write(&store, r#"{service_name="cart"} fine"#, BEFORE).await;
+    write(&store, r#"{service_name="trefoil"} alert fires"#, AFTER).await;
+    let found = watch(&store, r#"rate({service_name="cart"} |= "OutOfMemory" [5m])"#, -1..10).await;
+    assert_eq!(found, []);
+}
