@@ -32,6 +32,7 @@ test('matchers are added to every selector', () => {
 test('intervals and units', () => {
   expect(withIntervals('rate(a[$__rate_interval]) + ${__range_s}', 30, 3600)).toBe('rate(a[60s]) + 3600')
   expect(withIntervals('rate(a[$__rate_interval])', 300, 86_400)).toBe('rate(a[315s])')
+  expect(withIntervals('rate(a[$__rate_interval])', 60, 3600, 60)).toBe('rate(a[240s])')
   expect(unitOf('histogram_quantile(0.95, sum by (le) (rate(took_seconds_bucket[5m])))')).toBe('s')
   expect(unitOf('rate(sent_bytes_total[5m])')).toBe('Bps')
   expect(unitOf('memory_bytes')).toBe('bytes')

@@ -91,10 +91,10 @@ export function withStreamMatcher(text: string, matcher: string): string {
 export const SCRAPE_S = 15
 
 /** Fills in `$__rate_interval` and its like for a step, as Grafana does: short peaks survive long ranges. */
-export function withIntervals(text: string, stepS: number, rangeS: number): string {
+export function withIntervals(text: string, stepS: number, rangeS: number, scrapeS = SCRAPE_S): string {
   const range = `${Math.max(1, Math.round(rangeS))}s`
   return text
-    .replace(/\$(__rate_interval\b|\{__rate_interval\})/g, `${Math.max(stepS + SCRAPE_S, 4 * SCRAPE_S)}s`)
+    .replace(/\$(__rate_interval\b|\{__rate_interval\})/g, `${Math.max(stepS + scrapeS, 4 * scrapeS)}s`)
     .replace(/\$(__interval_ms\b|\{__interval_ms\})/g, String(stepS * 1000))
     .replace(/\$(__interval\b|\{__interval\}|__auto\b)/g, `${stepS}s`)
     .replace(/\$(__range_ms\b|\{__range_ms\})/g, String(Math.round(rangeS * 1000)))

@@ -92,12 +92,14 @@ async function ask(
         legend: interpolate(target.legendFormat ?? '', values),
         range,
         stepS: stepOf(target),
+        // Grafana takes the minimum step of a query for its scrape interval.
+        scrapeS: Math.max(SCRAPE_S, seconds(target.interval)),
         isNumbered: tables > 1,
       }
       const answer = await answerOf(question, signal)
       const silent: SilentQuery = {
         language: question.signal === 'logs' ? 'logql' : 'promql',
-        query: withIntervals(question.text, question.stepS, (range.endMs - range.startMs) / 1000),
+        query: withIntervals(question.text, question.stepS, (range.endMs - range.startMs) / 1000, question.scrapeS),
       }
       const isSilent =
         question.signal !== 'traces' && endsEarly(answer.frames, Math.min(range.endMs, Date.now()), question.stepS)

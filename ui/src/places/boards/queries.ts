@@ -20,6 +20,8 @@ export interface Question {
   legend: string
   range: TimeRange
   stepS: number
+  /** Time between two samples, from which `$__rate_interval` follows. */
+  scrapeS?: number
   /** Whether tables name their values by the query, because there are several. */
   isNumbered: boolean
 }
@@ -185,7 +187,7 @@ async function askSpans(question: Question, query: string, signal: AbortSignal):
 
 export async function answerOf(asked: Question, signal: AbortSignal): Promise<Answer> {
   const { target, range, stepS } = asked
-  const query = withIntervals(asked.text, stepS, (range.endMs - range.startMs) / 1000)
+  const query = withIntervals(asked.text, stepS, (range.endMs - range.startMs) / 1000, asked.scrapeS)
   // Series without labels are named by their query as it was sent.
   const question = { ...asked, text: query }
   if (question.signal === 'traces') return { frames: await askSpans(question, query, signal), lines: [] }

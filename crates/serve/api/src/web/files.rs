@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-0d728d5d5bef";
+pub const VERSION: &str = "v-9f2f62fa75ea";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
