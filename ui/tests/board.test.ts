@@ -154,3 +154,18 @@ test('variables may refer to later ones, and only silent panels ask for a hint',
   expect(await page.getByRole('link', { name: 'Sister' }).getAttribute('href')).toContain('board=hints')
   expectNoErrors(page)
 })
+
+test('the minimum step of a query widens $__rate_interval', async () => {
+  const server = await startServer()
+  const targets = [{ expr: 'rate(a[$__rate_interval])', interval: '30s' }]
+  const panel = { type: 'timeseries', title: 'Rate', targets, gridPos: { x: 0, y: 0, w: 12, h: 5 } }
+  const body = JSON.stringify({ title: 'Rare samples', panels: [panel] })
+  await fetch(`${server.url}/trefoil/api/v1/documents/board/rare`, { method: 'PUT', body })
+  const page = await openPage('about:blank')
+  const asked: string[] = []
+  page.on('request', (request) => asked.push(decodeURIComponent(request.url() + (request.postData() ?? ''))))
+  await page.goto(`${server.url}/ui/boards?board=rare&from=${Date.now() - 600_000}&to=${Date.now()}`)
+  const sent = () => asked.find((text) => text.includes('query_range') && text.includes('rate(a['))
+  await expect.poll(sent, { timeout: 30_000 }).toContain('rate(a[120s])')
+  expectNoErrors(page)
+})
