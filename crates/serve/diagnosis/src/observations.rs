@@ -1,0 +1,206 @@
+//! The input of a diagnosis: what the stores hold about a time range and the time before it.
+
+use crate::report::Query;
+use std::sync::Arc;
+
+/// A name or a short text. Equal ones share their memory. It is empty if it is unknown.
+pub type Name = Arc<str>;
+
+/// One value for each step of the [`Grid`]. Counts are 0 in a step without data, and other values are NaN.
+pub type Series = Vec<f64>;
+
+/// Steps of equal length. Step `i` covers `[start_ns + i * step_ns, start_ns + (i + 1) * step_ns)`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Grid {
+    pub start_ns: i64,
+    pub step_ns: i64,
+    pub steps: usize,
+}
+
+/// Everything that a diagnosis reads.
+#[derive(Clone, Debug, Default)]
+pub struct Observations {
+    /// Covers the range and the baseline before it, and ends where the range ends. Data may begin later than the grid.
+    pub grid: Grid,
+    /// Start of the range. Problems that ended before it are not reported.
+    pub range_start_ns: i64,
+    /// Time before the end of the grid for which data may still be on its way. It is 0 for a range in the past.
+    pub unsettled_ns: i64,
+    /// Spans in any order: all of them if `aggregates` is `None`, otherwise a sample that may be empty.
+    pub spans: Vec<Span>,
+    /// Counts of all requests, if there are too many spans to read or only metrics tell of requests.
+    pub aggregates: Option<Aggregates>,
+    pub logs: Vec<LogVolume>,
+    pub messages: Vec<Message>,
+    pub measures: Vec<Measure>,
+    pub deployments: Vec<Deployment>,
+    /// Findings that users have marked as expected, by [`crate::Finding::id`].
+    pub expected: Vec<String>,
+    /// Sentences about data that was sampled or could not be read.
+    pub notes: Vec<String>,
+}
+
+/// The process that sent some data.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Source {
+    pub service: Name,
+    /// Pod, host or instance id.
+    pub instance: Name,
+    pub version: Name,
+    /// Further attributes that tell instances apart, such as `cloud.availability_zone` or `k8s.node.name`.
+    pub attributes: Vec<(Name, Name)>,
+}
+
+/// OpenTelemetry's kinds of spans.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum SpanKind {
+    #[default]
+    Internal,
+    Server,
+    Client,
+    Producer,
+    Consumer,
+}
+
+/// Kind of the far end of a call.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum PeerKind {
+    /// Another service or an outside host.
+    #[default]
+    Service,
+    Database,
+    Queue,
+}
+
+/// A span, with the fields that a diagnosis needs.
+#[derive(Clone, Debug, Default)]
+pub struct Span {
+    pub trace_id: u128,
+    pub span_id: u64,
+    /// 0 for a root. A consumer without a parent has the span id of its first link here, and the trace id of that link in `trace_id`.
+    pub parent_id: u64,
+    pub source: Arc<Source>,
+    /// Name of the operation.
+    pub name: Name,
+    pub kind: SpanKind,
+    pub start_ns: i64,
+    pub duration_ns: i64,
+    pub is_failed: bool,
+    /// Exception or status message.
+    pub error: Option<Name>,
+    /// The database, queue or host that the attributes of a client, producer or consumer name.
+    pub peer: Option<(PeerKind, Name)>,
+    /// Attributes by which failed or slow requests may differ from others, such as `customer.id`.
+    pub attributes: Arc<[(Name, Name)]>,
+}
+
+/// Requests and calls as metrics count them.
+#[derive(Clone, Debug, Default)]
+pub struct Aggregates {
+    pub requests: Vec<Requests>,
+    pub calls: Vec<Calls>,
+}
+
+/// The requests and messages that a service has handled.
+#[derive(Clone, Debug, Default)]
+pub struct Requests {
+    pub service: Name,
+    /// Empty for all operations together. A service has either that one entry or one for each operation.
+    pub operation: Name,
+    pub count: Series,
+    pub failed: Series,
+    /// Sum of the durations; NaN if durations are unknown.
+    pub seconds: Series,
+    /// NaN where it was not read.
+    pub p95_seconds: Series,
+}
+
+/// The calls along one edge of the service graph.
+#[derive(Clone, Debug, Default)]
+pub struct Calls {
+    pub client: Name,
+    pub server: Name,
+    pub kind: PeerKind,
+    /// Whether the far end sent no spans for these calls, so that `server` comes from the client's attributes.
+    pub is_unanswered: bool,
+    pub count: Series,
+    pub failed: Series,
+    /// Sums of the durations that each side measured.
+    pub client_seconds: Series,
+    pub server_seconds: Series,
+}
+
+/// Numbers of the log lines of a service.
+#[derive(Clone, Debug, Default)]
+pub struct LogVolume {
+    pub service: Name,
+    pub lines: Series,
+    pub errors: Series,
+}
+
+/// Severity of a [`Message`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Level {
+    Info,
+    Warning,
+    #[default]
+    Error,
+}
+
+/// A log pattern or a group of exceptions of a service.
+#[derive(Clone, Debug, Default)]
+pub struct Message {
+    pub service: Name,
+    pub level: Level,
+    pub is_exception: bool,
+    /// An example without time, level, logger and ids. An exception begins with its type.
+    pub text: String,
+    pub count: Series,
+    /// Some of the traces in which it occurred.
+    pub trace_ids: Vec<u128>,
+    /// Finds its lines.
+    pub query: Option<Query>,
+}
+
+/// What a [`Measure`] measures.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum MeasureKind {
+    CpuCores,
+    MemoryBytes,
+    /// The used share of a limit, from 0 to 1: of a disk, a pool, a memory limit, or of CPU periods that were throttled.
+    Saturation,
+    /// Restarts in each step.
+    Restarts,
+    /// OOM kills in each step.
+    OomKills,
+    /// Messages that wait for a consumer. `service` is the consumer group.
+    QueueLag,
+    /// 1 while a scrape target answers, otherwise 0.
+    Up,
+    /// Another gauge that grows under load.
+    #[default]
+    Other,
+}
+
+/// One series of a metric about a pod, a host or a queue.
+#[derive(Clone, Debug, Default)]
+pub struct Measure {
+    pub kind: MeasureKind,
+    /// Name for people, such as "CPU usage" or "disk /var".
+    pub title: Name,
+    /// Service, workload or job.
+    pub service: Name,
+    /// Pod, host or topic.
+    pub instance: Name,
+    pub values: Series,
+    pub query: Option<Query>,
+}
+
+/// The time from which a service ran another version.
+#[derive(Clone, Debug, Default)]
+pub struct Deployment {
+    pub service: Name,
+    pub version: Name,
+    pub previous: Name,
+    pub at_ns: i64,
+}

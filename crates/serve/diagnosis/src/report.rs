@@ -1,0 +1,176 @@
+//! The result of a diagnosis. Its JSON is the answer of `/trefoil/api/v1/findings`; NaN becomes `null` there.
+
+use serde::{Deserialize, Serialize};
+
+/// Findings and the state of all services.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// Ranked: by section, and within it by strength and onset.
+    pub findings: Vec<Finding>,
+    pub services: Vec<ServiceSummary>,
+    /// Sentences about data that was sampled, missing or too short for a baseline.
+    pub notes: Vec<String>,
+}
+
+/// One problem with its probable cause. Services that only feel its effects are in `affected`.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Finding {
+    /// The same for each occurrence of this problem, whatever the range.
+    pub id: String,
+    /// The service, database or outside host that is the cause. Empty if the finding is about the whole system.
+    pub service: String,
+    pub kind: Kind,
+    pub state: State,
+    pub section: Section,
+    /// One sentence without a time of day, because readers have their own time zones.
+    pub summary: String,
+    pub confidence: Confidence,
+    /// Strength of the evidence. It is comparable only within one report.
+    pub score: f64,
+    /// Start of the latest occurrence.
+    pub start_ms: i64,
+    /// End of the latest occurrence; `None` while it is ongoing.
+    pub end_ms: Option<i64>,
+    /// Number of occurrences in the range.
+    pub occurrences: u32,
+    pub is_expected: bool,
+    pub affected: Vec<String>,
+    /// Other possible causes, the likeliest first.
+    pub candidates: Vec<String>,
+    pub evidence: Vec<Evidence>,
+    pub chart: Chart,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// Requests fail.
+    Errors,
+    /// The service's own work is slow.
+    Latency,
+    /// Calls take much longer for the client than for the server.
+    Network,
+    /// Calls do not arrive.
+    Unreachable,
+    /// The service sends more calls for each of its requests.
+    Retries,
+    /// Messages wait for their consumer.
+    QueueLag,
+    Restarts,
+    OomKills,
+    /// CPU, memory, a disk or a pool.
+    Saturation,
+    TrafficDrop,
+    TrafficSurge,
+    /// No data arrives.
+    Silence,
+    /// A new or more frequent exception or log pattern.
+    NewErrors,
+    /// An operation has vanished from the traces that had it.
+    MissingOperation,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    Ongoing,
+    Ended,
+}
+
+/// Heading under which a finding is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Section {
+    /// Incidents that go on.
+    Now,
+    /// Incidents that have ended.
+    Earlier,
+    /// Changes without a visible effect, and findings that are expected.
+    WorthALook,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Confidence {
+    Strong,
+    /// The evidence is thin, or fits one of the candidates about as well.
+    Weak,
+}
+
+/// One fact behind a finding.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Evidence {
+    /// One sentence without a time of day.
+    pub text: String,
+    /// Time of an event, such as a deployment.
+    pub time_ms: Option<i64>,
+    pub query: Option<Query>,
+    /// An example, in hexadecimal.
+    pub trace_id: Option<String>,
+}
+
+/// A query that shows the data behind a fact.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Query {
+    pub language: Language,
+    pub text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Language {
+    Logql,
+    Promql,
+    Traceql,
+}
+
+/// The series that shows a finding best.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Chart {
+    pub title: String,
+    pub unit: Unit,
+    pub start_ms: i64,
+    pub step_ms: i64,
+    pub values: Vec<f64>,
+    /// The usual value.
+    pub baseline: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Unit {
+    /// From 0 to 1.
+    Share,
+    Seconds,
+    PerSecond,
+    Bytes,
+    Cores,
+    #[default]
+    Number,
+}
+
+/// A row of the table of services.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceSummary {
+    pub name: String,
+    pub requests_per_second: Trend,
+    pub failed_share: Trend,
+    pub p95_seconds: Trend,
+    pub lines_per_second: Trend,
+    pub error_line_share: Trend,
+}
+
+/// A figure of a service. It is empty if the service has no such data.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trend {
+    /// The value over the last five minutes of the range.
+    pub recent: Option<f64>,
+    /// At most 60 values at equal distances over the range.
+    pub values: Vec<f64>,
+}

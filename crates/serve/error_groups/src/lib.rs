@@ -1,0 +1,1 @@
+//! Reads exceptions and error lines from the stores, and groups them.

@@ -1,0 +1,1 @@
+//! Finds exceptions in log lines and spans, and groups them.
