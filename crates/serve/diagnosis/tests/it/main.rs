@@ -1,0 +1,9 @@
+//! Tests of the diagnosis with generated incidents, healthy hours and degenerate observations.
+
+// Functions outside of tests may panic as well.
+#![allow(clippy::unwrap_used)]
+
+mod accuracy;
+mod degenerate;
+mod generator;
+mod truth;
