@@ -2,6 +2,8 @@
 <script lang="ts" module>
   const PATHS = {
     home: 'M3 9.5 10 4l7 5.5M5 8.5V16h10V8.5M8.5 16v-4h3v4',
+    errors: 'M10 3.5 17.5 16.5h-15zM10 8.5v3.5M10 14.3v0',
+    slos: 'M4.5 15.5a7 7 0 1 1 11 0M10 11l3-4M10 11v0',
     logs: 'M3 5h2M3 10h2M3 15h2M8 5h9M8 10h9M8 15h6',
     metrics: 'M3 3v14h14M6 13l3.5-4 3 2.5L17 6',
     traces: 'M3 4.5h9M6 10h9M9 15.5h8M3 4.5v0M4 7v3h2M7 12.5v3h2',

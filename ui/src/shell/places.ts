@@ -16,6 +16,7 @@ export interface Place {
 
 export const PLACE_LIST: Place[] = [
   { name: 'home', title: 'Home', icon: 'home', key: 'h', load: () => import('../places/home/Home.svelte') },
+  { name: 'errors', title: 'Errors', icon: 'errors', key: 'e', load: () => import('../places/errors/Errors.svelte') },
   { name: 'logs', title: 'Logs', icon: 'logs', key: 'l', load: () => import('../places/logs/Logs.svelte') },
   {
     name: 'metrics',
@@ -42,6 +43,14 @@ export const PLACE_LIST: Place[] = [
     load: () => import('../places/targets/Targets.svelte'),
   },
   { name: 'server', title: 'Server', icon: 'server', key: 's', load: () => import('../places/server/Server.svelte') },
+  {
+    name: 'service',
+    title: 'Service',
+    icon: 'home',
+    key: '',
+    isHidden: true,
+    load: Object.values(import.meta.glob<{ default: Component }>('../places/service/Service.svelte'))[0] ?? (() => import('../places/home/Home.svelte')),
+  },
   {
     name: 'timeline',
     title: 'Timeline',

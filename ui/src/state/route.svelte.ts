@@ -5,6 +5,8 @@ import { parseTime, type TimeRange } from './time'
 
 export const PLACES = [
   'home',
+  'service',
+  'errors',
   'logs',
   'metrics',
   'traces',
@@ -35,7 +37,7 @@ function placeOf(path: string): PlaceName {
 
 /** Parameters that components read one by one: a change of one does not concern those who read another. */
 const NAMES =
-  'from to tz tenant refresh q open cols wrap order view live partial vs id span limit box stack board edit alert new mode'.split(
+  'from to tz tenant refresh q open cols wrap order view live partial vs id span limit box stack board edit alert new mode name service state environment namespace'.split(
     ' ',
   )
 

@@ -1,0 +1,84 @@
+// Exceptions of logs and spans, in groups of the same type and top frames.
+
+import type { TimeRange } from '../state/time'
+import { getJson, send } from './client'
+
+/** `regressed`: the error occurred again after it was resolved. */
+export type ErrorState = 'unresolved' | 'resolved' | 'ignored' | 'regressed'
+
+export interface ErrorGroup {
+  id: string
+  service: string
+  type: string
+  message: string
+  language?: string | null
+  topFrame?: string | null
+  state: ErrorState
+  isNew: boolean
+  firstSeenMs: number
+  lastSeenMs: number
+  firstVersion?: string | null
+  lastVersion?: string | null
+  count: number
+  users: number
+  histogram: { startMs: number; stepMs: number; values: number[] }
+  traceId?: string | null
+  /** Finds the occurrences; its language is `logql` or `traceql`. */
+  query: { language: string; text: string }
+}
+
+export interface Frame {
+  function: string
+  file?: string | null
+  line?: number | null
+  isLibrary: boolean
+}
+
+export interface Occurrence {
+  timeMs: number
+  message: string
+  traceId?: string | null
+  instance?: string | null
+  user?: string | null
+}
+
+export interface ErrorDetail extends ErrorGroup {
+  stackTrace: string
+  /** The innermost first. */
+  frames: Frame[]
+  causes: { type: string; message: string; frames: Frame[] }[]
+  versions: { value: string; count: number }[]
+  occurrences: Occurrence[]
+  notes?: string[]
+}
+
+export interface ErrorList {
+  errors: ErrorGroup[]
+  /** Say what is approximate or missing. */
+  notes: string[]
+}
+
+/** An empty text does not filter. */
+export type ErrorFilter = Partial<Record<'service' | 'environment' | 'namespace' | 'search' | 'state', string>>
+
+const PATH = 'trefoil/api/v1/errors'
+const pathOf = (id: string) => `${PATH}/${encodeURIComponent(id)}`
+
+const paramsOf = (range: TimeRange, filter: ErrorFilter) => ({
+  start: new Date(range.startMs).toISOString(),
+  end: new Date(range.endMs).toISOString(),
+  ...Object.fromEntries(Object.entries(filter).filter(([, value]) => value)),
+})
+
+export const fetchErrors = (range: TimeRange, filter: ErrorFilter, signal?: AbortSignal) =>
+  getJson<ErrorList>(PATH, paramsOf(range, filter), { signal })
+
+export const fetchError = (id: string, range: TimeRange, service: string, signal?: AbortSignal) =>
+  getJson<ErrorDetail>(pathOf(id), paramsOf(range, { service }), { signal })
+
+export const setErrorState = (id: string, state: Exclude<ErrorState, 'regressed'>) =>
+  send(
+    `${pathOf(id)}/state`,
+    {},
+    { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ state }) },
+  )
