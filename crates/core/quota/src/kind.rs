@@ -40,6 +40,8 @@ pub enum ObjectKind {
     Token,
     /// Work that stores nothing: a preview, the test of a receiver, a report on request.
     Preview,
+    /// The state of an error, or the mark of a finding as expected.
+    Mark,
 }
 
 /// An upper bound, with the name of its setting.
@@ -91,7 +93,7 @@ pub struct ObjectLimits {
 
 impl ObjectKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::RuleGroup,
         Self::RuleAlert,
         Self::Alert,
@@ -108,6 +110,7 @@ impl ObjectKind {
         Self::Deployment,
         Self::Token,
         Self::Preview,
+        Self::Mark,
     ];
 
     /// Value of the label `kind` in metrics.
@@ -138,6 +141,7 @@ impl ObjectKind {
             Self::Deployment => ("deployment", "deployments"),
             Self::Token => ("token", "tokens"),
             Self::Preview => ("preview", "previews and tests"),
+            Self::Mark => ("mark", "error states and expected findings"),
         }
     }
 
@@ -169,7 +173,7 @@ impl ObjectKind {
             ),
             Self::AlertmanagerConfig => (None, config, changes),
             Self::Acknowledgement => (Some(Limit::fixed(5000)), large, changes),
-            Self::OnCallOverride => (Some(Limit::fixed(10_000)), small, changes),
+            Self::OnCallOverride | Self::Mark => (Some(Limit::fixed(10_000)), small, changes),
             Self::Calendar => (None, large, changes),
             Self::Dashboard => (
                 Some(limit!(limits.max_dashboards_count)),

@@ -37,6 +37,8 @@ impl Effect {
                 | ObjectKind::Acknowledgement
                 | ObjectKind::OnCallOverride
                 | ObjectKind::Calendar => Permission::Silences,
+                // A mark keeps an alert from firing, as a silence does.
+                ObjectKind::Mark => Permission::Silences,
                 ObjectKind::Dashboard => Permission::Dashboards,
                 ObjectKind::DeleteRequest => Permission::Deletes,
                 ObjectKind::Token => Permission::Admin,
