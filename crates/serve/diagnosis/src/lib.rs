@@ -1,13 +1,70 @@
 //! Finds what is wrong with a system and which service causes it. [`diagnose`] is a pure function of [`Observations`], so it is tested
 //! without a server. `docs/design/diagnosis.md` has the reasons.
+//!
+//! `system` turns spans or aggregates into series, `detect` finds symptoms in them with `change`, `blame` and `explain` give each
+//! symptom a cause, and `findings` groups and ranks them.
 
+mod blame;
+mod change;
+mod describe;
+mod detect;
+mod distinction;
+mod explain;
+mod findings;
 pub mod observations;
+mod queries;
 pub mod report;
+mod services;
+mod symptom;
+mod system;
+mod timeline;
+mod traces;
+mod wording;
 
 pub use observations::Observations;
 pub use report::{Finding, Report};
 
+use report::Section;
+use symptom::Symptom;
+use system::System;
+use timeline::Timeline;
+
+/// Symptoms that are followed to a cause. Relating them takes the square of their number.
+const SYMPTOMS_MAX: usize = 1_500;
+const INCIDENTS_MAX: usize = 50;
+const WORTH_A_LOOK_MAX: usize = 10;
+
 /// Compares the observations with their baseline, and ranks the findings.
 pub fn diagnose(observations: &Observations) -> Report {
-    Report { notes: observations.notes.clone(), ..Report::default() }
+    let mut notes = observations.notes.clone();
+    let Some(timeline) = Timeline::new(observations) else { return Report { notes, ..Report::default() } };
+    let system = System::new(observations, timeline);
+    if system.is_truncated {
+        notes.push("There are too many services or calls between them, so some were left out.".to_owned());
+    }
+    let known = timeline.seconds_of(&(system.first_step()..timeline.steps));
+    if known > 0.0 && known < 2.0 * change::BASELINE_SECONDS_MIN {
+        notes.push(format!("There are only {} of data, which is too short for a baseline.", wording::duration(known)));
+    }
+    let mut symptoms = detect::symptoms(&system, observations);
+    let order = |a: &Symptom, b: &Symptom| b.is_incident().cmp(&a.is_incident()).then(b.strength().total_cmp(&a.strength()));
+    symptoms.sort_by(order);
+    if symptoms.len() > SYMPTOMS_MAX {
+        notes.push(format!("Only the {SYMPTOMS_MAX} strongest of {} symptoms were examined.", symptoms.len()));
+        symptoms.truncate(SYMPTOMS_MAX);
+    }
+    let at_causes: Vec<Symptom> = symptoms.iter_mut().filter_map(|symptom| blame::follow(&system, symptom)).collect();
+    symptoms.extend(at_causes);
+    explain::reassign(&system, &mut symptoms);
+    let mut findings = findings::rank(&system, observations, &symptoms);
+    let (count, mut shown) = (findings.len(), [0, 0]);
+    findings.retain(|finding| {
+        let is_minor = finding.section == Section::WorthALook && !finding.is_expected;
+        shown[usize::from(is_minor)] += 1;
+        shown[usize::from(is_minor)] <= if is_minor { WORTH_A_LOOK_MAX } else { INCIDENTS_MAX }
+    });
+    if findings.len() < count {
+        notes.push(format!("Only the {} strongest of {count} findings are listed.", findings.len()));
+    }
+    Report { findings, services: services::summaries(&system), notes }
 }

@@ -1,0 +1,294 @@
+//! Follows a symptom along the call graph to the node that accounts for most of it.
+//!
+//! Failures and time are followed down to the callees, and changes of traffic up to the callers. Each step compares the symptom's
+//! episode with its baseline, so a problem of another time explains nothing.
+
+use crate::change::Episode;
+use crate::describe::{describe, load_of};
+use crate::distinction::distinction;
+use crate::observations::PeerKind;
+use crate::report::Kind;
+use crate::symptom::{Subject, Symptom};
+use crate::system::{Edge, Load, System};
+use crate::timeline::{largest, ratio};
+
+/// Share of an effect that a neighbour must account for to take the blame.
+const MOST: f64 = 0.5;
+/// Share of an effect that makes a neighbour a candidate.
+const MUCH: f64 = 0.3;
+/// Ratio of calls for each request from which the caller multiplies them.
+const MULTIPLE_MIN: f64 = 1.6;
+
+/// The end of a walk: the cause, its kind of problem, and the figure that shows it.
+struct Verdict {
+    cause: usize,
+    kind: Kind,
+    subject: Subject,
+    sign: Kind,
+}
+
+struct Walk<'a> {
+    system: &'a System<'a>,
+    episode: &'a Episode,
+    path: Vec<usize>,
+    candidates: Vec<usize>,
+}
+
+/// Sets the cause of a symptom. Returns the same episode as it shows at the cause, if that is another figure.
+pub fn follow(system: &System<'_>, symptom: &mut Symptom) -> Option<Symptom> {
+    let mut walk = Walk { system, episode: &symptom.episode, path: vec![symptom.node], candidates: Vec::new() };
+    let load = load_of(system, symptom.subject)?;
+    let verdict = match (symptom.subject, symptom.sign) {
+        (Subject::Requests(node, _), Kind::Errors) => walk.failed_requests(node, symptom.subject, load),
+        (Subject::Requests(node, _), Kind::Latency) => walk.slow_requests(node, symptom.subject, load),
+        (Subject::Requests(node, _), Kind::TrafficDrop) => walk.fewer_requests(node),
+        (Subject::Requests(node, _), Kind::TrafficSurge) => walk.more_requests(node),
+        (Subject::Calls(edge), Kind::Errors) => walk.failed_calls(edge),
+        (Subject::Calls(edge), Kind::Latency) => walk.peer(edge, Kind::Latency),
+        (Subject::Calls(edge), Kind::Network) => walk.network(edge),
+        (Subject::Calls(edge), Kind::Retries) => walk.multiplied_calls(edge),
+        (Subject::Calls(edge), _) => verdict(system.edges[edge].server, symptom.kind, symptom.subject, symptom.sign),
+        _ => return None,
+    };
+    (symptom.path, symptom.candidates) = (walk.path, walk.candidates);
+    symptom.path.retain(|node| *node != verdict.cause);
+    (symptom.cause, symptom.kind) = (verdict.cause, verdict.kind);
+    if (verdict.subject, verdict.sign) == (symptom.subject, symptom.sign) {
+        return None;
+    }
+    let episode = Episode { significance: 0.0, ..symptom.episode.clone() };
+    Some(Symptom { cause: verdict.cause, kind: verdict.kind, ..describe(system, verdict.subject, verdict.sign, episode) })
+}
+
+fn verdict(cause: usize, kind: Kind, subject: Subject, sign: Kind) -> Verdict {
+    Verdict { cause, kind, subject, sign }
+}
+
+impl<'a> Walk<'a> {
+    /// Steps to a node, unless the walk has been there.
+    fn enter(&mut self, node: usize) -> Option<(Subject, &'a Load)> {
+        let is_new = !self.path.contains(&node) && self.path.len() < 64;
+        self.path.push(node);
+        is_new.then(|| (Subject::Requests(node, None), &self.system.nodes[node].requests))
+    }
+
+    fn awaited_calls(&self, node: usize) -> impl Iterator<Item = (usize, &'a Edge)> + use<'a> {
+        let system = self.system;
+        system.outgoing(node).filter(move |(_, edge)| !system.is_asynchronous(edge))
+    }
+
+    /// Chooses between a node's own part of an effect and the parts of its edges.
+    fn choose(&mut self, node: usize, effect: f64, own: Option<f64>, parts: Vec<(usize, f64)>) -> Option<usize> {
+        let (best, part) = largest(parts.iter().copied()).filter(|(_, part)| *part > 0.0)?;
+        let others: f64 = parts.iter().map(|(_, part)| part.max(0.0)).sum();
+        let own = own.unwrap_or(effect - others);
+        let is_callee = own < MOST * effect && others >= MUCH * effect && part >= own;
+        if is_callee && own >= MUCH * effect {
+            self.candidates.push(node);
+        } else if !is_callee && part >= MUCH * effect && own < (1.0 - MUCH) * effect {
+            self.candidates.push(self.system.edges[best].server);
+        }
+        is_callee.then_some(best)
+    }
+
+    fn failed_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
+        let (node, episode) = (&self.system.nodes[id], self.episode);
+        let effect = episode.excess(&load.failed, &load.count);
+        let own = (!node.own_failed.is_empty()).then(|| episode.excess(&node.own_failed, &node.requests.count));
+        let parts = self.awaited_calls(id).map(|(id, edge)| {
+            let seen = episode.excess(&edge.calls.failed, &edge.calls.count);
+            // Some clients do not mark a call whose server failed.
+            let server = &self.system.nodes[edge.server].requests;
+            let (usual, share) = episode.levels(&server.failed, &server.count);
+            let is_unmarked = own.is_some() && episode.during(&edge.calls.failed) == 0.0;
+            (id, if is_unmarked { (share - usual) * episode.during(&edge.calls.count) } else { seen })
+        });
+        match self.choose(id, effect, own, parts.collect()) {
+            Some(edge) => self.failed_calls(edge),
+            None => verdict(id, Kind::Errors, subject, Kind::Errors),
+        }
+    }
+
+    fn failed_calls(&mut self, id: usize) -> Verdict {
+        let (edge, episode) = (&self.system.edges[id], self.episode);
+        let (server, subject) = (&self.system.nodes[edge.server], Subject::Calls(id));
+        if !server.is_instrumented() {
+            return self.peer(id, Kind::Errors);
+        }
+        let effect = episode.excess(&edge.calls.failed, &edge.calls.count);
+        if effect > 0.0 && episode.excess(&edge.lost, &edge.calls.count) >= MOST * effect {
+            return verdict(edge.server, Kind::Unreachable, subject, Kind::Unreachable);
+        }
+        if episode.excess(&server.requests.failed, &server.requests.count) >= MUCH * effect
+            && let Some((subject, load)) = self.enter(edge.server)
+        {
+            return self.failed_requests(edge.server, subject, load);
+        }
+        let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
+        if mean > 2.0 * usual && !episode.baseline.is_empty() {
+            // The client gave up on calls that the server completed.
+            return self.slow_calls(id);
+        }
+        self.candidates.push(edge.client);
+        verdict(edge.server, Kind::Errors, subject, Kind::Errors)
+    }
+
+    fn slow_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
+        let (node, episode) = (&self.system.nodes[id], self.episode);
+        let added = |seconds: &[f64]| episode.excess(seconds, &node.requests.count);
+        let own = (!node.own_seconds.is_empty()).then(|| added(&node.own_seconds));
+        let parts = self.awaited_calls(id).map(|(id, edge)| {
+            // More calls count only if each request makes more; otherwise the mix of requests has changed.
+            let is_multiplied = self.multiple(edge) >= MULTIPLE_MIN;
+            (id, if is_multiplied { added(&edge.calls.seconds) } else { episode.excess(&edge.calls.seconds, &edge.calls.count) })
+        });
+        let parts = parts.collect();
+        match self.choose(id, episode.excess(&load.seconds, &load.count), own, parts) {
+            Some(edge) => self.slow_calls(edge),
+            None => verdict(id, Kind::Latency, subject, Kind::Latency),
+        }
+    }
+
+    /// The factor by which the calls for each request have grown.
+    fn multiple(&self, edge: &Edge) -> f64 {
+        let requests = if edge.callers.is_empty() { &self.system.nodes[edge.client].requests.count } else { &edge.callers };
+        let (usual, calls) = self.episode.levels(&edge.calls.count, requests);
+        ratio(calls, usual)
+    }
+
+    fn slow_calls(&mut self, id: usize) -> Verdict {
+        let (edge, episode) = (&self.system.edges[id], self.episode);
+        let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
+        if self.multiple(edge) >= MULTIPLE_MIN.max(ratio(mean, usual)) {
+            return self.multiplied_calls(id);
+        }
+        if !self.system.nodes[edge.server].is_instrumented() {
+            return self.peer(id, Kind::Latency);
+        }
+        if episode.excess(&edge.lost, &edge.calls.count) >= MUCH * episode.during(&edge.calls.count) {
+            return verdict(edge.server, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable);
+        }
+        if self.added_gap(edge) >= MOST * (mean - usual) {
+            return self.network(id);
+        }
+        match self.enter(edge.server) {
+            Some((subject, load)) => self.slow_requests(edge.server, subject, load),
+            None => verdict(edge.server, Kind::Latency, Subject::Calls(id), Kind::Latency),
+        }
+    }
+
+    /// Seconds that each call spends longer outside its server. For a node without spans, that is the whole call.
+    fn added_gap(&self, edge: &Edge) -> f64 {
+        let load = if self.system.nodes[edge.server].is_instrumented() { &edge.gaps } else { &edge.calls };
+        let (usual, gap) = self.episode.levels(&load.seconds, &load.count);
+        gap - usual
+    }
+
+    /// The edges of a node that are delayed by about `added` seconds, less half of those that are not.
+    fn delayed_edges(&self, node: usize, added: f64) -> f64 {
+        let edges = self.system.incoming(node).chain(self.system.outgoing(node)).map(|(_, edge)| edge);
+        let used = edges.filter(|edge| edge.kind != PeerKind::Queue && self.episode.during(&edge.calls.count) > 0.0);
+        used.map(|edge| if self.added_gap(edge) >= added / 5.0 { 1.0 } else { -0.5 }).sum()
+    }
+
+    /// A delayed pod shows on all its edges, so the end with more of them is blamed; on a tie the server.
+    fn network(&mut self, id: usize) -> Verdict {
+        let edge = &self.system.edges[id];
+        let added = self.added_gap(edge);
+        let (client, server) = (self.delayed_edges(edge.client, added), self.delayed_edges(edge.server, added));
+        if client == server {
+            self.candidates.push(edge.client);
+        }
+        verdict(if client > server { edge.client } else { edge.server }, Kind::Network, Subject::Calls(id), Kind::Network)
+    }
+
+    /// Blames a database or an outside host, unless only this client or some of its instances have the problem.
+    fn peer(&mut self, id: usize, sign: Kind) -> Verdict {
+        let (edge, episode, subject) = (&self.system.edges[id], self.episode, Subject::Calls(id));
+        let rise = |edge: &Edge| {
+            let sums = if sign == Kind::Errors { &edge.calls.failed } else { &edge.calls.seconds };
+            let (usual, level) = episode.levels(sums, &edge.calls.count);
+            level - usual
+        };
+        let is_delayed = |(_, other): (usize, &Edge)| other.kind != PeerKind::Queue && self.added_gap(other) >= rise(edge) / 5.0;
+        if sign == Kind::Latency && self.system.incoming(edge.client).any(is_delayed) {
+            return verdict(edge.client, Kind::Network, subject, sign);
+        }
+        let is_used = |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
+        let others = self.system.incoming(edge.server).filter(is_used).map(|(_, other)| rise(other));
+        let is_alone = others.reduce(f64::max).is_some_and(|most| most < rise(edge) / 20.0);
+        if is_alone || distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source) {
+            self.candidates.push(edge.server);
+            return verdict(edge.client, sign, subject, sign);
+        }
+        verdict(edge.server, sign, subject, sign)
+    }
+
+    /// Retries that only replace failed calls are the server's problem. If more calls succeed too, the client sends too many.
+    fn multiplied_calls(&mut self, id: usize) -> Verdict {
+        let (edge, episode) = (&self.system.edges[id], self.episode);
+        let (usual, share) = episode.levels(&edge.calls.failed, &edge.calls.count);
+        if share - usual > 0.1 && self.multiple(edge) * (1.0 - share) < 1.2 {
+            return self.failed_calls(id);
+        }
+        verdict(edge.client, Kind::Retries, Subject::Calls(id), Kind::Retries)
+    }
+
+    /// The incoming edge that accounts for most of a node's change of traffic, with the factor by which its calls changed.
+    fn source_of_change(&self, node: usize) -> Option<(usize, f64)> {
+        let change = |counts: &[f64]| self.episode.rates(counts).1 - self.episode.rates(counts).0;
+        let effect = change(&self.system.nodes[node].requests.count);
+        let parts = || self.system.incoming(node).map(|(id, edge)| (id, change(&edge.calls.count) * effect.signum()));
+        let (best, _) = largest(parts()).filter(|_| parts().map(|part| part.1).sum::<f64>() >= MOST * effect.abs())?;
+        Some((best, self.factor(&self.system.edges[best].calls.count)))
+    }
+
+    fn factor(&self, counts: &[f64]) -> f64 {
+        let (usual, rate) = self.episode.rates(counts);
+        rate / usual.max(1e-9)
+    }
+
+    fn fewer_requests(&mut self, node: usize) -> Verdict {
+        let (system, episode, subject) = (self.system, self.episode, Subject::Requests(node, None));
+        let Some((id, factor)) = self.source_of_change(node) else {
+            let (usual, rate) = episode.rates(&system.nodes[node].requests.count);
+            let lost = largest(system.incoming(node).map(|(id, edge)| (id, episode.rates(&edge.lost).1)));
+            return match lost {
+                Some((id, lost)) if lost >= 0.1 * (usual - rate) => verdict(node, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable),
+                _ if rate <= 0.02 * usual => verdict(node, Kind::Silence, subject, Kind::TrafficDrop),
+                _ => verdict(node, Kind::TrafficDrop, subject, Kind::TrafficDrop),
+            };
+        };
+        let edge = &system.edges[id];
+        let is_caller_down = self.factor(&system.nodes[edge.client].requests.count) <= (1.0 + factor) / 2.0;
+        if is_caller_down && self.enter(edge.client).is_some() {
+            return self.fewer_requests(edge.client);
+        }
+        // A stopped consumer and a silent server leave their calls without answers, and these may count under an address.
+        let usual = episode.rates(&edge.calls.count).0;
+        let still_sends = system.outgoing(edge.client).any(|(_, other)| {
+            let (before, during) = episode.rates(&other.calls.count);
+            let is_queue = other.kind == PeerKind::Queue && during >= before * 0.75;
+            let is_like = other.kind == edge.kind && !system.nodes[other.server].is_instrumented();
+            is_like && if is_queue { during } else { during - before } >= MOST * usual * (1.0 - factor)
+        });
+        match edge.kind {
+            PeerKind::Queue if still_sends => verdict(node, Kind::QueueLag, subject, Kind::TrafficDrop),
+            _ if still_sends => verdict(node, Kind::Silence, subject, Kind::TrafficDrop),
+            _ => {
+                self.candidates.push(node);
+                verdict(edge.client, Kind::MissingOperation, Subject::Calls(id), Kind::TrafficDrop)
+            }
+        }
+    }
+
+    fn more_requests(&mut self, node: usize) -> Verdict {
+        let here = verdict(node, Kind::TrafficSurge, Subject::Requests(node, None), Kind::TrafficSurge);
+        let Some((id, factor)) = self.source_of_change(node) else { return here };
+        let edge = &self.system.edges[id];
+        if self.factor(&self.system.nodes[edge.client].requests.count) >= factor.sqrt() {
+            return if self.enter(edge.client).is_some() { self.more_requests(edge.client) } else { here };
+        }
+        if self.multiple(edge) >= MULTIPLE_MIN && edge.kind != PeerKind::Queue { self.multiplied_calls(id) } else { here }
+    }
+}

@@ -1,0 +1,335 @@
+//! Finds the episodes in which a series is worse than its own past.
+//!
+//! A scan finds the window that differs most from the time before it. Its level and the usual level then label all steps as healthy
+//! or not, which gives exact bounds and finds repetitions. Each episode is tested against the noise of the healthy steps before it.
+
+use crate::timeline::{Timeline, quantile, ratio, total};
+use std::ops::Range;
+
+/// Log-likelihood ratio from which an episode is reported at all.
+pub const SIGNIFICANCE_MIN: f64 = 7.0;
+/// Log-likelihood ratio that chance reaches about once in ten million windows.
+pub const SIGNIFICANCE_STRONG: f64 = 16.0;
+/// Log-likelihood that a switch between healthy and unhealthy costs.
+const SWITCH_COST: f64 = 3.0;
+/// Time that must lie between the first data of a series and an episode.
+pub const BASELINE_SECONDS_MIN: f64 = 180.0;
+/// A later pass finds the weaker episodes that a stronger one has hidden.
+const PASSES: usize = 3;
+/// Only the latest episodes of each pass are reported.
+const EPISODES_MAX: usize = 24;
+/// Median of the square of a standard normal variable.
+const MEDIAN_OF_SQUARES: f64 = 0.455;
+/// Least variance of a logarithm: no gauge counts as steadier than 3 %.
+const LOG_VARIANCE_MIN: f64 = 0.001;
+
+/// The least noise that a series has by its nature.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Noise {
+    /// Hits among trials.
+    Binomial,
+    /// Events in an exposure.
+    Poisson,
+    /// Logarithms of a value, times their weight.
+    Gaussian,
+}
+
+/// A series whose level is `sums / weights`, with the least change that matters. Steps without weight have no data.
+#[derive(Clone, Copy, Debug)]
+pub struct Test<'a> {
+    pub noise: Noise,
+    pub sums: &'a [f64],
+    pub weights: &'a [f64],
+    /// Least ratio of levels, or of odds for shares. Below 1, the test looks for a fall.
+    pub factor: f64,
+    /// Least difference of levels.
+    pub difference: f64,
+    /// Steps that must lie between the first data and an episode.
+    pub baseline_steps: usize,
+    /// Least number of steps with data in an episode.
+    pub episode_steps: usize,
+}
+
+/// A time in which a series was worse than before.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Episode {
+    pub steps: Range<usize>,
+    /// The healthy steps before it. It is empty for a problem that is as old as the data.
+    pub baseline: Vec<Range<usize>>,
+    /// Log-likelihood ratio against "no change", divided by the overdispersion of the baseline.
+    pub significance: f64,
+    /// Whether the series has such episodes again and again, as under a batch job.
+    pub is_recurring: bool,
+}
+
+impl Episode {
+    pub fn during(&self, series: &[f64]) -> f64 {
+        total(series, &self.steps)
+    }
+
+    pub fn before(&self, series: &[f64]) -> f64 {
+        self.baseline.iter().map(|steps| total(series, steps)).sum()
+    }
+
+    /// `sums / weights` in the baseline and in the episode.
+    pub fn levels(&self, sums: &[f64], weights: &[f64]) -> (f64, f64) {
+        (ratio(self.before(sums), self.before(weights)), ratio(self.during(sums), self.during(weights)))
+    }
+
+    /// Means for each step, in the baseline and in the episode.
+    pub fn rates(&self, counts: &[f64]) -> (f64, f64) {
+        let before = self.baseline.iter().map(Range::len).sum::<usize>() as f64;
+        (ratio(self.before(counts), before), ratio(self.during(counts), self.steps.len() as f64))
+    }
+
+    /// The part of the episode's `sums` that the baseline does not predict from its `weights`.
+    pub fn excess(&self, sums: &[f64], weights: &[f64]) -> f64 {
+        self.during(sums) - self.levels(sums, weights).0 * self.during(weights)
+    }
+}
+
+/// A sum with its weight.
+#[derive(Clone, Copy, Debug, Default)]
+struct Mass {
+    sum: f64,
+    weight: f64,
+}
+
+impl Mass {
+    fn level(self) -> f64 {
+        ratio(self.sum, self.weight)
+    }
+
+    fn plus(self, other: Self) -> Self {
+        Self { sum: self.sum + other.sum, weight: self.weight + other.weight }
+    }
+
+    fn minus(self, other: Self) -> Self {
+        Self { sum: self.sum - other.sum, weight: self.weight - other.weight }
+    }
+}
+
+impl Noise {
+    /// Log-likelihood of a mass at a level, without the terms that do not depend on the level.
+    fn likelihood(self, mass: Mass, level: f64) -> f64 {
+        let times_log = |count: f64, value: f64| if count > 0.0 { count * value.max(1e-300).ln() } else { 0.0 };
+        match self {
+            Self::Binomial => times_log(mass.sum, level) + times_log(mass.weight - mass.sum, 1.0 - level),
+            Self::Poisson => times_log(mass.sum, level) - mass.weight * level,
+            Self::Gaussian => mass.sum * level - mass.weight * level * level / 2.0,
+        }
+    }
+
+    /// Log-likelihood ratio of two levels against a common one.
+    fn contrast(self, a: Mass, b: Mass) -> f64 {
+        let fit = |mass: Mass| self.likelihood(mass, mass.level());
+        fit(a) + fit(b) - fit(a.plus(b))
+    }
+
+    /// Variance of a sum of weight 1.
+    fn variance(self, level: f64) -> f64 {
+        match self {
+            Self::Binomial => level * (1.0 - level),
+            Self::Poisson => level,
+            Self::Gaussian => 1.0,
+        }
+    }
+}
+
+impl<'a> Test<'a> {
+    /// Looks for a rise by `factor`, in a single step or more.
+    pub fn new(noise: Noise, sums: &'a [f64], weights: &'a [f64], factor: f64, timeline: &Timeline) -> Self {
+        let baseline_steps = timeline.steps_in(BASELINE_SECONDS_MIN).max(3);
+        Self { noise, sums, weights, factor, difference: 0.0, baseline_steps, episode_steps: 1 }
+    }
+
+    /// The episodes of the series, in no particular order.
+    pub fn episodes(&self) -> Vec<Episode> {
+        let mut episodes = Vec::new();
+        if self.noise != Noise::Gaussian && self.sums.iter().all(|sum| *sum <= 0.0) {
+            return episodes;
+        }
+        let mut masses: Vec<Mass> = self.sums.iter().zip(self.weights).map(|(s, w)| self.mass(*s, *w)).collect();
+        let Some(first) = masses.iter().position(|mass| mass.weight > 0.0) else { return episodes };
+        let mut is_healthy: Vec<bool> = (0..masses.len()).map(|step| step >= first).collect();
+        for _ in 0..PASSES {
+            let Some((usual, unusual)) = self.scan(&masses, first + self.baseline_steps) else { break };
+            let runs = self.runs(&masses, usual, unusual);
+            let count = episodes.len();
+            for step in runs.iter().flat_map(Range::clone) {
+                is_healthy[step] = false;
+            }
+            for (index, run) in runs.iter().enumerate().rev().take(EPISODES_MAX) {
+                let episode = self.judge(&masses, &is_healthy, run);
+                episodes.extend(episode.map(|one| Episode { is_recurring: recurs(&runs, index), ..one }));
+            }
+            if episodes.len() == count {
+                break;
+            }
+            runs.into_iter().for_each(|run| masses[run].fill(Mass::default()));
+        }
+        episodes
+    }
+
+    fn mass(&self, sum: f64, weight: f64) -> Mass {
+        match self.noise {
+            _ if weight <= 0.0 => Mass::default(),
+            Noise::Binomial => Mass { sum: sum.min(weight), weight },
+            _ => Mass { sum, weight },
+        }
+    }
+
+    fn is_large(&self, usual: f64, level: f64) -> bool {
+        let is_beyond = match self.noise {
+            Noise::Gaussian => return level - usual >= self.factor.ln(),
+            Noise::Binomial => level * (1.0 - usual) >= self.factor * usual * (1.0 - level) && level > usual,
+            Noise::Poisson if self.factor < 1.0 => level <= usual * self.factor,
+            Noise::Poisson => level >= usual * self.factor,
+        };
+        is_beyond && (level - usual).abs() > self.difference
+    }
+
+    /// The masses before and within the window that contrasts most with its past. Lengths grow by a third, so this takes O(n log n).
+    fn scan(&self, masses: &[Mass], earliest: usize) -> Option<(Mass, Mass)> {
+        let mut prefixes = vec![Mass::default()];
+        for (step, mass) in masses.iter().enumerate() {
+            prefixes.push(prefixes[step].plus(*mass));
+        }
+        let mut best = (0.0, None);
+        for start in (earliest..masses.len()).filter(|step| masses[*step].weight > 0.0) {
+            let before = prefixes[start];
+            let usual = before.level();
+            let is_worse = (masses[start].level() > usual) == (self.factor >= 1.0);
+            let mut length = self.episode_steps.max(1);
+            while is_worse && before.weight > 0.0 {
+                let end = (start + length).min(masses.len());
+                let within = prefixes[end].minus(before);
+                if self.is_large(usual, within.level()) {
+                    let contrast = self.noise.contrast(before, within);
+                    if contrast > best.0 {
+                        best = (contrast, Some((before, within)));
+                    }
+                }
+                if end == masses.len() {
+                    break;
+                }
+                length += length.div_ceil(3);
+            }
+        }
+        best.1.filter(|_| self.noise == Noise::Gaussian || best.0 >= SIGNIFICANCE_MIN)
+    }
+
+    /// The runs of steps that fit the unusual level better than the usual one.
+    fn runs(&self, masses: &[Mass], usual: Mass, unusual: Mass) -> Vec<Range<usize>> {
+        // No level is taken as certain, or else a single exception would decide a step.
+        let (low, high) = match self.noise {
+            Noise::Gaussian => (usual.level(), unusual.level()),
+            Noise::Binomial => ((usual.sum + 0.5) / (usual.weight + 1.0), unusual.sum / (unusual.weight + 1.0)),
+            Noise::Poisson => ((usual.sum + 0.5) / usual.weight, unusual.level().max(usual.level() / 20.0)),
+        };
+        let dispersion = self.jitter(masses);
+        let gain = |mass: &Mass| self.noise.likelihood(*mass, high) - self.noise.likelihood(*mass, low);
+        let gains: Vec<f64> = masses.iter().map(|mass| gain(mass) / dispersion).collect();
+        let mut runs = best_runs(&gains, SWITCH_COST);
+        runs.retain_mut(|run| {
+            let Some(start) = run.clone().find(|step| gains[*step] > 0.0) else { return false };
+            *run = start..run.clone().rfind(|step| gains[*step] > 0.0).unwrap_or(start) + 1;
+            let filled = masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count();
+            filled >= self.episode_steps && self.is_large(usual.level(), sum_of(&masses[run.clone()]).level())
+        });
+        runs
+    }
+
+    /// Dispersion from the median difference of neighbours, which episodes and trends hardly change.
+    fn jitter(&self, masses: &[Mass]) -> f64 {
+        let filled: Vec<Mass> = masses.iter().copied().filter(|mass| mass.weight > 0.0).collect();
+        let mut squares: Vec<f64> = filled.windows(2).map(|two| 2.0 * self.noise.contrast(two[0], two[1])).collect();
+        (quantile(&mut squares, 0.5) / MEDIAN_OF_SQUARES).max(self.dispersion_min(&filled))
+    }
+
+    fn dispersion_min(&self, filled: &[Mass]) -> f64 {
+        match self.noise {
+            Noise::Gaussian => LOG_VARIANCE_MIN * ratio(sum_of(filled).weight, filled.len() as f64),
+            _ => 1.0,
+        }
+    }
+
+    /// Tests a run against the healthy steps before it.
+    fn judge(&self, masses: &[Mass], is_healthy: &[bool], run: &Range<usize>) -> Option<Episode> {
+        let baseline = runs_of(&is_healthy[..run.start]);
+        let steps = || baseline.iter().flat_map(Range::clone);
+        let filled: Vec<Mass> = steps().map(|step| masses[step]).filter(|mass| mass.weight > 0.0).collect();
+        let (before, within) = (sum_of(&filled), sum_of(&masses[run.clone()]));
+        if steps().count() < self.baseline_steps || filled.len() < 2 || !self.is_large(before.level(), within.level())
+        {
+            return None;
+        }
+        // Blocks as long as the episode show the slow wandering that single steps hide.
+        let block = masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count().min(filled.len() / 5).max(1);
+        let dispersion = self.dispersion(&filled, 1).max(self.dispersion(&filled, block));
+        let significance = self.noise.contrast(before, within) / dispersion.max(self.dispersion_min(&filled));
+        let episode = Episode { steps: run.clone(), baseline, significance, is_recurring: false };
+        (significance >= SIGNIFICANCE_MIN).then_some(episode)
+    }
+
+    /// Pearson's ratio of the observed variance of blocks to the variance that their nature predicts.
+    fn dispersion(&self, filled: &[Mass], block: usize) -> f64 {
+        let level = sum_of(filled).level();
+        let square = |mass: Mass| ratio((mass.sum - level * mass.weight).powi(2), mass.weight * self.noise.variance(level));
+        let squares: f64 = filled.chunks(block).map(|chunk| square(sum_of(chunk))).sum();
+        ratio(squares, filled.len().div_ceil(block) as f64 - 1.0)
+    }
+}
+
+/// Sums and weights for a Gaussian test. `floor` is added to the values, so that changes far below it are small.
+pub fn logarithms(values: &[f64], floor: f64, weight: &dyn Fn(usize) -> f64) -> (Vec<f64>, Vec<f64>) {
+    let pair = |(step, value): (usize, &f64)| {
+        if *value >= 0.0 { ((value + floor).ln() * weight(step), weight(step)) } else { (0.0, 0.0) }
+    };
+    values.iter().enumerate().map(pair).unzip()
+}
+
+fn sum_of(masses: &[Mass]) -> Mass {
+    masses.iter().fold(Mass::default(), |sum, mass| sum.plus(*mass))
+}
+
+/// The ranges in which flags are set.
+pub fn runs_of(flags: &[bool]) -> Vec<Range<usize>> {
+    let mut runs: Vec<Range<usize>> = Vec::new();
+    for step in (0..flags.len()).filter(|step| flags[*step]) {
+        match runs.last_mut() {
+            Some(run) if run.end == step => run.end += 1,
+            _ => runs.push(step..step + 1),
+        }
+    }
+    runs
+}
+
+/// The runs with the largest sum of gains, if each start and each end before the last step has a cost (Viterbi).
+fn best_runs(gains: &[f64], cost: f64) -> Vec<Range<usize>> {
+    let (mut outside, mut inside) = (0.0, f64::NEG_INFINITY);
+    let mut switches = Vec::with_capacity(gains.len());
+    for gain in gains {
+        switches.push([inside - cost > outside, outside - cost > inside]);
+        (outside, inside) = (f64::max(outside, inside - cost), f64::max(inside, outside - cost) + gain);
+    }
+    let mut is_inside = inside > outside;
+    let mut flags = vec![false; gains.len()];
+    for step in (0..gains.len()).rev() {
+        flags[step] = is_inside;
+        is_inside ^= switches[step][usize::from(is_inside)];
+    }
+    runs_of(&flags)
+}
+
+/// Whether a run is one of several of its length, with pauses that are longer than the runs.
+fn recurs(runs: &[Range<usize>], index: usize) -> bool {
+    let run = &runs[index];
+    let is_like = |other: &&Range<usize>| {
+        other.len() * 2 + 1 >= run.len() && other.start.abs_diff(run.start) >= 2 * run.len().max(other.len()) + 2
+    };
+    runs.iter().filter(is_like).count() >= 1
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,136 @@
+//! Sentences, charts, queries and examples for symptoms of requests and calls.
+
+use crate::change::Episode;
+use crate::queries;
+use crate::report::{Kind, Query, Unit};
+use crate::symptom::{Subject, Symptom, chart};
+use crate::system::{Load, System, WHOLE};
+use crate::timeline::ratios;
+use crate::wording::{amount, duration, number, window};
+
+/// Traces that are kept for each symptom.
+const TRACES_MAX: usize = 200;
+
+/// The requests or calls of a subject.
+pub fn load_of<'a>(system: &'a System<'_>, subject: Subject) -> Option<&'a Load> {
+    match subject {
+        Subject::Requests(node, None) => Some(&system.nodes[node].requests),
+        Subject::Requests(node, Some(index)) => Some(&system.nodes[node].operations[index].1),
+        Subject::Calls(edge) => Some(&system.edges[edge].calls),
+        Subject::Other => None,
+    }
+}
+
+/// The spans of a subject within an episode: those that show a sign, and the others.
+pub fn split(system: &System<'_>, subject: Subject, sign: Kind, episode: &Episode) -> (Vec<usize>, Vec<usize>) {
+    let (Some(load), traces) = (load_of(system, subject), &system.traces) else { return Default::default() };
+    let limit = slow_limit(load, episode);
+    let spans = load.spans.iter().filter(|span| episode.steps.contains(&traces.steps[**span]));
+    spans.partition(|span| match sign {
+        Kind::Errors | Kind::Unreachable => traces.spans[**span].is_failed,
+        Kind::Latency | Kind::Network => traces.seconds(**span) > limit,
+        _ => true,
+    })
+}
+
+/// A duration between the usual requests and the slow ones. The slow ones lie above the mean, which the others pull down.
+fn slow_limit(load: &Load, episode: &Episode) -> f64 {
+    let (usual, mean) = episode.levels(&load.seconds, &load.count);
+    (usual + 3.0 * mean) / 4.0
+}
+
+/// States how a subject changed in one respect. The symptom is not harmful, and its node is its cause.
+pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Episode) -> Symptom {
+    let (node, (lead, title, unit), sums, weights) = figure(system, subject, sign);
+    let (usual, level) = episode.levels(sums, &weights);
+    let timeline = &system.timeline;
+    let when = window(timeline, &episode.steps);
+    let comparison = match usual {
+        _ if episode.baseline.is_empty() => ", for as long as there is data".to_owned(),
+        0.0 if unit == Unit::Share => ", up from none".to_owned(),
+        _ => format!(", {} from {}", if level >= usual { "up" } else { "down" }, amount(usual, unit)),
+    };
+    let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
+        let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
+        let what = if matches!(subject, Subject::Calls(_)) { "calls" } else { "requests" };
+        let who = match subject {
+            Subject::Calls(edge) => format!("{} from {}", system.name(system.edges[edge].server), system.name(node)),
+            _ => system.name(node).to_owned(),
+        };
+        format!("No {what} of {who} were recorded for {span}, down from {rate}/s")
+    } else {
+        format!("{}{}{} {when}{comparison}", lead.0, amount(level, unit), lead.1)
+    };
+    let baseline = (!episode.baseline.is_empty()).then_some(usual);
+    let chart = chart(timeline, title, unit, ratios(sums, &weights), baseline);
+    let (examples, _) = split(system, subject, sign, &episode);
+    let trace_ids = examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
+    let query = query_of(system, subject, sign, &episode, examples.first().copied());
+    let events = episode.excess(sums, &weights).abs();
+    Symptom { subject, query, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
+}
+
+/// The words before and after a figure, the title of its chart, and its unit.
+type Words = ((String, &'static str), String, Unit);
+
+/// The node, the words, the sums and the weights of a figure.
+fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, Words, &'a [f64], Vec<f64>) {
+    let seconds = vec![system.timeline.step_seconds; system.timeline.steps];
+    let load = load_of(system, subject).unwrap_or(&system.nodes[WHOLE].requests);
+    let counts = || load.count.clone();
+    let Subject::Calls(id) = subject else {
+        let (node, name) = match subject {
+            Subject::Requests(node, Some(index)) => {
+                (node, format!("{} ({})", system.name(node), system.nodes[node].operations[index].0))
+            }
+            Subject::Requests(node, None) => (node, system.name(node).to_owned()),
+            _ => (WHOLE, String::new()),
+        };
+        let words = |verb: &str, rest, title: &str, unit| ((format!("{name} {verb} "), rest), format!("{title} of {name}"), unit);
+        return match sign {
+            Kind::Errors => (node, words("failed in", " of its requests", "Failed requests", Unit::Share), &load.failed, counts()),
+            Kind::Latency => (node, words("was slow: requests took", " on average", "Mean duration", Unit::Seconds), &load.seconds, counts()),
+            _ => (node, words("handled requests at", "", "Requests", Unit::PerSecond), &load.count, seconds),
+        };
+    };
+    let edge = &system.edges[id];
+    let route = format!("from {} to {}", system.name(edge.client), system.name(edge.server));
+    let words = |noun: &str, verb: &str, rest, title: &str, unit| {
+        ((format!("{noun} {route} {verb} "), rest), format!("{title} {route}"), unit)
+    };
+    let requests = if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
+    let (words, sums, weights) = match sign {
+        Kind::Errors => (words("Calls", "failed in", " of cases", "Failed calls", Unit::Share), &load.failed, counts()),
+        Kind::Unreachable => (words("Calls", "did not arrive in", " of cases", "Lost calls", Unit::Share), &edge.lost, counts()),
+        Kind::Latency => (words("Calls", "were slow: they took", " on average", "Mean duration of calls", Unit::Seconds), &load.seconds, counts()),
+        Kind::Network => (words("Calls", "spent", " between client and server", "Network time", Unit::Seconds), &edge.gaps.seconds, edge.gaps.count.clone()),
+        Kind::QueueLag => (words("Messages", "waited", " on average", "Wait of messages", Unit::Seconds), &edge.gaps.seconds, edge.gaps.count.clone()),
+        Kind::Retries => (words("Calls", "multiplied to", " for each request", "Calls for each request", Unit::Number), &load.count, requests.clone()),
+        _ => (words("Calls", "were made at", "", "Calls", Unit::PerSecond), &load.count, seconds),
+    };
+    (edge.client, words, sums, weights)
+}
+
+fn query_of(system: &System<'_>, subject: Subject, sign: Kind, episode: &Episode, example: Option<usize>) -> Option<Query> {
+    let condition = match sign {
+        Kind::Errors | Kind::Unreachable => " && status = error".to_owned(),
+        Kind::Latency | Kind::Network => queries::slower_than(slow_limit(load_of(system, subject)?, episode)),
+        _ => String::new(),
+    };
+    Some(match subject {
+        Subject::Requests(node, operation) => {
+            let name = operation.map(|index| queries::named(&system.nodes[node].operations[index].0));
+            queries::spans(system.name(node), &(name.unwrap_or_default() + &condition))
+        }
+        Subject::Calls(id) => {
+            let edge = &system.edges[id];
+            if system.nodes[edge.server].is_instrumented() && !matches!(sign, Kind::Errors | Kind::Unreachable) {
+                return Some(queries::answers(system.name(edge.client), &condition, system.name(edge.server)));
+            }
+            let call = example.filter(|span| system.traces.is_call(*span));
+            let name = call.map(|span| queries::named(&system.traces.spans[span].name)).unwrap_or_default();
+            queries::spans(system.name(edge.client), &format!(" && (kind = client || kind = producer){name}{condition}"))
+        }
+        Subject::Other => return None,
+    })
+}

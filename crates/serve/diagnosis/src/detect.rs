@@ -1,0 +1,23 @@
+//! The detectors. Each turns one kind of series into symptoms.
+
+mod measures;
+mod messages;
+mod operations;
+mod requests;
+mod volume;
+
+use crate::observations::Observations;
+use crate::symptom::Symptom;
+use crate::system::System;
+
+/// All symptoms that reach into the range.
+pub fn symptoms(system: &System<'_>, observations: &Observations) -> Vec<Symptom> {
+    let mut symptoms = Vec::new();
+    requests::detect(system, &mut symptoms);
+    volume::detect(system, &mut symptoms);
+    operations::detect(system, &mut symptoms);
+    messages::detect(system, &observations.messages, &mut symptoms);
+    measures::detect(system, &observations.measures, &mut symptoms);
+    symptoms.retain(|symptom| symptom.episode.steps.end > system.timeline.range_start);
+    symptoms
+}

@@ -1,0 +1,108 @@
+//! Requests and calls that fail or are slow, and calls that multiply.
+
+use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, Test, logarithms};
+use crate::describe::describe;
+use crate::report::Kind;
+use crate::symptom::{Subject, Symptom};
+use crate::system::{Load, System};
+use crate::timeline::{first_step, ratio, ratios, total};
+
+/// Least rise of the share of failed or slow requests.
+const SHARE_RISE_MIN: f64 = 0.01;
+/// Failed share that is reported even if it is as old as the data, and the share from which that is an incident.
+const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
+/// Rise of the mean duration that is reported, and the rise from which users feel it.
+const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
+/// Least ratio of mean durations.
+const SLOWER_FACTOR: f64 = 1.4;
+/// Slowness that comes back again and again is taken for routine below this rise.
+const ROUTINE_SECONDS_MAX: f64 = 0.5;
+/// Rise of the time that messages wait from which it is an incident.
+const WAIT_SECONDS_MIN: f64 = 5.0;
+/// Beyond this number of requests, the mean of a step does not get steadier.
+const STEP_WEIGHT_MAX: f64 = 100.0;
+
+pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
+    for (id, node) in system.services().filter(|(_, node)| node.is_instrumented()) {
+        let operations = node.operations.iter().enumerate().map(|(index, (_, load))| (Some(index), load));
+        for (operation, load) in [(None, &node.requests)].into_iter().chain(operations) {
+            failures(system, Subject::Requests(id, operation), load, symptoms);
+            slowness(system, Subject::Requests(id, operation), Kind::Latency, load, symptoms);
+        }
+    }
+    for (id, edge) in system.edges.iter().enumerate().filter(|(_, edge)| !edge.calls.count.is_empty()) {
+        let subject = Subject::Calls(id);
+        if system.is_asynchronous(edge) {
+            slowness(system, subject, Kind::QueueLag, &edge.gaps, symptoms);
+            continue;
+        }
+        failures(system, subject, &edge.calls, symptoms);
+        if system.nodes[edge.server].is_instrumented() {
+            slowness(system, subject, Kind::Network, &edge.gaps, symptoms);
+        } else {
+            slowness(system, subject, Kind::Latency, &edge.calls, symptoms);
+        }
+        let requests = if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
+        let test = Test::new(Noise::Poisson, &edge.calls.count, requests, 1.7, &system.timeline);
+        for episode in (Test { difference: 0.5, episode_steps: 2, ..test }).episodes() {
+            symptoms.push(describe(system, subject, Kind::Retries, episode));
+        }
+    }
+}
+
+fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut Vec<Symptom>) {
+    let test = Test::new(Noise::Binomial, &load.failed, &load.count, 3.0, &system.timeline);
+    let mut episodes = Test { difference: SHARE_RISE_MIN, ..test }.episodes();
+    if episodes.is_empty() {
+        episodes.extend(chronic_failures(system, load));
+    }
+    for episode in episodes {
+        let mut symptom = describe(system, subject, Kind::Errors, episode);
+        let (usual, share) = symptom.episode.levels(&load.failed, &load.count);
+        symptom.is_harmful = if symptom.episode.baseline.is_empty() {
+            share >= CHRONIC_SHARES.1 && matches!(subject, Subject::Requests(_, None))
+        } else {
+            symptom.events >= 5.0
+        };
+        symptom.severity = (share - usual).max(0.0).sqrt();
+        symptoms.push(symptom);
+    }
+}
+
+/// Failures that are as old as the data and still go on, for which no baseline exists.
+fn chronic_failures(system: &System<'_>, load: &Load) -> Option<Episode> {
+    let steps = first_step(&load.count)..system.timeline.steps;
+    let is_high = |steps| ratio(total(&load.failed, steps), total(&load.count, steps)) >= CHRONIC_SHARES.0;
+    let present = system.timeline.present();
+    let is_chronic = is_high(&steps) && is_high(&present) && total(&load.failed, &steps) >= 10.0;
+    is_chronic.then(|| Episode { steps: steps.clone(), significance: SIGNIFICANCE_STRONG, ..Episode::default() })
+}
+
+fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {
+    let timeline = &system.timeline;
+    let episodes = if load.slow.is_empty() {
+        let weight = |step: usize| load.count[step].min(STEP_WEIGHT_MAX);
+        let (sums, weights) = logarithms(&ratios(&load.seconds, &load.count), ADDED_SECONDS.0, &weight);
+        Test { episode_steps: 2, ..Test::new(Noise::Gaussian, &sums, &weights, SLOWER_FACTOR, timeline) }.episodes()
+    } else {
+        let test = Test::new(Noise::Binomial, &load.slow, &load.count, 2.5, timeline);
+        Test { difference: SHARE_RISE_MIN, ..test }.episodes()
+    };
+    for episode in episodes {
+        let (usual, mean) = episode.levels(&load.seconds, &load.count);
+        let added = mean - usual;
+        if added < ADDED_SECONDS.0 || mean < usual * SLOWER_FACTOR {
+            continue;
+        }
+        let is_lasting = timeline.seconds_of(&episode.steps) >= 45.0;
+        let least = match sign {
+            Kind::QueueLag => WAIT_SECONDS_MIN,
+            _ if episode.is_recurring || !is_lasting => ROUTINE_SECONDS_MAX,
+            _ => ADDED_SECONDS.1,
+        };
+        let mut symptom = describe(system, subject, sign, episode);
+        symptom.is_harmful = added >= least;
+        symptom.severity = added / (added + least.max(ROUTINE_SECONDS_MAX));
+        symptoms.push(symptom);
+    }
+}

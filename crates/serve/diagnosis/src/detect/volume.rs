@@ -1,0 +1,107 @@
+//! Traffic that falls or surges, and data that stops.
+
+use crate::change::{Episode, Noise, Test};
+use crate::describe::describe;
+use crate::queries;
+use crate::report::{Kind, Unit};
+use crate::symptom::{Subject, Symptom, chart};
+use crate::system::{System, WHOLE};
+use crate::timeline::{Timeline, first_step, quantile, ratio, total};
+use crate::wording::{duration, number};
+use std::ops::Range;
+
+const FALL_FACTOR: f64 = 0.55;
+const SURGE_FACTOR: f64 = 2.0;
+/// A change of traffic must show between the times of this length before and after its start. A daily curve is too gentle for that.
+const ONSET_SECONDS: f64 = 600.0;
+/// Shorter pauses are the normal delay of batches.
+const PAUSE_SECONDS_MIN: f64 = 60.0;
+/// A service that only logs must have done so for this time before its silence is an incident; a job that ends looks the same.
+const STEADY_SECONDS_MIN: f64 = 1_800.0;
+
+pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
+    let (timeline, whole) = (&system.timeline, &system.nodes[WHOLE]);
+    let mut all = timeline.counts(&whole.requests.count);
+    Timeline::add(&mut all, &whole.lines);
+    let blackouts = silences(timeline, &all, system.first_step());
+    for (counts, noun) in [(&whole.requests.count, "requests"), (&whole.lines, "log lines")] {
+        for episode in silences(timeline, counts, first_step(counts)) {
+            let mut symptom = silence(system, WHOLE, noun, counts, episode);
+            let steps = &symptom.episode.steps;
+            if blackouts.iter().any(|one| one.steps.start < steps.end && steps.start < one.steps.end) {
+                let span = duration(timeline.seconds_of(steps));
+                symptom.text = format!("No spans or logs arrived from any service for {span}");
+            }
+            symptoms.push(Symptom { is_harmful: !symptom.episode.is_recurring, severity: 1.0, ..symptom });
+        }
+    }
+    for (id, node) in system.services() {
+        if node.is_instrumented() {
+            traffic(system, id, symptoms);
+        }
+        for episode in silences(timeline, &node.lines, first_step(&whole.lines)) {
+            let lived = timeline.seconds_of(&(first_step(&node.lines)..episode.steps.start));
+            let is_harmful = !episode.is_recurring && (node.is_instrumented() || lived >= STEADY_SECONDS_MIN);
+            symptoms.push(Symptom { is_harmful, ..silence(system, id, "log lines", &node.lines, episode) });
+        }
+    }
+}
+
+fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
+    let (timeline, counts) = (&system.timeline, &system.nodes[node].requests.count);
+    let subject = Subject::Requests(node, None);
+    for episode in changes(timeline, counts, first_step(&system.nodes[WHOLE].requests.count), FALL_FACTOR) {
+        let (usual, rate) = episode.rates(counts);
+        let is_harmful = !episode.is_recurring && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
+        let severity = (1.0 - ratio(rate, usual)) / 2.0;
+        symptoms.push(Symptom { is_harmful, severity, ..describe(system, subject, Kind::TrafficDrop, episode) });
+    }
+    for episode in changes(timeline, counts, first_step(counts), SURGE_FACTOR) {
+        symptoms.push(describe(system, subject, Kind::TrafficSurge, episode));
+    }
+}
+
+/// Abrupt changes of a steady rate. The step `first` is left out, because data begins somewhere within it.
+fn changes(timeline: &Timeline, counts: &[f64], first: usize, factor: f64) -> Vec<Episode> {
+    let weights = timeline.ones(first + 1..timeline.settled);
+    let test = Test::new(Noise::Poisson, counts, &weights, factor, timeline);
+    let mut episodes = Test { episode_steps: timeline.steps_in(PAUSE_SECONDS_MIN), ..test }.episodes();
+    episodes.retain(|episode| {
+        let (start, length) = (episode.steps.start, timeline.steps_in(ONSET_SECONDS).max(2));
+        let rate = |steps: Range<usize>| ratio(total(counts, &steps), steps.len() as f64);
+        let before = rate(start.saturating_sub(length).max(first + 1)..start);
+        let after = rate(start..(start + length).min(episode.steps.end));
+        let blocks = counts[first + 1..start].chunks(timeline.steps_in(PAUSE_SECONDS_MIN));
+        let mut rates: Vec<f64> = blocks.map(|block| block.iter().sum::<f64>() / block.len() as f64).collect();
+        if factor < 1.0 {
+            // The lower quartile is 0 for a job that runs only now and then.
+            after <= before * factor && episode.rates(counts).1 < quantile(&mut rates, 0.25) * factor.sqrt()
+        } else {
+            after >= before * factor.sqrt() && quantile(&mut rates, 0.5) > 0.0
+        }
+    });
+    episodes
+}
+
+fn silences(timeline: &Timeline, counts: &[f64], first: usize) -> Vec<Episode> {
+    let mut episodes = changes(timeline, counts, first, 0.02);
+    for episode in &mut episodes {
+        // The last data arrived somewhere within the first step.
+        let steps = &mut episode.steps;
+        steps.start += usize::from(counts[steps.start] > 0.0 && steps.len() > 1);
+    }
+    episodes
+}
+
+fn silence(system: &System<'_>, node: usize, noun: &str, counts: &[f64], episode: Episode) -> Symptom {
+    let timeline = &system.timeline;
+    let usual = episode.rates(counts).0 / timeline.step_seconds;
+    let name = if node == WHOLE { "any service" } else { system.name(node) };
+    let span = duration(timeline.seconds_of(&episode.steps));
+    let almost = if episode.during(counts) > 0.0 { "Almost no" } else { "No" };
+    let text = format!("{almost} {noun} arrived from {name} for {span}, down from {}/s", number(usual));
+    let values = counts.iter().map(|count| count / timeline.step_seconds).collect();
+    let chart = chart(timeline, format!("Rate of {noun} from {name}"), Unit::PerSecond, values, Some(usual));
+    let query = (node != WHOLE).then(|| queries::lines(name));
+    Symptom { query, ..Symptom::new(node, Kind::Silence, episode, text, chart) }
+}

@@ -1,0 +1,56 @@
+//! Finds an attribute that sets the failed or slow requests apart from the others.
+
+use crate::change::Episode;
+use crate::describe::split;
+use crate::observations::Span;
+use crate::report::Kind;
+use crate::symptom::Subject;
+use crate::system::System;
+use crate::timeline::largest;
+use std::collections::BTreeMap;
+
+/// Spans that each side needs, and the number that is looked at.
+const SPANS: (usize, usize) = (5, 500);
+/// Least share of the bad spans that have the value, and largest share of the good ones.
+const SHARES: (f64, f64) = (0.8, 0.4);
+/// Parts of names of attributes that only say again that a request failed or was slow.
+const OUTCOMES: [&str; 7] = ["status", "error", "exception", "duration", "elapsed", "latency", "response"];
+
+pub struct Distinction<'a> {
+    pub name: &'a str,
+    pub value: &'a str,
+    /// Whether the attribute belongs to the process and not to the request.
+    pub is_of_source: bool,
+    pub bad_share: f64,
+    pub good_share: f64,
+}
+
+/// The attributes of a span, each with its rank: of equally good ones, a version says more than a zone, and that more than a pod.
+fn attributes(span: &Span) -> impl Iterator<Item = (u8, &str, &str)> {
+    let source = &span.source;
+    let own = span.attributes.iter().filter(|(name, _)| !OUTCOMES.iter().any(|part| name.contains(part)));
+    [(0, "service.version", &*source.version), (2, "instance", &*source.instance)]
+        .into_iter()
+        .chain(source.attributes.iter().map(|(name, value)| (1 + u8::from(!name.contains("zone")), &**name, &**value)))
+        .chain(own.map(|(name, value)| (3, &**name, &**value)))
+        .filter(|(_, _, value)| !value.is_empty())
+}
+
+pub fn distinction<'a>(system: &System<'a>, subject: Subject, sign: Kind, episode: &Episode) -> Option<Distinction<'a>> {
+    let (bad, good) = split(system, subject, sign, episode);
+    if bad.len() < SPANS.0 || good.len() < SPANS.0 {
+        return None;
+    }
+    let mut shares: BTreeMap<(u8, &str, &str), [f64; 2]> = BTreeMap::new();
+    for (side, spans) in [bad, good].iter().enumerate() {
+        let sample = spans.iter().step_by(spans.len().div_ceil(SPANS.1));
+        let weight = 1.0 / sample.len() as f64;
+        for attribute in sample.flat_map(|span| attributes(&system.traces.spans[*span])) {
+            shares.entry(attribute).or_default()[side] += weight;
+        }
+    }
+    let apart = shares.into_iter().filter(|(_, [bad, good])| *bad >= SHARES.0 && *good <= SHARES.1);
+    let (((rank, name, value), [bad_share, good_share]), _) =
+        largest(apart.map(|(key, [bad, good])| ((key, [bad, good]), bad - good - 0.02 * f64::from(key.0))))?;
+    Some(Distinction { name, value, is_of_source: rank < 3, bad_share, good_share })
+}

@@ -1,0 +1,119 @@
+//! Lets one symptom explain another where no figure can be followed: overload, and the side effects of failures.
+
+use crate::report::Kind;
+use crate::symptom::{Subject, Symptom};
+use crate::system::{System, WHOLE};
+use crate::timeline::ratio;
+use std::collections::BTreeMap;
+
+/// Time by which an effect may seem to come before its cause, or to outlast it.
+const SLACK_SECONDS: f64 = 90.0;
+/// Ratio by which the traffic of a node must have grown for overload to explain its problem.
+const OVERLOAD_FACTOR: f64 = 1.3;
+
+struct Rules<'a> {
+    system: &'a System<'a>,
+    slack: usize,
+    downstream: BTreeMap<usize, Vec<bool>>,
+}
+
+/// Gives each explained symptom the cause of the strongest symptom that explains it. Symptoms are sorted by strength.
+pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
+    let mut rules = Rules { system, slack: system.timeline.steps_in(SLACK_SECONDS), downstream: BTreeMap::new() };
+    let mut parents: Vec<usize> = (0..symptoms.len()).collect();
+    let root = |parents: &[usize], mut index: usize| {
+        while parents[index] != index {
+            index = parents[index];
+        }
+        index
+    };
+    for (index, effect) in symptoms.iter().enumerate().rev() {
+        let explains = |other: &usize| {
+            let cause = &symptoms[*other];
+            cause.cause != effect.cause && rules.explains(cause, effect) && root(&parents, *other) != index
+        };
+        parents[index] = (0..symptoms.len()).find(explains).unwrap_or(index);
+    }
+    for index in 0..symptoms.len() {
+        let (cause, kind) = (symptoms[root(&parents, index)].cause, symptoms[root(&parents, index)].kind);
+        let symptom = &mut symptoms[index];
+        if symptom.cause != cause {
+            symptom.path.push(symptom.cause);
+            symptom.candidates.clear();
+            (symptom.cause, symptom.kind, symptom.is_explained) = (cause, kind, true);
+        }
+    }
+}
+
+impl Rules<'_> {
+    fn explains(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
+        let (a, b) = (&cause.episode.steps, &effect.episode.steps);
+        let shared = (a.end + self.slack).min(b.end).saturating_sub(a.start.saturating_sub(self.slack).max(b.start));
+        if 2 * shared <= b.len() || effect.cause == WHOLE {
+            return false;
+        }
+        let is_absence = matches!(effect.kind, Kind::Silence | Kind::TrafficDrop | Kind::MissingOperation);
+        if cause.cause == WHOLE {
+            return is_absence || effect.sign == Kind::TrafficDrop || effect.kind == Kind::Unreachable && effect.subject == Subject::Other;
+        }
+        if matches!(cause.kind, Kind::Retries | Kind::TrafficSurge) && cause.sign == cause.kind && !is_absence {
+            return self.overloads(cause, effect);
+        }
+        let is_side_effect = is_absence || matches!(effect.kind, Kind::NewErrors | Kind::Saturation | Kind::QueueLag | Kind::TrafficSurge);
+        if !is_side_effect {
+            return false;
+        }
+        let passes = cause.path.contains(&effect.cause) || cause.node == effect.cause;
+        match cause.sign {
+            Kind::Errors | Kind::Unreachable if cause.subject != Subject::Other => {
+                passes && effect.kind != Kind::TrafficSurge && (effect.kind != Kind::NewErrors || cause.events * 10.0 >= effect.events)
+            }
+            Kind::Latency | Kind::Network => passes && cause.is_harmful && effect.kind != Kind::TrafficSurge,
+            Kind::TrafficDrop => {
+                let lacks_callee = effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);
+                passes && is_absence || lacks_callee && cause.kind != Kind::MissingOperation
+            }
+            Kind::QueueLag => false,
+            _ => self.disturbs_caller(cause, effect),
+        }
+    }
+
+    /// Whether more calls have overloaded a node further down.
+    fn overloads(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
+        let system = self.system;
+        let server = match cause.subject {
+            Subject::Calls(edge) => system.edges[edge].server,
+            _ => cause.cause,
+        };
+        let is_later = effect.episode.steps.start + self.slack >= cause.episode.steps.start;
+        let calls = system.incoming(effect.cause).map(|(_, edge)| cause.episode.rates(&edge.calls.count));
+        let (usual, rate) = calls.fold((0.0, 0.0), |sum, rates| (sum.0 + rates.0, sum.1 + rates.1));
+        is_later && ratio(rate, usual) >= OVERLOAD_FACTOR && (effect.cause == server || self.reaches(server, effect.cause))
+    }
+
+    /// Whether a callee's errors or early returns account for those of a caller, though no span has failed.
+    fn disturbs_caller(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
+        let is_quiet = |sign| matches!(sign, Kind::NewErrors | Kind::MissingOperation);
+        if !matches!(effect.kind, Kind::NewErrors | Kind::MissingOperation) {
+            return false;
+        }
+        if matches!(cause.sign, Kind::Restarts | Kind::OomKills | Kind::Unreachable) {
+            return self.system.outgoing(effect.cause).any(|(_, edge)| edge.server == cause.cause);
+        }
+        if !is_quiet(cause.sign) || !self.reaches(effect.cause, cause.node) {
+            return false;
+        }
+        let shared = effect.trace_ids.iter().take(50).filter(|id| cause.trace_ids.contains(id)).count();
+        // Lists of examples that are far from complete may miss each other by chance.
+        let is_listed = |one: &Symptom| 2.0 * one.trace_ids.len() as f64 >= one.events;
+        if is_quiet(effect.sign) && (is_listed(cause) || shared > 0) && !effect.trace_ids.is_empty() {
+            return 3 * shared >= effect.trace_ids.len().min(50).min(cause.trace_ids.len()).max(1);
+        }
+        let is_together = cause.episode.steps.start.abs_diff(effect.episode.steps.start) <= self.slack;
+        is_together && 2.0 * cause.events >= effect.events
+    }
+
+    fn reaches(&mut self, from: usize, to: usize) -> bool {
+        self.downstream.entry(from).or_insert_with(|| self.system.downstream(from))[to]
+    }
+}

@@ -1,0 +1,265 @@
+//! Groups symptoms by their cause and time, and ranks the groups.
+
+use crate::change::SIGNIFICANCE_STRONG;
+use crate::describe::split;
+use crate::distinction::distinction;
+use crate::observations::{Deployment, Observations};
+use crate::report::{Confidence, Evidence, Finding, Kind, Section, State};
+use crate::symptom::{Subject, Symptom};
+use crate::system::{System, WHOLE};
+use crate::timeline::{PRESENT_SECONDS, largest};
+use crate::wording::{amount, counted, duration, quote};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+const EVIDENCE_MAX: usize = 8;
+const AFFECTED_MAX: usize = 50;
+const CANDIDATES_MAX: usize = 3;
+/// A deployment is named if a problem began at most this long after it.
+const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
+/// Episodes that are closer are one occurrence.
+const PAUSE_SECONDS_MIN: f64 = 60.0;
+/// Kinds that explain more come first. The first that a cause shows names its finding.
+const KINDS: [Kind; 14] = [
+    Kind::OomKills,
+    Kind::Restarts,
+    Kind::Retries,
+    Kind::TrafficSurge,
+    Kind::Network,
+    Kind::Unreachable,
+    Kind::Saturation,
+    Kind::Errors,
+    Kind::QueueLag,
+    Kind::Latency,
+    Kind::NewErrors,
+    Kind::MissingOperation,
+    Kind::TrafficDrop,
+    Kind::Silence,
+];
+
+/// Symptoms with one cause that follow each other closely. The strongest comes first.
+struct Group<'a> {
+    symptoms: Vec<&'a Symptom>,
+    /// The symptom that says best what is wrong with the cause.
+    lead: &'a Symptom,
+    is_incident: bool,
+    /// The times of the symptoms that matter, in order.
+    occurrences: Vec<Range<usize>>,
+}
+
+/// The findings, ranked. Symptoms are sorted by strength.
+pub fn rank(system: &System<'_>, observations: &Observations, symptoms: &[Symptom]) -> Vec<Finding> {
+    let mut by_id: BTreeMap<(usize, Kind), Group<'_>> = BTreeMap::new();
+    for group in groups(system, symptoms) {
+        let key = (group.lead.cause, group.lead.kind);
+        let merged = match by_id.remove(&key) {
+            Some(earlier) if earlier.is_incident && !group.is_incident => earlier,
+            Some(earlier) if earlier.is_incident == group.is_incident => {
+                Group { occurrences: [earlier.occurrences, group.occurrences].concat(), ..group }
+            }
+            _ => group,
+        };
+        by_id.insert(key, merged);
+    }
+    let mut findings: Vec<Finding> = by_id.values().map(|group| group.finding(system, observations)).collect();
+    findings.sort_by(|a, b| a.section.cmp(&b.section).then(b.score.total_cmp(&a.score)).then(a.id.cmp(&b.id)));
+    findings
+}
+
+/// Groups in the order of time for each cause.
+fn groups<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
+    let mut sorted: Vec<&Symptom> = symptoms.iter().collect();
+    // Harm decides the bounds of a group, so that a long harmless change does not join separate incidents.
+    sorted.sort_by_key(|symptom| (symptom.cause, !symptom.is_incident(), symptom.episode.steps.start));
+    let slack = system.timeline.steps_in(PRESENT_SECONDS / 2.0);
+    let mut groups = Vec::new();
+    for symptoms in sorted.chunk_by(|a, b| a.cause == b.cause) {
+        let mut parts: Vec<(Range<usize>, Vec<&Symptom>)> = Vec::new();
+        for &symptom in symptoms {
+            let steps = &symptom.episode.steps;
+            let near = |(part, _): &&mut (Range<usize>, _)| steps.start < part.end + slack && part.start < steps.end + slack;
+            match parts.iter_mut().rev().find(near) {
+                Some((part, members)) => {
+                    if symptom.is_incident() || !members[0].is_incident() {
+                        part.end = part.end.max(steps.end);
+                    }
+                    members.push(symptom);
+                }
+                None => parts.push((steps.clone(), vec![symptom])),
+            }
+        }
+        parts.sort_by_key(|(part, _)| part.start);
+        groups.extend(parts.into_iter().filter_map(|(_, members)| Group::new(system, members)));
+    }
+    groups
+}
+
+impl<'a> Group<'a> {
+    fn new(system: &System<'_>, mut symptoms: Vec<&'a Symptom>) -> Option<Self> {
+        symptoms.sort_by(|a, b| b.strength().total_cmp(&a.strength()));
+        let is_incident = symptoms.iter().any(|symptom| symptom.is_incident());
+        let counts = |symptom: &&&Symptom| symptom.is_incident() == is_incident && symptom.episode.significance > 0.0;
+        let mut times: Vec<Range<usize>> = symptoms.iter().filter(counts).map(|one| one.episode.steps.clone()).collect();
+        times.sort_by_key(|steps| steps.start);
+        let mut occurrences: Vec<Range<usize>> = Vec::new();
+        for steps in times {
+            match occurrences.last_mut() {
+                Some(last) if steps.start < last.end + system.timeline.steps_in(PAUSE_SECONDS_MIN) => last.end = last.end.max(steps.end),
+                _ => occurrences.push(steps),
+            }
+        }
+        let lead = lead_of(&symptoms, occurrences.last()?, is_incident)?;
+        Some(Self { symptoms, lead, is_incident, occurrences })
+    }
+
+    /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race.
+    fn score(&self, system: &System<'_>, is_deployed: bool) -> f64 {
+        let mut signs = BTreeSet::new();
+        let distinct = self.symptoms.iter().filter(|symptom| signs.insert((symptom.sign, symptom.node == symptom.cause)));
+        let strength: f64 = distinct.zip([1.0, 0.3, 0.2, 0.1]).map(|(symptom, weight)| symptom.strength() * weight).sum();
+        let age = 1.0 - self.latest().start as f64 / system.timeline.steps as f64;
+        strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed))
+    }
+
+    fn latest(&self) -> Range<usize> {
+        self.occurrences.last().cloned().unwrap_or_default()
+    }
+
+    fn deployment<'o>(&self, system: &System<'_>, observations: &'o Observations) -> Option<&'o Deployment> {
+        let timeline = &system.timeline;
+        let start = self.latest().start.min(self.lead.episode.steps.start);
+        let earliest = timeline.start_ms(start) - (DEPLOYMENT_SECONDS_MAX * 1e3) as i64;
+        let times = earliest..timeline.start_ms(start + timeline.steps_in(PAUSE_SECONDS_MIN) + 1);
+        let own = observations.deployments.iter().filter(|one| *one.service == *system.name(self.lead.cause));
+        own.filter(|one| times.contains(&(one.at_ns / 1_000_000))).max_by_key(|one| one.at_ns)
+    }
+
+    fn finding(&self, system: &System<'_>, observations: &Observations) -> Finding {
+        let (lead, timeline, latest) = (self.lead, &system.timeline, self.latest());
+        let id = id_of(lead.kind, system.name(lead.cause));
+        let (is_ongoing, is_expected) = (timeline.is_ongoing(&latest), observations.expected.contains(&id));
+        let deployment = self.deployment(system, observations);
+        let (summary, evidence) = self.account(system, deployment);
+        let names = |nodes: &mut dyn Iterator<Item = usize>, most: usize| -> Vec<String> {
+            let mut seen = BTreeSet::from([lead.cause, WHOLE]);
+            nodes.filter(|node| seen.insert(*node)).take(most).map(|node| system.name(node).to_owned()).collect()
+        };
+        let doubts = if lead.sign == Kind::MissingOperation { &[] } else { &lead.candidates[..] };
+        let candidates = names(&mut doubts.iter().rev().chain(&self.symptoms[0].candidates).copied(), CANDIDATES_MAX);
+        let is_clear = self.symptoms.iter().any(|one| one.episode.significance >= 1.5 * SIGNIFICANCE_STRONG);
+        Finding {
+            id,
+            service: system.name(lead.cause).to_owned(),
+            kind: lead.kind,
+            state: if is_ongoing { State::Ongoing } else { State::Ended },
+            section: match (self.is_incident && !is_expected, is_ongoing) {
+                (true, true) => Section::Now,
+                (true, false) => Section::Earlier,
+                (false, _) => Section::WorthALook,
+            },
+            summary,
+            confidence: if is_clear && doubts.is_empty() { Confidence::Strong } else { Confidence::Weak },
+            score: self.score(system, deployment.is_some()) * if is_ongoing || self.is_incident { 1.0 } else { 0.5 },
+            start_ms: timeline.start_ms(latest.start),
+            end_ms: (!is_ongoing).then(|| timeline.start_ms(latest.end)),
+            occurrences: self.occurrences.len() as u32,
+            is_expected,
+            affected: names(&mut self.symptoms.iter().flat_map(|one| &one.path).copied(), AFFECTED_MAX),
+            candidates,
+            evidence,
+            chart: lead.chart.clone(),
+        }
+    }
+
+    /// The summary and the evidence.
+    fn account(&self, system: &System<'_>, deployment: Option<&Deployment>) -> (String, Vec<Evidence>) {
+        let (lead, timeline) = (self.lead, &system.timeline);
+        let mut summary = lead.text.clone();
+        let mut evidence = vec![evidence_of(lead)];
+        let mut fact = |text: String, time_ms| evidence.push(Evidence { text, time_ms, ..Evidence::default() });
+        let own = || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| one.node == lead.cause));
+        if let Some(apart) = own().take(3).find_map(|one| distinction(system, one.subject, one.sign, &one.episode)) {
+            let (name, value) = (apart.name, apart.value);
+            summary += &format!("; {} with {name} = {value}", if apart.bad_share > 0.97 { "only" } else { "mostly" });
+            let [bad, good] = [apart.bad_share, apart.good_share].map(|share| amount(share, crate::report::Unit::Share));
+            fact(format!("{bad} of the failed or slow spans have {name} = {value}, but {good} of the others."), None);
+        }
+        if let Some(Deployment { service, version, previous, at_ns }) = deployment {
+            summary += &format!("; it began after the deployment of {version}");
+            let replaced = if previous.is_empty() { String::new() } else { format!(" in place of {previous}") };
+            fact(format!("Version {version} of {service} was deployed{replaced}."), Some(at_ns / 1_000_000));
+        }
+        if self.occurrences.len() > 1 {
+            let span = duration(timeline.seconds_of(&(self.occurrences[0].start..timeline.steps)));
+            summary += &format!("; it happened {} in the last {span}", counted(self.occurrences.len() as f64, "time"));
+        }
+        evidence.extend([lead].iter().chain(&self.symptoms).find_map(|symptom| commonest_error(system, symptom)));
+        let mut others: Vec<&Symptom> = self.symptoms.clone();
+        others.sort_by_key(|one| (one.node != lead.cause, one.episode.steps.end <= self.latest().start));
+        let mut titles = BTreeSet::from([&lead.chart.title]);
+        let mut signs = BTreeMap::from([((lead.node, lead.sign), 1)]);
+        for symptom in others.into_iter().filter(|one| titles.insert(&one.chart.title)) {
+            let count = signs.entry((symptom.node, symptom.sign)).or_default();
+            *count += 1;
+            if *count <= 2 && evidence.len() < EVIDENCE_MAX {
+                evidence.push(evidence_of(symptom));
+            }
+        }
+        (summary + ".", evidence)
+    }
+}
+
+/// Chooses among the symptoms of the latest occurrence. A harmless change leads only if it came with the harm and can cause it.
+fn lead_of<'a>(symptoms: &[&'a Symptom], latest: &Range<usize>, is_incident: bool) -> Option<&'a Symptom> {
+    let is_harmful = |kind: Kind| symptoms.iter().any(|one| one.kind == kind && one.is_incident());
+    let rated = symptoms.iter().filter(|one| !one.is_explained).map(|&one| {
+        let steps = &one.episode.steps;
+        let is_current = steps.start < latest.end + 2 && latest.start < steps.end + 2;
+        let can_cause = matches!(one.kind, Kind::OomKills | Kind::Restarts | Kind::Retries | Kind::TrafficSurge)
+            || one.kind == Kind::Saturation && !one.episode.baseline.is_empty() && is_harmful(Kind::Latency);
+        let counts = if is_incident { is_harmful(one.kind) || can_cause } else { one.kind == symptoms[0].kind };
+        let rank = KINDS.iter().position(|kind| *kind == one.kind).unwrap_or(KINDS.len());
+        let is_at_cause = one.node == one.cause || matches!(one.subject, Subject::Calls(_)) && one.path.len() <= 1;
+        let is_direct = one.sign == one.kind || one.sign == Kind::TrafficDrop;
+        let is_whole = !matches!(one.subject, Subject::Requests(_, Some(_)));
+        let points = [(is_current, 2_000.0), (counts, 1_000.0), (is_at_cause, 8.0), (is_direct, 4.0), (one.episode.significance > 0.0, 2.0), (is_whole, 1.0)];
+        (one, points.iter().map(|(holds, points)| f64::from(*holds) * points).sum::<f64>() - 20.0 * rank as f64)
+    });
+    largest(rated).map(|(symptom, _)| symptom).or(symptoms.first().copied())
+}
+
+fn evidence_of(symptom: &Symptom) -> Evidence {
+    let trace_id = symptom.trace_ids.first().map(|id| format!("{id:032x}"));
+    Evidence { text: format!("{}.", symptom.text), time_ms: None, query: symptom.query.clone(), trace_id }
+}
+
+/// The most frequent message of the failed spans of a symptom.
+fn commonest_error(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
+    if !matches!(symptom.sign, Kind::Errors | Kind::Unreachable) {
+        return None;
+    }
+    let mut counts = BTreeMap::new();
+    for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
+        let span = &system.traces.spans[span];
+        if let Some(error) = span.error.as_deref().filter(|error| !error.trim().is_empty()) {
+            counts.entry(error).or_insert((0.0, span.trace_id)).0 += 1.0;
+        }
+    }
+    let ((error, trace_id), _) = largest(counts.into_iter().map(|(error, (count, id))| ((error, id), count)))?;
+    let text = format!("The most frequent error in {} is {}.", system.name(symptom.node), quote(error));
+    Some(Evidence { text, time_ms: None, query: symptom.query.clone(), trace_id: Some(format!("{trace_id:032x}")) })
+}
+
+/// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.
+fn id_of(kind: Kind, service: &str) -> String {
+    let kind = format!("{kind:?}").to_lowercase();
+    let safe: String = service.chars().filter(|c| c.is_ascii_alphanumeric() || "-_".contains(*c)).take(64).collect();
+    if service.is_empty() {
+        kind
+    } else if safe == service {
+        format!("{kind}-{safe}")
+    } else {
+        let hash = service.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+        format!("{kind}-{safe}-{hash:016x}")
+    }
+}

@@ -1,0 +1,45 @@
+//! Queries that show the data behind a fact.
+
+use crate::report::{Language, Query};
+
+/// A string literal that LogQL, PromQL and TraceQL all read.
+pub fn literal(text: &str) -> String {
+    let mut literal = String::from('"');
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => literal.extend(['\\', character]),
+            _ if character.is_control() => literal.push_str(&format!("\\u{:04x}", u32::from(character))),
+            _ => literal.push(character),
+        }
+    }
+    literal + "\""
+}
+
+/// Finds the spans of a service that meet further conditions, each of which begins with ` && `.
+pub fn spans(service: &str, conditions: &str) -> Query {
+    let text = format!("{{ resource.service.name = {}{conditions} }}", literal(service));
+    Query { language: Language::Traceql, text }
+}
+
+/// Finds the spans of a server that are children of such spans of a client.
+pub fn answers(client: &str, conditions: &str, server: &str) -> Query {
+    let text = format!("{} > {}", spans(client, conditions).text, spans(server, "").text);
+    Query { language: Language::Traceql, text }
+}
+
+pub fn named(operation: &str) -> String {
+    format!(" && name = {}", literal(operation))
+}
+
+pub fn slower_than(seconds: f64) -> String {
+    format!(" && duration > {:.0}ms", (seconds * 1e3).clamp(1.0, 1e9))
+}
+
+pub fn lines(service: &str) -> Query {
+    Query { language: Language::Logql, text: format!("{{service_name={}}}", literal(service)) }
+}
+
+pub fn error_lines(service: &str) -> Query {
+    let text = format!("{} | detected_level=~\"error|critical|fatal\"", lines(service).text);
+    Query { language: Language::Logql, text }
+}

@@ -1,0 +1,55 @@
+//! The table of services.
+
+use crate::report::{ServiceSummary, Trend};
+use crate::system::{Node, System};
+use crate::timeline::{first_step, quantile, total};
+use std::ops::Range;
+
+const POINTS_MAX: usize = 60;
+
+/// A row for each service that has requests or logs, ordered by name.
+pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
+    let has_data = |node: &&Node| [&node.requests.count, &node.lines].iter().any(|counts| first_step(counts) < counts.len());
+    system.services().map(|(_, node)| node).filter(has_data).map(|node| summary(system, node)).collect()
+}
+
+fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
+    let (timeline, requests, first) = (&system.timeline, &node.requests, system.first_step());
+    let rate = |counts: &[f64]| {
+        // Time before the first data, and time whose data is on its way, would lower the rate.
+        trend(system, !counts.is_empty(), &|steps| {
+            let end = if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };
+            let steps = steps.start.max(first)..end;
+            total(counts, &steps) / timeline.seconds_of(&steps)
+        })
+    };
+    let share = |hits: &[f64], counts: &[f64]| {
+        trend(system, !counts.is_empty(), &|steps| total(hits, &steps) / total(counts, &steps))
+    };
+    let mut durations = vec![Vec::new(); timeline.steps];
+    if node.p95_seconds.is_empty() {
+        requests.spans.iter().for_each(|span| durations[system.traces.steps[*span]].push(system.traces.seconds(*span)));
+    }
+    let p95 = |steps: Range<usize>| match node.p95_seconds.get(steps.clone()) {
+        Some(values) => quantile(&mut values.iter().copied().filter(|value| !value.is_nan()).collect::<Vec<f64>>(), 0.5),
+        None => quantile(&mut durations[steps].concat(), 0.95),
+    };
+    ServiceSummary {
+        name: node.name.to_string(),
+        requests_per_second: rate(&requests.count),
+        failed_share: share(&requests.failed, &requests.count),
+        p95_seconds: trend(system, node.is_instrumented(), &p95),
+        lines_per_second: rate(&node.lines),
+        error_line_share: share(&node.error_lines, &node.lines),
+    }
+}
+
+fn trend(system: &System<'_>, is_known: bool, figure: &dyn Fn(Range<usize>) -> f64) -> Trend {
+    if !is_known {
+        return Trend::default();
+    }
+    let (start, steps) = (system.timeline.range_start, system.timeline.steps - system.timeline.range_start);
+    let points = steps.min(POINTS_MAX);
+    let values = (0..points).map(|point| figure(start + point * steps / points..start + (point + 1) * steps / points));
+    Trend { recent: Some(figure(system.timeline.present())).filter(|value| value.is_finite()), values: values.collect() }
+}

@@ -1,0 +1,93 @@
+//! One change in one series, with the node that is blamed for it.
+
+use crate::change::{Episode, SIGNIFICANCE_STRONG};
+use crate::observations::Series;
+use crate::report::{Chart, Kind, Query, Unit};
+use crate::timeline::Timeline;
+
+/// The requests or calls in which a symptom shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// A node, and perhaps the index of one of its operations.
+    Requests(usize, Option<usize>),
+    Calls(usize),
+    /// Logs, a metric or the shape of traces.
+    Other,
+}
+
+#[derive(Clone, Debug)]
+pub struct Symptom {
+    pub subject: Subject,
+    /// The node at which it shows.
+    pub node: usize,
+    /// The kind of change that it shows.
+    pub sign: Kind,
+    /// The node to which the call graph leads from there.
+    pub cause: usize,
+    /// The kind of problem that the cause has.
+    pub kind: Kind,
+    /// The nodes between `node` and `cause`, with the first and without the last.
+    pub path: Vec<usize>,
+    pub candidates: Vec<usize>,
+    pub episode: Episode,
+    /// Whether users or operators feel it. Other symptoms make an incident only beside such a one.
+    pub is_harmful: bool,
+    /// Whether it has its cause from another symptom.
+    pub is_explained: bool,
+    /// Size of the effect, from 0 to 1.
+    pub severity: f64,
+    /// Number of requests or lines that show it.
+    pub events: f64,
+    /// A sentence without its full stop.
+    pub text: String,
+    pub query: Option<Query>,
+    /// Traces that show it.
+    pub trace_ids: Vec<u128>,
+    pub chart: Chart,
+}
+
+impl Symptom {
+    /// A symptom that is its own cause.
+    pub fn new(node: usize, kind: Kind, episode: Episode, text: String, chart: Chart) -> Self {
+        Self {
+            subject: Subject::Other,
+            node,
+            sign: kind,
+            cause: node,
+            kind,
+            path: Vec::new(),
+            candidates: Vec::new(),
+            episode,
+            is_harmful: false,
+            is_explained: false,
+            severity: 0.0,
+            events: 0.0,
+            text,
+            query: None,
+            trace_ids: Vec::new(),
+            chart,
+        }
+    }
+
+    /// Whether it is harmful, and beyond chance.
+    pub fn is_incident(&self) -> bool {
+        self.is_harmful && self.episode.significance >= SIGNIFICANCE_STRONG
+    }
+
+    /// Significance counts by its logarithm: beyond doubt, the size of the effect matters more.
+    pub fn strength(&self) -> f64 {
+        self.episode.significance.min(1_000.0).ln_1p() * (1.0 + self.severity.clamp(0.0, 1.0))
+    }
+
+    /// Whether the episodes overlap or are at most `slack` steps apart.
+    pub fn overlaps(&self, other: &Self, slack: usize) -> bool {
+        let (a, b) = (&self.episode.steps, &other.episode.steps);
+        a.start < b.end + slack && b.start < a.end + slack
+    }
+}
+
+/// A chart over the whole grid.
+pub fn chart(timeline: &Timeline, title: String, unit: Unit, values: Series, baseline: Option<f64>) -> Chart {
+    let step_ms = (timeline.step_seconds * 1e3).round() as i64;
+    Chart { title, unit, start_ms: timeline.start_ms(0), step_ms, values, baseline }
+}

@@ -1,0 +1,100 @@
+//! Spans linked into trees.
+
+use crate::observations::{Span, SpanKind};
+use crate::timeline::Timeline;
+use std::collections::HashMap;
+
+/// Spans whose request lies further up belong to no request. This also ends cycles of parents.
+const DEPTH_MAX: usize = 64;
+
+/// The spans of the observations. Spans are named by their index there.
+pub struct Traces<'a> {
+    pub spans: &'a [Span],
+    /// Spans within the grid, without duplicates, ordered by trace.
+    pub order: Vec<usize>,
+    pub steps: Vec<usize>,
+    pub parents: Vec<Option<usize>>,
+    /// Equal for the spans that have the same service and name.
+    pub operations: Vec<usize>,
+    /// The children of span `i` are `children[offsets[i]..offsets[i + 1]]`.
+    children: Vec<usize>,
+    offsets: Vec<usize>,
+}
+
+impl<'a> Traces<'a> {
+    pub fn new(spans: &'a [Span], timeline: &Timeline) -> Self {
+        let steps: Vec<usize> = spans.iter().map(|span| timeline.step_at(span.start_ns).unwrap_or(usize::MAX)).collect();
+        let within = spans.iter().enumerate().filter(|(index, _)| steps[*index] != usize::MAX);
+        let mut keys: Vec<(u128, u64, usize)> = within.map(|(index, span)| (span.trace_id, span.span_id, index)).collect();
+        keys.sort_unstable();
+        keys.dedup_by_key(|key| (key.0, key.1));
+        let mut parents = vec![None; spans.len()];
+        let mut offsets = vec![0; spans.len() + 1];
+        let mut operations = vec![0; spans.len()];
+        let mut ids: HashMap<(&str, &str), usize> = HashMap::new();
+        for trace in keys.chunk_by(|a, b| a.0 == b.0) {
+            for &(_, id, index) in trace {
+                let (span, next) = (&spans[index], ids.len());
+                operations[index] = *ids.entry((&span.source.service, &span.name)).or_insert(next);
+                if span.parent_id != 0
+                    && span.parent_id != id
+                    && let Ok(position) = trace.binary_search_by_key(&span.parent_id, |key| key.1)
+                {
+                    parents[index] = Some(trace[position].2);
+                    offsets[trace[position].2] += 1;
+                }
+            }
+        }
+        for index in 1..offsets.len() {
+            offsets[index] += offsets[index - 1];
+        }
+        let order: Vec<usize> = keys.into_iter().map(|key| key.2).collect();
+        let mut children = vec![0; offsets[spans.len()]];
+        for (index, parent) in order.iter().filter_map(|index| Some((*index, parents[*index]?))) {
+            offsets[parent] -= 1;
+            children[offsets[parent]] = index;
+        }
+        Self { spans, order, steps, parents, operations, children, offsets }
+    }
+
+    pub fn children(&self, span: usize) -> &[usize] {
+        &self.children[self.offsets[span]..self.offsets[span + 1]]
+    }
+
+    pub fn seconds(&self, span: usize) -> f64 {
+        self.spans[span].duration_ns.max(0) as f64 / 1e9
+    }
+
+    /// Whether a span is a request, message or job that its service handles.
+    pub fn is_request(&self, index: usize) -> bool {
+        let span = &self.spans[index];
+        match self.parents[index].map(|parent| &self.spans[parent]) {
+            Some(parent) if parent.source.service != span.source.service => true,
+            Some(parent) => {
+                matches!(span.kind, SpanKind::Server | SpanKind::Consumer)
+                    && matches!(parent.kind, SpanKind::Client | SpanKind::Producer)
+            }
+            None => span.parent_id == 0 || matches!(span.kind, SpanKind::Server | SpanKind::Consumer),
+        }
+    }
+
+    pub fn is_call(&self, span: usize) -> bool {
+        matches!(self.spans[span].kind, SpanKind::Client | SpanKind::Producer)
+    }
+
+    /// The request for which a span works.
+    pub fn request_of(&self, span: usize) -> Option<usize> {
+        std::iter::successors(Some(span), |span| self.parents[*span]).take(DEPTH_MAX).find(|span| self.is_request(*span))
+    }
+}
+
+/// Length of the union of intervals, so that parallel calls count once.
+pub fn union_length(intervals: &mut [(i64, i64)]) -> i64 {
+    intervals.sort_unstable();
+    let (mut length, mut reached) = (0_i64, i64::MIN);
+    for &(start, end) in &*intervals {
+        length = length.saturating_add(end.saturating_sub(start.max(reached)).max(0));
+        reached = reached.max(end);
+    }
+    length
+}

@@ -1,0 +1,63 @@
+//! Numbers, durations and lists as parts of sentences.
+
+use crate::report::Unit;
+use crate::timeline::Timeline;
+use std::ops::Range;
+
+/// Characters of a message that are quoted.
+const QUOTE_CHARS_MAX: usize = 160;
+
+/// A number with two or three significant digits.
+pub fn number(value: f64) -> String {
+    let decimals = if value >= 10.0 || value <= 0.0 { 0 } else { (1.0 - value.log10().floor()).min(4.0) as usize };
+    let text = format!("{value:.decimals$}");
+    if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.').to_owned() } else { text }
+}
+
+/// A number with its unit.
+pub fn amount(value: f64, unit: Unit) -> String {
+    let (scale, name) = match unit {
+        Unit::Share => (0.01, "%"),
+        Unit::Seconds if value < 1.0 => (0.001, " ms"),
+        Unit::Seconds => (1.0, " s"),
+        Unit::PerSecond => (1.0, "/s"),
+        Unit::Bytes if value < 1e9 => (1e6, " MB"),
+        Unit::Bytes => (1e9, " GB"),
+        Unit::Cores => (1.0, " cores"),
+        Unit::Number => (1.0, ""),
+    };
+    format!("{}{name}", number(value / scale))
+}
+
+/// A count with its noun, such as "1 time" or "3 times".
+pub fn counted(count: f64, noun: &str) -> String {
+    let count = count.round();
+    format!("{count:.0} {noun}{}", if count == 1.0 { "" } else { "s" })
+}
+
+pub fn duration(seconds: f64) -> String {
+    match seconds {
+        ..100.0 => counted(seconds, "second"),
+        ..7_200.0 => counted(seconds / 60.0, "minute"),
+        ..172_800.0 => counted(seconds / 3_600.0, "hour"),
+        _ => counted(seconds / 86_400.0, "day"),
+    }
+}
+
+/// Names the window of a figure: "in the last 12 minutes" or "during 4 minutes".
+pub fn window(timeline: &Timeline, steps: &Range<usize>) -> String {
+    if steps.end + 1 >= timeline.settled {
+        format!("in the last {}", duration(timeline.seconds_of(&(steps.start..timeline.steps))))
+    } else {
+        format!("during {}", duration(timeline.seconds_of(steps)))
+    }
+}
+
+/// The first line of a message, shortened and in quotation marks.
+pub fn quote(text: &str) -> String {
+    let line = text.trim().lines().next().unwrap_or_default();
+    match line.char_indices().nth(QUOTE_CHARS_MAX) {
+        Some((end, _)) => format!("“{}…”", &line[..end]),
+        None => format!("“{line}”"),
+    }
+}
