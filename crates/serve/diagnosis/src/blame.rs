@@ -36,7 +36,8 @@ struct Walk<'a> {
 
 /// Sets the cause of a symptom. Returns the same episode as it shows at the cause, if that is another figure.
 pub fn follow(system: &System<'_>, symptom: &mut Symptom) -> Option<Symptom> {
-    let mut walk = Walk { system, episode: &symptom.episode, path: vec![symptom.node], candidates: Vec::new() };
+    let mut walk =
+        Walk { system, episode: &symptom.episode, path: vec![symptom.node], candidates: Vec::new() };
     let load = load_of(system, symptom.subject)?;
     let verdict = match (symptom.subject, symptom.sign) {
         (Subject::Requests(node, _), Kind::Errors) => walk.failed_requests(node, symptom.subject, load),
@@ -47,7 +48,9 @@ pub fn follow(system: &System<'_>, symptom: &mut Symptom) -> Option<Symptom> {
         (Subject::Calls(edge), Kind::Latency) => walk.peer(edge, Kind::Latency),
         (Subject::Calls(edge), Kind::Network) => walk.network(edge),
         (Subject::Calls(edge), Kind::Retries) => walk.multiplied_calls(edge),
-        (Subject::Calls(edge), _) => verdict(system.edges[edge].server, symptom.kind, symptom.subject, symptom.sign),
+        (Subject::Calls(edge), _) => {
+            verdict(system.edges[edge].server, symptom.kind, symptom.subject, symptom.sign)
+        }
         _ => return None,
     };
     (symptom.path, symptom.candidates) = (walk.path, walk.candidates);
@@ -57,7 +60,11 @@ pub fn follow(system: &System<'_>, symptom: &mut Symptom) -> Option<Symptom> {
         return None;
     }
     let episode = Episode { significance: 0.0, ..symptom.episode.clone() };
-    Some(Symptom { cause: verdict.cause, kind: verdict.kind, ..describe(system, verdict.subject, verdict.sign, episode) })
+    Some(Symptom {
+        cause: verdict.cause,
+        kind: verdict.kind,
+        ..describe(system, verdict.subject, verdict.sign, episode)
+    })
 }
 
 fn verdict(cause: usize, kind: Kind, subject: Subject, sign: Kind) -> Verdict {
@@ -78,7 +85,13 @@ impl<'a> Walk<'a> {
     }
 
     /// Chooses between a node's own part of an effect and the parts of its edges.
-    fn choose(&mut self, node: usize, effect: f64, own: Option<f64>, parts: Vec<(usize, f64)>) -> Option<usize> {
+    fn choose(
+        &mut self,
+        node: usize,
+        effect: f64,
+        own: Option<f64>,
+        parts: Vec<(usize, f64)>,
+    ) -> Option<usize> {
         let (best, part) = largest(parts.iter().copied()).filter(|(_, part)| *part > 0.0)?;
         let others: f64 = parts.iter().map(|(_, part)| part.max(0.0)).sum();
         let own = own.unwrap_or(effect - others);
@@ -94,7 +107,8 @@ impl<'a> Walk<'a> {
     fn failed_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
         let (node, episode) = (&self.system.nodes[id], self.episode);
         let effect = episode.excess(&load.failed, &load.count);
-        let own = (!node.own_failed.is_empty()).then(|| episode.excess(&node.own_failed, &node.requests.count));
+        let own =
+            (!node.own_failed.is_empty()).then(|| episode.excess(&node.own_failed, &node.requests.count));
         let parts = self.awaited_calls(id).map(|(id, edge)| {
             let seen = episode.excess(&edge.calls.failed, &edge.calls.count);
             // Some clients do not mark a call whose server failed.
@@ -116,7 +130,7 @@ impl<'a> Walk<'a> {
             return self.peer(id, Kind::Errors);
         }
         let effect = episode.excess(&edge.calls.failed, &edge.calls.count);
-        if effect > 0.0 && episode.excess(&edge.lost, &edge.calls.count) >= MOST * effect {
+        if effect > 0.0 && self.lost_calls(edge) >= MOST * effect {
             return verdict(edge.server, Kind::Unreachable, subject, Kind::Unreachable);
         }
         if episode.excess(&server.requests.failed, &server.requests.count) >= MUCH * effect
@@ -133,6 +147,15 @@ impl<'a> Walk<'a> {
         verdict(edge.server, Kind::Errors, subject, Kind::Errors)
     }
 
+    /// The failed calls that did not arrive, beyond the usual ones. A server that only has metrics never shows that one arrived.
+    fn lost_calls(&self, edge: &Edge) -> f64 {
+        let is_traced = self
+            .system
+            .incoming(edge.server)
+            .any(|(_, edge)| edge.gaps.count.iter().any(|count| *count > 0.0));
+        if is_traced { self.episode.excess(&edge.lost, &edge.calls.count) } else { 0.0 }
+    }
+
     fn slow_requests(&mut self, id: usize, subject: Subject, load: &Load) -> Verdict {
         let (node, episode) = (&self.system.nodes[id], self.episode);
         let added = |seconds: &[f64]| episode.excess(seconds, &node.requests.count);
@@ -140,7 +163,14 @@ impl<'a> Walk<'a> {
         let parts = self.awaited_calls(id).map(|(id, edge)| {
             // More calls count only if each request makes more; otherwise the mix of requests has changed.
             let is_multiplied = self.multiple(edge) >= MULTIPLE_MIN;
-            (id, if is_multiplied { added(&edge.calls.seconds) } else { episode.excess(&edge.calls.seconds, &edge.calls.count) })
+            (
+                id,
+                if is_multiplied {
+                    added(&edge.calls.seconds)
+                } else {
+                    episode.excess(&edge.calls.seconds, &edge.calls.count)
+                },
+            )
         });
         let parts = parts.collect();
         match self.choose(id, episode.excess(&load.seconds, &load.count), own, parts) {
@@ -151,7 +181,11 @@ impl<'a> Walk<'a> {
 
     /// The factor by which the calls for each request have grown.
     fn multiple(&self, edge: &Edge) -> f64 {
-        let requests = if edge.callers.is_empty() { &self.system.nodes[edge.client].requests.count } else { &edge.callers };
+        let requests = if edge.callers.is_empty() {
+            &self.system.nodes[edge.client].requests.count
+        } else {
+            &edge.callers
+        };
         let (usual, calls) = self.episode.levels(&edge.calls.count, requests);
         ratio(calls, usual)
     }
@@ -165,7 +199,7 @@ impl<'a> Walk<'a> {
         if !self.system.nodes[edge.server].is_instrumented() {
             return self.peer(id, Kind::Latency);
         }
-        if episode.excess(&edge.lost, &edge.calls.count) >= MUCH * episode.during(&edge.calls.count) {
+        if self.lost_calls(edge) >= MUCH * episode.during(&edge.calls.count) {
             return verdict(edge.server, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable);
         }
         if self.added_gap(edge) >= MOST * (mean - usual) {
@@ -187,7 +221,8 @@ impl<'a> Walk<'a> {
     /// The edges of a node that are delayed by about `added` seconds, less half of those that are not.
     fn delayed_edges(&self, node: usize, added: f64) -> f64 {
         let edges = self.system.incoming(node).chain(self.system.outgoing(node)).map(|(_, edge)| edge);
-        let used = edges.filter(|edge| edge.kind != PeerKind::Queue && self.episode.during(&edge.calls.count) > 0.0);
+        let used =
+            edges.filter(|edge| edge.kind != PeerKind::Queue && self.episode.during(&edge.calls.count) > 0.0);
         used.map(|edge| if self.added_gap(edge) >= added / 5.0 { 1.0 } else { -0.5 }).sum()
     }
 
@@ -195,11 +230,17 @@ impl<'a> Walk<'a> {
     fn network(&mut self, id: usize) -> Verdict {
         let edge = &self.system.edges[id];
         let added = self.added_gap(edge);
-        let (client, server) = (self.delayed_edges(edge.client, added), self.delayed_edges(edge.server, added));
+        let (client, server) =
+            (self.delayed_edges(edge.client, added), self.delayed_edges(edge.server, added));
         if client == server {
             self.candidates.push(edge.client);
         }
-        verdict(if client > server { edge.client } else { edge.server }, Kind::Network, Subject::Calls(id), Kind::Network)
+        verdict(
+            if client > server { edge.client } else { edge.server },
+            Kind::Network,
+            Subject::Calls(id),
+            Kind::Network,
+        )
     }
 
     /// Blames a database or an outside host, unless only this client or some of its instances have the problem.
@@ -210,11 +251,14 @@ impl<'a> Walk<'a> {
             let (usual, level) = episode.levels(sums, &edge.calls.count);
             level - usual
         };
-        let is_delayed = |(_, other): (usize, &Edge)| other.kind != PeerKind::Queue && self.added_gap(other) >= rise(edge) / 5.0;
+        let is_delayed = |(_, other): (usize, &Edge)| {
+            other.kind != PeerKind::Queue && self.added_gap(other) >= rise(edge) / 5.0
+        };
         if sign == Kind::Latency && self.system.incoming(edge.client).any(is_delayed) {
             return verdict(edge.client, Kind::Network, subject, sign);
         }
-        let is_used = |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
+        let is_used =
+            |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
         let others = self.system.incoming(edge.server).filter(is_used).map(|(_, other)| rise(other));
         let is_alone = others.reduce(f64::max).is_some_and(|most| most < rise(edge) / 20.0);
         if is_alone || distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source) {
@@ -238,8 +282,10 @@ impl<'a> Walk<'a> {
     fn source_of_change(&self, node: usize) -> Option<(usize, f64)> {
         let change = |counts: &[f64]| self.episode.rates(counts).1 - self.episode.rates(counts).0;
         let effect = change(&self.system.nodes[node].requests.count);
-        let parts = || self.system.incoming(node).map(|(id, edge)| (id, change(&edge.calls.count) * effect.signum()));
-        let (best, _) = largest(parts()).filter(|_| parts().map(|part| part.1).sum::<f64>() >= MOST * effect.abs())?;
+        let parts =
+            || self.system.incoming(node).map(|(id, edge)| (id, change(&edge.calls.count) * effect.signum()));
+        let (best, _) =
+            largest(parts()).filter(|_| parts().map(|part| part.1).sum::<f64>() >= MOST * effect.abs())?;
         Some((best, self.factor(&self.system.edges[best].calls.count)))
     }
 
@@ -254,7 +300,9 @@ impl<'a> Walk<'a> {
             let (usual, rate) = episode.rates(&system.nodes[node].requests.count);
             let lost = largest(system.incoming(node).map(|(id, edge)| (id, episode.rates(&edge.lost).1)));
             return match lost {
-                Some((id, lost)) if lost >= 0.1 * (usual - rate) => verdict(node, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable),
+                Some((id, lost)) if lost >= 0.1 * (usual - rate) => {
+                    verdict(node, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable)
+                }
                 _ if rate <= 0.02 * usual => verdict(node, Kind::Silence, subject, Kind::TrafficDrop),
                 _ => verdict(node, Kind::TrafficDrop, subject, Kind::TrafficDrop),
             };
@@ -289,6 +337,10 @@ impl<'a> Walk<'a> {
         if self.factor(&self.system.nodes[edge.client].requests.count) >= factor.sqrt() {
             return if self.enter(edge.client).is_some() { self.more_requests(edge.client) } else { here };
         }
-        if self.multiple(edge) >= MULTIPLE_MIN && edge.kind != PeerKind::Queue { self.multiplied_calls(id) } else { here }
+        if self.multiple(edge) >= MULTIPLE_MIN && edge.kind != PeerKind::Queue {
+            self.multiplied_calls(id)
+        } else {
+            here
+        }
     }
 }

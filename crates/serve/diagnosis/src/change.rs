@@ -112,7 +112,8 @@ impl Mass {
 impl Noise {
     /// Log-likelihood of a mass at a level, without the terms that do not depend on the level.
     fn likelihood(self, mass: Mass, level: f64) -> f64 {
-        let times_log = |count: f64, value: f64| if count > 0.0 { count * value.max(1e-300).ln() } else { 0.0 };
+        let times_log =
+            |count: f64, value: f64| if count > 0.0 { count * value.max(1e-300).ln() } else { 0.0 };
         match self {
             Self::Binomial => times_log(mass.sum, level) + times_log(mass.weight - mass.sum, 1.0 - level),
             Self::Poisson => times_log(mass.sum, level) - mass.weight * level,
@@ -149,7 +150,8 @@ impl<'a> Test<'a> {
         if self.noise != Noise::Gaussian && self.sums.iter().all(|sum| *sum <= 0.0) {
             return episodes;
         }
-        let mut masses: Vec<Mass> = self.sums.iter().zip(self.weights).map(|(s, w)| self.mass(*s, *w)).collect();
+        let mut masses: Vec<Mass> =
+            self.sums.iter().zip(self.weights).map(|(s, w)| self.mass(*s, *w)).collect();
         let Some(first) = masses.iter().position(|mass| mass.weight > 0.0) else { return episodes };
         let mut is_healthy: Vec<bool> = (0..masses.len()).map(|step| step >= first).collect();
         for _ in 0..PASSES {
@@ -224,7 +226,9 @@ impl<'a> Test<'a> {
         // No level is taken as certain, or else a single exception would decide a step.
         let (low, high) = match self.noise {
             Noise::Gaussian => (usual.level(), unusual.level()),
-            Noise::Binomial => ((usual.sum + 0.5) / (usual.weight + 1.0), unusual.sum / (unusual.weight + 1.0)),
+            Noise::Binomial => {
+                ((usual.sum + 0.5) / (usual.weight + 1.0), unusual.sum / (unusual.weight + 1.0))
+            }
             Noise::Poisson => ((usual.sum + 0.5) / usual.weight, unusual.level().max(usual.level() / 20.0)),
         };
         let dispersion = self.jitter(masses);
@@ -243,7 +247,8 @@ impl<'a> Test<'a> {
     /// Dispersion from the median difference of neighbours, which episodes and trends hardly change.
     fn jitter(&self, masses: &[Mass]) -> f64 {
         let filled: Vec<Mass> = masses.iter().copied().filter(|mass| mass.weight > 0.0).collect();
-        let mut squares: Vec<f64> = filled.windows(2).map(|two| 2.0 * self.noise.contrast(two[0], two[1])).collect();
+        let mut squares: Vec<f64> =
+            filled.windows(2).map(|two| 2.0 * self.noise.contrast(two[0], two[1])).collect();
         (quantile(&mut squares, 0.5) / MEDIAN_OF_SQUARES).max(self.dispersion_min(&filled))
     }
 
@@ -260,12 +265,15 @@ impl<'a> Test<'a> {
         let steps = || baseline.iter().flat_map(Range::clone);
         let filled: Vec<Mass> = steps().map(|step| masses[step]).filter(|mass| mass.weight > 0.0).collect();
         let (before, within) = (sum_of(&filled), sum_of(&masses[run.clone()]));
-        if steps().count() < self.baseline_steps || filled.len() < 2 || !self.is_large(before.level(), within.level())
+        if steps().count() < self.baseline_steps
+            || filled.len() < 2
+            || !self.is_large(before.level(), within.level())
         {
             return None;
         }
         // Blocks as long as the episode show the slow wandering that single steps hide.
-        let block = masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count().min(filled.len() / 5).max(1);
+        let block =
+            masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count().min(filled.len() / 5).max(1);
         let dispersion = self.dispersion(&filled, 1).max(self.dispersion(&filled, block));
         let significance = self.noise.contrast(before, within) / dispersion.max(self.dispersion_min(&filled));
         let episode = Episode { steps: run.clone(), baseline, significance, is_recurring: false };
@@ -275,7 +283,9 @@ impl<'a> Test<'a> {
     /// Pearson's ratio of the observed variance of blocks to the variance that their nature predicts.
     fn dispersion(&self, filled: &[Mass], block: usize) -> f64 {
         let level = sum_of(filled).level();
-        let square = |mass: Mass| ratio((mass.sum - level * mass.weight).powi(2), mass.weight * self.noise.variance(level));
+        let square = |mass: Mass| {
+            ratio((mass.sum - level * mass.weight).powi(2), mass.weight * self.noise.variance(level))
+        };
         let squares: f64 = filled.chunks(block).map(|chunk| square(sum_of(chunk))).sum();
         ratio(squares, filled.len().div_ceil(block) as f64 - 1.0)
     }
@@ -326,7 +336,8 @@ fn best_runs(gains: &[f64], cost: f64) -> Vec<Range<usize>> {
 fn recurs(runs: &[Range<usize>], index: usize) -> bool {
     let run = &runs[index];
     let is_like = |other: &&Range<usize>| {
-        other.len() * 2 + 1 >= run.len() && other.start.abs_diff(run.start) >= 2 * run.len().max(other.len()) + 2
+        other.len() * 2 + 1 >= run.len()
+            && other.start.abs_diff(run.start) >= 2 * run.len().max(other.len()) + 2
     };
     runs.iter().filter(is_like).count() >= 1
 }

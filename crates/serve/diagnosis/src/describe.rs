@@ -22,7 +22,12 @@ pub fn load_of<'a>(system: &'a System<'_>, subject: Subject) -> Option<&'a Load>
 }
 
 /// The spans of a subject within an episode: those that show a sign, and the others.
-pub fn split(system: &System<'_>, subject: Subject, sign: Kind, episode: &Episode) -> (Vec<usize>, Vec<usize>) {
+pub fn split(
+    system: &System<'_>,
+    subject: Subject,
+    sign: Kind,
+    episode: &Episode,
+) -> (Vec<usize>, Vec<usize>) {
     let (Some(load), traces) = (load_of(system, subject), &system.traces) else { return Default::default() };
     let limit = slow_limit(load, episode);
     let spans = load.spans.iter().filter(|span| episode.steps.contains(&traces.steps[**span]));
@@ -54,7 +59,9 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
         let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
         let what = if matches!(subject, Subject::Calls(_)) { "calls" } else { "requests" };
         let who = match subject {
-            Subject::Calls(edge) => format!("{} from {}", system.name(system.edges[edge].server), system.name(node)),
+            Subject::Calls(edge) => {
+                format!("{} from {}", system.name(system.edges[edge].server), system.name(node))
+            }
             _ => system.name(node).to_owned(),
         };
         format!("No {what} of {who} were recorded for {span}, down from {rate}/s")
@@ -64,7 +71,8 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     let baseline = (!episode.baseline.is_empty()).then_some(usual);
     let chart = chart(timeline, title, unit, ratios(sums, &weights), baseline);
     let (examples, _) = split(system, subject, sign, &episode);
-    let trace_ids = examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
+    let trace_ids =
+        examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
     let query = query_of(system, subject, sign, &episode, examples.first().copied());
     let events = episode.excess(sums, &weights).abs();
     Symptom { subject, query, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
@@ -86,10 +94,22 @@ fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, W
             Subject::Requests(node, None) => (node, system.name(node).to_owned()),
             _ => (WHOLE, String::new()),
         };
-        let words = |verb: &str, rest, title: &str, unit| ((format!("{name} {verb} "), rest), format!("{title} of {name}"), unit);
+        let words = |verb: &str, rest, title: &str, unit| {
+            ((format!("{name} {verb} "), rest), format!("{title} of {name}"), unit)
+        };
         return match sign {
-            Kind::Errors => (node, words("failed in", " of its requests", "Failed requests", Unit::Share), &load.failed, counts()),
-            Kind::Latency => (node, words("was slow: requests took", " on average", "Mean duration", Unit::Seconds), &load.seconds, counts()),
+            Kind::Errors => (
+                node,
+                words("failed in", " of its requests", "Failed requests", Unit::Share),
+                &load.failed,
+                counts(),
+            ),
+            Kind::Latency => (
+                node,
+                words("was slow: requests took", " on average", "Mean duration", Unit::Seconds),
+                &load.seconds,
+                counts(),
+            ),
             _ => (node, words("handled requests at", "", "Requests", Unit::PerSecond), &load.count, seconds),
         };
     };
@@ -98,20 +118,49 @@ fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, W
     let words = |noun: &str, verb: &str, rest, title: &str, unit| {
         ((format!("{noun} {route} {verb} "), rest), format!("{title} {route}"), unit)
     };
-    let requests = if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
+    let requests =
+        if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
     let (words, sums, weights) = match sign {
-        Kind::Errors => (words("Calls", "failed in", " of cases", "Failed calls", Unit::Share), &load.failed, counts()),
-        Kind::Unreachable => (words("Calls", "did not arrive in", " of cases", "Lost calls", Unit::Share), &edge.lost, counts()),
-        Kind::Latency => (words("Calls", "were slow: they took", " on average", "Mean duration of calls", Unit::Seconds), &load.seconds, counts()),
-        Kind::Network => (words("Calls", "spent", " between client and server", "Network time", Unit::Seconds), &edge.gaps.seconds, edge.gaps.count.clone()),
-        Kind::QueueLag => (words("Messages", "waited", " on average", "Wait of messages", Unit::Seconds), &edge.gaps.seconds, edge.gaps.count.clone()),
-        Kind::Retries => (words("Calls", "multiplied to", " for each request", "Calls for each request", Unit::Number), &load.count, requests.clone()),
+        Kind::Errors => {
+            (words("Calls", "failed in", " of cases", "Failed calls", Unit::Share), &load.failed, counts())
+        }
+        Kind::Unreachable => (
+            words("Calls", "did not arrive in", " of cases", "Lost calls", Unit::Share),
+            &edge.lost,
+            counts(),
+        ),
+        Kind::Latency => (
+            words("Calls", "were slow: they took", " on average", "Mean duration of calls", Unit::Seconds),
+            &load.seconds,
+            counts(),
+        ),
+        Kind::Network => (
+            words("Calls", "spent", " between client and server", "Network time", Unit::Seconds),
+            &edge.gaps.seconds,
+            edge.gaps.count.clone(),
+        ),
+        Kind::QueueLag => (
+            words("Messages", "waited", " on average", "Wait of messages", Unit::Seconds),
+            &edge.gaps.seconds,
+            edge.gaps.count.clone(),
+        ),
+        Kind::Retries => (
+            words("Calls", "multiplied to", " for each request", "Calls for each request", Unit::Number),
+            &load.count,
+            requests.clone(),
+        ),
         _ => (words("Calls", "were made at", "", "Calls", Unit::PerSecond), &load.count, seconds),
     };
     (edge.client, words, sums, weights)
 }
 
-fn query_of(system: &System<'_>, subject: Subject, sign: Kind, episode: &Episode, example: Option<usize>) -> Option<Query> {
+fn query_of(
+    system: &System<'_>,
+    subject: Subject,
+    sign: Kind,
+    episode: &Episode,
+    example: Option<usize>,
+) -> Option<Query> {
     let condition = match sign {
         Kind::Errors | Kind::Unreachable => " && status = error".to_owned(),
         Kind::Latency | Kind::Network => queries::slower_than(slow_limit(load_of(system, subject)?, episode)),
@@ -124,12 +173,21 @@ fn query_of(system: &System<'_>, subject: Subject, sign: Kind, episode: &Episode
         }
         Subject::Calls(id) => {
             let edge = &system.edges[id];
-            if system.nodes[edge.server].is_instrumented() && !matches!(sign, Kind::Errors | Kind::Unreachable) {
-                return Some(queries::answers(system.name(edge.client), &condition, system.name(edge.server)));
+            if system.nodes[edge.server].is_instrumented()
+                && !matches!(sign, Kind::Errors | Kind::Unreachable)
+            {
+                return Some(queries::answers(
+                    system.name(edge.client),
+                    &condition,
+                    system.name(edge.server),
+                ));
             }
             let call = example.filter(|span| system.traces.is_call(*span));
             let name = call.map(|span| queries::named(&system.traces.spans[span].name)).unwrap_or_default();
-            queries::spans(system.name(edge.client), &format!(" && (kind = client || kind = producer){name}{condition}"))
+            queries::spans(
+                system.name(edge.client),
+                &format!(" && (kind = client || kind = producer){name}{condition}"),
+            )
         }
         Subject::Other => return None,
     })

@@ -31,12 +31,22 @@ fn attributes(span: &Span) -> impl Iterator<Item = (u8, &str, &str)> {
     let own = span.attributes.iter().filter(|(name, _)| !OUTCOMES.iter().any(|part| name.contains(part)));
     [(0, "service.version", &*source.version), (2, "instance", &*source.instance)]
         .into_iter()
-        .chain(source.attributes.iter().map(|(name, value)| (1 + u8::from(!name.contains("zone")), &**name, &**value)))
+        .chain(
+            source
+                .attributes
+                .iter()
+                .map(|(name, value)| (1 + u8::from(!name.contains("zone")), &**name, &**value)),
+        )
         .chain(own.map(|(name, value)| (3, &**name, &**value)))
         .filter(|(_, _, value)| !value.is_empty())
 }
 
-pub fn distinction<'a>(system: &System<'a>, subject: Subject, sign: Kind, episode: &Episode) -> Option<Distinction<'a>> {
+pub fn distinction<'a>(
+    system: &System<'a>,
+    subject: Subject,
+    sign: Kind,
+    episode: &Episode,
+) -> Option<Distinction<'a>> {
     let (bad, good) = split(system, subject, sign, episode);
     if bad.len() < SPANS.0 || good.len() < SPANS.0 {
         return None;

@@ -19,7 +19,8 @@ struct Rules<'a> {
 
 /// Gives each explained symptom the cause of the strongest symptom that explains it. Symptoms are sorted by strength.
 pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
-    let mut rules = Rules { system, slack: system.timeline.steps_in(SLACK_SECONDS), downstream: BTreeMap::new() };
+    let mut rules =
+        Rules { system, slack: system.timeline.steps_in(SLACK_SECONDS), downstream: BTreeMap::new() };
     let mut parents: Vec<usize> = (0..symptoms.len()).collect();
     let root = |parents: &[usize], mut index: usize| {
         while parents[index] != index {
@@ -48,29 +49,40 @@ pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
 impl Rules<'_> {
     fn explains(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
         let (a, b) = (&cause.episode.steps, &effect.episode.steps);
-        let shared = (a.end + self.slack).min(b.end).saturating_sub(a.start.saturating_sub(self.slack).max(b.start));
+        let shared =
+            (a.end + self.slack).min(b.end).saturating_sub(a.start.saturating_sub(self.slack).max(b.start));
         if 2 * shared <= b.len() || effect.cause == WHOLE {
             return false;
         }
         let is_absence = matches!(effect.kind, Kind::Silence | Kind::TrafficDrop | Kind::MissingOperation);
         if cause.cause == WHOLE {
-            return is_absence || effect.sign == Kind::TrafficDrop || effect.kind == Kind::Unreachable && effect.subject == Subject::Other;
+            return is_absence
+                || effect.sign == Kind::TrafficDrop
+                || effect.kind == Kind::Unreachable && effect.subject == Subject::Other;
         }
-        if matches!(cause.kind, Kind::Retries | Kind::TrafficSurge) && cause.sign == cause.kind && !is_absence {
+        if matches!(cause.kind, Kind::Retries | Kind::TrafficSurge) && cause.sign == cause.kind && !is_absence
+        {
             return self.overloads(cause, effect);
         }
-        let is_side_effect = is_absence || matches!(effect.kind, Kind::NewErrors | Kind::Saturation | Kind::QueueLag | Kind::TrafficSurge);
+        let is_side_effect = is_absence
+            || matches!(
+                effect.kind,
+                Kind::NewErrors | Kind::Saturation | Kind::QueueLag | Kind::TrafficSurge
+            );
         if !is_side_effect {
             return false;
         }
         let passes = cause.path.contains(&effect.cause) || cause.node == effect.cause;
         match cause.sign {
             Kind::Errors | Kind::Unreachable if cause.subject != Subject::Other => {
-                passes && effect.kind != Kind::TrafficSurge && (effect.kind != Kind::NewErrors || cause.events * 10.0 >= effect.events)
+                passes
+                    && effect.kind != Kind::TrafficSurge
+                    && (effect.kind != Kind::NewErrors || cause.events * 10.0 >= effect.events)
             }
             Kind::Latency | Kind::Network => passes && cause.is_harmful && effect.kind != Kind::TrafficSurge,
             Kind::TrafficDrop => {
-                let lacks_callee = effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);
+                let lacks_callee =
+                    effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);
                 passes && is_absence || lacks_callee && cause.kind != Kind::MissingOperation
             }
             Kind::QueueLag => false,
@@ -88,7 +100,9 @@ impl Rules<'_> {
         let is_later = effect.episode.steps.start + self.slack >= cause.episode.steps.start;
         let calls = system.incoming(effect.cause).map(|(_, edge)| cause.episode.rates(&edge.calls.count));
         let (usual, rate) = calls.fold((0.0, 0.0), |sum, rates| (sum.0 + rates.0, sum.1 + rates.1));
-        is_later && ratio(rate, usual) >= OVERLOAD_FACTOR && (effect.cause == server || self.reaches(server, effect.cause))
+        is_later
+            && ratio(rate, usual) >= OVERLOAD_FACTOR
+            && (effect.cause == server || self.reaches(server, effect.cause))
     }
 
     /// Whether a callee's errors or early returns account for those of a caller, though no span has failed.

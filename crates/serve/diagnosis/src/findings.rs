@@ -61,8 +61,10 @@ pub fn rank(system: &System<'_>, observations: &Observations, symptoms: &[Sympto
         };
         by_id.insert(key, merged);
     }
-    let mut findings: Vec<Finding> = by_id.values().map(|group| group.finding(system, observations)).collect();
-    findings.sort_by(|a, b| a.section.cmp(&b.section).then(b.score.total_cmp(&a.score)).then(a.id.cmp(&b.id)));
+    let mut findings: Vec<Finding> =
+        by_id.values().map(|group| group.finding(system, observations)).collect();
+    findings
+        .sort_by(|a, b| a.section.cmp(&b.section).then(b.score.total_cmp(&a.score)).then(a.id.cmp(&b.id)));
     findings
 }
 
@@ -77,7 +79,9 @@ fn groups<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
         let mut parts: Vec<(Range<usize>, Vec<&Symptom>)> = Vec::new();
         for &symptom in symptoms {
             let steps = &symptom.episode.steps;
-            let near = |(part, _): &&mut (Range<usize>, _)| steps.start < part.end + slack && part.start < steps.end + slack;
+            let near = |(part, _): &&mut (Range<usize>, _)| {
+                steps.start < part.end + slack && part.start < steps.end + slack
+            };
             match parts.iter_mut().rev().find(near) {
                 Some((part, members)) => {
                     if symptom.is_incident() || !members[0].is_incident() {
@@ -98,13 +102,17 @@ impl<'a> Group<'a> {
     fn new(system: &System<'_>, mut symptoms: Vec<&'a Symptom>) -> Option<Self> {
         symptoms.sort_by(|a, b| b.strength().total_cmp(&a.strength()));
         let is_incident = symptoms.iter().any(|symptom| symptom.is_incident());
-        let counts = |symptom: &&&Symptom| symptom.is_incident() == is_incident && symptom.episode.significance > 0.0;
-        let mut times: Vec<Range<usize>> = symptoms.iter().filter(counts).map(|one| one.episode.steps.clone()).collect();
+        let counts =
+            |symptom: &&&Symptom| symptom.is_incident() == is_incident && symptom.episode.significance > 0.0;
+        let mut times: Vec<Range<usize>> =
+            symptoms.iter().filter(counts).map(|one| one.episode.steps.clone()).collect();
         times.sort_by_key(|steps| steps.start);
         let mut occurrences: Vec<Range<usize>> = Vec::new();
         for steps in times {
             match occurrences.last_mut() {
-                Some(last) if steps.start < last.end + system.timeline.steps_in(PAUSE_SECONDS_MIN) => last.end = last.end.max(steps.end),
+                Some(last) if steps.start < last.end + system.timeline.steps_in(PAUSE_SECONDS_MIN) => {
+                    last.end = last.end.max(steps.end)
+                }
                 _ => occurrences.push(steps),
             }
         }
@@ -115,8 +123,12 @@ impl<'a> Group<'a> {
     /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race.
     fn score(&self, system: &System<'_>, is_deployed: bool) -> f64 {
         let mut signs = BTreeSet::new();
-        let distinct = self.symptoms.iter().filter(|symptom| signs.insert((symptom.sign, symptom.node == symptom.cause)));
-        let strength: f64 = distinct.zip([1.0, 0.3, 0.2, 0.1]).map(|(symptom, weight)| symptom.strength() * weight).sum();
+        let distinct = self
+            .symptoms
+            .iter()
+            .filter(|symptom| signs.insert((symptom.sign, symptom.node == symptom.cause)));
+        let strength: f64 =
+            distinct.zip([1.0, 0.3, 0.2, 0.1]).map(|(symptom, weight)| symptom.strength() * weight).sum();
         let age = 1.0 - self.latest().start as f64 / system.timeline.steps as f64;
         strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed))
     }
@@ -142,10 +154,15 @@ impl<'a> Group<'a> {
         let (summary, evidence) = self.account(system, deployment);
         let names = |nodes: &mut dyn Iterator<Item = usize>, most: usize| -> Vec<String> {
             let mut seen = BTreeSet::from([lead.cause, WHOLE]);
-            nodes.filter(|node| seen.insert(*node)).take(most).map(|node| system.name(node).to_owned()).collect()
+            nodes
+                .filter(|node| seen.insert(*node))
+                .take(most)
+                .map(|node| system.name(node).to_owned())
+                .collect()
         };
         let doubts = if lead.sign == Kind::MissingOperation { &[] } else { &lead.candidates[..] };
-        let candidates = names(&mut doubts.iter().rev().chain(&self.symptoms[0].candidates).copied(), CANDIDATES_MAX);
+        let candidates =
+            names(&mut doubts.iter().rev().chain(&self.symptoms[0].candidates).copied(), CANDIDATES_MAX);
         let is_clear = self.symptoms.iter().any(|one| one.episode.significance >= 1.5 * SIGNIFICANCE_STRONG);
         Finding {
             id,
@@ -159,7 +176,8 @@ impl<'a> Group<'a> {
             },
             summary,
             confidence: if is_clear && doubts.is_empty() { Confidence::Strong } else { Confidence::Weak },
-            score: self.score(system, deployment.is_some()) * if is_ongoing || self.is_incident { 1.0 } else { 0.5 },
+            score: self.score(system, deployment.is_some())
+                * if is_ongoing || self.is_incident { 1.0 } else { 0.5 },
             start_ms: timeline.start_ms(latest.start),
             end_ms: (!is_ongoing).then(|| timeline.start_ms(latest.end)),
             occurrences: self.occurrences.len() as u32,
@@ -176,24 +194,40 @@ impl<'a> Group<'a> {
         let (lead, timeline) = (self.lead, &system.timeline);
         let mut summary = lead.text.clone();
         let mut evidence = vec![evidence_of(lead)];
-        let mut fact = |text: String, time_ms| evidence.push(Evidence { text, time_ms, ..Evidence::default() });
-        let own = || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| one.node == lead.cause));
-        if let Some(apart) = own().take(3).find_map(|one| distinction(system, one.subject, one.sign, &one.episode)) {
+        let mut fact =
+            |text: String, time_ms| evidence.push(Evidence { text, time_ms, ..Evidence::default() });
+        let own =
+            || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| one.node == lead.cause));
+        if let Some(apart) =
+            own().take(3).find_map(|one| distinction(system, one.subject, one.sign, &one.episode))
+        {
             let (name, value) = (apart.name, apart.value);
-            summary += &format!("; {} with {name} = {value}", if apart.bad_share > 0.97 { "only" } else { "mostly" });
-            let [bad, good] = [apart.bad_share, apart.good_share].map(|share| amount(share, crate::report::Unit::Share));
-            fact(format!("{bad} of the failed or slow spans have {name} = {value}, but {good} of the others."), None);
+            summary += &format!(
+                "; {} with {name} = {value}",
+                if apart.bad_share > 0.97 { "only" } else { "mostly" }
+            );
+            let [bad, good] =
+                [apart.bad_share, apart.good_share].map(|share| amount(share, crate::report::Unit::Share));
+            fact(
+                format!("{bad} of the failed or slow spans have {name} = {value}, but {good} of the others."),
+                None,
+            );
         }
         if let Some(Deployment { service, version, previous, at_ns }) = deployment {
             summary += &format!("; it began after the deployment of {version}");
-            let replaced = if previous.is_empty() { String::new() } else { format!(" in place of {previous}") };
+            let replaced =
+                if previous.is_empty() { String::new() } else { format!(" in place of {previous}") };
             fact(format!("Version {version} of {service} was deployed{replaced}."), Some(at_ns / 1_000_000));
         }
         if self.occurrences.len() > 1 {
             let span = duration(timeline.seconds_of(&(self.occurrences[0].start..timeline.steps)));
-            summary += &format!("; it happened {} in the last {span}", counted(self.occurrences.len() as f64, "time"));
+            summary += &format!(
+                "; it happened {} in the last {span}",
+                counted(self.occurrences.len() as f64, "time")
+            );
         }
-        evidence.extend([lead].iter().chain(&self.symptoms).find_map(|symptom| commonest_error(system, symptom)));
+        evidence
+            .extend([lead].iter().chain(&self.symptoms).find_map(|symptom| commonest_error(system, symptom)));
         let mut others: Vec<&Symptom> = self.symptoms.clone();
         others.sort_by_key(|one| (one.node != lead.cause, one.episode.steps.end <= self.latest().start));
         let mut titles = BTreeSet::from([&lead.chart.title]);
@@ -215,15 +249,30 @@ fn lead_of<'a>(symptoms: &[&'a Symptom], latest: &Range<usize>, is_incident: boo
     let rated = symptoms.iter().filter(|one| !one.is_explained).map(|&one| {
         let steps = &one.episode.steps;
         let is_current = steps.start < latest.end + 2 && latest.start < steps.end + 2;
-        let can_cause = matches!(one.kind, Kind::OomKills | Kind::Restarts | Kind::Retries | Kind::TrafficSurge)
-            || one.kind == Kind::Saturation && !one.episode.baseline.is_empty() && is_harmful(Kind::Latency);
-        let counts = if is_incident { is_harmful(one.kind) || can_cause } else { one.kind == symptoms[0].kind };
+        let can_cause =
+            matches!(one.kind, Kind::OomKills | Kind::Restarts | Kind::Retries | Kind::TrafficSurge)
+                || one.kind == Kind::Saturation
+                    && !one.episode.baseline.is_empty()
+                    && is_harmful(Kind::Latency);
+        let counts =
+            if is_incident { is_harmful(one.kind) || can_cause } else { one.kind == symptoms[0].kind };
         let rank = KINDS.iter().position(|kind| *kind == one.kind).unwrap_or(KINDS.len());
-        let is_at_cause = one.node == one.cause || matches!(one.subject, Subject::Calls(_)) && one.path.len() <= 1;
+        let is_at_cause =
+            one.node == one.cause || matches!(one.subject, Subject::Calls(_)) && one.path.len() <= 1;
         let is_direct = one.sign == one.kind || one.sign == Kind::TrafficDrop;
         let is_whole = !matches!(one.subject, Subject::Requests(_, Some(_)));
-        let points = [(is_current, 2_000.0), (counts, 1_000.0), (is_at_cause, 8.0), (is_direct, 4.0), (one.episode.significance > 0.0, 2.0), (is_whole, 1.0)];
-        (one, points.iter().map(|(holds, points)| f64::from(*holds) * points).sum::<f64>() - 20.0 * rank as f64)
+        let points = [
+            (is_current, 2_000.0),
+            (counts, 1_000.0),
+            (is_at_cause, 8.0),
+            (is_direct, 4.0),
+            (one.episode.significance > 0.0, 2.0),
+            (is_whole, 1.0),
+        ];
+        (
+            one,
+            points.iter().map(|(holds, points)| f64::from(*holds) * points).sum::<f64>() - 20.0 * rank as f64,
+        )
     });
     largest(rated).map(|(symptom, _)| symptom).or(symptoms.first().copied())
 }
@@ -245,21 +294,30 @@ fn commonest_error(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
             counts.entry(error).or_insert((0.0, span.trace_id)).0 += 1.0;
         }
     }
-    let ((error, trace_id), _) = largest(counts.into_iter().map(|(error, (count, id))| ((error, id), count)))?;
+    let ((error, trace_id), _) =
+        largest(counts.into_iter().map(|(error, (count, id))| ((error, id), count)))?;
     let text = format!("The most frequent error in {} is {}.", system.name(symptom.node), quote(error));
-    Some(Evidence { text, time_ms: None, query: symptom.query.clone(), trace_id: Some(format!("{trace_id:032x}")) })
+    Some(Evidence {
+        text,
+        time_ms: None,
+        query: symptom.query.clone(),
+        trace_id: Some(format!("{trace_id:032x}")),
+    })
 }
 
 /// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.
 fn id_of(kind: Kind, service: &str) -> String {
     let kind = format!("{kind:?}").to_lowercase();
-    let safe: String = service.chars().filter(|c| c.is_ascii_alphanumeric() || "-_".contains(*c)).take(64).collect();
+    let safe: String =
+        service.chars().filter(|c| c.is_ascii_alphanumeric() || "-_".contains(*c)).take(64).collect();
     if service.is_empty() {
         kind
     } else if safe == service {
         format!("{kind}-{safe}")
     } else {
-        let hash = service.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+        let hash = service.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+        });
         format!("{kind}-{safe}-{hash:016x}")
     }
 }

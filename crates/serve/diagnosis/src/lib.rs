@@ -44,16 +44,23 @@ pub fn diagnose(observations: &Observations) -> Report {
     }
     let known = timeline.seconds_of(&(system.first_step()..timeline.steps));
     if known > 0.0 && known < 2.0 * change::BASELINE_SECONDS_MIN {
-        notes.push(format!("There are only {} of data, which is too short for a baseline.", wording::duration(known)));
+        notes.push(format!(
+            "There are only {} of data, which is too short for a baseline.",
+            wording::duration(known)
+        ));
     }
     let mut symptoms = detect::symptoms(&system, observations);
-    let order = |a: &Symptom, b: &Symptom| b.is_incident().cmp(&a.is_incident()).then(b.strength().total_cmp(&a.strength()));
+    let order = |a: &Symptom, b: &Symptom| {
+        b.is_incident().cmp(&a.is_incident()).then(b.strength().total_cmp(&a.strength()))
+    };
     symptoms.sort_by(order);
     if symptoms.len() > SYMPTOMS_MAX {
-        notes.push(format!("Only the {SYMPTOMS_MAX} strongest of {} symptoms were examined.", symptoms.len()));
+        notes
+            .push(format!("Only the {SYMPTOMS_MAX} strongest of {} symptoms were examined.", symptoms.len()));
         symptoms.truncate(SYMPTOMS_MAX);
     }
-    let at_causes: Vec<Symptom> = symptoms.iter_mut().filter_map(|symptom| blame::follow(&system, symptom)).collect();
+    let at_causes: Vec<Symptom> =
+        symptoms.iter_mut().filter_map(|symptom| blame::follow(&system, symptom)).collect();
     symptoms.extend(at_causes);
     explain::reassign(&system, &mut symptoms);
     let mut findings = findings::rank(&system, observations, &symptoms);

@@ -26,7 +26,8 @@ pub struct Observations {
     pub range_start_ns: i64,
     /// Time before the end of the grid for which data may still be on its way. It is 0 for a range in the past.
     pub unsettled_ns: i64,
-    /// Spans in any order: all of them if `aggregates` is `None`, otherwise a sample that may be empty.
+    /// Spans in any order. They are all of them if `aggregates` is `None` or counts only services without spans, and otherwise a sample
+    /// that may be empty.
     pub spans: Vec<Span>,
     /// Counts of all requests, if there are too many spans to read or only metrics tell of requests.
     pub aggregates: Option<Aggregates>,

@@ -9,7 +9,9 @@ const POINTS_MAX: usize = 60;
 
 /// A row for each service that has requests or logs, ordered by name.
 pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
-    let has_data = |node: &&Node| [&node.requests.count, &node.lines].iter().any(|counts| first_step(counts) < counts.len());
+    let has_data = |node: &&Node| {
+        [&node.requests.count, &node.lines].iter().any(|counts| first_step(counts) < counts.len())
+    };
     system.services().map(|(_, node)| node).filter(has_data).map(|node| summary(system, node)).collect()
 }
 
@@ -18,7 +20,8 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     let rate = |counts: &[f64]| {
         // Time before the first data, and time whose data is on its way, would lower the rate.
         trend(system, !counts.is_empty(), &|steps| {
-            let end = if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };
+            let end =
+                if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };
             let steps = steps.start.max(first)..end;
             total(counts, &steps) / timeline.seconds_of(&steps)
         })
@@ -28,10 +31,15 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     };
     let mut durations = vec![Vec::new(); timeline.steps];
     if node.p95_seconds.is_empty() {
-        requests.spans.iter().for_each(|span| durations[system.traces.steps[*span]].push(system.traces.seconds(*span)));
+        requests
+            .spans
+            .iter()
+            .for_each(|span| durations[system.traces.steps[*span]].push(system.traces.seconds(*span)));
     }
     let p95 = |steps: Range<usize>| match node.p95_seconds.get(steps.clone()) {
-        Some(values) => quantile(&mut values.iter().copied().filter(|value| !value.is_nan()).collect::<Vec<f64>>(), 0.5),
+        Some(values) => {
+            quantile(&mut values.iter().copied().filter(|value| !value.is_nan()).collect::<Vec<f64>>(), 0.5)
+        }
         None => quantile(&mut durations[steps].concat(), 0.95),
     };
     ServiceSummary {
@@ -50,6 +58,10 @@ fn trend(system: &System<'_>, is_known: bool, figure: &dyn Fn(Range<usize>) -> f
     }
     let (start, steps) = (system.timeline.range_start, system.timeline.steps - system.timeline.range_start);
     let points = steps.min(POINTS_MAX);
-    let values = (0..points).map(|point| figure(start + point * steps / points..start + (point + 1) * steps / points));
-    Trend { recent: Some(figure(system.timeline.present())).filter(|value| value.is_finite()), values: values.collect() }
+    let values =
+        (0..points).map(|point| figure(start + point * steps / points..start + (point + 1) * steps / points));
+    Trend {
+        recent: Some(figure(system.timeline.present())).filter(|value| value.is_finite()),
+        values: values.collect(),
+    }
 }

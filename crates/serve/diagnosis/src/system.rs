@@ -3,7 +3,7 @@
 mod aggregates;
 mod spans;
 
-use crate::observations::{Name, Observations, PeerKind, Series};
+use crate::observations::{Name, Observations, PeerKind, Series, Span};
 use crate::timeline::{Timeline, first_step};
 use crate::traces::Traces;
 use std::collections::{BTreeMap, VecDeque};
@@ -95,13 +95,23 @@ impl<'a> System<'a> {
         if let Some(aggregates) = &observations.aggregates {
             aggregates::add(&mut system, aggregates);
         }
-        spans::add(&mut system, observations.aggregates.is_none());
+        let is_counted = |span: &Span| {
+            system.node_id(&span.source.service).is_some_and(|id| system.nodes[id].is_instrumented())
+        };
+        let is_sample = observations
+            .aggregates
+            .as_ref()
+            .is_some_and(|counts| counts.requests.is_empty() || observations.spans.iter().any(is_counted));
+        spans::add(&mut system, !is_sample);
         for volume in &observations.logs {
             let Some(id) = system.add_node(&volume.service) else { continue };
             accumulate(&mut system.nodes[id].lines, &volume.lines, &timeline);
             accumulate(&mut system.nodes[id].error_lines, &volume.errors, &timeline);
         }
-        let measured = observations.measures.iter().map(|one| if one.service.is_empty() { &one.instance } else { &one.service });
+        let measured = observations
+            .measures
+            .iter()
+            .map(|one| if one.service.is_empty() { &one.instance } else { &one.service });
         for name in observations.messages.iter().map(|message| &message.service).chain(measured) {
             system.add_node(name);
         }

@@ -39,7 +39,8 @@ impl Timeline {
     }
 
     pub fn step_at(&self, time_ns: i64) -> Option<usize> {
-        let step = usize::try_from(time_ns.checked_sub(self.grid.start_ns)?.div_euclid(self.grid.step_ns)).ok()?;
+        let step =
+            usize::try_from(time_ns.checked_sub(self.grid.start_ns)?.div_euclid(self.grid.step_ns)).ok()?;
         (step < self.steps).then_some(step)
     }
 

@@ -23,9 +23,11 @@ pub struct Traces<'a> {
 
 impl<'a> Traces<'a> {
     pub fn new(spans: &'a [Span], timeline: &Timeline) -> Self {
-        let steps: Vec<usize> = spans.iter().map(|span| timeline.step_at(span.start_ns).unwrap_or(usize::MAX)).collect();
+        let steps: Vec<usize> =
+            spans.iter().map(|span| timeline.step_at(span.start_ns).unwrap_or(usize::MAX)).collect();
         let within = spans.iter().enumerate().filter(|(index, _)| steps[*index] != usize::MAX);
-        let mut keys: Vec<(u128, u64, usize)> = within.map(|(index, span)| (span.trace_id, span.span_id, index)).collect();
+        let mut keys: Vec<(u128, u64, usize)> =
+            within.map(|(index, span)| (span.trace_id, span.span_id, index)).collect();
         keys.sort_unstable();
         keys.dedup_by_key(|key| (key.0, key.1));
         let mut parents = vec![None; spans.len()];
@@ -84,7 +86,9 @@ impl<'a> Traces<'a> {
 
     /// The request for which a span works.
     pub fn request_of(&self, span: usize) -> Option<usize> {
-        std::iter::successors(Some(span), |span| self.parents[*span]).take(DEPTH_MAX).find(|span| self.is_request(*span))
+        std::iter::successors(Some(span), |span| self.parents[*span])
+            .take(DEPTH_MAX)
+            .find(|span| self.is_request(*span))
     }
 }
 

@@ -9,7 +9,8 @@ const QUOTE_CHARS_MAX: usize = 160;
 
 /// A number with two or three significant digits.
 pub fn number(value: f64) -> String {
-    let decimals = if value >= 10.0 || value <= 0.0 { 0 } else { (1.0 - value.log10().floor()).min(4.0) as usize };
+    let decimals =
+        if value >= 10.0 || value <= 0.0 { 0 } else { (1.0 - value.log10().floor()).min(4.0) as usize };
     let text = format!("{value:.decimals$}");
     if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.').to_owned() } else { text }
 }

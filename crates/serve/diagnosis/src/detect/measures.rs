@@ -74,11 +74,17 @@ impl Workload<'_> {
             if is_loop && steps.end + pause >= timeline.steps {
                 steps.end = timeline.steps;
             }
-            let (verb, title) = if kind == Kind::OomKills { ("ran out of memory", "OOM kills") } else { ("restarted", "Restarts") };
+            let (verb, title) = if kind == Kind::OomKills {
+                ("ran out of memory", "OOM kills")
+            } else {
+                ("restarted", "Restarts")
+            };
             let text = format!("{name} {verb} {} {}", counted(count, "time"), window(timeline, &steps));
             let chart = chart(timeline, format!("{title} of {name}"), Unit::Number, counts.clone(), None);
-            let measure = self.measures.iter().find(|measure| total(&timeline.counts(&measure.values), &steps) > 0.0);
-            let episode = Episode { steps, significance: SIGNIFICANCE_MIN * (1.0 + count), ..Episode::default() };
+            let measure =
+                self.measures.iter().find(|measure| total(&timeline.counts(&measure.values), &steps) > 0.0);
+            let episode =
+                Episode { steps, significance: SIGNIFICANCE_MIN * (1.0 + count), ..Episode::default() };
             symptoms.push(Symptom {
                 is_harmful: is_loop,
                 severity: count / (count + 2.0),
@@ -99,7 +105,8 @@ impl Workload<'_> {
                 is_down
             };
             for mut steps in runs_of(&values.iter().map(&mut flag).collect::<Vec<bool>>()) {
-                steps.end = steps.clone().rfind(|step| !values[*step].is_nan()).map_or(steps.end, |step| step + 1);
+                steps.end =
+                    steps.clone().rfind(|step| !values[*step].is_nan()).map_or(steps.end, |step| step + 1);
                 let is_lasting = timeline.seconds_of(&steps) >= LASTING_SECONDS_MIN;
                 if !is_lasting && steps.end < timeline.settled {
                     continue;
@@ -107,7 +114,13 @@ impl Workload<'_> {
                 let is_harmful = is_lasting && values[..steps.start].iter().any(|value| *value >= 0.5);
                 let span = duration(timeline.seconds_of(&steps));
                 let text = format!("The scrape target {} of {name} was down for {span}", measure.instance);
-                let chart = chart(timeline, format!("Scrapes of {}", measure.instance), Unit::Number, values.clone(), Some(1.0));
+                let chart = chart(
+                    timeline,
+                    format!("Scrapes of {}", measure.instance),
+                    Unit::Number,
+                    values.clone(),
+                    Some(1.0),
+                );
                 let episode = Episode { steps, significance: SIGNIFICANCE_STRONG, ..Episode::default() };
                 let symptom = Symptom::new(self.node, Kind::Unreachable, episode, text, chart);
                 symptoms.push(Symptom { is_harmful, severity: 0.3, query: measure.query.clone(), ..symptom });
@@ -120,7 +133,10 @@ impl Workload<'_> {
         let timeline = &self.system.timeline;
         let mut highest = vec![f64::NAN; timeline.steps];
         for measure in &self.measures {
-            highest.iter_mut().zip(timeline.values(&measure.values)).for_each(|(high, value)| *high = high.max(value));
+            highest
+                .iter_mut()
+                .zip(timeline.values(&measure.values))
+                .for_each(|(high, value)| *high = high.max(value));
         }
         for measure in &self.measures {
             let mut values = timeline.values(&measure.values);
@@ -131,10 +147,13 @@ impl Workload<'_> {
             let mut episodes = Test::new(Noise::Gaussian, &sums, &weights, factor, timeline).episodes();
             episodes.retain(|episode| episode.steps.end > first);
             let is_share = measure.kind == MeasureKind::Saturation;
-            episodes.retain(|episode| !is_share || values[episode.steps.clone()].iter().any(|value| *value >= 0.75));
+            episodes.retain(|episode| {
+                !is_share || values[episode.steps.clone()].iter().any(|value| *value >= 0.75)
+            });
             let is_full = is_share && median(&values, &[timeline.present()]) >= FULL_SHARE;
             if is_full && !episodes.iter().any(|episode| timeline.is_ongoing(&episode.steps)) {
-                let start = values.iter().rposition(|value| *value < FULL_SHARE).map_or(first, |step| step + 1);
+                let start =
+                    values.iter().rposition(|value| *value < FULL_SHARE).map_or(first, |step| step + 1);
                 let steps = start.min(timeline.present().start)..timeline.steps;
                 episodes.push(Episode { steps, significance: SIGNIFICANCE_MIN, ..Episode::default() });
             }
@@ -147,18 +166,32 @@ impl Workload<'_> {
         let (unit, floor, _) = scale_of(measure.kind);
         let peak = values[episode.steps.clone()].iter().copied().fold(0.0, f64::max);
         let usual = Some(median(values, &episode.baseline)).filter(|usual| !usual.is_nan());
-        let place = if measure.instance.is_empty() || *measure.instance == *name { String::new() } else { format!(" on {}", measure.instance) };
-        let comparison = usual.map_or(", which is nearly full".to_owned(), |usual| format!(", up from {}", amount(usual, unit)));
+        let place = if measure.instance.is_empty() || *measure.instance == *name {
+            String::new()
+        } else {
+            format!(" on {}", measure.instance)
+        };
+        let comparison = usual.map_or(", which is nearly full".to_owned(), |usual| {
+            format!(", up from {}", amount(usual, unit))
+        });
         let when = window(timeline, &episode.steps);
-        let text = format!("{name}: {}{place} reached {} {when}{comparison}", measure.title, amount(peak, unit));
-        let chart = chart(timeline, format!("{} of {name}{place}", measure.title), unit, values.to_vec(), usual);
+        let text =
+            format!("{name}: {}{place} reached {} {when}{comparison}", measure.title, amount(peak, unit));
+        let chart =
+            chart(timeline, format!("{} of {name}{place}", measure.title), unit, values.to_vec(), usual);
         let is_lag = measure.kind == MeasureKind::QueueLag;
         let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN && !episode.is_recurring;
         Symptom {
             is_harmful: is_lag && is_lasting,
             severity: usual.map_or(0.0, |usual| 1.0 - (usual + floor) / (peak + floor)),
             query: measure.query.clone(),
-            ..Symptom::new(self.node, if is_lag { Kind::QueueLag } else { Kind::Saturation }, episode, text, chart)
+            ..Symptom::new(
+                self.node,
+                if is_lag { Kind::QueueLag } else { Kind::Saturation },
+                episode,
+                text,
+                chart,
+            )
         }
     }
 }

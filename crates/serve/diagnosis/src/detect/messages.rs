@@ -22,7 +22,8 @@ pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symp
         let counts = system.timeline.counts(&message.count);
         for episode in episodes(system, node, &counts) {
             let verb = if message.is_exception { "threw" } else { "logged" };
-            let what = format!("{verb} {} {}", quote(&message.text), counted(episode.during(&counts), "time"));
+            let what =
+                format!("{verb} {} {}", quote(&message.text), counted(episode.during(&counts), "time"));
             let mut symptom = describe(system, node, &what, &counts, episode);
             symptom.chart.title = format!("{} in {}", quote(&message.text), message.service);
             symptom.query = message.query.clone().or(symptom.query);
@@ -38,7 +39,9 @@ pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symp
         for episode in episodes(system, id, &node.error_lines) {
             let what = format!("logged {}", counted(episode.during(&node.error_lines), "error"));
             let symptom = describe(system, id, &what, &node.error_lines, episode);
-            let is_quoted = |one: &Symptom| one.node == id && one.overlaps(&symptom, 0) && 2.0 * one.events >= symptom.events;
+            let is_quoted = |one: &Symptom| {
+                one.node == id && one.overlaps(&symptom, 0) && 2.0 * one.events >= symptom.events
+            };
             if !symptoms[start..].iter().any(is_quoted) {
                 symptoms.push(symptom);
             }
@@ -69,7 +72,10 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
     let chart = chart(timeline, format!("Error logs of {name}"), Unit::PerSecond, values, baseline);
     let events = episode.during(counts) - usual * episode.steps.len() as f64;
     let requests = episode.during(&system.nodes[node].requests.count);
-    let share = ratio(events, if requests > 0.0 { requests } else { episode.during(&system.nodes[node].lines).max(events) });
+    let share = ratio(
+        events,
+        if requests > 0.0 { requests } else { episode.during(&system.nodes[node].lines).max(events) },
+    );
     let is_spread = timeline.seconds_of(&episode.steps) >= SPREAD_SECONDS_MIN && episode.steps.len() > 1;
     Symptom {
         is_harmful: is_spread && share >= ERRORS_PER_REQUEST_MIN,

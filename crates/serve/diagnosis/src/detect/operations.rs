@@ -21,7 +21,9 @@ const MISSING_SHARES: (f64, f64) = (0.2, 0.4);
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let traces = &system.traces;
     let is_judged = |span: &usize| {
-        !traces.spans[*span].is_failed && !traces.is_call(*span) && traces.steps[*span] < system.timeline.settled
+        !traces.spans[*span].is_failed
+            && !traces.is_call(*span)
+            && traces.steps[*span] < system.timeline.settled
     };
     let mut parents: Vec<(usize, usize)> =
         traces.order.iter().copied().filter(is_judged).map(|span| (traces.operations[span], span)).collect();
@@ -36,7 +38,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         }
         links.sort_unstable();
         links.dedup_by_key(|link| (link.0, link.1));
-        let mut groups: Vec<_> = links.chunk_by(|a, b| a.0 == b.0).filter(|links| links.len() >= SPANS_MIN).collect();
+        let mut groups: Vec<_> =
+            links.chunk_by(|a, b| a.0 == b.0).filter(|links| links.len() >= SPANS_MIN).collect();
         groups.sort_by_key(|links| std::cmp::Reverse(links.len()));
         let mut counts = system.timeline.zeros();
         parents.iter().for_each(|(_, span)| counts[traces.steps[*span]] += 1.0);
@@ -46,8 +49,12 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             let test = Test::new(Noise::Binomial, &missing, &counts, 4.0, &system.timeline);
             for episode in (Test { difference: MISSING_SHARES.0, ..test }).episodes() {
                 let lacks = |span: &usize| links.binary_search_by_key(span, |link| link.1).is_err();
-                let spans = parents.iter().map(|parent| parent.1).filter(|span| episode.steps.contains(&traces.steps[*span]));
-                let trace_ids = spans.filter(lacks).take(200).map(|span| traces.spans[span].trace_id).collect();
+                let spans = parents
+                    .iter()
+                    .map(|parent| parent.1)
+                    .filter(|span| episode.steps.contains(&traces.steps[*span]));
+                let trace_ids =
+                    spans.filter(lacks).take(200).map(|span| traces.spans[span].trace_id).collect();
                 let found = describe(system, (links[0].1, links[0].2), [&missing, &counts], episode);
                 symptoms.extend(found.map(|symptom| Symptom { trace_ids, ..symptom }));
             }
@@ -65,7 +72,12 @@ fn continuations(traces: &Traces<'_>, parent: usize, next: &mut Vec<usize>) {
     }
 }
 
-fn describe(system: &System<'_>, link: (usize, usize), [missing, counts]: [&[f64]; 2], episode: Episode) -> Option<Symptom> {
+fn describe(
+    system: &System<'_>,
+    link: (usize, usize),
+    [missing, counts]: [&[f64]; 2],
+    episode: Episode,
+) -> Option<Symptom> {
     let (parent, child) = (&system.traces.spans[link.0], &system.traces.spans[link.1]);
     let (usual, share) = episode.levels(missing, counts);
     let (service, timeline) = (&parent.source.service, &system.timeline);

@@ -42,7 +42,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         } else {
             slowness(system, subject, Kind::Latency, &edge.calls, symptoms);
         }
-        let requests = if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
+        let requests =
+            if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
         let test = Test::new(Noise::Poisson, &edge.calls.count, requests, 1.7, &system.timeline);
         for episode in (Test { difference: 0.5, episode_steps: 2, ..test }).episodes() {
             symptoms.push(describe(system, subject, Kind::Retries, episode));
@@ -75,7 +76,11 @@ fn chronic_failures(system: &System<'_>, load: &Load) -> Option<Episode> {
     let is_high = |steps| ratio(total(&load.failed, steps), total(&load.count, steps)) >= CHRONIC_SHARES.0;
     let present = system.timeline.present();
     let is_chronic = is_high(&steps) && is_high(&present) && total(&load.failed, &steps) >= 10.0;
-    is_chronic.then(|| Episode { steps: steps.clone(), significance: SIGNIFICANCE_STRONG, ..Episode::default() })
+    is_chronic.then(|| Episode {
+        steps: steps.clone(),
+        significance: SIGNIFICANCE_STRONG,
+        ..Episode::default()
+    })
 }
 
 fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {
@@ -83,7 +88,8 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
     let episodes = if load.slow.is_empty() {
         let weight = |step: usize| load.count[step].min(STEP_WEIGHT_MAX);
         let (sums, weights) = logarithms(&ratios(&load.seconds, &load.count), ADDED_SECONDS.0, &weight);
-        Test { episode_steps: 2, ..Test::new(Noise::Gaussian, &sums, &weights, SLOWER_FACTOR, timeline) }.episodes()
+        Test { episode_steps: 2, ..Test::new(Noise::Gaussian, &sums, &weights, SLOWER_FACTOR, timeline) }
+            .episodes()
     } else {
         let test = Test::new(Noise::Binomial, &load.slow, &load.count, 2.5, timeline);
         Test { difference: SHARE_RISE_MIN, ..test }.episodes()

@@ -52,9 +52,14 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     let subject = Subject::Requests(node, None);
     for episode in changes(timeline, counts, first_step(&system.nodes[WHOLE].requests.count), FALL_FACTOR) {
         let (usual, rate) = episode.rates(counts);
-        let is_harmful = !episode.is_recurring && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
+        let is_harmful =
+            !episode.is_recurring && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
         let severity = (1.0 - ratio(rate, usual)) / 2.0;
-        symptoms.push(Symptom { is_harmful, severity, ..describe(system, subject, Kind::TrafficDrop, episode) });
+        symptoms.push(Symptom {
+            is_harmful,
+            severity,
+            ..describe(system, subject, Kind::TrafficDrop, episode)
+        });
     }
     for episode in changes(timeline, counts, first_step(counts), SURGE_FACTOR) {
         symptoms.push(describe(system, subject, Kind::TrafficSurge, episode));
@@ -72,7 +77,8 @@ fn changes(timeline: &Timeline, counts: &[f64], first: usize, factor: f64) -> Ve
         let before = rate(start.saturating_sub(length).max(first + 1)..start);
         let after = rate(start..(start + length).min(episode.steps.end));
         let blocks = counts[first + 1..start].chunks(timeline.steps_in(PAUSE_SECONDS_MIN));
-        let mut rates: Vec<f64> = blocks.map(|block| block.iter().sum::<f64>() / block.len() as f64).collect();
+        let mut rates: Vec<f64> =
+            blocks.map(|block| block.iter().sum::<f64>() / block.len() as f64).collect();
         if factor < 1.0 {
             // The lower quartile is 0 for a job that runs only now and then.
             after <= before * factor && episode.rates(counts).1 < quantile(&mut rates, 0.25) * factor.sqrt()

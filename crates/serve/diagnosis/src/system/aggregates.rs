@@ -43,7 +43,8 @@ fn add_requests(system: &mut System<'_>, requests: &Requests) {
 
 fn add_calls(system: &mut System<'_>, calls: &Calls) -> Option<()> {
     let client = system.add_node(&calls.client)?;
-    let known = system.service_at(&calls.server).filter(|_| calls.is_unanswered && calls.kind == PeerKind::Service);
+    let known =
+        system.service_at(&calls.server).filter(|_| calls.is_unanswered && calls.kind == PeerKind::Service);
     let server = known.or_else(|| system.add_node(&calls.server))?;
     let id = system.add_edge(client, server, calls.kind)?;
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();
@@ -54,7 +55,8 @@ fn add_calls(system: &mut System<'_>, calls: &Calls) -> Option<()> {
     } else if calls.kind == PeerKind::Queue {
         add_to(&mut edge.gaps, [&calls.count, &[], &[]], timeline);
     } else {
-        let gaps: Vec<f64> = calls.client_seconds.iter().zip(&calls.server_seconds).map(|(a, b)| a - b).collect();
+        let gaps: Vec<f64> =
+            calls.client_seconds.iter().zip(&calls.server_seconds).map(|(a, b)| a - b).collect();
         add_to(&mut edge.gaps, [&calls.count, &[], &gaps], timeline);
     }
     Some(())

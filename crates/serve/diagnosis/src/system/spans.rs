@@ -35,10 +35,15 @@ pub fn add(system: &mut System<'_>, is_complete: bool) {
     let mut requests: BTreeMap<usize, Vec<Event>> = BTreeMap::new();
     for position in 0..system.traces.order.len() {
         let span = system.traces.order[position];
-        let (operation, service) = (system.traces.operations[span], &system.traces.spans[span].source.service);
+        let (operation, service) =
+            (system.traces.operations[span], &system.traces.spans[span].source.service);
         owners[span] = *by_operation.entry(operation).or_insert_with(|| system.add_node(service));
         if let Some(node) = owners[span].filter(|_| system.traces.is_request(span)) {
-            requests.entry(node).or_default().push(Event { span, operation, seconds: system.traces.seconds(span) });
+            requests.entry(node).or_default().push(Event {
+                span,
+                operation,
+                seconds: system.traces.seconds(span),
+            });
         }
     }
     for (node, events) in requests {
@@ -62,7 +67,8 @@ pub fn add(system: &mut System<'_>, is_complete: bool) {
 /// Series of events that are sorted by operation and then by step.
 fn load_of(system: &System<'_>, events: &[Event]) -> Load {
     let zeros = || system.timeline.zeros();
-    let mut load = Load { count: zeros(), failed: zeros(), seconds: zeros(), slow: zeros(), spans: Vec::new() };
+    let mut load =
+        Load { count: zeros(), failed: zeros(), seconds: zeros(), slow: zeros(), spans: Vec::new() };
     for events in events.chunk_by(|a, b| a.operation == b.operation) {
         let early = &events[..(events.len() / 3).max(30).min(events.len())];
         let mut seconds: Vec<f64> = early.iter().map(|event| event.seconds).collect();
@@ -112,7 +118,9 @@ fn find_calls(system: &mut System<'_>, owners: &[Option<usize>]) -> Vec<Call> {
     // Calls are alike if they name the same peer, or else have the same name and parent.
     let likeness = |traces: &Traces<'_>, span: usize| match &spans[span].peer {
         Some((_, peer)) => (&**peer, owners[span], None),
-        None => ("", Some(traces.operations[span]), traces.parents[span].map(|parent| traces.operations[parent])),
+        None => {
+            ("", Some(traces.operations[span]), traces.parents[span].map(|parent| traces.operations[parent]))
+        }
     };
     let mut servers = HashMap::new();
     let (mut calls, mut open) = (Vec::new(), Vec::new());
@@ -137,9 +145,10 @@ fn find_calls(system: &mut System<'_>, owners: &[Option<usize>]) -> Vec<Call> {
     for span in open {
         let usual = servers.get(&likeness(&system.traces, span)).copied().flatten();
         let (kind, server) = match &spans[span].peer {
-            Some((PeerKind::Service, peer)) => {
-                (PeerKind::Service, usual.or_else(|| system.service_at(peer)).or_else(|| system.add_node(peer)))
-            }
+            Some((PeerKind::Service, peer)) => (
+                PeerKind::Service,
+                usual.or_else(|| system.service_at(peer)).or_else(|| system.add_node(peer)),
+            ),
             Some((kind, peer)) => (*kind, system.add_node(peer)),
             None => (PeerKind::Service, usual),
         };
@@ -202,7 +211,8 @@ fn add_own_parts(system: &mut System<'_>, calls: &[Call]) {
         intervals.extend(calls().map(|call| (call.start_ns, call.start_ns.saturating_add(call.duration_ns))));
         let step = traces.steps[request];
         node.own_seconds[step] -= traces.seconds(request).min(union_length(&mut intervals) as f64 / 1e9);
-        let is_answer_failed = waits.iter().filter_map(|wait| wait.3).any(|server| traces.spans[server].is_failed);
+        let is_answer_failed =
+            waits.iter().filter_map(|wait| wait.3).any(|server| traces.spans[server].is_failed);
         if traces.spans[request].is_failed && (is_answer_failed || calls().any(|call| call.is_failed)) {
             node.own_failed[step] -= 1.0;
         }
