@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import type { AxeResults } from 'axe-core'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { expectNoErrors, openPage, openShop } from './harness.ts'
+import { expectNoErrors, firstErrorId, openPage, openShop } from './harness.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa']
@@ -28,6 +28,9 @@ test.each(['light', 'dark'] as const)('every place is accessible in %s', async (
   const error = data.lines.find((line) => line.text.includes('charge failed'))
   const places = [
     `home?${times}`,
+    `service?${times}&name=payment`,
+    `errors?${times}`,
+    `errors?${times}&id=${await firstErrorId(url, startMs, endMs)}`,
     `logs?${times}`,
     `logs?${times}&q={service_name="payment"}&open=${Math.round((error?.ms ?? 0) * 1000)}000`,
     `logs?${times}&view=patterns`,
@@ -46,7 +49,7 @@ test.each(['light', 'dark'] as const)('every place is accessible in %s', async (
     'alerts?view=notifications',
     'alerts?view=noise',
     'alerts?view=on-call',
-    'alerts?view=objectives',
+    'slos',
     'alerts?view=acknowledge',
     'targets',
     'server',

@@ -55,7 +55,7 @@ test('while the server is away, the page keeps its numbers and says so, and then
   await page.evaluate(`import('${await logsUrl()}').then(() => true)`)
   way.cut()
   await page.getByRole('button', { name: 'Refresh', exact: true }).click()
-  await page.getByText('The server does not answer since').waitFor()
+  await page.getByText('The server has not answered since').waitFor()
   expect(await payment.isVisible()).toBe(true)
   expect(await page.getByText('No service sent anything').count()).toBe(0)
   await page.getByRole('link', { name: 'Logs', exact: true }).click()
@@ -63,5 +63,5 @@ test('while the server is away, the page keeps its numbers and says so, and then
 
   await way.open()
   await page.locator('[data-editor=ready]').waitFor()
-  await expect.poll(() => page.getByText('The server does not answer since').count()).toBe(0)
+  await expect.poll(() => page.getByText('The server has not answered since').count()).toBe(0)
 })

@@ -11,7 +11,7 @@ test('a board is made, changed, undone and restored by mouse', async () => {
     await button('Add').click()
     await button(what).click()
   }
-  await button('New board').click()
+  await button('New dashboard').click()
   await page.getByRole('textbox', { name: 'Title' }).fill('By mouse')
 
   await add('Panel')
@@ -22,8 +22,8 @@ test('a board is made, changed, undone and restored by mouse', async () => {
   await dialog.getByLabel('Legend of A').fill('{{job}}')
   // The preview follows, with the legend.
   await dialog.getByRole('row', { name: 'gateway' }).waitFor()
-  await dialog.getByRole('tab', { name: 'Look' }).click()
-  await dialog.getByLabel('Kind').selectOption({ label: 'Single number' })
+  await dialog.getByRole('tab', { name: 'Display' }).click()
+  await dialog.getByLabel('Kind').selectOption({ label: 'Stat' })
   await dialog.getByLabel('Unit').fill('reqps')
   await dialog.getByLabel('Unit').press('Tab')
   await dialog.getByRole('tab', { name: 'Values' }).click()
@@ -73,11 +73,11 @@ test('a board is made, changed, undone and restored by mouse', async () => {
   await versions.getByRole('button', { name: /^2/ }).click()
   await versions.getByText('“Requests” is new').waitFor()
   await versions.getByRole('button', { name: 'Restore' }).click()
-  await page.getByText('This board has no panels yet.').waitFor()
+  await page.getByText('This dashboard has no panels yet.').waitFor()
 
-  await page.getByRole('link', { name: 'All boards' }).click()
+  await page.getByRole('link', { name: 'All dashboards' }).click()
   page.once('dialog', (question) => void question.accept())
-  await button('Delete New board').click()
-  await button('Delete New board').waitFor({ state: 'detached' })
+  await button('Delete New dashboard').click()
+  await button('Delete New dashboard').waitFor({ state: 'detached' })
   expectNoErrors(page)
 })

@@ -186,7 +186,7 @@ test('random clicks while the server comes and goes', async () => {
     await server.start()
     returns += 1
     note('server is back')
-    await expect.poll(() => page.getByText('The server does not answer since').count()).toBe(0)
+    await expect.poll(() => page.getByText('The server has not answered since').count()).toBe(0)
     await check()
     const openWork = async () => {
       // The page may load itself again when the server is back, and then shows what was open before.

@@ -98,6 +98,14 @@ export function openShop(): Shop {
   }
 }
 
+/** Id of an error group in this range. */
+export async function firstErrorId(url: string, startMs: number, endMs: number): Promise<string> {
+  const answer = await fetch(`${url}/trefoil/api/v1/errors?start=${startMs}000000&end=${endMs}000000`)
+  const id = ((await answer.json()) as { errors: { id: string }[] }).errors[0]?.id
+  if (!id) throw new Error('the range has no error')
+  return id
+}
+
 type TestLine = [ms: number, text: string, metadata?: Record<string, string>]
 
 export async function pushText(

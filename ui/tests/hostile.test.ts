@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { pushSpans } from '../shop/push.ts'
-import { expectNoErrors, openPage, pushText, startServer } from './harness.ts'
+import { expectNoErrors, firstErrorId, openPage, pushText, startServer } from './harness.ts'
 
 const EVIL = [
   '<img src=x onerror="window.ran=1">',
@@ -40,7 +40,9 @@ test('texts of senders stay text, and everything can be read and reached', async
   await grid.getByText('onerror').click()
   await page.getByRole('complementary', { name: 'Line' }).getByText('onerror').first().waitFor()
   expect(await page.locator('a[href^="javascript"]').count()).toBe(0)
-  for (const address of ['home', 'traces', `traces?id=${span.traceId}&span=${span.id}`]) {
+  const service = `service?name=${encodeURIComponent(span.service)}`
+  const error = `errors?id=${await firstErrorId(server.url, now - 60_000, Date.now())}`
+  for (const address of ['home', service, 'errors', error, 'traces', `traces?id=${span.traceId}&span=${span.id}`]) {
     await page.goto(`${server.url}/ui/${address}`)
     await page.getByText('onerror').first().waitFor()
     expect(await page.locator('a[href^="javascript"]').count()).toBe(0)
@@ -49,7 +51,7 @@ test('texts of senders stay text, and everything can be read and reached', async
 
   // Every control has a name, and a narrow window cuts nothing off.
   await page.setViewportSize({ width: 390, height: 780 })
-  for (const place of ['home', 'logs', 'traces', 'metrics', 'server']) {
+  for (const place of ['home', service, 'errors', error, 'logs', 'traces', 'metrics', 'server']) {
     await page.goto(`${server.url}/ui/${place}`)
     await page.getByRole('heading', { level: 1 }).waitFor()
     await page.waitForLoadState('networkidle')

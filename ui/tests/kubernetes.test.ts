@@ -39,9 +39,9 @@ test('from an unhealthy cluster to the last lines, spans and metrics of a pod', 
     expect.poll(async () => (await part(name).innerText()).replace(/\s+/g, ' ')).toMatch(wanted)
   const follow = (name: string, link: string) => part(name).getByRole('link', { name: link, exact: true }).click()
 
-  await shows('Unhealthy', /Machine worker-3 is not ready for 40 min/)
+  await shows('Unhealthy', /Node worker-3 is not ready for 40 min/)
   await shows('Unhealthy', /Deployment shop\/cart has 1 of 2 pods ready for 19 min/)
-  await shows('Unhealthy', /cart-7d9-a crashes again and again for 19 min .* shop\/db-1 fits on no machine for 4 h/)
+  await shows('Unhealthy', /cart-7d9-a is in a crash loop for 19 min .* shop\/db-1 fits on no node for 4 h/)
   await shows('Unhealthy', /CronJob shop\/mail has the failed job mail-28 for 30 min/)
   expect(await part('Unhealthy').getByRole('row').count()).toBe(6)
   await shows('Noisy neighbours', /^Noisy neighbours batch\/import-29-x uses 2.5 cores more .* worker-1, [^,]*CPU.$/)

@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
 
-test('the page shows who is on call, and somebody stands in', async () => {
+test('the page shows who is on call, and takes an override', async () => {
   const server = await startServer(['alertmanager.enable_api=true'])
   const config = `
 route: {receiver: shop}
@@ -27,8 +27,8 @@ receivers:
   const page = await openPage(`${server.url}/ui/alerts?view=on-call`)
   const card = page.getByRole('region', { name: 'On call for shop' })
   await card.getByText(new RegExp(`^${usual?.person} until`)).waitFor()
-  await card.getByRole('button', { name: 'Stand in' }).click()
-  const dialog = page.getByRole('dialog', { name: 'Stand in' })
+  await card.getByRole('button', { name: 'Add override' }).click()
+  const dialog = page.getByRole('dialog', { name: 'Override' })
   expect(await dialog.getByLabel('Who').inputValue()).toBe(other)
   await dialog.getByRole('button', { name: 'Save' }).click()
   await card.getByText(new RegExp(`^${other} until`)).waitFor()
@@ -37,7 +37,7 @@ receivers:
   expect(calendar).toMatch(/^BEGIN:VCALENDAR\r\n/)
   expect(calendar).toContain(`SUMMARY:${other} is on call for shop`)
 
-  await card.getByRole('button', { name: `Delete the cover by ${other}` }).click()
+  await card.getByRole('button', { name: `Delete the override of ${other}` }).click()
   await card.getByText(new RegExp(`^${usual?.person} until`)).waitFor()
 
   const begins = new Date(Date.now() - 60_000).toISOString().replace(/[-:]|\.\d+/g, '')
@@ -87,10 +87,16 @@ test('an alert is escalated until somebody acknowledges it on a phone, by the li
 
   const page = await openPage(`${server.url}/ui/alerts?tenant=acme`)
   await page.getByRole('link', { name: 'Acknowledged by ben' }).click()
-  await page.getByRole('button', { name: 'Take it back' }).click()
+  await page.getByRole('button', { name: 'Unacknowledge' }).click()
   await page.getByLabel('Your name').fill('carla')
   await page.getByRole('button', { name: 'Acknowledge the alert' }).click()
   await page.getByText('acknowledged by carla').waitFor()
+  await page.getByRole('link', { name: 'Firing alerts' }).click()
+  await page.getByRole('button', { name: 'Delivery' }).click()
+  await page.getByRole('button', { name: 'On call' }).click()
+  await page.getByText(/the person on call\s+→ ben after 2s/).waitFor()
+  await page.getByRole('cell', { name: 'Today anna' }).waitFor()
+  await page.getByRole('button', { name: 'Rules 1' }).click()
   await page.getByRole('button', { name: 'Noise' }).click()
   await page.getByRole('row', { name: /^Down 1 0 1 2 / }).waitFor()
   expectNoErrors(phone)

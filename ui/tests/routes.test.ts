@@ -76,7 +76,7 @@ test('routes and receivers are shown, tested and changed, and their secrets stay
 
   // The list has what came back, and the way of one alert leads to it.
   await page.getByRole('button', { name: 'Notifications', exact: true }).click()
-  await page.getByText('Nobody was told within 30 days.').waitFor()
+  await page.getByText('No notifications in the last 30 days.').waitFor()
   await page.getByLabel('Alerts with these labels').fill('')
   await page.getByText('✗ the service refuses the notification: status 400: thanks').waitFor()
   await page.getByRole('button', { name: 'Routes', exact: true }).click()

@@ -3,10 +3,10 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { expectNoErrors, openPage, openShop, VIEW } from './harness.ts'
+import { expectNoErrors, firstErrorId, openPage, openShop, VIEW } from './harness.ts'
 
 /** Pages that are shown at the width of a phone, too. */
-const PHONE = ['home', 'logs', 'trace', 'metrics', 'alerts', 'server']
+const PHONE = ['home', 'service', 'errors', 'error', 'logs', 'trace', 'metrics', 'alerts', 'server']
 const FOLDER = join(import.meta.dirname, '../out/screenshots')
 
 test('every place', async () => {
@@ -21,6 +21,9 @@ test('every place', async () => {
   )
   const pages: Record<string, string> = {
     home: `home?${times}`,
+    service: `service?${times}&name=payment`,
+    errors: `errors?${times}`,
+    error: `errors?${times}&id=${await firstErrorId(url, startMs, endMs)}`,
     logs: `logs?${times}`,
     'logs-line': `logs?${times}&q=${query}&open=${Math.round((error?.ms ?? 0) * 1000)}000`,
     'logs-patterns': `logs?${times}&view=patterns`,
@@ -36,6 +39,7 @@ test('every place', async () => {
     'server-agents': 'server?view=agents',
     'server-space': 'server?view=space',
     boards: 'boards',
+    slos: 'slos',
     alerts: 'alerts',
     'alerts-routes': 'alerts?view=routes&labels=severity=page',
     'alerts-receivers': 'alerts?view=receivers',

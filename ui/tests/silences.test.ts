@@ -47,7 +47,7 @@ test('an alert is silenced, the silence changed and ended', async () => {
   expect(changed.map(({ comment }) => comment)).toEqual(['the disk comes on Monday'])
   expect(Date.parse(changed[0]?.endsAt ?? '')).toBeGreaterThan(Date.parse(made?.endsAt ?? '') + 86_400_000)
 
-  await row.getByRole('button', { name: 'End it' }).click()
+  await row.getByRole('button', { name: 'Expire' }).click()
   await page.getByText('Nothing is silenced.').waitFor()
   expect(await silences()).toEqual([])
   expectNoErrors(page)
@@ -90,7 +90,7 @@ test('a silence repeats each night of chosen days', async () => {
   await change.getByRole('button', { name: 'Save' }).click()
   await row.getByText(/from 22:00 to 07:30/).waitFor()
   expect((await silences()).map((one) => one.repeats)).toEqual([{ ...repeats, endTime: '07:30' }])
-  await row.getByRole('button', { name: 'End it' }).click()
+  await row.getByRole('button', { name: 'Expire' }).click()
   await page.getByText('Nothing is silenced.').waitFor()
   expect(await silences()).toEqual([])
   expectNoErrors(page)

@@ -35,7 +35,7 @@ test('a board from a file of the server is changed as a copy', async () => {
   await page.getByRole('button', { name: 'Save a copy' }).click()
   await expect.poll(() => page.getByLabel('Title').inputValue()).toBe('Node (copy)')
   await page.getByRole('button', { name: 'Save', exact: true }).click()
-  await page.getByRole('link', { name: 'All boards' }).click()
+  await page.getByRole('link', { name: 'All dashboards' }).click()
   for (const title of ['Node', 'Node (copy)']) await page.getByRole('link', { name: title, exact: true }).waitFor()
   expectNoErrors(page)
 })

@@ -41,6 +41,9 @@ export interface RuleDefinition {
   annotations?: Labels
 }
 
+/** Annotation of a rule whose alerts notify only if they outlive that of their cause. */
+export const WAIT_FOR_CAUSE = 'trefoil_wait_for_cause'
+
 /** A group as it is written in a file. Keys that the page does not know stay when it is changed. */
 export interface GroupDefinition {
   name: string

@@ -61,6 +61,9 @@ export interface ErrorList {
 /** An empty text does not filter. */
 export type ErrorFilter = Partial<Record<'service' | 'environment' | 'namespace' | 'search' | 'state', string>>
 
+/** Expression of alerting rules that has a series for each new or regressed error. */
+export const NEW_ERRORS = 'trefoil_new_errors'
+
 const PATH = 'trefoil/api/v1/errors'
 const pathOf = (id: string) => `${PATH}/${encodeURIComponent(id)}`
 

@@ -124,7 +124,7 @@ export interface FieldValues {
 }
 
 export interface FieldsAnswer {
-  /** Rows that were looked at in the first and in the second selection. */
+  /** Rows that were scanned in the first and in the second selection. */
   rows: [number, number]
   fields: FieldValues[]
 }
@@ -211,7 +211,7 @@ export const fetchLogLevel = (signal?: AbortSignal) => getText('log_level', {}, 
 export const setLogLevel = (level: string) => getText('log_level', { log_level: level }, { method: 'POST' })
 
 export interface ClusterStatus {
-  /** Reasons for which the loss of one more node could lose rows. */
+  /** Reasons for which the loss of one more node could lose data. */
   problems: string[]
   /** Names the nodes that have been unable to store a block for minutes, and the cause. */
   flush_failure?: string
@@ -286,6 +286,8 @@ export interface ServiceCalls {
   server: string
   requestsPerSecond: number
   failuresPerSecond: number
+  connectionType: string
+  p95Seconds: number
 }
 
 /** Requests between services, as the server counted them in their spans. */

@@ -52,7 +52,7 @@
 </script>
 
 <Menu label="" quiet small>
-  {#snippet button()}Add to board{/snippet}
+  {#snippet button()}Add to dashboard{/snippet}
   <div {@attach load}>
     {#each boards ?? [] as board (board.name)}
       {#if added === board.name}
@@ -61,7 +61,7 @@
         <button class="button quiet" onclick={() => add(board.name)}>{board.title}</button>
       {/if}
     {:else}
-      <a class="button quiet" href={href('boards')}>{boards ? 'There are no boards yet. Make one' : '…'}</a>
+      <a class="button quiet" href={href('boards')}>{boards ? 'There are no dashboards yet. Make one' : '…'}</a>
     {/each}
   </div>
 </Menu>

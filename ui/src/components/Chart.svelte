@@ -11,8 +11,10 @@
   interface Props extends Omit<ChartOptions, 'utc'> {
     label: string
     range?: TimeRange
+    /** The only service whose deployments are marked. */
+    service?: string | undefined
   }
-  let { label, range, onselect, onzoomout, events = [], ...options }: Props = $props()
+  let { label, range, service, onselect, onzoomout, events = [], ...options }: Props = $props()
 
   let host: HTMLElement
   let create = $state.raw<typeof createChart>()
@@ -28,8 +30,9 @@
   }
 
   const shown = $derived(range ?? route.range)
+  const deployed = $derived(service ? deployments.in(shown).filter((one) => one.service === service) : deployments.shownIn(shown))
   const marked = $derived([
-    ...deployments.shownIn(shown).map((one) => ({ ms: one.timeMs, text: deploymentText(one) })),
+    ...deployed.map((one) => ({ ms: one.timeMs, text: deploymentText(one) })),
     ...(events ?? []),
   ])
   $effect(() => deployments.load(shown))

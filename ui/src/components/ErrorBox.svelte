@@ -19,7 +19,7 @@
 <div class="error" role="alert">
   <span class="text">{error.message}</span>
   {#if isLimit && shorter}<button class="button small" onclick={shorter}>Shorter range</button>{/if}
-  {#if isLimit && partial}<button class="button small" onclick={partial}>Answer in part</button>{/if}
+  {#if isLimit && partial}<button class="button small" onclick={partial}>Show partial result</button>{/if}
   {#if retry && !error.position && !isLimit}<button class="button small" onclick={retry}>Try again</button>{/if}
 </div>
 

@@ -72,13 +72,13 @@
   {:else}
     <p class="dim">
       {answer.rows[0] === 0 || answer.rows[1] === 0
-        ? `There is nothing in: ${names[answer.rows[0] === 0 ? 0 : 1]}.`
+        ? `Nothing to compare: the selection “${names[answer.rows[0] === 0 ? 0 : 1]}” is empty.`
         : 'No field differs.'}
     </p>
   {/each}
 </div>
 <p class="legend dim">
-  <i class="first"></i>{names[0]}, {fullCount(answer.rows[0])} rows looked at <i class="second"></i>{names[1]}, {fullCount(
+  <i class="first"></i>{names[0]}, {fullCount(answer.rows[0])} compared <i class="second"></i>{names[1]}, {fullCount(
     answer.rows[1],
   )}
 </p>
@@ -86,7 +86,7 @@
 <style>
   .fields {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(340px, 1fr));
+    grid-template-columns: repeat(auto-fit, minmax(min(480px, 100%), 1fr));
     gap: 12px;
     padding: 12px;
   }
@@ -120,9 +120,9 @@
     border: 0;
     background: none;
     text-align: left;
+    max-height: 64px;
     overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: nowrap;
+    overflow-wrap: anywhere;
     cursor: pointer;
   }
   .name:hover {

@@ -27,10 +27,10 @@
   <h3>{title}</h3>
   <dl>
     {#each rows as { name, value, field }, at (at)}
-      <div class="field">
+      <div class="field" class:lines={value.includes('\n')}>
         <dt title={name}>{name}</dt>
         <dd class="value" title={value}>
-          {#if isLink(value)}<a href={value} target="_blank" rel="noopener noreferrer">{value}</a>{:else}{value}{/if}
+          {#if isLink(value)}<a href={value} target="_blank" rel="noopener noreferrer">{value}</a>{:else}<span>{value}</span>{/if}
         </dd>
         <dd class="actions">
           {#if keep}
@@ -67,13 +67,16 @@
     color: var(--dim);
   }
   dl {
+    display: grid;
+    grid-template-columns: fit-content(50%) minmax(0, 1fr);
     font: var(--mono);
   }
   .field {
     position: relative;
     display: grid;
-    grid-template-columns: minmax(90px, 34%) minmax(0, 1fr);
-    gap: 12px;
+    grid-column: 1 / -1;
+    grid-template-columns: subgrid;
+    gap: 0 12px;
     padding: 1px 4px;
     border-radius: 3px;
   }
@@ -82,15 +85,18 @@
   }
   dt {
     color: var(--dim);
-    overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: nowrap;
+    overflow-wrap: anywhere;
   }
   .value {
     overflow-wrap: anywhere;
     max-height: 100px;
     overflow: auto;
     unicode-bidi: plaintext;
+  }
+  .lines .value {
+    grid-column: 1 / -1;
+    max-height: 320px;
+    white-space: pre-wrap;
   }
   .actions {
     position: absolute;

@@ -15,17 +15,20 @@
   import { dateTimeText, niceStep, tickText } from '../state/time'
   import { shortCount } from '../state/units'
   import type { HeatmapData } from './chartOptions'
+  import { logTicks } from './logTicks'
 
   interface Props {
     data: HeatmapData
     format: (value: number) => string
     label: string
+    /** Whether each bound is twice the one below. The axis then has round values instead of the bounds. */
+    isDoubling?: boolean
     /** Colours in CSS from the smallest to the largest count; without them, shades of one. */
     colours?: { shades: string[]; exponent: number } | undefined
     box?: Box | undefined
     onselect?: ((box: Box) => void) | undefined
   }
-  let { data, format, label, colours, box, onselect }: Props = $props()
+  let { data, format, label, isDoubling = false, colours, box, onselect }: Props = $props()
 
   const AXIS_PX = 56
   const TIMES_PX = 20
@@ -60,6 +63,11 @@
       .filter(({ x }) => x <= width - TICK_PX)
   })
   const bounds = $derived.by(() => {
+    const high = data.bounds.at(-1) ?? 0
+    const round = isDoubling ? logTicks(high / 2 ** rows, high, plotHeight) : []
+    if (round.length > 0) {
+      return round.map((value) => ({ y: (Math.log2(high / value) * plotHeight) / rows, text: format(value) }))
+    }
     const every = Math.max(1, Math.ceil(rows / Math.max(1, Math.floor(plotHeight / 18))))
     return data.bounds.flatMap((bound, at) =>
       at % every === 0 ? [{ y: plotHeight - ((at + 1) * plotHeight) / rows, text: format(bound) }] : [],

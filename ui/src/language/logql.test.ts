@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import {
   countQuery,
+  exceptionProbe,
   isMetricQuery,
   isWords,
   parseLogQuery,
@@ -10,6 +11,7 @@ import {
   withoutLevels,
   withoutResultStages,
   withValue,
+  wordsToExceptionQuery,
   wordsToQuery,
   type FieldName,
 } from './logql'
@@ -61,6 +63,17 @@ test('words become a query', () => {
     '{service_name=~".+"} |~ "(?i)timeout" !~ "(?i)health" |~ "(?i)card refused" |= "502"',
   )
   expect(wordsToQuery('a.b')).toBe('{service_name=~".+"} |~ `(?i)a\\.b`')
+})
+
+test('words can be searched in exception attributes, too', () => {
+  const stages = parseLogQuery(wordsToExceptionQuery('Null -health'))?.stages.map(({ text }) => text)
+  expect(stages?.slice(1)).toEqual([
+    '| line_and_exception=~"(?is).*Null.*"',
+    '| line_and_exception!~"(?is).*health.*"',
+    '| drop line_and_exception',
+  ])
+  expect(exceptionProbe('a -b c')).toContain('| exception_type=~"(?is).*(a|c).*" or exception_message=~')
+  expect(exceptionProbe('-health')).toBe('')
 })
 
 test('counts leave out stages of the result, and errors of parsers', () => {

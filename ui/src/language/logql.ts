@@ -100,17 +100,44 @@ export function selectorOf(text: string): string {
 /** Whether the text is words to search for instead of a query. */
 export const isWords = (text: string): boolean => text.trim() !== '' && !/[{}]/.test(text) && !/\w\s*\(/.test(text)
 
+/** Splits `timeout -health "card refused"` into its three terms. */
+const termsOf = (text: string) =>
+  (text.match(/-?"[^"]*"|\S+/g) ?? []).map((word) => ({
+    isExcluded: word.length > 1 && word.startsWith('-'),
+    plain: word.replace(/^-(?=.)/, '').replace(/^"(.*)"$/, '$1'),
+  }))
+
 /** Turns `timeout -health "card refused"` into a query. */
 export function wordsToQuery(text: string): string {
-  const words = text.match(/-?"[^"]*"|\S+/g) ?? []
-  const filters = words.map((word) => {
-    const excluded = word.length > 1 && word.startsWith('-')
-    const plain = word.replace(/^-(?=.)/, '').replace(/^"(.*)"$/, '$1')
+  const filters = termsOf(text).map(({ isExcluded, plain }) => {
     const simple = !/[a-zA-Z]/.test(plain)
-    if (simple) return `${excluded ? '!=' : '|='} ${quoted(plain)}`
-    return `${excluded ? '!~' : '|~'} ${quoted('(?i)' + escapedRegex(plain))}`
+    if (simple) return `${isExcluded ? '!=' : '|='} ${quoted(plain)}`
+    return `${isExcluded ? '!~' : '|~'} ${quoted('(?i)' + escapedRegex(plain))}`
   })
   return [ALL_STREAMS, ...filters].join(' ')
+}
+
+const EXCEPTION_FIELDS = ['exception_type', 'exception_message', 'exception_stacktrace']
+/** Label that holds the text of a line together with its exception attributes. */
+export const SEARCHED_LABEL = 'line_and_exception'
+
+const containing = (regex: string) => quoted(`(?is).*${regex}.*`)
+
+/** Like `wordsToQuery`, but a word may also stand in an exception attribute. The query cannot use the index of words. */
+export function wordsToExceptionQuery(text: string): string {
+  const template = ['__line__', ...EXCEPTION_FIELDS.map((name) => `.${name}`)].map((part) => `{{${part}}}`).join(' ')
+  const filters = termsOf(text).map(
+    ({ isExcluded, plain }) => `${SEARCHED_LABEL}${isExcluded ? '!~' : '=~'}${containing(escapedRegex(plain))}`,
+  )
+  const format = `label_format ${SEARCHED_LABEL}=${quoted(template)}`
+  return [ALL_STREAMS, format, ...filters, `drop ${SEARCHED_LABEL}`].join(' | ')
+}
+
+/** Query for the lines that have a wanted word in an exception attribute; empty if all words are excluded. */
+export function exceptionProbe(text: string): string {
+  const wanted = termsOf(text).flatMap(({ isExcluded, plain }) => (isExcluded ? [] : escapedRegex(plain)))
+  const conditions = EXCEPTION_FIELDS.map((name) => `${name}=~${containing(`(${wanted.join('|')})`)}`)
+  return wanted.length > 0 ? `${ALL_STREAMS} | ${conditions.join(' or ')}` : ''
 }
 
 /** Place where a field's values come from. */

@@ -1,7 +1,7 @@
 // Edits of TraceQL queries by clicks.
 
 import { withoutJoins } from './joins'
-import { tokenize } from './tokens'
+import { escapedRegex, tokenize } from './tokens'
 
 const KEYWORDS = new Set([
   'error',
@@ -53,15 +53,30 @@ export function spansetOf(text: string): string {
   return (pipe ? text.slice(0, pipe.from) : text).trim() || '{ }'
 }
 
-/** Words find services and names of spans. */
-export function wordsToTraceQuery(text: string): string {
+const NAME_FIELDS = ['resource.service.name', 'name']
+const EXCEPTION_FIELDS = ['type', 'message', 'stacktrace'].map((part) => `event.exception.${part}`)
+
+/** Query for spans that have each word (`&&`) or any word (`||`) in one of the fields. */
+function wordsIn(text: string, fields: string[], operator: '&&' | '||'): string {
   const words = text.match(/"[^"]*"|\S+/g) ?? []
   const conditions = words.map((word) => {
-    const value = JSON.stringify('(?i).*' + word.replace(/"/g, '').replace(/[\\^$.*+?()[\]{}|]/g, '\\$&') + '.*')
-    return `(resource.service.name =~ ${value} || name =~ ${value})`
+    const escaped = escapedRegex(word.replace(/"/g, ''))
+    // A stack trace has line breaks.
+    const value = (field: string) => JSON.stringify(`(?i${NAME_FIELDS.includes(field) ? '' : 's'}).*${escaped}.*`)
+    return `(${fields.map((field) => `${field} =~ ${value(field)}`).join(' || ')})`
   })
-  return `{ ${conditions.join(' && ')} }`
+  return `{ ${conditions.join(` ${operator} `)} }`
 }
+
+/** Words find services and names of spans. */
+export const wordsToTraceQuery = (text: string): string => wordsIn(text, NAME_FIELDS, '&&')
+
+/** Words find exception events, too. */
+export const wordsToSpanExceptionQuery = (text: string): string =>
+  wordsIn(text, [...NAME_FIELDS, ...EXCEPTION_FIELDS], '&&')
+
+/** Query for the spans that have one of the words in an exception event. */
+export const spanExceptionProbe = (text: string): string => wordsIn(text, EXCEPTION_FIELDS, '||')
 
 /** Selector of streams for the one service that all spans of a query belong to; empty if they may belong to several. */
 export function serviceSelector(text: string): string {

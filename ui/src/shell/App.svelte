@@ -40,7 +40,7 @@
   }
 
   /** Places whose server side may be missing. */
-  const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', boards: 'documents' }
+  const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', slos: 'alerts', boards: 'documents' }
   const isAvailable = (name: PlaceName) =>
     NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
   const places = $derived(PLACE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
@@ -104,11 +104,11 @@
       <button class="button primary" onclick={skipToContent}>Skip to content</button>
     </nav>
     <Rail {places} />
-    <Bar title={place?.title ?? ''} openPalette={() => (isPaletteOpen = true)} openHelp={() => (isHelpOpen = true)} />
+    <Bar title={place?.title ?? ''} hasRange={place?.usesRange?.() ?? true} openPalette={() => (isPaletteOpen = true)} openHelp={() => (isHelpOpen = true)} />
   {/if}
   <main bind:this={main} onblur={() => main.removeAttribute('tabindex')}>
     {#if fault && connection.awaySinceMs !== undefined}
-      <div class="message">This place opens when the server is back.</div>
+      <div class="message">This page opens when the server is back.</div>
     {:else if fault}
       <div class="message" role="alert">
         <p>This page could not be loaded. The server may have been updated.</p>
@@ -146,7 +146,7 @@
   .window {
     height: 100%;
     display: grid;
-    grid-template: 44px minmax(0, 1fr) / 60px minmax(0, 1fr);
+    grid-template: 44px minmax(0, 1fr) / 78px minmax(0, 1fr);
   }
   /* Charts keep their width on paper, so it is one that fits there. */
   .print {

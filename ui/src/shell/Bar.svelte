@@ -12,15 +12,16 @@
 
   interface Props {
     title: string
+    hasRange: boolean
     openPalette: () => void
     openHelp: () => void
   }
-  let { title, openPalette, openHelp }: Props = $props()
+  let { title, hasRange, openPalette, openHelp }: Props = $props()
 
   const INTERVALS = [5, 10, 30, 60, 300]
   const refresh = $derived(route.get('refresh'))
   const intervalText = (seconds: number) => (seconds < 60 ? `${seconds} s` : `${seconds / 60} min`)
-  const refreshText = $derived(refresh ? refresh.replace('s', ' s') : 'Auto')
+  const refreshText = $derived(refresh ? `Every ${refresh.replace('s', ' s')}` : 'Refresh off')
   const themeIcons = { auto: 'auto', light: 'sun', dark: 'moon' } as const
 
   function nextTheme(): void {
@@ -42,12 +43,12 @@
       {route.tenant}
     </button>
   {/if}
-  <RangePicker />
+  {#if hasRange}<RangePicker />{/if}
   <button class="button icon" aria-label="Refresh" title="Refresh" onclick={() => route.refresh()}>
     <Icon name="refresh" />
   </button>
   <span class="wide">
-    <Menu label="{refreshText}: refresh by itself" align="right">
+    <Menu label="{refreshText}: automatic refresh" align="right">
       {#snippet button()}{refreshText}<Icon name="down" size={12} />{/snippet}
       {#snippet children(close)}
         {#each [0, ...INTERVALS] as seconds (seconds)}
@@ -74,8 +75,8 @@
   </button>
   <button
     class="button quiet icon wide"
-    aria-label="Colours: {settings.theme}"
-    title="Colours: {settings.theme}"
+    aria-label="Theme: {settings.theme}"
+    title="Theme: {settings.theme}"
     onclick={nextTheme}
   >
     <Icon name={themeIcons[settings.theme]} />

@@ -39,7 +39,7 @@
   <!-- svelte-ignore a11y_autofocus -->
   <input
     autofocus
-    placeholder="A place, service, metric, trace id, time, order number or mail address"
+    placeholder="A page, service, dashboard, rule, metric, trace id or order number"
     aria-label="Search or jump"
     role="combobox"
     aria-expanded="true"
@@ -62,7 +62,7 @@
         <span class="cut">{entry.title}</span><span class="dim">{entry.kind}</span>
       </li>
     {:else}
-      <li class="dim" role="option" aria-selected="false">Nothing is called so.</li>
+      <li class="dim" role="option" aria-selected="false">Nothing matches.</li>
     {/each}
   </ul>
 </Dialog>

@@ -18,7 +18,7 @@
   const links = $derived((void route.params, places.map((place) => ({ place, url: urlOf(place.name) }))))
 </script>
 
-<nav aria-label="Places">
+<nav aria-label="Pages">
   <a class="logo" href={href('home')} aria-label="Trefoil, home"><Logo size={26} /></a>
   {#each links as { place, url } (place.name)}
     <a
@@ -42,6 +42,7 @@
     padding: 8px 4px;
     border-right: 1px solid var(--line);
     background: var(--sunk);
+    overflow: hidden auto;
   }
   .logo {
     display: grid;
@@ -53,7 +54,7 @@
     display: grid;
     justify-items: center;
     gap: 1px;
-    width: 52px;
+    width: 70px;
     padding: 5px 0 3px;
     border-radius: var(--round);
     color: var(--dim);
@@ -68,7 +69,6 @@
     background: var(--card);
     color: var(--leaf);
     box-shadow: 0 0 0 1px var(--line);
-    font-weight: 600;
   }
   @media (max-width: 720px) {
     nav {
@@ -86,7 +86,7 @@
     .place {
       flex: 1 0 auto;
       width: auto;
-      padding: 5px 0;
+      padding: 5px 6px;
     }
   }
 </style>

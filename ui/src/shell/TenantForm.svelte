@@ -13,7 +13,7 @@
 >
   <h2>Which tenant?</h2>
   <p class="dim">
-    This server keeps the data of several tenants apart. Every question names one, in the header X-Scope-OrgID.
+    This server keeps the data of several tenants apart. Every request names one, in the header X-Scope-OrgID.
   </p>
   <div class="row">
     <input class="input" bind:value={tenant} aria-label="Tenant" autocomplete="off" />

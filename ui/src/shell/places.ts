@@ -2,7 +2,7 @@
 
 import type { Component } from 'svelte'
 import type { IconName } from '../components/Icon.svelte'
-import type { PlaceName } from '../state/route.svelte'
+import { route, type PlaceName } from '../state/route.svelte'
 
 export interface Place {
   name: PlaceName
@@ -11,6 +11,8 @@ export interface Place {
   key: string
   /** Opened by what is searched for, not by its name. */
   isHidden?: boolean
+  /** Whether the time range affects what the page shows now. Without this function it always does. */
+  usesRange?: () => boolean
   load: () => Promise<{ default: Component }>
 }
 
@@ -25,7 +27,7 @@ export const PLACE_LIST: Place[] = [
     key: 'm',
     load: () => import('../places/metrics/Metrics.svelte'),
   },
-  { name: 'traces', title: 'Traces', icon: 'traces', key: 't', load: () => import('../places/traces/Traces.svelte') },
+  { name: 'traces', title: 'Traces', icon: 'traces', key: 't', usesRange: () => !route.get('id'), load: () => import('../places/traces/Traces.svelte') },
   {
     name: 'kubernetes',
     title: 'Pods',
@@ -33,16 +35,17 @@ export const PLACE_LIST: Place[] = [
     key: 'k',
     load: () => import('../places/kubernetes/Kubernetes.svelte'),
   },
-  { name: 'boards', title: 'Boards', icon: 'boards', key: 'b', load: () => import('../places/boards/Boards.svelte') },
-  { name: 'alerts', title: 'Alerts', icon: 'alerts', key: 'a', load: () => import('../places/alerts/Alerts.svelte') },
+  { name: 'boards', title: 'Dashboards', icon: 'boards', key: 'b', usesRange: () => Boolean(route.get('board')), load: () => import('../places/boards/Boards.svelte') },
+  { name: 'alerts', title: 'Alerts', icon: 'alerts', key: 'a', usesRange: () => Boolean(route.get('new') || (route.get('alert') && ['', 'active', 'all'].includes(route.get('view')))), load: () => import('../places/alerts/Alerts.svelte') },
+  { name: 'slos', title: 'SLOs', icon: 'slos', key: 'o', usesRange: () => false, load: () => import('../places/slos/Slos.svelte') },
   {
     name: 'targets',
     title: 'Targets',
     icon: 'target',
-    key: 'u',
+    key: 'u', usesRange: () => false,
     load: () => import('../places/targets/Targets.svelte'),
   },
-  { name: 'server', title: 'Server', icon: 'server', key: 's', load: () => import('../places/server/Server.svelte') },
+  { name: 'server', title: 'Server', icon: 'server', key: 's', usesRange: () => route.get('view') === 'space', load: () => import('../places/server/Server.svelte') },
   {
     name: 'service',
     title: 'Service',

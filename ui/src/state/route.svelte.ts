@@ -14,6 +14,7 @@ export const PLACES = [
   'targets',
   'boards',
   'alerts',
+  'slos',
   'server',
   'timeline',
 ] as const
@@ -30,14 +31,17 @@ export const serverPath = ((): string => {
   return /^(.*\/)ui\/v-/.exec(program ? new URL(program).pathname : '')?.[1] ?? '/'
 })()
 
-function placeOf(path: string): PlaceName {
-  const name = path.slice(serverPath.length).replace(/^ui\/?/, '')
+/** The page at the browser's address. `dashboards` and `alerts?view=objectives` are second addresses of their pages. */
+function presentPlace(): PlaceName {
+  const name = location.pathname.slice(serverPath.length).replace(/^ui\/?/, '')
+  if (name === 'dashboards') return 'boards'
+  if (name === 'alerts' && new URLSearchParams(location.search).get('view') === 'objectives') return 'slos'
   return PLACES.find((place) => place === name) ?? 'home'
 }
 
 /** Parameters that components read one by one: a change of one does not concern those who read another. */
 const NAMES =
-  'from to tz tenant refresh q open cols wrap order view live partial vs id span limit box stack board edit alert new mode name service state environment namespace'.split(
+  'from to tz tenant refresh q open cols wrap order view live partial vs id span limit box stack board edit alert new mode name service state environment namespace of'.split(
     ' ',
   )
 
@@ -46,7 +50,7 @@ class Parameter {
 }
 
 class Route {
-  place = $state<PlaceName>(placeOf(location.pathname))
+  place = $state<PlaceName>(presentPlace())
   params = $state.raw(new URLSearchParams())
   readonly #single = new Map(NAMES.map((name) => [name, new Parameter()]))
   /** Time to which `now` in the address refers. */
@@ -131,7 +135,7 @@ function show(url: string, replace: boolean): void {
 }
 
 function readAddress(): void {
-  route.place = placeOf(location.pathname)
+  route.place = presentPlace()
   route.setParams(new URLSearchParams(location.search))
   lastParams.set(route.place, route.params)
 }

@@ -56,6 +56,14 @@ export function secondsText(value: number): string {
   return (value < 0 ? '−' : '') + parts.join(' ')
 }
 
+/** `12.3/s`, `3/min`, `1/h`: a small rate takes the unit in which it is at least 1. */
+export function rateText(perSecond: number): string {
+  const size = Math.abs(perSecond)
+  if (size === 0 || !(size < 0.9995)) return `${shortCount(perSecond)}/s`
+  if (size * 60 >= 0.9995) return `${threeDigits(perSecond * 60)}/min`
+  return size * 3600 >= 0.9995 ? `${threeDigits(perSecond * 3600)}/h` : `${threeDigits(perSecond * 86_400)}/day`
+}
+
 export const percentText = (share: number) =>
   share > 0 && share < 0.0005
     ? '< 0.1 %'

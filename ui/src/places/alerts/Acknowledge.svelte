@@ -47,7 +47,7 @@
       <button class="button primary">Acknowledge {open.length === 1 ? 'the alert' : `${open.length} alerts`}</button>
     {:else}
       <p role="status">Acknowledged. Nobody else is called, and the message is not repeated.</p>
-      <button class="button">Take it back</button>
+      <button class="button">Unacknowledge</button>
     {/if}
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
     {#each alerts.slice(0, SHOWN_MAX) as { labels, annotations, startsAt, acknowledgement }, at (at)}

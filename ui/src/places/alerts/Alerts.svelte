@@ -8,19 +8,21 @@
   import Waiting from '../../components/Waiting.svelte'
   import { notice } from '../../state/notice.svelte'
   import { query as ask } from '../../api/query.svelte'
-  import { go, route } from '../../state/route.svelte'
+  import { go, href, route } from '../../state/route.svelte'
   import Acknowledge from './Acknowledge.svelte'
+  import { withCausesFirst } from './causes'
   import Manager from './Manager.svelte'
   import Noise from './Noise.svelte'
   import Notifications from './Notifications.svelte'
-  import Objectives from './Objectives.svelte'
   import OnCall from './OnCall.svelte'
   import RuleCard from './RuleCard.svelte'
   import RuleEditor from './RuleEditor.svelte'
-  import { rulesOf, stateRank, unsilenced, withPostedAlerts, type FoundRule } from './rule'
+  import { rulesOf, unsilenced, withPostedAlerts, type FoundRule } from '../../api/alertRules'
+  import { stateRank } from './rule'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
+  import Tabs from './Tabs.svelte'
 
   let wanted = $state('')
   let draft = $state.raw<RuleDraft | undefined>()
@@ -38,6 +40,8 @@
   const counts = $derived({
     firing: alerting.flatMap(({ rule }) => unsilenced(rule, active, 'firing')).length,
     pending: alerting.flatMap(({ rule }) => unsilenced(rule, active, 'pending')).length,
+    rules: rules.length,
+    silences: active.length,
   })
   const view = $derived(route.get('view') || (alerting.length > 0 ? 'active' : 'all'))
   const config = ask((signal) => (void [route.nowMs, view], fetchManagerConfig(signal).catch(() => undefined)))
@@ -62,38 +66,10 @@
 </script>
 
 <div class="alerts">
-  <div class="row toolbar">
-    <div class="row views">
-      <button class="button small" aria-pressed={view === 'active'} onclick={() => go({ view: 'active' })}>
-        <span class="level-error">●</span> Firing {counts.firing} · <span class="level-warn">◐</span> Pending {counts.pending}
-      </button>
-      <button class="button small" aria-pressed={view === 'all'} onclick={() => go({ view: 'all' })}>
-        All rules {rules.length}
-      </button>
-      <button class="button small" aria-pressed={view === 'silences'} onclick={() => go({ view: 'silences' })}>
-        Silences {active.length}
-      </button>
-      <button class="button small" aria-pressed={view === 'routes'} onclick={() => go({ view: 'routes' })}>
-        Routes
-      </button>
-      <button class="button small" aria-pressed={view === 'receivers'} onclick={() => go({ view: 'receivers' })}>
-        Receivers
-      </button>
-      <button
-        class="button small"
-        aria-pressed={view === 'notifications'}
-        onclick={() => go({ view: 'notifications' })}
-      >
-        Notifications
-      </button>
-      <button class="button small" aria-pressed={view === 'on-call'} onclick={() => go({ view: 'on-call' })}>
-        On call
-      </button>
-      <button class="button small" aria-pressed={view === 'noise'} onclick={() => go({ view: 'noise' })}>Noise</button>
-      <button class="button small" aria-pressed={view === 'objectives'} onclick={() => go({ view: 'objectives' })}>
-        SLOs
-      </button>
-    </div>
+  {#if view === 'acknowledge'}
+    <p class="back"><a href={href('alerts', { view: 'active' })}>← Firing alerts</a></p>
+  {:else}
+  <Tabs {view} {counts}>
     {#if isOverRules}
       <input class="input" type="search" placeholder="Find a rule" aria-label="Find a rule" bind:value={wanted} />
     {/if}
@@ -105,8 +81,8 @@
     {:else if isOverRules}
       <button class="button primary" onclick={() => go({ new: true })}><Icon name="plus" size={14} />New rule</button>
     {/if}
-  </div>
-  {#if view !== 'acknowledge'}{#each problems as problem, at (at)}<p class="level-warn problem">
+  </Tabs>
+  {#each problems as problem, at (at)}<p class="level-warn problem">
         ⚠ {problem}
       </p>{/each}{/if}
   <Waiting query={groups} />
@@ -115,14 +91,14 @@
     <SilenceList silences={active} change={(silence) => (edited = { silence })} end={(id) => void unsilence(id)} />
   {:else if view === 'routes' || view === 'receivers'}<Manager {view} saved={() => config.again()} />
   {:else if view === 'notifications'}<Notifications />
-  {:else if view === 'on-call'}<OnCall />
+  {:else if view === 'on-call'}<OnCall receivers={config.data?.routing.receivers ?? []} />
   {:else if view === 'acknowledge'}<Acknowledge />
-  {:else if view === 'objectives'}<Objectives groups={groups.data ?? []} changed={() => groups.again()} />
   {:else if view === 'noise'}<Noise groups={groups.data ?? []} changed={() => groups.again()} />
   {:else}
-    {#each shown as found (found.key)}
+    {#each withCausesFirst(shown, managed.data ?? []) as { found, isEffect } (found.key)}
       <RuleCard
         {found}
+        {isEffect}
         silences={active}
         managed={managed.data ?? []}
         edit={(copy) => (editedRule = found.group && { found, copy })}
@@ -201,17 +177,12 @@
     overflow: auto;
     padding: 0 12px 24px;
   }
-  .toolbar {
-    padding: 10px 0;
-    flex-wrap: wrap;
+  .back {
+    padding: 12px 0;
   }
-  .views {
-    max-width: 100%;
-    padding: 2px;
-    overflow-x: auto;
-  }
-  .views .button {
-    flex: none;
+  input {
+    flex: 1 1 100px;
+    max-width: 280px;
   }
   .problem {
     margin-bottom: 8px;

@@ -45,7 +45,7 @@
     try {
       await saveManagerConfig({ text, templates, version })
       unsaved.draft = undefined
-      notice.show('Saved. It counts from now on.')
+      notice.show('Saved. The configuration is in effect.')
       changed()
     } catch (error) {
       refusal = asApiError(error)
@@ -77,13 +77,13 @@
     {:else if config.isOwn}<button class="button small" onclick={reset}>Use the server's</button>{/if}
   </div>
   <p class="dim">
-    {#if config.isOwn}It is that of this tenant.
+    {#if config.isOwn}This tenant has its own configuration.
     {:else if config.file}It comes from the file {config.file} on the server.
     {:else}It comes from the settings of the server.{/if}
     {#if !config.canChange}
       With <code>alertmanager.enable_api: true</code> it can be changed here.
     {:else if !config.isOwn && draft}
-      Saved, it counts instead. The secrets of the server are not taken over: write yours in their place.
+      Once saved, this copy replaces that of the server. The secrets of the server are not taken over: write yours in their place.
     {/if}
   </p>
   <textarea

@@ -9,7 +9,7 @@
   import { agoText } from '../../state/time'
   import { fullCount, secondsText } from '../../state/units'
   import Replay from './Replay.svelte'
-  import { rulesOf, type FoundRule } from './rule'
+  import { rulesOf, type FoundRule } from '../../api/alertRules'
 
   interface Props {
     groups: RuleGroup[]
@@ -35,7 +35,7 @@
         <tr>
           <th>Rule</th>
           <th class="number">Alerts</th>
-          <th class="number">Soon over</th>
+          <th class="number">Short-lived</th>
           <th class="number">Acknowledged</th>
           <th class="number">Messages</th>
           <th class="number">Firing</th>

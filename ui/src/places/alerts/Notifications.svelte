@@ -68,7 +68,7 @@
         {#if one.error}<p class="level-error mono labels">✗ {one.error}</p>
         {:else if one.answer}<p class="dim mono labels">✓ {one.answer}</p>{/if}
       </li>
-    {:else}<li class="dim none">Nobody was told within 30 days.</li>{/each}
+    {:else}<li class="dim none">No notifications in the last 30 days.</li>{/each}
   </ul>
 {/if}
 

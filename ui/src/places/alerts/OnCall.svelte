@@ -1,8 +1,9 @@
-<!-- Who is on call now and in the next weeks, and who stands in. -->
+<!-- Who is on call now and in the next weeks, with overrides and the escalation. -->
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import { addCover, calendarUrl, deleteCover, fetchOnCall, importCalendar, type Schedule } from '../../api/onCall'
   import { query as ask } from '../../api/query.svelte'
+  import type { Receiver } from '../../api/routing'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
@@ -10,6 +11,9 @@
   import { href, route } from '../../state/route.svelte'
   import { dateTimeText } from '../../state/time'
   import { HOUR_MS } from './lengths'
+  import ShiftCalendar from './ShiftCalendar.svelte'
+
+  let { receivers }: { receivers: Receiver[] } = $props()
 
   const schedules = ask((signal) => (void route.nowMs, fetchOnCall(signal)))
   let covered = $state.raw<Schedule | undefined>()
@@ -42,7 +46,7 @@
     try {
       const times = { start: new Date(start).toISOString(), end: new Date(end).toISOString() }
       await addCover(covered.name, { person, ...times })
-      notice.show(`${person} stands in.`)
+      notice.show(`Override for ${person} saved.`)
       covered = undefined
       schedules.again()
     } catch (error) {
@@ -79,6 +83,7 @@
 {#if refusal}<p class="level-error" role="alert">{refusal}</p>{/if}
 {#each schedules.data ?? [] as schedule (schedule.name)}
   {@const current = schedule.shifts.filter((shift, at) => at === 0 || Date.parse(shift.start) <= Date.now())}
+  {@const steps = receivers.find(({ name }) => name === schedule.name)?.escalation ?? []}
   <section class="card" aria-label="On call for {schedule.name}">
     <div class="row wrap">
       <h2>{schedule.name}</h2>
@@ -88,7 +93,7 @@
         class="button small"
         onclick={() => copyText(calendarUrl(schedule.name), 'Address of the calendar copied.')}
       >
-        Calendar
+        Copy calendar URL
       </button>
       <label class="button small">
         Import a calendar
@@ -99,23 +104,29 @@
           onchange={(event) => load(schedule.name, event.currentTarget)}
         />
       </label>
-      <button class="button small" onclick={() => open(schedule)}>Stand in</button>
+      <button class="button small" onclick={() => open(schedule)}>Add override</button>
     </div>
+    <p>
+      <span class="dim">Escalation:</span>
+      {#if steps.length > 0}
+        the person on call{#each steps as { after, receiver }, at (at)}
+          &nbsp;→ <strong>{receiver}</strong> after {after}{/each}, until somebody acknowledges.
+      {:else}none. Nobody else is notified if the person on call does not acknowledge.{/if}
+    </p>
+    <ShiftCalendar {schedule} />
     <ul>
-      {#each schedule.shifts as shift, at (at)}
+      {#each schedule.shifts.filter((shift) => shift.cover) as shift, at (at)}
         <li>
-          <span class="time">{timeText(shift.start)}</span>
+          <span class="dim">Override:</span>
           <strong>{shift.person}</strong>
-          {#if shift.cover}
-            <span class="dim">stands in until {timeText(shift.end)}</span>
-            <button
-              class="button small"
-              aria-label="Delete the cover by {shift.person}"
-              onclick={() => endCover(schedule.name, shift.cover)}
-            >
-              Delete
-            </button>
-          {/if}
+          <span class="time">{timeText(shift.start)} to {timeText(shift.end)}</span>
+          <button
+            class="button small"
+            aria-label="Delete the override of {shift.person}"
+            onclick={() => endCover(schedule.name, shift.cover)}
+          >
+            Delete
+          </button>
         </li>
       {/each}
     </ul>
@@ -139,9 +150,9 @@
   {/if}
 {/each}
 {#if covered}
-  <Dialog label="Stand in" close={() => (covered = undefined)}>
+  <Dialog label="Override" close={() => (covered = undefined)}>
     <form onsubmit={save}>
-      <h2>Stand in for {covered.name}</h2>
+      <h2>Override in {covered.name}</h2>
       <label>
         Who
         <select class="input" bind:value={person}>

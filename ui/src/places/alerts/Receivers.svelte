@@ -110,7 +110,7 @@
         <p>
           <span class="mono">{one.name}</span>
           {one.target}
-          {#if !one.sendsResolved}<span class="dim">not told of the end</span>{/if}
+          {#if !one.sendsResolved}<span class="dim">not notified when resolved</span>{/if}
           {#if isSaved && one.name.replace(/\[.*/, '') in FORMS}<button
               class="button small quiet"
               aria-label="Edit {one.name} of {name}"
@@ -141,7 +141,7 @@
       {/if}
       {#if last}
         <a href={href('alerts', { view: 'notifications', receiver: name })}>
-          Last told {agoText(Date.parse(last.time), Date.now())}{last.error ? ', without success' : ''}
+          Last notified {agoText(Date.parse(last.time), Date.now())}{last.error ? ', without success' : ''}
         </a>
       {/if}
       {#if typeof result === 'string'}<p class="level-error" role="alert">{result}</p>{/if}

@@ -10,7 +10,8 @@
   import { route } from '../../state/route.svelte'
   import { dateTimeText, parseDuration } from '../../state/time'
   import { secondsText } from '../../state/units'
-  import { conditionOf, type FoundRule } from './rule'
+  import { type FoundRule } from '../../api/alertRules'
+  import { conditionOf } from './rule'
   import { labelsText } from './routing'
 
   interface Props {
@@ -70,7 +71,7 @@
 
   function changeText(alert: PastAlert): string {
     const other = sameAs(alert)
-    if (!other) return alert.end ? 'does not ring' : 'not yet'
+    if (!other) return alert.end ? 'does not fire' : 'not yet'
     const seconds = (Date.parse(other.start) - Date.parse(alert.start)) / 1000
     return seconds === 0 ? 'the same' : `${secondsText(Math.abs(seconds))} ${seconds > 0 ? 'later' : 'earlier'}`
   }
@@ -145,7 +146,7 @@
                 <td class="mono">{labelsText(alert.labels)}</td>
                 <td>{dateTimeText(Date.parse(alert.start), route.utc)}</td>
                 <td>
-                  {alert.end ? secondsText((Date.parse(alert.end) - Date.parse(alert.start)) / 1000) : 'fires still'}
+                  {alert.end ? secondsText((Date.parse(alert.end) - Date.parse(alert.start)) / 1000) : 'still firing'}
                 </td>
                 <td>{isChanged ? changeText(alert) : ''}</td>
               </tr>

@@ -22,7 +22,7 @@
     <span aria-hidden="true">→</span>
     <a href={href('alerts', { view: 'receivers' })}>{route.receiver}</a>
     {#if route.isChosen}<strong class="gets">gets it</strong>{/if}
-    {#if route.continue}<span class="dim">and looks further</span>{/if}
+    {#if route.continue}<span class="dim">and continues</span>{/if}
     {#if isMuted(route, intervals)}<span class="level-warn">muted now</span>{/if}
   </div>
   {#if timing || route.muteTimeIntervals.length > 0 || route.activeTimeIntervals.length > 0}

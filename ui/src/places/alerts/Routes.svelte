@@ -37,7 +37,7 @@
     nodes.filter((one) => [...one.muteTimeIntervals, ...one.activeTimeIntervals].includes(name)).length
 </script>
 
-<section aria-label="Way of an alert">
+<section aria-label="Route of an alert">
   <label>
     Where does an alert go?
     <input
@@ -71,7 +71,7 @@
   {#if fault}<span class="level-error">{fault}</span>
   {:else if typed.trim() !== ''}
     It goes to <strong>{receivers.join(' and ')}</strong>. {heldBack}
-    {#if muted.length > 0}{muted.join(' and ')} will hear of it later, because the route is muted now.{/if}
+    {#if muted.length > 0}{muted.join(' and ')} will be notified later, because the route is muted now.{/if}
   {/if}
 </p>
 <RouteTree route={routing.route} intervals={routing.timeIntervals} />

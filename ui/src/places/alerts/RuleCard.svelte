@@ -2,6 +2,7 @@
 <script lang="ts">
   import { changeRule, type ActiveAlert, type GroupAddress, type RuleDefinition, type Silence } from '../../api/alerts'
   import { asApiError } from '../../api/client'
+  import { NEW_ERRORS } from '../../api/errors'
   import type { ManagedAlert, ManagerConfig } from '../../api/routing'
   import type { Labels } from '../../api/series'
   import Icon from '../../components/Icon.svelte'
@@ -18,21 +19,13 @@
   import { endOf } from './silence'
   import SilenceMenu from './SilenceMenu.svelte'
   import { labelsText as pairsText } from './routing'
-  import {
-    acknowledgedBy,
-    commonLabels,
-    conditionOf,
-    heldBackBy,
-    isOverLogs,
-    isPaused,
-    judged,
-    matchersText,
-    withPause,
-    type ListedRule,
-  } from './rule'
+  import { judged, type JudgedAlert, type ListedRule } from '../../api/alertRules'
+  import { acknowledgedBy, commonLabels, conditionOf, heldBackBy, isOverLogs, isPaused, matchersText, withPause } from './rule'
 
   interface Props {
     found: ListedRule
+    /** Whether the card stands below that of the alert which holds it back. */
+    isEffect: boolean
     config: ManagerConfig | undefined
     silences: Silence[]
     /** The alerts that the Alertmanager knows. */
@@ -43,7 +36,7 @@
     changed: () => void
     silenced: () => void
   }
-  let { found, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
+  let { found, isEffect, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
 
   /** Alerts that are shown of a rule that is not open. */
   const SHOWN_MAX = 5
@@ -51,11 +44,15 @@
   const { rule, definition, group, key } = $derived(found)
   const isOpen = $derived(route.get('alert') === key)
   const prefersPromql = $derived(group?.source === 'prometheus')
+  /** The expression for new errors has no stored samples that a chart could show. */
+  const isAboutErrors = $derived(rule.query.startsWith(NEW_ERRORS))
   const condition = $derived(conditionOf(rule.query))
-  const alerts = $derived(judged(rule, silences))
+  /** Alerts that notify stand above those that they hold back. */
+  const rank = ({ alert, silence }: JudgedAlert) => (silence ? 2 : Number(heldBackBy(alert.labels, managed) !== ''))
+  const alerts = $derived(judged(rule, silences).toSorted((a, b) => rank(a) - rank(b)))
   const heldBack = $derived(alerts.map(({ alert }) => heldBackBy(alert.labels, managed)))
   const takers = $derived(alerts.map(({ alert }) => acknowledgedBy(alert.labels, managed)))
-  /** The alert that rings first: what is known about the others follows from it. */
+  /** The alert that notifies first: what is known about the others follows from it. */
   const main = $derived((alerts.find((_, at) => !heldBack[at]) ?? alerts[0])?.alert)
   const muted = $derived(alerts.filter(({ silence }) => silence))
   const mutedBy = $derived(muted.length === alerts.length ? muted[0]?.silence : undefined)
@@ -76,7 +73,13 @@
       .join(', ')
   })
 
-  function lookUrl(alert?: ActiveAlert): string {
+  let card: HTMLElement
+  $effect(() => {
+    if (isOpen) card.scrollIntoView({ block: 'nearest' })
+  })
+
+  function exploreUrl(alert?: ActiveAlert): string {
+    if (isAboutErrors) return href('errors', { id: alert?.labels.error_id, of: alert?.labels.service })
     const sinceMs = alert?.activeAt ? Date.parse(alert.activeAt) : Date.now()
     const times = { from: Math.round(sinceMs - HOUR_MS), to: Math.round(Math.min(Date.now(), sinceMs + HOUR_MS)) }
     return href(isOverLogs(condition.query, prefersPromql) ? 'logs' : 'metrics', {
@@ -86,7 +89,7 @@
   }
 
   /** The notifications about alerts with these labels. */
-  const toldUrl = (labels: Labels) => href('alerts', { view: 'notifications', labels: pairsText(labels) })
+  const notificationsUrl = (labels: Labels) => href('alerts', { view: 'notifications', labels: pairsText(labels) })
 
   function acknowledgeUrl(labels: Labels): string {
     const matchers = Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false }))
@@ -120,7 +123,7 @@
   }
 </script>
 
-<section class="card" class:firing={isFiring} aria-label="Rule {rule.name}">
+<section class="card" class:firing={isFiring && !isEffect} class:effect={isEffect} bind:this={card} aria-label="Rule {rule.name}">
   <header>
     <button class="name" aria-expanded={isOpen} onclick={() => go({ alert: isOpen ? null : key }, { replace: true })}>
       <span class="state" class:level-error={rule.state === 'firing'} class:level-warn={rule.state === 'pending'}>
@@ -142,7 +145,7 @@
           cannot be evaluated: {rule.lastError}
         </span>{/if}
     </button>
-    {#if group}<a class="button small" href={lookUrl(alerts[0]?.alert)}>Explore</a>{/if}
+    {#if group}<a class="button small" href={exploreUrl(alerts[0]?.alert)}>Explore</a>{/if}
     {#if isFiring}
       <a class="button small" href={acknowledgeUrl(commonLabels(rule))}>
         {takers.every(Boolean) ? `Acknowledged by ${[...new Set(takers)].join(', ')}` : 'Acknowledge'}
@@ -166,16 +169,16 @@
         {#if rule.type === 'alerting'}
           {@const labels = alerts[0]?.alert.labels ?? commonLabels(rule)}
           <a class="button quiet choice" href={href('alerts', { view: 'routes', labels: pairsText(labels) })}>
-            Where it goes
+            Show the route
           </a>
-          <a class="button quiet choice" href={toldUrl(commonLabels(rule))}>Who was told</a>
+          <a class="button quiet choice" href={notificationsUrl(commonLabels(rule))}>Notifications</a>
         {/if}
         {#if address && definition}
           {#if rule.type === 'alerting'}
             {@const pause = !isPaused(definition)}
             <button
               class="button quiet choice"
-              onclick={choose(() => change(withPause(definition, pause), pause ? 'Paused.' : 'It is evaluated again.'))}
+              onclick={choose(() => change(withPause(definition, pause), pause ? 'Paused.' : 'Resumed.'))}
             >
               {pause ? 'Pause' : 'Resume'}
             </button>
@@ -221,7 +224,7 @@
           {#if alert.value}<span class="mono">{threeDigits(Number(alert.value))}</span>{/if}
           <span class="mono labels">{labelsText(alert)}</span>
           {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), Date.now())}</span>{/if}
-          <a class="button small" href={toldUrl(alert.labels)} aria-label="Who was told of {labelsText(alert)}">Told</a>
+          <a class="button small" href={notificationsUrl(alert.labels)} aria-label="Notifications of {labelsText(alert)}">Notifications</a>
           {#if alerts.length > 1 && alert.state === 'firing' && !silence}
             <a class="button small" href={acknowledgeUrl(alert.labels)}>
               {takers[at] ? `Acknowledged by ${takers[at]}` : 'Acknowledge'}
@@ -250,7 +253,7 @@
     {/if}
   {/if}
   {#if isOpen && group && definition}
-    <RuleChart query={rule.query} {prefersPromql} />
+    {#if !isAboutErrors}<RuleChart query={rule.query} {prefersPromql} />{/if}
     <pre>{rule.query}</pre>
     <p class="dim">
       Group {group.name} in {group.file}, every {group.interval} s{definition.for
@@ -265,6 +268,9 @@
     --indent: 38px;
     margin-bottom: 8px;
     border-left-width: 3px;
+  }
+  .effect {
+    margin-left: var(--indent);
   }
   .firing {
     border-left-color: var(--error);

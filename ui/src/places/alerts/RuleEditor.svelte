@@ -1,7 +1,7 @@
 <!-- Makes a rule from a query, changes one or copies it. The chart shows when it would have fired. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { changeRule, type GroupAddress, type RuleDefinition } from '../../api/alerts'
+  import { changeRule, type GroupAddress, type RuleDefinition, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import type { ManagerConfig } from '../../api/routing'
   import Dialog from '../../components/Dialog.svelte'
@@ -10,16 +10,8 @@
   import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
   import RuleChart from './RuleChart.svelte'
-  import {
-    commonLabels,
-    conditionOf,
-    isOverLogs,
-    pairsOf,
-    pairsText,
-    WAIT_FOR_CAUSE,
-    withThreshold,
-    type FoundRule,
-  } from './rule'
+  import { type FoundRule } from '../../api/alertRules'
+  import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
   import SentTo from './SentTo.svelte'
   import type { RuleDraft } from './suggestions'
 
@@ -233,11 +225,11 @@
       </div>
       <label class="row">
         <input type="checkbox" bind:checked={waits} />
-        One message for one cause: a service that fails because of another one rings only if it outlives it
+        One message for one cause: a service that fails because of another one notifies only if it keeps failing
       </label>
     {/if}
     <details open={labelsText !== '' || annotationsText !== ''}>
-      <summary>Labels{isRecorded ? '' : ' and notes'}</summary>
+      <summary>Labels{isRecorded ? '' : ' and annotations'}</summary>
       <div class="grid">
         <label>
           Labels, one in each line
@@ -245,7 +237,7 @@
         </label>
         {#if !isRecorded}
           <label>
-            Notes (annotations), one in each line
+            Annotations, one in each line
             <textarea class="input mono" rows="3" placeholder="dashboard_url: https://…" bind:value={annotationsText}
             ></textarea>
           </label>

@@ -26,7 +26,7 @@
         <td>{one.comment}</td>
         <td class="actions">
           <button class="button small" onclick={() => change(one)}>Change</button>
-          <button class="button small" onclick={() => end(one.id)}>End it</button>
+          <button class="button small" onclick={() => end(one.id)}>Expire</button>
         </td>
       </tr>
     {:else}<tr><td colspan="5" class="dim">Nothing is silenced.</td></tr>{/each}

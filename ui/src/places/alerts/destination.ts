@@ -3,7 +3,7 @@
 import type { RouteNode, Routing } from '../../api/routing'
 import type { Labels } from '../../api/series'
 import { unquoted } from '../../language/tokens'
-import { isMatch } from './rule'
+import { isMatch } from '../../api/alertRules'
 
 export interface Destination {
   /** Receivers of an alert that has no further labels. */

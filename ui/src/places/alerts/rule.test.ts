@@ -1,17 +1,7 @@
 import { expect, test } from 'vitest'
 import type { ActiveAlert, Rule, Silence } from '../../api/alerts'
-import {
-  commonLabels,
-  isOverLogs,
-  isPaused,
-  judged,
-  matchersOf,
-  matchersText,
-  pairsOf,
-  pairsText,
-  rulesOf,
-  withPause,
-} from './rule'
+import { judged, rulesOf } from '../../api/alertRules'
+import { commonLabels, isOverLogs, isPaused, matchersOf, matchersText, pairsOf, pairsText, withPause } from './rule'
 
 test('matchers of silences as text', () => {
   const text = 'alertname="Disk\\"Full", host=~"db.*", env!="test", zone!~"a|b"'

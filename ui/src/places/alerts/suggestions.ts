@@ -28,6 +28,6 @@ export const SUGGESTIONS: RuleDraft[] = [
     name: 'TargetDown',
     query: 'up == 0',
     summary: '{{ $labels.instance }} does not answer',
-    help: 'A program whose metrics are fetched does not answer.',
+    help: 'A scrape target is down.',
   },
 ]

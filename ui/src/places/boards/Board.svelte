@@ -193,7 +193,7 @@
       const { status, message } = asApiError(error)
       notice.show(
         status === 412
-          ? 'Somebody else changed this board meanwhile. Download yours, then load the page again.'
+          ? 'Somebody else changed this dashboard meanwhile. Download yours, then load the page again.'
           : message,
       )
     }
@@ -208,8 +208,8 @@
     {#if !route.isPrint}<a
         class="button quiet icon"
         href={hrefHere({ board: null, edit: null })}
-        aria-label="All boards"
-        title="All boards"
+        aria-label="All dashboards"
+        title="All dashboards"
       >
         <Icon name="left" />
       </a>{/if}
@@ -336,7 +336,7 @@
       {/if}
     {:else}
       <p class="empty">
-        This board has no panels yet. {#if !isEditing && !isReadOnly}<button
+        This dashboard has no panels yet. {#if !isEditing && !isReadOnly}<button
             class="button"
             onclick={() => go({ edit: true }, { replace: true })}
           >

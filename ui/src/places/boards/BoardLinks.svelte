@@ -24,7 +24,7 @@
         return { title: link.title ?? '', links: shown ? [shown] : [], isMenu: false }
       }
       const links = sisterBoards(link, boards, values)
-      return { title: link.title || 'Boards', links, isMenu: link.asDropdown === true || links.length > INLINE_MAX }
+      return { title: link.title || 'Dashboards', links, isMenu: link.asDropdown === true || links.length > INLINE_MAX }
     }),
   )
 </script>

@@ -61,7 +61,7 @@
     typeof datasource === 'object' && datasource?.type === 'loki' ? 'loki' : 'prometheus'
 </script>
 
-<Dialog label="Settings of the board" {close} wide>
+<Dialog label="Dashboard settings" {close} wide>
   <div class="form">
     <div class="grid">
       <label>
@@ -118,12 +118,12 @@
         value={dashboard.description ?? ''}
         onchange={(event) => set({ description: event.currentTarget.value })}></textarea>
     </label>
-    <h3>Marks on the charts</h3>
+    <h3>Annotations</h3>
     {#each marks as mark, at (at)}
       <div class="row">
         <input
           class="input"
-          aria-label="Name of the marks"
+          aria-label="Name of the annotation"
           value={mark.name ?? ''}
           onchange={(event) => setMark(mark, [{ ...mark, name: event.currentTarget.value }])}
         />
@@ -144,7 +144,7 @@
         <button class="button small" onclick={() => setMark(mark, [])}>Remove</button>
       </div>
     {/each}
-    <button class="button small" onclick={addMark}>Mark something, such as deployments</button>
+    <button class="button small" onclick={addMark}>Add an annotation query</button>
     <h3>Links</h3>
     {#each links as link, at (at)}
       <div class="row">
@@ -154,7 +154,7 @@
           value={link.type}
           onchange={(event) => setLink(at, [{ ...link, type: event.currentTarget.value }])}
         >
-          <option value="link">An address</option><option value="dashboards">Boards with tags</option>
+          <option value="link">An address</option><option value="dashboards">Dashboards with tags</option>
         </select>
         <input
           class="input"
@@ -166,7 +166,7 @@
         {#if link.type === 'dashboards'}
           <input
             class="input wide"
-            aria-label="Tags of the boards"
+            aria-label="Tags of the dashboards"
             placeholder="shop"
             value={(link.tags ?? []).join(', ')}
             onchange={(event) => setLink(at, [{ ...link, tags: words(event.currentTarget.value) }])}

@@ -67,7 +67,7 @@
   }
 
   const EMPTY: Dashboard = {
-    title: 'New board',
+    title: 'New dashboard',
     panels: [],
     templating: { list: [] },
     time: { from: 'now-1h', to: 'now' },
@@ -84,7 +84,7 @@
   }
 
   async function copyBoard(dashboard: Dashboard): Promise<void> {
-    const title = `${dashboard.title ?? 'Board'} (copy)`
+    const title = `${dashboard.title ?? 'Dashboard'} (copy)`
     try {
       const taken = new Set((await listDocuments('board')).map((board) => board.name))
       const name = nameOf(title, taken)
@@ -96,7 +96,7 @@
   }
 
   async function remove({ name, title }: DocumentEntry): Promise<void> {
-    if (!confirm(`Delete the board “${title}”?`)) return
+    if (!confirm(`Delete the dashboard “${title}”?`)) return
     try {
       await deleteDocument('board', name)
       boards.again()
@@ -119,12 +119,12 @@
     }}
   >
     <div class="row toolbar">
-      <input class="input" type="search" placeholder="Find a board" aria-label="Find a board" bind:value={wanted} />
+      <input class="input" type="search" placeholder="Find a dashboard" aria-label="Find a dashboard" bind:value={wanted} />
       <span class="gap"></span>
       <button class="button" aria-expanded={isImporting} onclick={() => (isImporting = !isImporting)}>
         Import from Grafana
       </button>
-      <button class="button primary" onclick={() => create(EMPTY)}><Icon name="plus" size={14} />New board</button>
+      <button class="button primary" onclick={() => create(EMPTY)}><Icon name="plus" size={14} />New dashboard</button>
     </div>
     {#if fault}<p class="fault" role="alert">{fault}</p>{/if}
     {#each imported as board, at (at)}
@@ -142,7 +142,7 @@
         <p class="dim">
           Requests, failures, durations and errors of all services that send traces and logs. Change it as you like.
         </p>
-        <button class="button primary" onclick={() => create(STARTER)}>Make the board “Services”</button>
+        <button class="button primary" onclick={() => create(STARTER)}>Create the dashboard “Services”</button>
       </div>
     {/if}
     {#if isImporting || (boards.data?.length === 0 && imported.length === 0)}

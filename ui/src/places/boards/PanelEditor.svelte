@@ -20,7 +20,7 @@
   }
   let { dashboard, panel, values, done, close }: Props = $props()
 
-  const TABS = ['Queries', 'Look', 'Values', 'Series', 'Rows and columns', 'JSON'] as const
+  const TABS = ['Queries', 'Display', 'Values', 'Series', 'Transformations', 'JSON'] as const
   /** So long after the last key the preview follows. */
   const WAIT_MS = 400
 
@@ -95,7 +95,7 @@
               ></textarea>
             </label>
           {:else}<QueryFields bind:panel={draft} run={() => (shown = $state.snapshot(draft) as Panel)} />{/if}
-        {:else if tab === 'Look'}<LookFields bind:panel={draft} {dashboard} />
+        {:else if tab === 'Display'}<LookFields bind:panel={draft} {dashboard} />
         {:else if tab === 'Values'}<ValueFields bind:panel={draft} />
         {:else if tab === 'Series'}<SeriesFields bind:panel={draft} />
         {:else}<TransformFields bind:panel={draft} />{/if}

@@ -162,7 +162,7 @@
             type="checkbox"
             checked={variable.hide === 2}
             onchange={(event) => update({ hide: event.currentTarget.checked ? 2 : 0 })}
-          /> Hidden above the board
+          /> Hidden above the dashboard
         </label>
         <p class="dim">Queries and titles name it as <code>${variable.name}</code>.</p>
         <div class="row">
@@ -179,7 +179,7 @@
           </button>
         </div>
       </div>
-    {:else}<p class="dim">Variables let people choose what the board shows, such as a service.</p>{/if}
+    {:else}<p class="dim">Variables let people choose what the dashboard shows, such as a service.</p>{/if}
   </div>
   <div class="row end"><span class="gap"></span><button class="button primary" onclick={close}>Done</button></div>
 </Dialog>

@@ -159,8 +159,8 @@ test('an import names everything that will be missing', () => {
     'The variable group is of the kind groupby and keeps its stored value.',
     'The variable user asks mysql, which is not here, and keeps its stored value.',
     'The annotation “Deploys” asks elasticsearch, which is not here.',
-    'The annotation “Notes” marks what people wrote into Grafana, which is not in a board.',
-    'Links to “brother” appear as soon as these boards are here, too.',
+    'The annotation “Notes” marks what people wrote into Grafana, which is not part of a dashboard.',
+    'Links to “brother” appear as soon as these dashboards are here, too.',
   ])
 })
 

@@ -68,20 +68,20 @@ export function importNotes(
   const strange = variables.filter((variable) => !VARIABLES.has(variable.type))
   const asked = variables.flatMap((variable) => {
     const type = variable.type === 'query' ? foreign(variable.datasource) : undefined
-    return type ? [`The variable ${variable.name} asks ${type}, which is not here, and keeps its stored value.`] : []
+    return type ? [`The variable ${variable.name} queries ${type}, which is not here, and keeps its stored value.`] : []
   })
   const marks = annotationsOf(dashboard).flatMap((annotation) => {
     const type = foreign(annotation.datasource)
-    return type ? [`The annotation “${annotation.name ?? ''}” asks ${type}, which is not here.`] : []
+    return type ? [`The annotation “${annotation.name ?? ''}” queries ${type}, which is not here.`] : []
   })
   const written = (dashboard.annotations?.list ?? [])
     .filter((one) => !one.builtIn && one.enable !== false && annotationQuery(one) === '')
-    .map(({ name }) => `The annotation “${name ?? ''}” marks what people wrote into Grafana, which is not in a board.`)
+    .map(({ name }) => `The annotation “${name ?? ''}” marks what people wrote into Grafana, which is not part of a dashboard.`)
   const missing = missingBoards(dashboard, boards)
   const all = [
     ...kinds.texts((kind, panels) => `${panels}: the kind ${kind} is not drawn. Queries are shown as links.`),
     ...sources.texts(
-      (type, panels) => `${panels}: asks ${type}. Only logs, metrics and traces of this server are here.`,
+      (type, panels) => `${panels}: queries ${type}. Only logs, metrics and traces of this server are here.`,
     ),
     ...transformations.texts((id, panels) => `${panels}: the transformation ${id} is left out.`),
     ...others.texts((what, panels) => `${panels}: ${what}.`),
@@ -91,7 +91,7 @@ export function importNotes(
     ...asked,
     ...marks,
     ...written,
-    ...(missing.length > 0 ? [`Links to ${listed(missing)} appear as soon as these boards are here, too.`] : []),
+    ...(missing.length > 0 ? [`Links to ${listed(missing)} appear as soon as these dashboards are here, too.`] : []),
   ]
   return [...new Set(all)]
 }

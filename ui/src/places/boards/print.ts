@@ -32,6 +32,6 @@ export async function savePicture(element: HTMLElement, name: string): Promise<v
     if (!picture) throw new Error('no picture')
     download(name, picture)
   } catch {
-    notice.show('The picture cannot be made. Print the board instead.')
+    notice.show('The picture cannot be made. Print the dashboard instead.')
   }
 }

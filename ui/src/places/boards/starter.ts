@@ -41,7 +41,7 @@ export const STARTER: Dashboard = {
     chart(2, 'Failed requests', 8, 'percentunit', `${requests(', status_code="STATUS_CODE_ERROR"')} / ${requests()}`),
     chart(
       3,
-      '95 % of requests take less than',
+      'p95 latency',
       16,
       's',
       'histogram_quantile(0.95, sum by (le, service) (rate(traces_spanmetrics_latency_bucket{span_kind="SPAN_KIND_SERVER", service=~"$service"}[$__rate_interval])))',
@@ -49,7 +49,7 @@ export const STARTER: Dashboard = {
     {
       id: 4,
       type: 'timeseries',
-      title: 'Errors in log lines',
+      title: 'Errors in logs',
       datasource: logs,
       gridPos: { x: 0, y: 8, w: 8, h: 10 },
       targets: [

@@ -5,7 +5,7 @@
   import { fetchManagedAlerts, type ManagedAlert } from '../../api/routing'
   import { href, route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
-  import { rulesOf, unsilenced, withPostedAlerts } from '../alerts/rule'
+  import { rulesOf, unsilenced, withPostedAlerts } from '../../api/alertRules'
 
   const SHOWN_MAX = 6
 

@@ -82,7 +82,7 @@
       <span class="dim">{pod.phase}{pod.node && ' on'}</span>
       {#if pod.node}<a href={scopeHref({ node: pod.node })}>{pod.node}</a>{/if}
       {#if pod.throttled >= THROTTLED_MIN}
-        <span class="level-warn">held at its limit of CPU in {percentText(pod.throttled)} of the periods</span>
+        <span class="level-warn">CPU throttled in {percentText(pod.throttled)} of the periods</span>
       {/if}
     {:else if findings && scope.pod}
       <span class="dim">is not there at the end of this range</span>
@@ -99,10 +99,19 @@
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
   {#if findings?.names.length === 0}
-    <p>
-      No cluster reports its state at the end of this range. The agent of the Helm chart does, as does any agent with
-      <code>kubernetes_state</code>, and kube-state-metrics when it is scraped.
-    </p>
+    <div class="none">
+      <h2>No cluster reports its state at the end of this range</h2>
+      <p>This page shows nodes, workloads, pods, restarts and OOM kills. It needs one of these sources:</p>
+      <ul>
+        <li>the agent of the Helm chart;</li>
+        <li>any agent with the setting <code>kubernetes_state</code>;</li>
+        <li>kube-state-metrics as a scrape target.</li>
+      </ul>
+      <div class="row wrap">
+        <a class="button" href={href('server', { view: 'agents' })}>Check the agents</a>
+        <a class="button" href={href('targets')}>Check the scrape targets</a>
+      </div>
+    </div>
   {:else if findings}
     {#if pod || !scope.pod}<Problems {scope} {findings} />{/if}
     <RestartList {scope} {findings} {of} />
@@ -142,5 +151,15 @@
   }
   .kubernetes :global(:is(p, td) a) {
     text-decoration: underline;
+  }
+  .none {
+    display: grid;
+    gap: 8px;
+    max-width: 560px;
+    margin: 48px auto;
+  }
+  .none ul {
+    padding-left: 20px;
+    list-style: disc;
   }
 </style>

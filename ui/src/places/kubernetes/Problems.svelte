@@ -29,7 +29,7 @@
 
   function named(one: Problem): { kind: string; name: string; url: string } {
     if (one.subject === 'machine')
-      return { kind: 'Machine', name: one.node ?? '', url: scopeHref({ node: one.node ?? '' }) }
+      return { kind: 'Node', name: one.node ?? '', url: scopeHref({ node: one.node ?? '' }) }
     if (one.subject === 'pod') return { kind: 'Pod', name: `${one.namespace}/${one.pod}`, url: podHref(one) }
     return { kind: one.kind ?? '', name: `${one.namespace}/${one.workload}`, url: workloadHref(one) }
   }

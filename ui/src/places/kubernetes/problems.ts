@@ -28,19 +28,19 @@ const DATED_MAX = 200
 const NARROWED_BY = { machine: 'node', workload: 'namespace', pod: 'pod' }
 
 const WORDS: Record<string, string> = {
-  CrashLoopBackOff: 'crashes again and again',
+  CrashLoopBackOff: 'is in a crash loop',
   ImagePullBackOff: 'cannot pull its image',
   ErrImagePull: 'cannot pull its image',
   CreateContainerConfigError: 'lacks a Secret or ConfigMap',
   ContainerCreating: 'is being created',
   OOMKilled: 'is out of memory',
-  Unschedulable: 'fits on no machine',
+  Unschedulable: 'fits on no node',
   Evicted: 'was evicted',
   Error: 'has ended with an error',
   Pending: 'has not started',
   Running: 'is not ready',
   Failed: 'has failed',
-  Unknown: 'is not reported by its machine',
+  Unknown: 'is not reported by its node',
   Ready: 'is not ready',
   MemoryPressure: 'lacks memory',
   DiskPressure: 'lacks disk space',

@@ -120,7 +120,7 @@
       {/each}
     </section>
   {:else}
-    {#if !labels.loading}<p class="dim">{wanted ? 'No field is called so.' : 'No fields in this range.'}</p>{/if}
+    {#if !labels.loading}<p class="dim">{wanted ? 'No field matches.' : 'No fields in this range.'}</p>{/if}
   {/each}
 </aside>
 

@@ -1,7 +1,9 @@
 <!-- A line in full: text, resource, metadata and fields, with the ways that lead on from it. -->
 <script lang="ts">
+  import { exceptionOfLine } from '../../api/exceptions'
   import { textFields, traceOf } from '../../api/lineFields'
   import { fetchContext, type Line } from '../../api/loki'
+  import ExceptionBox from '../../components/ExceptionBox.svelte'
   import FieldTable, { type FieldRow } from '../../components/FieldTable.svelte'
   import Icon from '../../components/Icon.svelte'
   import type { FieldName } from '../../language/logql'
@@ -27,6 +29,7 @@
   const TRACE_MARGIN_MS = 60_000
 
   const text = $derived(prettyText(line.text))
+  const exception = $derived(exceptionOfLine(line))
   const trace = $derived(traceOf(line))
   const traceUrl = $derived(
     trace &&
@@ -52,7 +55,7 @@
     )
     return [
       { title: 'Resource', rows: rows(line.labels, 'label') },
-      { title: 'Metadata', rows: rows(line.metadata, 'metadata') },
+      { title: 'Metadata', rows: rows(line.metadata, 'metadata').filter(({ name }) => name !== 'exception_stacktrace') },
       {
         title: 'Fields',
         rows: [...fields.map((field) => ({ name: field.name, value: field.value, field })), ...rows(parsed, 'line')],
@@ -111,6 +114,7 @@
     </div>
   {/if}
   <pre>{text}</pre>
+  {#if exception}<ExceptionBox {exception} service={line.labels.service_name ?? ''} />{/if}
   {#each groups as { title, rows } (title)}
     <FieldTable {title} {rows} {keep} {toggleColumn} />
   {/each}

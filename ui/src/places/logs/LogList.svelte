@@ -1,5 +1,6 @@
 <!-- The lines of an answer: level, time, chosen columns, text. -->
 <script lang="ts">
+  import { exceptionOfLine, exceptionText } from '../../api/exceptions'
   import { fieldValue } from '../../api/lineFields'
   import type { Line } from '../../api/loki'
   import VirtualList from '../../components/VirtualList.svelte'
@@ -47,9 +48,16 @@
   const starts = $derived.by(() => {
     if (!wrap) return undefined
     const result = new Uint32Array(lines.length + 1)
-    lines.forEach((line, at) => (result[at + 1] = (result[at] ?? 0) + wrappedRows(line.shown, textChars)))
+    lines.forEach((line, at) => (result[at + 1] = (result[at] ?? 0) + wrappedRows(rowText(line), textChars)))
     return result
   })
+
+  /** The text of a line, led by its exception, of which the text often says nothing. */
+  function rowText(line: Line): string {
+    const exception = exceptionOfLine(line)
+    const summary = exception ? exceptionText(exception) : ''
+    return line.shown.includes(summary) ? line.shown : `${summary} · ${line.shown}`
+  }
 
   function measure(element: HTMLElement): void {
     const canvas = document.createElement('canvas').getContext('2d')
@@ -118,7 +126,7 @@
                 {fieldValue(line, column)}
               </span>{/each}
             <span class="text" role="gridcell">
-              {#if lower.length === 0}{line.shown}{:else}{#each segments(line.shown, lower) as part, at (at)}{#if part.marked}<mark>
+              {#if lower.length === 0}{rowText(line)}{:else}{#each segments(rowText(line), lower) as part, at (at)}{#if part.marked}<mark>
                       {part.text}
                     </mark>{:else}{part.text}{/if}{/each}{/if}
             </span>

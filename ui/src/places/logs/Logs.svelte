@@ -8,19 +8,23 @@
   import { untrack } from 'svelte'
   import { asApiError } from '../../api/client'
   import { traceOf } from '../../api/lineFields'
-  import { formatLogQuery, type Line } from '../../api/loki'
+  import { fetchLines, formatLogQuery, type Line } from '../../api/loki'
+  import { searchWords } from '../../api/wordSearch.svelte'
+  import { exceptionOfLine } from '../../api/exceptions'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
     ALL_STREAMS,
+    exceptionProbe,
     isMetricQuery,
     isTableQuery,
     isWords,
     sortedBy,
     withLineFilter,
     withValue,
+    wordsToExceptionQuery,
     wordsToQuery,
     type FieldName,
   } from '../../language/logql'
@@ -95,9 +99,17 @@
     }
   })
 
+  const queryOf = searchWords({
+    plain: wordsToQuery,
+    withExceptions: wordsToExceptionQuery,
+    async probe(words, signal) {
+      const probe = exceptionProbe(words)
+      return probe !== '' && (await fetchLines(probe, route.range, { limit: 1, signal })).lines.length > 0
+    },
+  })
+
   function run(next: string = text): void {
-    const trimmed = next.trim()
-    const asked = isWords(trimmed) ? wordsToQuery(trimmed) : trimmed
+    const asked = queryOf(next.trim())
     text = asked
     rememberQuery('logs', asked)
     route.refresh()
@@ -207,7 +219,7 @@
       { keys: 'Ctrl+C', label: 'copy lines with time and labels', run: copyWithTimes },
       { keys: 'w', label: 'wrap long lines', run: () => go({ wrap: !wrap }, { replace: true }) },
       { keys: 'l', label: 'live', run: () => go({ live: !isLive, open: null }) },
-      { keys: 'Space', label: 'pause and go on', run: () => (tail?.paused ? goOn() : tail?.pause()) },
+      { keys: 'Space', label: 'pause and resume', run: () => (tail?.paused ? goOn() : tail?.pause()) },
       { keys: 'd', label: 'what differs', run: () => toggleView('differs') },
       { keys: 'p', label: 'patterns', run: () => toggleView('patterns') },
       { keys: 'f', label: 'format the query', run: () => void format() },
@@ -217,7 +229,7 @@
 </script>
 
 <svelte:document {oncopy} />
-<div class="logs" class:opened>
+<div class="logs" class:opened class:stack={opened && (exceptionOfLine(opened)?.stackTrace || opened.text.includes('\n'))}>
   <form
     onsubmit={(event) => {
       event.preventDefault()
@@ -331,7 +343,7 @@
   {/if}
   <footer>
     {#if page && !isMetric && !isLive}
-      <span>{bytesText(page.cost.bytes)} looked at in {secondsText(page.cost.seconds)}</span>
+      <span>{bytesText(page.cost.bytes)} scanned in {secondsText(page.cost.seconds)}</span>
       <button onclick={() => (isExplained = true)}>explain</button>
     {/if}
     <span class="gap"></span>
@@ -349,12 +361,16 @@
 
 <style>
   .logs {
+    --detail: clamp(420px, 36vw, 680px);
     height: 100%;
     display: grid;
     grid-template: auto auto minmax(0, 1fr) 24px / 236px minmax(0, 1fr);
   }
+  .logs.stack {
+    --detail: clamp(420px, 56vw, 1000px);
+  }
   .logs.opened {
-    grid-template-columns: 236px minmax(0, 1fr) 420px;
+    grid-template-columns: 236px minmax(0, 1fr) var(--detail);
   }
   form {
     grid-column: 1 / -1;
@@ -412,7 +428,7 @@
   }
   @media (max-width: 1440px) {
     .logs.opened {
-      grid-template-columns: minmax(0, 1fr) 420px;
+      grid-template-columns: minmax(0, 1fr) var(--detail);
     }
     .logs.opened > :global(aside[aria-label='Fields']) {
       display: none;

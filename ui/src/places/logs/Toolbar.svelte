@@ -98,7 +98,7 @@
     <span role="status">
       {#if tail.error}<span class="level-error">{tail.error}</span>
       {:else if tail.paused}<button class="button small" onclick={goOn}>
-          {fullCount(tail.waiting)} new · <kbd>Space</kbd> to go on
+          {fullCount(tail.waiting)} new · <kbd>Space</kbd> to resume
         </button>
       {:else}<span class="live">Live</span> {fullCount(lines.length)} lines{/if}
       {#if tail.dropped > 0}<span class="level-warn">{fullCount(tail.dropped)} were too many to show</span>{/if}
@@ -170,7 +170,7 @@
     onclick={async () => (await loadPart(() => import('../../api/fetchDetail')))?.fetchDetail(selectorOf(query))}
     title="Debug lines and unsampled spans of the last ten minutes, from the disks of agents"
   >
-    Fetch detail
+    Fetch debug data
   </button>
   <AlertWhen {query} language="logql" />
   <Menu label="Download" align="right" quiet small>

@@ -1,11 +1,15 @@
 // How rows and details show a line.
 
-import { parseLogQuery } from '../../language/logql'
+import { parseLogQuery, SEARCHED_LABEL } from '../../language/logql'
 import { tokenize, unquoted } from '../../language/tokens'
 
 /** Texts for which a query filters, to mark them in the lines. */
 export function searchedTexts(query: string): string[] {
   return (parseLogQuery(query)?.stages ?? []).flatMap(({ text }) => {
+    if (text.startsWith(`| ${SEARCHED_LABEL}=~`)) {
+      const word = /^\(\?is\)\.\*(.+)\.\*$/.exec(unquoted(tokenize(text).at(-1)?.text ?? '""'))?.[1]
+      return word ? [word.replace(/\\(.)/g, '$1')] : []
+    }
     if (!/^\|[=~]/.test(text)) return []
     return tokenize(text)
       .filter((token) => token.type === 'string')

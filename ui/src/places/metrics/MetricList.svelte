@@ -82,7 +82,7 @@
         <span class="dim">{info?.type ? info.type[0] : ''}</span>
       </button>
     {:else}
-      <p class="dim">{names.length === 0 ? 'No metrics in this range.' : 'No metric is called so.'}</p>
+      <p class="dim">{names.length === 0 ? 'No metrics in this range.' : 'No metric matches.'}</p>
     {/each}
     {#if found.length > SHOWN_MAX}<p class="dim">and {found.length - SHOWN_MAX} more</p>{/if}
   </section>

@@ -27,7 +27,7 @@
           <th class="number">Lines read</th>
           <th class="number" title="In its sources, not read yet">Still to read</th>
           <th class="number" title="Read, and not confirmed by this server">Waiting to be sent</th>
-          <th class="number">Refused lines</th>
+          <th class="number">Rejected lines</th>
           <th>Last report</th>
           <th>Version</th>
         </tr>
@@ -61,13 +61,13 @@
     </table>
   </div>
   <p class="dim note">
-    A silent agent has missed three reports: look whether its machine runs. <code>trefoil agent status</code> there shows
+    A silent agent has missed three reports: check whether its host is up. <code>trefoil agent status</code> there shows
     each source.
   </p>
 {:else if agents.data}
   <div class="none card">
     <h2>No agent reports here</h2>
-    <p class="dim">An agent sends the logs and metrics of its machine. Start one on each:</p>
+    <p class="dim">An agent sends the logs and metrics of its host. Start one on each:</p>
     <div class="row">
       <code>{command}</code>
       <button class="button small" onclick={() => copyText(command, 'Copied.')}>Copy</button>

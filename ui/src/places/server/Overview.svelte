@@ -1,11 +1,11 @@
-<!-- What comes in, what it costs, who sends most, and what is wrong. -->
+<!-- Ingestion, what it costs, who sends most, and what is wrong. -->
 <script lang="ts">
   import { fetchMembers, fetchServices } from '../../api/server'
   import { query as ask } from '../../api/query.svelte'
   import Spark from '../../components/Spark.svelte'
   import { route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
-  import { bytesText, fullCount, percentText, secondsText, shortCount, threeDigits } from '../../state/units'
+  import { bytesText, fullCount, percentText, rateText, secondsText, shortCount, threeDigits } from '../../state/units'
   import { KEPT, quantile, rate, ratesBy, sumBy, sumOf, type Finding, type Reading } from './readings'
 
   let { readings, problems }: { readings: Reading[]; problems: Finding[] } = $props()
@@ -52,11 +52,11 @@
     const requests = fullCount(sumOf(latest, 'loki_request_duration_seconds_count'))
     if (memory > 0) found.push({ title: 'Memory', figure: bytesText(memory), note: 'held by the process' })
     if (memory > 0)
-      found.push({ title: 'Processor', figure: cpu === undefined ? '…' : `${threeDigits(cpu)} cores`, note: 'in use' })
+      found.push({ title: 'CPU', figure: cpu === undefined ? '…' : `${threeDigits(cpu)} cores`, note: 'in use' })
     found.push({
-      title: 'Time for a query',
+      title: 'Query latency',
       figure: latency === undefined ? '–' : `≤ ${secondsText(latency)}`,
-      note: `in 95 % of the cases; ${requests} requests in all`,
+      note: `p95; ${requests} requests in all`,
     })
     found.push({
       title: 'Stored in blocks',
@@ -64,7 +64,7 @@
       note:
         storedBytes > 0
           ? `for ${bytesText(rawBytes)}: ${threeDigits(rawBytes / storedBytes)} times smaller`
-          : `nothing yet; ${bytesText(unstored)} wait in memory and in the log`,
+          : `nothing yet; ${bytesText(unstored)} wait in memory and in the WAL`,
     })
     const reads = hits + misses > 0 ? `; ${percentText(hits / (hits + misses))} of reads came from the cache` : ''
     found.push({
@@ -108,7 +108,7 @@
     <p>{help}</p>
   </div>
 {/each}
-<h2>What comes in</h2>
+<h2>Ingestion</h2>
 {#if memberCount > 1}
   <p class="dim">
     The numbers on this page are those of the process that answers it. The cluster has {memberCount} ingesters.
@@ -118,13 +118,13 @@
   {#each incoming as one (one.name)}
     <div class="card">
       <h3>{one.title}</h3>
-      <p class="figure">{one.now === undefined ? '…' : `${one.format(one.now)}/s`}</p>
+      <p class="figure">{one.now === undefined ? '…' : one.format === shortCount ? rateText(one.now) : `${one.format(one.now)}/s`}</p>
       <Spark values={one.history} width={200} height={28} label="{one.title} over the last minutes" />
       <p class="dim">{one.format(sumOf(latest, one.name))} since the start</p>
     </div>
   {/each}
 </div>
-<h2>What it costs</h2>
+<h2>Resources</h2>
 <div class="cards">
   {#each costs as one (one.title)}
     <div class="card">
@@ -178,7 +178,7 @@
     </tbody>
   </table>
 {/if}
-<h2>Parts of the process</h2>
+<h2>Components</h2>
 <ul class="parts">
   {#each parts as [name, state] (name)}
     <li class:bad={state !== 'Running'}>{name} <span class="dim">{state?.toLowerCase()}</span></li>

@@ -25,7 +25,7 @@
     '': 'Overview',
     agents: 'Agents',
     queries: 'Slow queries',
-    space: 'What takes space',
+    space: 'Storage and cardinality',
     limits: 'Limits',
     config: 'Configuration',
   } as const

@@ -1,4 +1,4 @@
-<!-- What takes space: log lines by a label, and metrics and labels with the most series. -->
+<!-- Storage and cardinality: log lines by a label, and metrics and labels with the most series. -->
 <script lang="ts">
   import { fetchVolume } from '../../api/loki'
   import { fetchCardinality } from '../../api/prometheus'

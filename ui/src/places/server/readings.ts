@@ -73,13 +73,13 @@ export function findings(
   if (fault) found.push({ title: 'The server does not answer', help: fault })
   if (cluster.flush_failure) found.push({ title: 'Blocks cannot be stored', help: `${cluster.flush_failure}.` })
   if (cluster.problems.length > 0) {
-    found.push({ title: 'The loss of one more node could lose rows', help: `${cluster.problems.join('. ')}.` })
+    found.push({ title: 'The loss of one more node could lose data', help: `${cluster.problems.join('. ')}.` })
   }
   const silent = agents.filter((agent) => agent.isSilent).map((agent) => agent.name)
   if (silent.length > 0) {
     found.push({
       title: `${silent.length === 1 ? 'An agent is' : `${silent.length} agents are`} silent: ${silent.slice(0, 5).join(', ')}`,
-      help: 'Look whether these machines run and reach this server. Agents without a report for a day leave the list.',
+      help: 'Check whether these hosts are up and reach this server. Agents without a report for a day leave the list.',
     })
   }
   const faulty = agents.filter((agent) => !agent.isSilent && agent.errors.length > 0).map((agent) => agent.name)
@@ -94,13 +94,13 @@ export function findings(
   if (bucketFailures > 10 && bucketFailures > bucketRequests * 0.01) {
     found.push({
       title: `${bucketFailures} requests to the bucket failed`,
-      help: 'Rows stay in the write-ahead log until the bucket answers. Check its address, keys and limits; the log of the server names the errors.',
+      help: 'Data stays in the write-ahead log until the bucket answers. Check its address, keys and limits; the log of the server names the errors.',
     })
   }
   if (sumOf(samples, 'trefoil_wal_disk_full_failures_total') > 0) {
     found.push({
       title: 'The disk was full',
-      help: 'Pushes were refused. Make room in the data directory, or shorten the retention.',
+      help: 'Pushes were rejected. Make room in the data directory, or shorten the retention.',
     })
   }
   if (sumOf(samples, 'trefoil_wal_corruptions_total') > 0) {
@@ -117,7 +117,7 @@ export function findings(
   }
   for (const [reason, count] of reasons) {
     found.push({
-      title: `${count} rows were refused: ${reason.replaceAll('_', ' ')}`,
+      title: `${count} log lines, samples or spans were rejected: ${reason.replaceAll('_', ' ')}`,
       help: 'Limits shows the values for this tenant. The senders got the reason in the answer.',
     })
   }

@@ -1,7 +1,9 @@
 <!-- A span in full: attributes, events, its log lines, and the ways that lead on from it. -->
 <script lang="ts">
+  import { exceptionOfSpan } from '../../api/exceptions'
   import type { Line } from '../../api/loki'
   import type { Span } from '../../api/tempo'
+  import ExceptionBox from '../../components/ExceptionBox.svelte'
   import FieldTable, { type FieldRow } from '../../components/FieldTable.svelte'
   import Icon from '../../components/Icon.svelte'
   import { quoted } from '../../language/tokens'
@@ -24,6 +26,7 @@
 
   const rows = (labels: Record<string, string>, scope: string) =>
     Object.entries(labels).map(([name, value]): FieldRow<string> => ({ name, value, field: `${scope}.${name}` }))
+  const exception = $derived(exceptionOfSpan(span))
   const times = $derived({ from: Math.round(span.startMs - MARGIN_MS), to: Math.round(span.endMs + MARGIN_MS) })
   const logsUrl = $derived(
     href('logs', { q: `{service_name=${quoted(span.service)}} | trace_id=${quoted(traceId)}`, ...times }),
@@ -49,11 +52,12 @@
     </button>
   </header>
   <p class="facts">
-    <strong>{span.service}</strong> · {span.kind || 'internal'} ·
+    <a href={href('service', { name: span.service })}><strong>{span.service}</strong></a> · {span.kind || 'internal'} ·
     <strong>{secondsText((span.endMs - span.startMs) / 1000)}</strong>
     {#if selfMs > 0}· {secondsText(selfMs / 1000)} of its own on the critical path{/if}
   </p>
-  {#if span.isError}<p class="fault"><b class="level-error">Error</b> {span.statusMessage}</p>{/if}
+  {#if exception}<ExceptionBox {exception} service={span.service} />{/if}
+  {#if exception && !exception.message.includes(span.statusMessage)}<p>Status: {span.statusMessage}</p>{/if}
   <div class="actions">
     <a class="button" href={logsUrl}>Logs</a>
     <a class="button" href={similarUrl}>Similar spans</a>
@@ -81,11 +85,11 @@
   {#if span.events.length > 0}
     <h3>Events</h3>
     {#each span.events as event, at (at)}
-      <details open={span.events.length < 4}>
+      <details open={span.events.length < 4 && event.name !== 'exception'}>
         <summary><time>+{secondsText((event.ms - span.startMs) / 1000)}</time> {event.name}</summary>
         <dl>
           {#each Object.entries(event.attributes) as [name, value] (name)}<dt>{name}</dt>
-            <dd>{value}</dd>{/each}
+            <dd class:lines={value.includes('\n')}>{value}</dd>{/each}
         </dl>
       </details>
     {/each}
@@ -125,11 +129,8 @@
   .facts {
     margin: 4px 0;
   }
-  .fault {
-    padding: 6px 10px;
-    border-left: 3px solid var(--error);
-    background: color-mix(in srgb, var(--error) 8%, transparent);
-    overflow-wrap: anywhere;
+  .facts a {
+    text-decoration: underline;
   }
   .actions {
     display: flex;
@@ -141,10 +142,10 @@
   }
   li a {
     display: block;
+    max-height: 62px;
     padding: 2px 0;
     overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: nowrap;
+    overflow-wrap: anywhere;
     color: inherit;
   }
   li a:hover {
@@ -159,7 +160,7 @@
   }
   dl {
     display: grid;
-    grid-template-columns: minmax(90px, 34%) minmax(0, 1fr);
+    grid-template-columns: fit-content(50%) minmax(0, 1fr);
     gap: 0 12px;
     padding: 2px 4px 6px 16px;
     font: var(--mono);
@@ -172,8 +173,9 @@
   dd {
     white-space: pre-wrap;
     overflow-wrap: anywhere;
-    max-height: 160px;
-    overflow: auto;
+  }
+  .lines {
+    grid-column: 1 / -1;
   }
   p {
     margin: 6px 0;

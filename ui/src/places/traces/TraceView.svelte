@@ -1,5 +1,7 @@
 <!-- An open trace: summary, waterfall, and the chosen span. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
+  import { exceptionOfSpan } from '../../api/exceptions'
   import { fetchLines, type Line } from '../../api/loki'
   import { fetchTrace } from '../../api/tempo'
   import { seriesColour } from '../../components/chartOptions'
@@ -16,13 +18,14 @@
   import { dateTimeText } from '../../state/time'
   import { fullCount, percentText, secondsText } from '../../state/units'
   import SpanDetail from './SpanDetail.svelte'
-  import { treeOf } from './trace'
+  import { deepestError, treeOf } from './trace'
   import Waterfall from './Waterfall.svelte'
 
   let { id }: { id: string } = $props()
 
   const LINES_MAX = 500
   const MARGIN_MS = 60_000
+  const NARROW_PX = 720
 
   let showCritical = $state(true)
   let onlyErrors = $state(false)
@@ -50,6 +53,12 @@
 
   const choose = (span: string | null) => go({ span }, { replace: true })
 
+  // A trace opens on its deepest error, except in a narrow window, where the span would hide the waterfall.
+  $effect(() => {
+    const failed = tree && deepestError(tree)
+    untrack(() => failed && !route.get('span') && innerWidth > NARROW_PX && choose(failed.span.id))
+  })
+
   $effect(() =>
     addShortcuts([
       {
@@ -63,7 +72,7 @@
   )
 </script>
 
-<div class="trace" class:chosen>
+<div class="trace" class:chosen class:stack={chosen && exceptionOfSpan(chosen.span)?.stackTrace}>
   <header>
     <a
       class="button quiet icon"
@@ -150,7 +159,11 @@
 </div>
 
 <style>
+  .trace.stack {
+    --detail: clamp(400px, 42vw, 900px);
+  }
   .trace {
+    --detail: clamp(400px, 32vw, 640px);
     display: flex;
     flex-direction: column;
     height: 100%;
@@ -204,7 +217,7 @@
     grid-template-columns: minmax(0, 1fr);
   }
   .chosen .body {
-    grid-template-columns: minmax(0, 1fr) 400px;
+    grid-template-columns: minmax(0, 1fr) var(--detail);
   }
   p {
     padding: 4px 12px;

@@ -3,6 +3,7 @@
   import { untrack } from 'svelte'
   import { fetchDetail } from '../../api/fetchDetail'
   import { fetchSearchCost, fetchSpanSeries, searchTraces, type FoundTrace } from '../../api/tempo'
+  import { searchWords } from '../../api/wordSearch.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
@@ -13,7 +14,7 @@
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
   import { isWords } from '../../language/logql'
-  import { serviceSelector, spansetOf, withCondition, wordsToTraceQuery } from '../../language/traceql'
+  import { serviceSelector, spanExceptionProbe, spansetOf, withCondition, wordsToSpanExceptionQuery, wordsToTraceQuery } from '../../language/traceql'
   import { addShortcuts } from '../../state/keys.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { go, hrefHere, route } from '../../state/route.svelte'
@@ -81,10 +82,16 @@
     untrack(() => (text = asked === '' ? '' : query))
   })
 
+  const queryOf = searchWords({
+    plain: wordsToTraceQuery,
+    withExceptions: wordsToSpanExceptionQuery,
+    probe: async (words, signal) => (await searchTraces(spanExceptionProbe(words), route.range, 1, { signal })).length > 0,
+  })
+
   function run(next: string = text): void {
     const trimmed = next.trim()
     if (/^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(trimmed)) return go({ id: trimmed.toLowerCase() })
-    const asked = isWords(trimmed) ? wordsToTraceQuery(trimmed) : trimmed
+    const asked = queryOf(trimmed)
     text = asked
     rememberQuery('traces', asked)
     route.refresh()
@@ -93,7 +100,7 @@
 
   async function costText(signal: AbortSignal): Promise<string> {
     const { traces: count, spans, bytes } = await fetchSearchCost(query, route.range, limit, signal)
-    return `${fullCount(count)} traces with ${fullCount(spans)} spans looked at, ${bytesText(bytes)}.`
+    return `${fullCount(count)} traces with ${fullCount(spans)} spans scanned, ${bytesText(bytes)}.`
   }
 
   const sortBy = (column: keyof FoundTrace) =>
@@ -145,7 +152,7 @@
         bind:this={editor}
         bind:value={text}
         language="traceql"
-        hint="A service, a trace id, or a query such as &#123; status = error &amp;&amp; duration &gt; 1s &#125;"
+        hint="A service, an exception, a trace id, or a query such as &#123; status = error &amp;&amp; duration &gt; 1s &#125;"
         error={traces.error}
         onrun={() => run()}
       />
@@ -158,6 +165,7 @@
           <Heatmap
             data={durations.data}
             format={secondsText}
+            isDoubling
             label="Durations of spans over time. Drag a box to look closer."
             {box}
             onselect={({ startMs, endMs, low, high }) =>
@@ -199,7 +207,7 @@
           onclick={() => fetchDetail(serviceSelector(query))}
           title="Unsampled spans and debug lines of the last ten minutes, from the disks of agents"
         >
-          Fetch detail
+          Fetch debug data
         </button>
         {#if sorted.length > 0}<SaveMenu title="traces" align="right" columns={traceColumns} />{/if}
       </div>

@@ -1,11 +1,12 @@
 <!-- Spans of a trace as rows: the tree on the left, their times on the right. -->
 <script lang="ts">
+  import { exceptionOfSpan, exceptionText } from '../../api/exceptions'
   import type { Line } from '../../api/loki'
   import { seriesColour } from '../../components/chartOptions'
   import VirtualList from '../../components/VirtualList.svelte'
   import { addShortcuts } from '../../state/keys.svelte'
   import { secondsText } from '../../state/units'
-  import { foldsAbove, rowsOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
+  import { foldsAbove, rowsOf, targetOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
 
   interface Props {
     tree: TraceTree
@@ -167,11 +168,15 @@
           {@const span = one.node.span}
           {@const left = share(span.startMs)}
           {@const width = share(span.endMs) - left}
+          {@const target = one.folded ? '' : targetOf(one.node)}
+          {@const exception = span.isError && !one.folded && exceptionOfSpan(span)}
+          {@const message = exception ? exceptionText(exception) : ''}
           {@const lines = linesBySpan.get(span.id)}
           <!-- svelte-ignore a11y_click_events_have_key_events -->
           <div
             class="row"
             class:chosen={span.id === chosen}
+            class:explained={message}
             role="row"
             tabindex="-1"
             aria-rowindex={index + 1}
@@ -194,7 +199,7 @@
               <i style:background={colourOf(span.service)}></i>
               {#if span.isError}<b class="level-error" title="Error">E</b>{/if}
               {#if one.folded}<span class="many">{one.folded.length} ×</span>{/if}
-              <span class="service">{span.service}</span> <span class="cut">{span.name}</span>
+              <span class="service">{span.service}</span> <span class="cut" title={target ? `${span.name} → ${target}` : span.name}>{span.name}{#if target}<span class="dim">&nbsp;→ {target}</span>{/if}</span>
               {#if !one.isOpen && !one.folded}<span class="dim">+{one.node.below}</span>{/if}
             </div>
             <div class="times" role="gridcell">
@@ -226,10 +231,13 @@
                   {/each}
                 {/if}
               </div>
+              {#if message}
+                <span class="message cut level-error" title={message}>{message}</span>
+              {/if}
               <span
                 class="duration"
                 class:level-error={span.isError}
-                style:left="calc({one.folded ? 100 : Math.min(100, Math.max(0, left + width))}% + 6px)"
+                style:left="calc({one.folded || message ? 100 : Math.min(100, Math.max(0, left + width))}% + 6px)"
               >
                 {secondsText(
                   (one.folded
@@ -249,7 +257,7 @@
   .waterfall {
     /* Room for the duration beside a bar that reaches the end. */
     --label: 60px;
-    --name: minmax(200px, 38%);
+    --name: minmax(200px, 44%);
     display: grid;
     grid-template-rows: 44px 24px minmax(0, 1fr);
     height: 100%;
@@ -383,6 +391,23 @@
     transform: translateX(-50%);
     font-size: 9px;
     line-height: 14px;
+  }
+  /* The message takes the upper part of the row, and the bar becomes a line below it. */
+  .message {
+    position: absolute;
+    inset: 0 0 auto 6px;
+    font-size: 11px;
+    line-height: 15px;
+  }
+  .explained .bar {
+    top: 15px;
+    height: 5px;
+  }
+  .explained .critical {
+    top: 21px;
+  }
+  .explained .mark {
+    top: 12px;
   }
   .duration {
     position: absolute;

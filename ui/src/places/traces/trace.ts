@@ -178,3 +178,25 @@ export function foldsAbove(tree: TraceTree, id: string): string[] {
   }
   return keys
 }
+
+/** The failed span that lies deepest, where a failure usually begins. Of equally deep ones it is the first in the tree. */
+export function deepestError({ nodes }: TraceTree): SpanNode | undefined {
+  let deepest: SpanNode | undefined
+  for (const node of nodes) if (node.span.isError && node.depth > (deepest?.depth ?? -1)) deepest = node
+  return deepest
+}
+
+const HOST_NAMES = ['peer.service', 'server.address', 'net.peer.name', 'network.peer.address']
+const SYSTEM_NAMES = ['db.namespace', 'db.name', 'db.system.name', 'db.system', 'rpc.service']
+
+/** What a client or producer span calls, such as `billing/charge`; empty if its name says so already. */
+export function targetOf({ span, children }: SpanNode): string {
+  if (span.kind !== 'client' && span.kind !== 'producer') return ''
+  const first = (names: string[]) => names.map((name) => span.attributes[name]).find(Boolean)
+  // Credentials and the query string of a URL are left out.
+  const [, host, path = ''] = /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)([^?#]*)/.exec(first(['url.full', 'http.url']) ?? '') ?? []
+  const callee = children.find((child) => child.span.service !== span.service)?.span.service
+  const peer = first(['messaging.destination.name']) ?? first(HOST_NAMES) ?? host ?? callee ?? first(SYSTEM_NAMES) ?? ''
+  const target = peer + (span.name.includes('/') || path === '/' ? '' : path)
+  return span.name.includes(target) ? '' : target
+}

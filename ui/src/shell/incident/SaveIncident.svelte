@@ -49,7 +49,7 @@
       const response = await send('trefoil/api/v1/incident', params, { signal: saving.signal })
       const name = /"(.+)"/.exec(response.headers.get('Content-Disposition') ?? '')?.[1] ?? 'incident.trefoil'
       download(name, await response.blob(), 'application/octet-stream')
-      notice.show(`Saved. “trefoil open ${name}” shows it on any machine.`)
+      notice.show(`Saved. “trefoil open ${name}” shows it on any host.`)
       close()
     } catch (error) {
       fault = asApiError(error).message
@@ -62,7 +62,7 @@
   <form onsubmit={save}>
     <h2>Save an incident</h2>
     <p class="dim">
-      One file with the lines, metrics, whole traces and alerts from {dateTimeText(range.startMs, route.utc)} to
+      One file with the logs, metrics, whole traces and alerts from {dateTimeText(range.startMs, route.utc)} to
       {dateTimeText(range.endMs, route.utc)}.
     </p>
     <input class="input" placeholder="What happened" aria-label="What happened" maxlength="200" bind:value={title} />
@@ -72,7 +72,7 @@
         <label class="row"><input type="checkbox" value={name} bind:group={chosen} />{name}</label>
       {/each}
     </fieldset>
-    <label class="row"><input type="checkbox" bind:checked={hasBoards} />Boards about these services</label>
+    <label class="row"><input type="checkbox" bind:checked={hasBoards} />Dashboards about these services</label>
     <label class="row"><input type="checkbox" bind:checked={removesSecrets} />Remove tokens, keys and passwords</label>
     {#if removesSecrets}
       <input

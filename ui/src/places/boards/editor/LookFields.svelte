@@ -58,7 +58,7 @@
       {#each Object.entries(UNIT_NAMES) as [unit, name] (unit)}<option value={unit}>{name}</option>{/each}
     </datalist>
   </label>
-  {#each [['Least', 'min'], ['Most', 'max'], ['Decimals', 'decimals']] as const as [title, name] (name)}
+  {#each [['Min', 'min'], ['Max', 'max'], ['Decimals', 'decimals']] as const as [title, name] (name)}
     <label>
       {title}
       <input
@@ -97,7 +97,7 @@
       </select>
     </label>
     <label>
-      Course <select
+      Sparkline <select
         class="input"
         value={panel.options?.graphMode ?? 'area'}
         onchange={(event) => setOption('graphMode', event.currentTarget.value)}
@@ -150,7 +150,7 @@
         value={custom.scaleDistribution?.type ?? 'linear'}
         onchange={(event) => setCustom({ scaleDistribution: { type: event.currentTarget.value } })}
       >
-        <option value="linear">even</option><option value="log">logarithmic</option>
+        <option value="linear">linear</option><option value="log">logarithmic</option>
       </select>
     </label>
     <label>
@@ -166,7 +166,7 @@
       <legend>Legend</legend>
       <select
         class="input"
-        aria-label="Place of the legend"
+        aria-label="Legend placement"
         value={legend.showLegend === false ? 'none' : (legend.placement ?? 'bottom')}
         onchange={(event) => {
           const { value } = event.currentTarget

@@ -8,7 +8,7 @@
   const SOURCES = { prometheus: 'Metrics', loki: 'Logs', tempo: 'Traces' } as const
   type Source = keyof typeof SOURCES
   const LANGUAGES = { prometheus: 'promql', loki: 'logql', tempo: 'traceql' } as const
-  const FORMATS = { time_series: 'Series over time', table: 'A table of labels', heatmap: 'Buckets of a heat map' }
+  const FORMATS = { time_series: 'Series over time', table: 'A table of labels', heatmap: 'Heatmap buckets' }
 
   const typeOf = (source: Panel['datasource']): Source | undefined =>
     typeof source === 'object' ? (Object.keys(SOURCES) as Source[]).find((name) => source?.type === name) : undefined
@@ -88,13 +88,13 @@
   <button class="button small" onclick={add}>Another query</button>
   <div class="row">
     <label>
-      Least step <input class="input" placeholder="as needed" bind:value={panel.interval} aria-label="Least step" />
+      Min interval <input class="input" placeholder="as needed" bind:value={panel.interval} aria-label="Min interval" />
     </label>
     <label>
-      Own range <input class="input" placeholder="24h" bind:value={panel.timeFrom} aria-label="Own range" />
+      Relative time <input class="input" placeholder="24h" bind:value={panel.timeFrom} aria-label="Relative time" />
     </label>
     <label>
-      Earlier by <input class="input" placeholder="1d" bind:value={panel.timeShift} aria-label="Earlier by" />
+      Time shift <input class="input" placeholder="1d" bind:value={panel.timeShift} aria-label="Time shift" />
     </label>
   </div>
 </div>

@@ -91,7 +91,7 @@
     class="button small"
     onclick={() => set([...overrides, { matcher: { id: 'byName', options: '' }, properties: [] }])}
   >
-    Settings for a series
+    Add a series override
   </button>
 </div>
 

@@ -116,7 +116,7 @@
       /> in percent of the scale
     </label>
   </div>
-  <h3>Texts instead of values</h3>
+  <h3>Value mappings</h3>
   {#each rows as row, at (at)}
     <div class="row">
       <input
@@ -137,7 +137,7 @@
     </div>
   {/each}
   <button class="button small" onclick={() => setRows([...rows, { value: String(rows.length), text: '', color: '' }])}>
-    Add a text
+    Add a mapping
   </button>
   <label>
     Text for no value <input

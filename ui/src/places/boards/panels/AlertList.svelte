@@ -5,7 +5,7 @@
   import { fetchManagedAlerts, type ManagedAlert } from '../../../api/routing'
   import { href, route } from '../../../state/route.svelte'
   import { agoText } from '../../../state/time'
-  import { rulesOf, withPostedAlerts } from '../../alerts/rule'
+  import { rulesOf, withPostedAlerts } from '../../../api/alertRules'
   import type { Panel } from '../model'
   import { interpolate, type Values } from '../variables'
   import { matchersOf } from './alertMatchers'

@@ -14,7 +14,7 @@
 <ul>
   {#each (boards.data ?? []).filter((board) => board.title.toLowerCase().includes(wanted)) as board (board.name)}
     <li><a href={href('boards', { board: board.name })}>{board.title}</a></li>
-  {:else}<li class="dim">{boards.error?.message ?? (boards.data ? 'No boards.' : '')}</li>{/each}
+  {:else}<li class="dim">{boards.error?.message ?? (boards.data ? 'No dashboards.' : '')}</li>{/each}
 </ul>
 
 <style>

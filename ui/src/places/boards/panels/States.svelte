@@ -1,4 +1,4 @@
-<!-- States over time: a row for each series, a block for each value. -->
+<!-- State timeline: a row for each series, a block for each value. -->
 <script lang="ts">
   import { route } from '../../../state/route.svelte'
   import { dateTimeText } from '../../../state/time'

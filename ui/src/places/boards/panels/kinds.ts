@@ -51,17 +51,17 @@ export interface PanelKind {
 
 /** Kinds as `modernized` leaves them. */
 export const PANEL_KINDS = new Map<string, PanelKind>([
-  ['timeseries', { component: TimeSeries, title: 'Chart over time' }],
+  ['timeseries', { component: TimeSeries, title: 'Time series' }],
   ['trend', { component: TimeSeries }],
-  ['stat', { component: Stat, title: 'Single number' }],
+  ['stat', { component: Stat, title: 'Stat' }],
   ['gauge', { component: Gauge, title: 'Gauge' }],
   ['bargauge', { component: Bars, title: 'Bars' }],
   ['barchart', { component: BarChart }],
   ['histogram', { component: Bars, title: 'Histogram' }],
   ['piechart', { component: Pie, title: 'Pie chart' }],
   ['table', { component: Table, title: 'Table' }],
-  ['heatmap', { component: HeatmapPanel, title: 'Heat map' }],
-  ['state-timeline', { component: States, title: 'States over time' }],
+  ['heatmap', { component: HeatmapPanel, title: 'Heatmap' }],
+  ['state-timeline', { component: States, title: 'State timeline' }],
   ['status-history', { component: States }],
   ['logs', { component: LogLines, title: 'Log lines', reads: 'lines' }],
   ['text', { component: Text, title: 'Text', reads: 'nothing' }],

@@ -1,6 +1,6 @@
 <!-- Service level objectives with their error budgets, and a line for a new one. -->
 <script lang="ts">
-  import { deleteGroup, saveGroup, type RuleGroup } from '../../api/alerts'
+  import { deleteGroup, fetchRules, saveGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import { fetchValues } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
@@ -8,21 +8,15 @@
   import { notice } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import { secondsText } from '../../state/units'
-  import { WAIT_FOR_CAUSE } from './rule'
   import { BUDGET, budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
-
-  interface Props {
-    groups: RuleGroup[]
-    changed: () => void
-  }
-  let { groups, changed }: Props = $props()
 
   /** Namespace of SLOs that are made here. Each is a group of its own. */
   const NAMESPACE = 'web-slos'
   const SERVICES =
     'count by (service) (last_over_time(traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}[1h]))'
 
-  const slos = $derived(slosOf(groups))
+  const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
+  const slos = $derived(slosOf(groups.data ?? []))
   const states = ask((signal) => fetchStates(slos, signal))
   const services = ask((signal) => fetchValues(SERVICES, route.nowMs, { signal }))
   let service = $state('')
@@ -38,7 +32,7 @@
     } catch (error) {
       fault = asApiError(error).message
     }
-    changed()
+    groups.again()
   }
 
   async function add(event: SubmitEvent): Promise<void> {
@@ -67,6 +61,7 @@
   }
 </script>
 
+<div class="slos">
 <form class="row wrap" onsubmit={add}>
   <input
     class="input"
@@ -88,6 +83,7 @@
   <button class="button primary">Add SLO</button>
 </form>
 {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+{#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
 {#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
 <table class="data">
   <thead>
@@ -100,7 +96,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each slos as slo (slo.key)}
+    {#each slos as slo, at (at)}
       {@const { name, group } = slo}
       {@const now = states.data?.get(name)}
       <tr>
@@ -128,14 +124,22 @@
     {:else}
       <tr>
         <td colspan="5" class="dim">
-          There is no SLO yet. Each one gets an error budget, and alerts when that is used up too fast.
+          {#if groups.data}There is no SLO yet. Each one gets an error budget, and alerts when that is used up too fast.{/if}
         </td>
       </tr>
     {/each}
   </tbody>
 </table>
+</div>
 
 <style>
+  .slos {
+    position: relative;
+    height: 100%;
+    overflow: auto;
+    padding: 10px 12px 24px;
+  }
+
   form {
     margin-bottom: 8px;
   }

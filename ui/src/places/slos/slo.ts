@@ -4,14 +4,12 @@ import type { RuleGroup } from '../../api/alerts'
 import { fetchValues } from '../../api/prometheus'
 import { parseDuration } from '../../state/time'
 import { threeDigits } from '../../state/units'
-import { rulesOf } from './rule'
 
 export const BUDGET = 'slo:budget_left:ratio'
 const TARGET = 'slo:target:ratio'
 const REQUESTS = 'slo:requests:rate5m'
 
 export interface Slo {
-  key: string
   group: RuleGroup
   name: string
   service: string
@@ -33,8 +31,8 @@ export interface SloState {
 }
 
 export function slosOf(groups: RuleGroup[]): Slo[] {
-  const targets = rulesOf(groups).filter(({ rule }) => rule.name === TARGET)
-  return targets.map(({ rule, group, key }) => {
+  const targets = groups.flatMap((group) => group.rules.flatMap((rule) => (rule.name === TARGET ? { rule, group } : [])))
+  return targets.map(({ rule, group }) => {
     const { slo: name = '', service = '', window = '' } = rule.labels ?? {}
     const own = group.rules.filter(({ labels }) => labels?.slo === name)
     const errors = own.find((one) => one.name === 'slo:errors:rate5m')?.query ?? ''
@@ -42,7 +40,7 @@ export function slosOf(groups: RuleGroup[]): Slo[] {
     const latency = /traces_slo_.*?latency="([\d.]+)"/.exec(errors)?.[1]
     const isInterpolated = errors.includes('histogram_fraction')
     const firing = own.filter(({ state }) => state === 'firing').map((one) => one.name)
-    return { key, group, name, service, percent, window, latency, isInterpolated, firing }
+    return { group, name, service, percent, window, latency, isInterpolated, firing }
   })
 }
 

@@ -1,0 +1,89 @@
+// Lists of rules and their alerts, with the silences that cover these.
+
+import type { ActiveAlert, Rule, RuleDefinition, RuleGroup, Silence, SilenceMatcher } from './alerts'
+import type { ManagedAlert } from './routing'
+import type { Labels } from './series'
+
+/** A rule with its group. */
+export interface FoundRule {
+  rule: Rule
+  definition: RuleDefinition
+  group: RuleGroup
+  /** Unique among all rules; stands in the address. */
+  key: string
+}
+
+/** The rules of all groups. Files and both APIs may have groups of one name, and a group may have rules of one name. */
+export const rulesOf = (groups: RuleGroup[]): FoundRule[] =>
+  groups.flatMap((group) =>
+    group.rules.flatMap((rule, at) => {
+      const definition = group.definition.rules[at]
+      const same = group.rules.slice(0, at).filter((other) => other.name === rule.name).length
+      const key = `${group.source}/${group.file}/${group.name}/${rule.name}${same ? `/${same + 1}` : ''}`
+      return definition ? [{ rule, definition, group, key }] : []
+    }),
+  )
+
+/** A rule of this server, or the alerts of one name that come from elsewhere. */
+export type ListedRule = FoundRule | { rule: Rule; key: string; definition?: undefined; group?: undefined }
+
+/** The rules, followed by the alerts that only the Alertmanager knows: those of other senders, and built-in ones. */
+export function withPostedAlerts(rules: FoundRule[], managed: ManagedAlert[]): ListedRule[] {
+  // The Alertmanager's copy can have more labels, so it is looked up by the label names of each rule's alerts.
+  const keyOf = (labels: Labels, names: string[]) => JSON.stringify(names.map((name) => [name, labels[name] ?? '']))
+  const [own, shapes] = [new Set<string>(), new Map<string, string[]>()]
+  for (const { labels, state } of rules.flatMap(({ rule }) => rule.alerts ?? [])) {
+    const names = Object.keys(labels)
+    shapes.set(names.join(), names)
+    if (state === 'firing') own.add(keyOf(labels, names))
+  }
+  const posted = new Map<string, ActiveAlert[]>()
+  for (const { labels, annotations, startsAt, generatorURL } of managed) {
+    if ([...shapes.values()].some((names) => own.has(keyOf(labels, names)))) continue
+    const alerts = posted.get(labels.alertname ?? '') ?? []
+    alerts.push({ labels, annotations, state: 'firing', activeAt: startsAt, value: '', generatorURL })
+    posted.set(labels.alertname ?? '', alerts)
+  }
+  const others = [...posted].map(([name, alerts]): ListedRule => ({
+    rule: { type: 'alerting', name, query: '', alerts, state: 'firing', health: 'ok' },
+    key: `posted/${name}`,
+  }))
+  return [...rules, ...others]
+}
+
+/** The alerts of a rule that are in `state` and not silenced. Every count of alerts counts these. */
+export const unsilenced = (rule: Rule, silences: Silence[], state: ActiveAlert['state']): ActiveAlert[] =>
+  judged(rule, silences).flatMap(({ alert, silence }) => (alert.state === state && !silence ? [alert] : []))
+
+/** An alert with the silence that covers it. */
+export interface JudgedAlert {
+  alert: ActiveAlert
+  silence: Silence | undefined
+}
+
+/** The alerts of a rule: those that notify come first, then the oldest. */
+export const judged = (rule: Rule, silences: Silence[]): JudgedAlert[] =>
+  (rule.alerts ?? [])
+    .map((alert) => ({ alert, silence: silenceOf(alert.labels, silences) }))
+    .toSorted(
+      (a, b) =>
+        Number(a.silence !== undefined) - Number(b.silence !== undefined) ||
+        a.alert.state.localeCompare(b.alert.state) ||
+        (a.alert.activeAt ?? '').localeCompare(b.alert.activeAt ?? ''),
+    )
+
+export function isMatch({ name, value, isRegex, isEqual = true }: SilenceMatcher, labels: Labels): boolean {
+  const own = labels[name] ?? ''
+  if (!isRegex) return (own === value) === isEqual
+  // JavaScript has no inline flags.
+  const pattern = value.replace(/^\(\?i\)/, '')
+  try {
+    return new RegExp(`^(?:${pattern})$`, pattern === value ? '' : 'i').test(own) === isEqual
+  } catch {
+    return !isEqual
+  }
+}
+
+/** The silence that covers an alert with these labels. */
+export const silenceOf = (labels: Labels, silences: Silence[]): Silence | undefined =>
+  silences.find(({ status, matchers }) => status.state === 'active' && matchers.every((one) => isMatch(one, labels)))

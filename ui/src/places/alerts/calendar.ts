@@ -1,0 +1,34 @@
+// The shifts of a schedule by day.
+
+import type { Shift } from '../../api/onCall'
+
+export interface Day {
+  startMs: number
+  isToday: boolean
+  /** `beginsMs` is set for a shift that begins during this day. */
+  shifts: { shift: Shift; beginsMs: number | undefined }[]
+}
+
+const DAYS = 28
+
+/** Four weeks from the Monday of this week. Days are those of the calendar, so one may have 23 or 25 hours. */
+export function daysOf(shifts: Shift[], nowMs: number, utc: boolean): Day[] {
+  const now = new Date(nowMs)
+  const midnight = (days: number) =>
+    utc
+      ? Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() + days)
+      : new Date(now.getFullYear(), now.getMonth(), now.getDate() + days).getTime()
+  const sinceMonday = ((utc ? now.getUTCDay() : now.getDay()) + 6) % 7
+  return Array.from({ length: DAYS }, (_, at) => {
+    const [startMs, endMs] = [midnight(at - sinceMonday), midnight(at - sinceMonday + 1)]
+    const own = shifts.filter(({ start, end }) => Date.parse(start) < endMs && Date.parse(end) > startMs)
+    return {
+      startMs,
+      isToday: at === sinceMonday,
+      shifts: (at < sinceMonday ? [] : own).map((shift) => {
+        const beginsMs = Date.parse(shift.start)
+        return { shift, beginsMs: beginsMs > Math.max(startMs, nowMs) ? beginsMs : undefined }
+      }),
+    }
+  })
+}

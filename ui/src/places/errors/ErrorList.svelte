@@ -1,0 +1,192 @@
+<!-- The error groups of the time range, with filters that stand in the address. -->
+<script lang="ts">
+  import { fetchErrors, type ErrorGroup } from '../../api/errors'
+  import { server } from '../../api/info.svelte'
+  import { query } from '../../api/query.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import Spark from '../../components/Spark.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import { go, href, hrefHere, route } from '../../state/route.svelte'
+  import { agoText, dateTimeText } from '../../state/time'
+  import { fullCount, shortCount } from '../../state/units'
+  import ErrorAlert from './ErrorAlert.svelte'
+  import { isShown, ORDERS, releaseText, STATES, titleOf } from './groups'
+  import Marks from './Marks.svelte'
+  import StateButtons from './StateButtons.svelte'
+
+  const PAGE = 100
+
+  const scope = $derived(['environment', 'namespace'].filter((name) => route.get(name)))
+  const service = $derived(route.get('service'))
+  const wanted = $derived(route.get('state'))
+  const order = $derived(ORDERS.find(({ name }) => name === route.get('order')) ?? ORDERS[0])
+  const limit = $derived(Number(route.get('limit')) || PAGE)
+  const answer = query((signal) => {
+    const [environment, namespace, search] = [route.get('environment'), route.get('namespace'), route.get('q')]
+    // The server filters before it cuts the list, so it gets every state that it knows.
+    const state = ['resolved', 'ignored', 'regressed'].includes(wanted) ? wanted : ''
+    return fetchErrors(route.range, { service, environment, namespace, search, state }, signal)
+  })
+  const all = $derived(answer.data?.errors ?? [])
+  const groups = $derived(all.filter((group) => isShown(group, wanted)).toSorted(order.compare))
+
+  /** Services of earlier answers stay in the menu while it is narrowed to one. */
+  let known: string[] = []
+  const services = $derived((known = [...new Set([...known, service, ...all.map((one) => one.service)])].sort()))
+
+  const urlOf = (group: ErrorGroup) => hrefHere({ id: group.id, of: group.service })
+</script>
+
+{#snippet seen(ms: number)}
+  <td class="wide time" title={dateTimeText(ms, route.utc)}>{agoText(ms, route.nowMs)}</td>
+{/snippet}
+
+<div class="row wrap">
+  <input
+    class="input"
+    type="search"
+    placeholder="Type, message or function"
+    aria-label="Search errors"
+    value={route.get('q')}
+    onchange={(event) => go({ q: event.currentTarget.value.trim() })}
+    oninput={(event) => event.currentTarget.value === '' && go({ q: null })}
+  />
+  <select
+    class="input"
+    aria-label="Service"
+    value={service}
+    onchange={(event) => go({ service: event.currentTarget.value })}
+  >
+    <option value="">All services</option>
+    {#each services.filter(Boolean) as name (name)}<option>{name}</option>{/each}
+  </select>
+  <select class="input" aria-label="State" value={wanted} onchange={(event) => go({ state: event.currentTarget.value })}>
+    {#each Object.entries(STATES) as [value, title] (value)}<option {value}>{title}</option>{/each}
+  </select>
+  <select
+    class="input"
+    aria-label="Order"
+    value={order.name}
+    onchange={(event) => go({ order: event.currentTarget.value })}
+  >
+    {#each ORDERS as { name, title } (name)}<option value={name}>{title}</option>{/each}
+  </select>
+  {#each scope as name (name)}
+    <button class="button" title="Remove this filter" onclick={() => go({ [name]: null })}>
+      {name}: {route.get(name)} ✕
+    </button>
+  {/each}
+  <span class="gap"></span>
+  {#if server.has('alerts') && !server.start?.incident}<ErrorAlert />{/if}
+</div>
+<Waiting query={answer} />
+{#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
+{#each answer.data?.notes ?? [] as note, at (at)}<p class="level-warn" role="note">⚠ {note}</p>{/each}
+{#if groups.length > 0}
+  <table class="data card" aria-label="Errors">
+    <thead>
+      <tr>
+        <th class="about">{fullCount(groups.length)} {groups.length === 1 ? 'error' : 'errors'}</th>
+        <th class="wide">Trend</th>
+        <th class="number">Count</th>
+        <th class="number wide">Users</th>
+        <th class="wide">Last seen</th>
+        <th class="wide">First seen</th>
+        <th class="wide">Release</th>
+        <th class="wide"><span class="hidden">Actions</span></th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each groups.slice(0, limit) as group, at (at)}
+        <tr>
+          <td class="about">
+            <div class="row"><a class="cut title" href={urlOf(group)}>{titleOf(group)}</a><Marks {group} /></div>
+            {#if group.type}<p class="cut" title={group.message}>{group.message}</p>{/if}
+            <div class="row dim">
+              <a class="service cut" href={href('service', { name: group.service })}>{group.service}</a>
+              <span class="cut mono" title={group.topFrame}>{group.topFrame}</span>
+              <span class="narrow time">{agoText(group.lastSeenMs, route.nowMs)}</span>
+            </div>
+          </td>
+          <td class="wide">
+            <Spark values={group.histogram.values} colour="var(--bar-error)" label="Count over time" height={28} />
+          </td>
+          <td class="number" title={fullCount(group.count)}><strong>{shortCount(group.count)}</strong></td>
+          <td class="number wide">{group.users ? shortCount(group.users) : '–'}</td>
+          {@render seen(group.lastSeenMs)}
+          {@render seen(group.firstSeenMs)}
+          <td class="wide"><p class="cut release" title={releaseText(group)}>{releaseText(group)}</p></td>
+          <td class="wide"><div class="row"><StateButtons {group} small changed={() => answer.again()} /></div></td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+  {#if groups.length > limit}
+    <p>
+      <button class="button" onclick={() => go({ limit: limit + PAGE }, { replace: true })}>
+        Show more ({fullCount(groups.length - limit)} left)
+      </button>
+    </p>
+  {/if}
+{:else if answer.data && !answer.error}
+  <div class="none" role="status">
+    {#if all.length > 0 || wanted || service || scope.length > 0 || route.get('q')}
+      <h2>No errors match these filters</h2>
+      <a class="button" href={href('errors', { state: 'all' })}>Show all errors</a>
+    {:else}
+      <h2>No errors in this time range</h2>
+      <p class="dim">
+        Errors are read from stack traces in log lines, from the attributes <code>exception.*</code> and from the exception events of spans.
+      </p>
+    {/if}
+  </div>
+{/if}
+
+<style>
+  input {
+    flex: 0 1 280px;
+  }
+  select {
+    max-width: 220px;
+  }
+  /* A cell without a largest width would grow with its text instead of cutting it. */
+  .about {
+    width: 100%;
+    max-width: 0;
+  }
+  .title {
+    min-height: 24px;
+    font-weight: 600;
+    line-height: 24px;
+  }
+  .service {
+    flex: none;
+    max-width: 50%;
+    color: inherit;
+    line-height: 24px;
+    text-decoration: underline;
+  }
+  .time {
+    white-space: nowrap;
+  }
+  .release {
+    max-width: 140px;
+  }
+  .none {
+    display: grid;
+    gap: 8px;
+    justify-items: center;
+    padding: 48px 12px;
+    text-align: center;
+  }
+  @media (width > 960px) {
+    .narrow {
+      display: none;
+    }
+  }
+  @media (width <= 960px) {
+    .wide {
+      display: none;
+    }
+  }
+</style>

@@ -1,0 +1,24 @@
+<!-- Says whether an error is new, regressed, resolved or ignored. -->
+<script lang="ts">
+  import type { ErrorGroup } from '../../api/errors'
+  import { STATES } from './groups'
+
+  let { group }: { group: ErrorGroup } = $props()
+</script>
+
+{#if group.state === 'regressed'}
+  <span class="level-error" title="The error occurred again after it was resolved">Regressed</span>
+{:else if group.state !== 'unresolved'}<span class="dim">{STATES[group.state]}</span>
+{:else if group.isNew}<span class="level-warn">New</span>{/if}
+
+<style>
+  span {
+    flex: none;
+    padding: 0 6px;
+    border: 1px solid currentColor;
+    border-radius: 10px;
+    font-size: 11px;
+    font-weight: 600;
+    line-height: 16px;
+  }
+</style>
