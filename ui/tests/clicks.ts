@@ -87,6 +87,8 @@ const KEYS = [
   'g t',
   'g b',
   'g a',
+  'g e',
+  'g o',
   'g s',
   '?',
   'Control+k',

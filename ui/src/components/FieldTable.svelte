@@ -30,7 +30,9 @@
       <div class="field" class:lines={value.includes('\n')}>
         <dt title={name}>{name}</dt>
         <dd class="value" title={value}>
-          {#if isLink(value)}<a href={value} target="_blank" rel="noopener noreferrer">{value}</a>{:else}<span>{value}</span>{/if}
+          {#if isLink(value)}<a href={value} target="_blank" rel="noopener noreferrer">{value}</a>{:else}<span>
+              {value}
+            </span>{/if}
         </dd>
         <dd class="actions">
           {#if keep}

@@ -104,7 +104,12 @@
       <button class="button primary" onclick={skipToContent}>Skip to content</button>
     </nav>
     <Rail {places} />
-    <Bar title={place?.title ?? ''} hasRange={place?.usesRange?.() ?? true} openPalette={() => (isPaletteOpen = true)} openHelp={() => (isHelpOpen = true)} />
+    <Bar
+      title={place?.title ?? ''}
+      hasRange={place?.usesRange?.() ?? true}
+      openPalette={() => (isPaletteOpen = true)}
+      openHelp={() => (isHelpOpen = true)}
+    />
   {/if}
   <main bind:this={main} onblur={() => main.removeAttribute('tabindex')}>
     {#if fault && connection.awaySinceMs !== undefined}

@@ -69,20 +69,20 @@
   {#if view === 'acknowledge'}
     <p class="back"><a href={href('alerts', { view: 'active' })}>← Firing alerts</a></p>
   {:else}
-  <Tabs {view} {counts}>
-    {#if isOverRules}
-      <input class="input" type="search" placeholder="Find a rule" aria-label="Find a rule" bind:value={wanted} />
-    {/if}
-    <span class="gap"></span>
-    {#if view === 'silences'}
-      <button class="button primary" onclick={() => (edited = { silence: undefined })}>
-        <Icon name="plus" size={14} />New silence
-      </button>
-    {:else if isOverRules}
-      <button class="button primary" onclick={() => go({ new: true })}><Icon name="plus" size={14} />New rule</button>
-    {/if}
-  </Tabs>
-  {#each problems as problem, at (at)}<p class="level-warn problem">
+    <Tabs {view} {counts}>
+      {#if isOverRules}
+        <input class="input" type="search" placeholder="Find a rule" aria-label="Find a rule" bind:value={wanted} />
+      {/if}
+      <span class="gap"></span>
+      {#if view === 'silences'}
+        <button class="button primary" onclick={() => (edited = { silence: undefined })}>
+          <Icon name="plus" size={14} />New silence
+        </button>
+      {:else if isOverRules}
+        <button class="button primary" onclick={() => go({ new: true })}><Icon name="plus" size={14} />New rule</button>
+      {/if}
+    </Tabs>
+    {#each problems as problem, at (at)}<p class="level-warn problem">
         ⚠ {problem}
       </p>{/each}{/if}
   <Waiting query={groups} />

@@ -83,7 +83,8 @@
     {#if !config.canChange}
       With <code>alertmanager.enable_api: true</code> it can be changed here.
     {:else if !config.isOwn && draft}
-      Once saved, this copy replaces that of the server. The secrets of the server are not taken over: write yours in their place.
+      Once saved, this copy replaces that of the server. The secrets of the server are not taken over: write yours in
+      their place.
     {/if}
   </p>
   <textarea

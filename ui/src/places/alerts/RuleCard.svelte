@@ -20,7 +20,16 @@
   import SilenceMenu from './SilenceMenu.svelte'
   import { labelsText as pairsText } from './routing'
   import { judged, type JudgedAlert, type ListedRule } from '../../api/alertRules'
-  import { acknowledgedBy, commonLabels, conditionOf, heldBackBy, isOverLogs, isPaused, matchersText, withPause } from './rule'
+  import {
+    acknowledgedBy,
+    commonLabels,
+    conditionOf,
+    heldBackBy,
+    isOverLogs,
+    isPaused,
+    matchersText,
+    withPause,
+  } from './rule'
 
   interface Props {
     found: ListedRule
@@ -123,7 +132,13 @@
   }
 </script>
 
-<section class="card" class:firing={isFiring && !isEffect} class:effect={isEffect} bind:this={card} aria-label="Rule {rule.name}">
+<section
+  class="card"
+  class:firing={isFiring && !isEffect}
+  class:effect={isEffect}
+  bind:this={card}
+  aria-label="Rule {rule.name}"
+>
   <header>
     <button class="name" aria-expanded={isOpen} onclick={() => go({ alert: isOpen ? null : key }, { replace: true })}>
       <span class="state" class:level-error={rule.state === 'firing'} class:level-warn={rule.state === 'pending'}>
@@ -224,7 +239,13 @@
           {#if alert.value}<span class="mono">{threeDigits(Number(alert.value))}</span>{/if}
           <span class="mono labels">{labelsText(alert)}</span>
           {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), Date.now())}</span>{/if}
-          <a class="button small" href={notificationsUrl(alert.labels)} aria-label="Notifications of {labelsText(alert)}">Notifications</a>
+          <a
+            class="button small"
+            href={notificationsUrl(alert.labels)}
+            aria-label="Notifications of {labelsText(alert)}"
+          >
+            Notifications
+          </a>
           {#if alerts.length > 1 && alert.state === 'firing' && !silence}
             <a class="button small" href={acknowledgeUrl(alert.labels)}>
               {takers[at] ? `Acknowledged by ${takers[at]}` : 'Acknowledge'}

@@ -17,7 +17,11 @@
 </script>
 
 <table aria-label="Shifts of {schedule.name}">
-  <thead><tr>{#each WEEKDAYS as name (name)}<th class="dim">{name}</th>{/each}</tr></thead>
+  <thead>
+    <tr>
+      {#each WEEKDAYS as name (name)}<th class="dim">{name}</th>{/each}
+    </tr>
+  </thead>
   <tbody>
     {#each [0, 7, 14, 21] as first (first)}
       <tr>

@@ -119,7 +119,13 @@
     }}
   >
     <div class="row toolbar">
-      <input class="input" type="search" placeholder="Find a dashboard" aria-label="Find a dashboard" bind:value={wanted} />
+      <input
+        class="input"
+        type="search"
+        placeholder="Find a dashboard"
+        aria-label="Find a dashboard"
+        bind:value={wanted}
+      />
       <span class="gap"></span>
       <button class="button" aria-expanded={isImporting} onclick={() => (isImporting = !isImporting)}>
         Import from Grafana

@@ -76,7 +76,10 @@ export function importNotes(
   })
   const written = (dashboard.annotations?.list ?? [])
     .filter((one) => !one.builtIn && one.enable !== false && annotationQuery(one) === '')
-    .map(({ name }) => `The annotation “${name ?? ''}” marks what people wrote into Grafana, which is not part of a dashboard.`)
+    .map(
+      ({ name }) =>
+        `The annotation “${name ?? ''}” marks what people wrote into Grafana, which is not part of a dashboard.`,
+    )
   const missing = missingBoards(dashboard, boards)
   const all = [
     ...kinds.texts((kind, panels) => `${panels}: the kind ${kind} is not drawn. Queries are shown as links.`),

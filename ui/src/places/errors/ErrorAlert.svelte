@@ -36,7 +36,8 @@
   {#snippet button()}<Icon name="alerts" size={14} />{found ? 'Alert is on' : 'Alert on new errors'}{/snippet}
   <div class="about">
     <p>
-      An alerting rule fires for each error that is new, or that occurs again after it was resolved. Its notifications follow your routes.
+      An alerting rule fires for each error that is new, or that occurs again after it was resolved. Its notifications
+      follow your routes.
     </p>
     {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}

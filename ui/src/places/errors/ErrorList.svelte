@@ -60,7 +60,12 @@
     <option value="">All services</option>
     {#each services.filter(Boolean) as name (name)}<option>{name}</option>{/each}
   </select>
-  <select class="input" aria-label="State" value={wanted} onchange={(event) => go({ state: event.currentTarget.value })}>
+  <select
+    class="input"
+    aria-label="State"
+    value={wanted}
+    onchange={(event) => go({ state: event.currentTarget.value })}
+  >
     {#each Object.entries(STATES) as [value, title] (value)}<option {value}>{title}</option>{/each}
   </select>
   <select
@@ -136,7 +141,8 @@
     {:else}
       <h2>No errors in this time range</h2>
       <p class="dim">
-        Errors are read from stack traces in log lines, from the attributes <code>exception.*</code> and from the exception events of spans.
+        Errors are read from stack traces in log lines, from the attributes <code>exception.*</code> and from the exception
+        events of spans.
       </p>
     {/if}
   </div>

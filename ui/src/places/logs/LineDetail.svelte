@@ -55,7 +55,10 @@
     )
     return [
       { title: 'Resource', rows: rows(line.labels, 'label') },
-      { title: 'Metadata', rows: rows(line.metadata, 'metadata').filter(({ name }) => name !== 'exception_stacktrace') },
+      {
+        title: 'Metadata',
+        rows: rows(line.metadata, 'metadata').filter(({ name }) => name !== 'exception_stacktrace'),
+      },
       {
         title: 'Fields',
         rows: [...fields.map((field) => ({ name: field.name, value: field.value, field })), ...rows(parsed, 'line')],

@@ -126,7 +126,9 @@
                 {fieldValue(line, column)}
               </span>{/each}
             <span class="text" role="gridcell">
-              {#if lower.length === 0}{rowText(line)}{:else}{#each segments(rowText(line), lower) as part, at (at)}{#if part.marked}<mark>
+              {#if lower.length === 0}{rowText(
+                  line,
+                )}{:else}{#each segments(rowText(line), lower) as part, at (at)}{#if part.marked}<mark>
                       {part.text}
                     </mark>{:else}{part.text}{/if}{/each}{/if}
             </span>

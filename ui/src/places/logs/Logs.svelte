@@ -229,7 +229,11 @@
 </script>
 
 <svelte:document {oncopy} />
-<div class="logs" class:opened class:stack={opened && (exceptionOfLine(opened)?.stackTrace || opened.text.includes('\n'))}>
+<div
+  class="logs"
+  class:opened
+  class:stack={opened && (exceptionOfLine(opened)?.stackTrace || opened.text.includes('\n'))}
+>
   <form
     onsubmit={(event) => {
       event.preventDefault()

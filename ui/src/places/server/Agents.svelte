@@ -61,8 +61,8 @@
     </table>
   </div>
   <p class="dim note">
-    A silent agent has missed three reports: check whether its host is up. <code>trefoil agent status</code> there shows
-    each source.
+    A silent agent has missed three reports: check whether its host is up. <code>trefoil agent status</code> there shows each
+    source.
   </p>
 {:else if agents.data}
   <div class="none card">

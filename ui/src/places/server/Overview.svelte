@@ -118,7 +118,9 @@
   {#each incoming as one (one.name)}
     <div class="card">
       <h3>{one.title}</h3>
-      <p class="figure">{one.now === undefined ? '…' : one.format === shortCount ? rateText(one.now) : `${one.format(one.now)}/s`}</p>
+      <p class="figure">
+        {one.now === undefined ? '…' : one.format === shortCount ? rateText(one.now) : `${one.format(one.now)}/s`}
+      </p>
       <Spark values={one.history} width={200} height={28} label="{one.title} over the last minutes" />
       <p class="dim">{one.format(sumOf(latest, one.name))} since the start</p>
     </div>

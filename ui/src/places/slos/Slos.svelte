@@ -62,74 +62,75 @@
 </script>
 
 <div class="slos">
-<form class="row wrap" onsubmit={add}>
-  <input
-    class="input"
-    type="number"
-    aria-label="Target in percent"
-    min="50"
-    max="99.9999"
-    step="any"
-    bind:value={target}
-    required
-  />
-  % of the requests of
-  <input class="input" list="services" aria-label="Service" placeholder="service" bind:value={service} required />
-  <datalist id="services">
-    {#each services.data ?? [] as { labels }, at (at)}<option value={labels.service}></option>{/each}
-  </datalist>
-  succeed, or take at most
-  <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />
-  <button class="button primary">Add SLO</button>
-</form>
-{#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
-{#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
-{#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
-<table class="data">
-  <thead>
-    <tr>
-      <th>SLO</th>
-      <th>Target</th>
-      <th>Error budget left</th>
-      <th>Now</th>
-      <th><span class="hidden">Change</span></th>
-    </tr>
-  </thead>
-  <tbody>
-    {#each slos as slo, at (at)}
-      {@const { name, group } = slo}
-      {@const now = states.data?.get(name)}
+  <form class="row wrap" onsubmit={add}>
+    <input
+      class="input"
+      type="number"
+      aria-label="Target in percent"
+      min="50"
+      max="99.9999"
+      step="any"
+      bind:value={target}
+      required
+    />
+    % of the requests of
+    <input class="input" list="services" aria-label="Service" placeholder="service" bind:value={service} required />
+    <datalist id="services">
+      {#each services.data ?? [] as { labels }, at (at)}<option value={labels.service}></option>{/each}
+    </datalist>
+    succeed, or take at most
+    <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />
+    <button class="button primary">Add SLO</button>
+  </form>
+  {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+  {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
+  {#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
+  <table class="data">
+    <thead>
       <tr>
-        <td><strong>{name}</strong></td>
-        <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
-        <td>
-          {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
-          {:else}
-            <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
-            <a href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}>
-              {budgetText(now.budgetLeft, now.ageS !== undefined)}
-            </a>
-            {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
-          {/if}
-        </td>
-        <td>
-          <span class="level-error">{burnText(slo)}</span> <span class="level-warn">{dataWarning(slo, now)}</span>
-        </td>
-        <td>
-          {#if group.file === NAMESPACE}
-            <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>Delete</button>
-          {/if}
-        </td>
+        <th>SLO</th>
+        <th>Target</th>
+        <th>Error budget left</th>
+        <th>Now</th>
+        <th><span class="hidden">Change</span></th>
       </tr>
-    {:else}
-      <tr>
-        <td colspan="5" class="dim">
-          {#if groups.data}There is no SLO yet. Each one gets an error budget, and alerts when that is used up too fast.{/if}
-        </td>
-      </tr>
-    {/each}
-  </tbody>
-</table>
+    </thead>
+    <tbody>
+      {#each slos as slo, at (at)}
+        {@const { name, group } = slo}
+        {@const now = states.data?.get(name)}
+        <tr>
+          <td><strong>{name}</strong></td>
+          <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
+          <td>
+            {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
+            {:else}
+              <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
+              <a href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}>
+                {budgetText(now.budgetLeft, now.ageS !== undefined)}
+              </a>
+              {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
+            {/if}
+          </td>
+          <td>
+            <span class="level-error">{burnText(slo)}</span> <span class="level-warn">{dataWarning(slo, now)}</span>
+          </td>
+          <td>
+            {#if group.file === NAMESPACE}
+              <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>Delete</button>
+            {/if}
+          </td>
+        </tr>
+      {:else}
+        <tr>
+          <td colspan="5" class="dim">
+            {#if groups.data}There is no SLO yet. Each one gets an error budget, and alerts when that is used up too
+              fast.{/if}
+          </td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
 </div>
 
 <style>

@@ -31,7 +31,9 @@ export interface SloState {
 }
 
 export function slosOf(groups: RuleGroup[]): Slo[] {
-  const targets = groups.flatMap((group) => group.rules.flatMap((rule) => (rule.name === TARGET ? { rule, group } : [])))
+  const targets = groups.flatMap((group) =>
+    group.rules.flatMap((rule) => (rule.name === TARGET ? { rule, group } : [])),
+  )
   return targets.map(({ rule, group }) => {
     const { slo: name = '', service = '', window = '' } = rule.labels ?? {}
     const own = group.rules.filter(({ labels }) => labels?.slo === name)

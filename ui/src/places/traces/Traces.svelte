@@ -14,7 +14,14 @@
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
   import { isWords } from '../../language/logql'
-  import { serviceSelector, spanExceptionProbe, spansetOf, withCondition, wordsToSpanExceptionQuery, wordsToTraceQuery } from '../../language/traceql'
+  import {
+    serviceSelector,
+    spanExceptionProbe,
+    spansetOf,
+    withCondition,
+    wordsToSpanExceptionQuery,
+    wordsToTraceQuery,
+  } from '../../language/traceql'
   import { addShortcuts } from '../../state/keys.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { go, hrefHere, route } from '../../state/route.svelte'
@@ -85,7 +92,8 @@
   const queryOf = searchWords({
     plain: wordsToTraceQuery,
     withExceptions: wordsToSpanExceptionQuery,
-    probe: async (words, signal) => (await searchTraces(spanExceptionProbe(words), route.range, 1, { signal })).length > 0,
+    probe: async (words, signal) =>
+      (await searchTraces(spanExceptionProbe(words), route.range, 1, { signal })).length > 0,
   })
 
   function run(next: string = text): void {

@@ -199,7 +199,10 @@
               <i style:background={colourOf(span.service)}></i>
               {#if span.isError}<b class="level-error" title="Error">E</b>{/if}
               {#if one.folded}<span class="many">{one.folded.length} ×</span>{/if}
-              <span class="service">{span.service}</span> <span class="cut" title={target ? `${span.name} → ${target}` : span.name}>{span.name}{#if target}<span class="dim">&nbsp;→ {target}</span>{/if}</span>
+              <span class="service">{span.service}</span>
+              <span class="cut" title={target ? `${span.name} → ${target}` : span.name}>
+                {span.name}{#if target}<span class="dim">&nbsp;→ {target}</span>{/if}
+              </span>
               {#if !one.isOpen && !one.folded}<span class="dim">+{one.node.below}</span>{/if}
             </div>
             <div class="times" role="gridcell">

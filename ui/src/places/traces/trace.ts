@@ -194,7 +194,8 @@ export function targetOf({ span, children }: SpanNode): string {
   if (span.kind !== 'client' && span.kind !== 'producer') return ''
   const first = (names: string[]) => names.map((name) => span.attributes[name]).find(Boolean)
   // Credentials and the query string of a URL are left out.
-  const [, host, path = ''] = /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)([^?#]*)/.exec(first(['url.full', 'http.url']) ?? '') ?? []
+  const [, host, path = ''] =
+    /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)([^?#]*)/.exec(first(['url.full', 'http.url']) ?? '') ?? []
   const callee = children.find((child) => child.span.service !== span.service)?.span.service
   const peer = first(['messaging.destination.name']) ?? first(HOST_NAMES) ?? host ?? callee ?? first(SYSTEM_NAMES) ?? ''
   const target = peer + (span.name.includes('/') || path === '/' ? '' : path)
