@@ -1,1 +1,236 @@
-//! Finds exceptions in log lines and spans, and groups them.
+//! Finds exceptions in log lines and spans, and gives equal errors one fingerprint.
+//!
+//! All functions are pure, accept any text, and take time in proportion to its length. `docs/guide/errors.md` has the rules
+//! of grouping.
+
+mod fields;
+mod fingerprint;
+mod message;
+mod pattern;
+mod stack;
+
+pub use fingerprint::group_number;
+pub use message::message_of;
+pub use pattern::{PLACEHOLDER, pattern_of};
+
+use fields::Fields;
+use serde::Serialize;
+
+/// Longest text that is read. It is the default limit of a log line.
+const TEXT_BYTES_MAX: usize = 256 << 10;
+const MESSAGE_BYTES_MAX: usize = 2000;
+/// Longest name of a type, a function or a file.
+const NAME_BYTES_MAX: usize = 400;
+const TITLE_CHARS_MAX: usize = 200;
+
+/// Runtime whose stack trace was recognised.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Language {
+    Java,
+    Python,
+    Node,
+    Go,
+    Dotnet,
+    Rust,
+}
+
+/// One call in a stack trace.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Frame {
+    /// Empty for an anonymous function.
+    pub function: String,
+    pub file: String,
+    pub line: Option<u32>,
+    /// Whether the code belongs to the runtime or to a dependency.
+    pub is_library: bool,
+}
+
+/// An exception that another one wraps.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Cause {
+    #[serde(rename = "type")]
+    pub kind: String,
+    pub message: String,
+    /// The innermost call first.
+    pub frames: Vec<Frame>,
+}
+
+/// An exception, or an error that has only a message.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Exception {
+    /// Name of the type; empty for a plain error.
+    pub kind: String,
+    pub message: String,
+    pub language: Option<Language>,
+    /// The text that the frames come from.
+    pub stack_trace: String,
+    /// The innermost call first.
+    pub frames: Vec<Frame>,
+    /// The direct cause first, and the root cause last.
+    pub causes: Vec<Cause>,
+}
+
+impl Exception {
+    /// Combines what a sender reports separately. The stack trace supplies a missing type or message. `None` if all are empty.
+    pub fn from_parts(kind: &str, message: &str, stack_trace: &str) -> Option<Self> {
+        let stack_trace = cut(stack_trace, TEXT_BYTES_MAX);
+        let (kind, message) = (kind.trim(), message.trim());
+        let mut exception = stack::parse(stack_trace).unwrap_or_else(|| {
+            let first = stack_trace.trim_start().lines().next().unwrap_or("");
+            let (kind, message) = stack::find_header(first).unwrap_or(("", first));
+            Self { kind: kind.to_owned(), message: message.to_owned(), ..Self::default() }
+        });
+        if !kind.is_empty() {
+            exception.kind = kind.to_owned();
+        }
+        if !message.is_empty() {
+            exception.message = message.to_owned();
+        }
+        exception.kind = cut(&exception.kind, NAME_BYTES_MAX).to_owned();
+        exception.message = cut(&exception.message, MESSAGE_BYTES_MAX).to_owned();
+        exception.stack_trace = stack_trace.trim_end().to_owned();
+        (exception != Self::default()).then_some(exception)
+    }
+
+    /// Reads OpenTelemetry's `exception.*` attributes, whose names have dots in spans and underscores in logs.
+    pub fn from_attributes<'a>(attributes: impl IntoIterator<Item = (&'a str, &'a str)>) -> Option<Self> {
+        let [kind, message, stack_trace] = attribute_parts(&mut attributes.into_iter());
+        Self::from_parts(kind, message, stack_trace)
+    }
+
+    /// Finds an exception in the text or in the JSON or logfmt fields of a log line.
+    pub fn from_line(line: &str) -> Option<Self> {
+        let line = message::without_colours(cut(line, TEXT_BYTES_MAX));
+        Self::from_fields_or_text(Fields::parse(&line).as_ref(), &line)
+    }
+
+    /// The error of a log line: that of its metadata, otherwise that of its text, otherwise its message without a type.
+    pub fn of_log<'a>(line: &str, metadata: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        Self::of_log_pairs(line, &metadata.into_iter().collect::<Vec<_>>())
+    }
+
+    fn of_log_pairs(line: &str, metadata: &[(&str, &str)]) -> Self {
+        let [kind, message, stack_trace] = attribute_parts(&mut metadata.iter().copied());
+        let found = match Self::from_parts(kind, message, stack_trace) {
+            Some(found) if !found.frames.is_empty() => Some(found),
+            // Some senders put the type into an attribute and leave the stack trace in the body.
+            Some(found) => Self::from_line(line)
+                .filter(|own| !own.frames.is_empty())
+                .and_then(|own| Self::from_parts(kind, message, &own.stack_trace))
+                .or(Some(found)),
+            None => Self::from_line(line),
+        };
+        let mut exception = found.unwrap_or_default();
+        if exception.message.is_empty() && exception.kind.is_empty() {
+            // Bridges of structured loggers send the error value as an attribute.
+            let error = metadata.iter().find(|(name, _)| fields::ERRORS.contains(name));
+            exception.message = message::join(&message_of(line), error.map_or("", |(_, value)| value));
+        }
+        exception
+    }
+
+    fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
+        let Some(fields) = fields else { return Self::from_text(line) };
+        let (kind, error) = (fields.first(&fields::TYPES), fields.first(&fields::ERRORS));
+        let stacks = fields.all(&fields::STACKS).chain(fields.all(&fields::ERRORS));
+        let mut texts = stacks.chain(fields.all(&fields::MESSAGES));
+        let Some(mut exception) =
+            texts.find_map(|text| Self::from_text(text).filter(|e| e.language.is_some()))
+        else {
+            if kind.is_empty() {
+                return Self::from_text(error).or_else(|| Self::from_text(fields.first(&fields::MESSAGES)));
+            }
+            let message = if error.is_empty() { fields.first(&fields::MESSAGES) } else { error };
+            return Self::from_parts(kind, message, fields.first(&fields::STACKS));
+        };
+        if exception.kind.is_empty() {
+            exception.kind = cut(kind, NAME_BYTES_MAX).to_owned();
+            let message = fields.message();
+            if !message.is_empty() {
+                exception.message = message;
+            }
+        }
+        Some(exception)
+    }
+
+    fn from_text(text: &str) -> Option<Self> {
+        if let Some(mut exception) = stack::parse(text) {
+            exception.stack_trace = text.trim_end().to_owned();
+            return Some(exception);
+        }
+        // Without frames, only a qualified type or one at the start of the message tells an exception from a sentence.
+        let message = message::of_text(text);
+        let (kind, rest) = stack::find_header(message)?;
+        let is_certain =
+            kind.contains('.') || (message.starts_with(kind) && kind != "Error" && kind != "Exception");
+        Self::from_parts(kind, rest, "").filter(|_| is_certain && !rest.is_empty())
+    }
+
+    /// A number that is equal for occurrences of the same error, also across releases.
+    pub fn fingerprint(&self) -> u64 {
+        fingerprint::of(self)
+    }
+
+    /// Id of the group of this error in `service`: 16 hexadecimal digits.
+    pub fn group_id(&self, service: &str) -> String {
+        format!("{:016x}", group_number(service, self.fingerprint()))
+    }
+
+    /// The type without its package.
+    pub fn short_kind(&self) -> &str {
+        short_kind(&self.kind)
+    }
+
+    /// Type and message in one line of at most 200 characters.
+    pub fn title(&self) -> String {
+        let title = message::join(self.short_kind(), self.message.lines().next().unwrap_or(""));
+        let mut chars = title.chars().map(|c| if c.is_control() { ' ' } else { c });
+        let mut title: String = chars.by_ref().take(TITLE_CHARS_MAX).collect();
+        if chars.next().is_some() {
+            title.pop();
+            title.push('…');
+        }
+        title
+    }
+
+    /// The application's frame that is nearest to the root cause; without any, the innermost frame.
+    pub fn top_frame(&self) -> Option<&Frame> {
+        let frames = || self.stacks().flatten();
+        frames().find(|frame| !frame.is_library).or_else(|| frames().next())
+    }
+
+    /// The frames of the root cause, and then those of each exception around it.
+    fn stacks(&self) -> impl Iterator<Item = &[Frame]> {
+        self.causes.iter().rev().map(|cause| &cause.frames[..]).chain([&self.frames[..]])
+    }
+}
+
+/// Type, message and stack trace.
+fn attribute_parts<'a>(attributes: &mut dyn Iterator<Item = (&'a str, &'a str)>) -> [&'a str; 3] {
+    let mut parts = [""; 3];
+    for (name, value) in attributes {
+        match name.strip_prefix("exception").and_then(|rest| rest.strip_prefix(['.', '_'])) {
+            Some("type") => parts[0] = value,
+            Some("message") => parts[1] = value,
+            Some("stacktrace") => parts[2] = value,
+            _ => {}
+        }
+    }
+    parts
+}
+
+fn short_kind(kind: &str) -> &str {
+    // Types of Go, such as `*url.Error`, mean nothing without their package.
+    if kind.starts_with('*') { kind } else { kind.rsplit('.').next().unwrap_or(kind) }
+}
+
+/// The start of `text` with at most `bytes_max` bytes.
+pub fn cut(text: &str, bytes_max: usize) -> &str {
+    let end = (0..=bytes_max.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
+    &text[..end.unwrap_or(0)]
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,124 @@
+//! The answers of the HTTP API. Times are Unix milliseconds, and an unknown text is empty.
+
+use base::{Error, Result};
+use exceptions::{Cause, Frame, Language};
+use serde::{Deserialize, Serialize};
+use std::str::FromStr;
+
+/// State of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    Unresolved,
+    Resolved,
+    Ignored,
+    /// It has occurred after it was resolved.
+    Regressed,
+}
+
+impl FromStr for State {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        match text {
+            "unresolved" => Ok(Self::Unresolved),
+            "resolved" => Ok(Self::Resolved),
+            "ignored" => Ok(Self::Ignored),
+            "regressed" => Ok(Self::Regressed),
+            _ => Err(Error::invalid(format!(
+                "{:?} is not a state of errors; use unresolved, resolved, ignored or regressed",
+                exceptions::cut(text, 64)
+            ))),
+        }
+    }
+}
+
+/// The groups of a time range.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct ErrorList {
+    pub errors: Vec<Group>,
+    /// Sentences that say what is approximate or was not read.
+    pub notes: Vec<String>,
+}
+
+/// The occurrences of one error in one service.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Group {
+    pub id: String,
+    pub service: String,
+    #[serde(rename = "type")]
+    pub kind: String,
+    pub message: String,
+    pub language: Option<Language>,
+    /// Such as `com.shop.Cart.total (Cart.java:12)`.
+    pub top_frame: String,
+    pub state: State,
+    /// Whether it began in the range, in a service that had data before.
+    pub is_new: bool,
+    /// May be before the range.
+    pub first_seen_ms: i64,
+    pub last_seen_ms: i64,
+    pub first_version: String,
+    pub last_version: String,
+    /// Occurrences in the range.
+    pub count: u64,
+    /// Distinct users in the range.
+    pub users: usize,
+    pub histogram: Histogram,
+    /// The trace of the newest occurrence that has one.
+    pub trace_id: String,
+    pub query: Query,
+}
+
+/// Occurrences over time. Value `i` counts from `start_ms + i * step_ms`.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Histogram {
+    pub start_ms: i64,
+    pub step_ms: i64,
+    pub values: Vec<u32>,
+}
+
+/// A query that finds the occurrences, and perhaps similar errors.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Query {
+    /// `logql` or `traceql`.
+    pub language: &'static str,
+    pub text: String,
+}
+
+/// A group with its examples.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Detail {
+    #[serde(flatten)]
+    pub group: Group,
+    pub stack_trace: String,
+    /// The innermost call first.
+    pub frames: Vec<Frame>,
+    pub causes: Vec<Cause>,
+    /// The most frequent first.
+    pub versions: Vec<VersionCount>,
+    /// The newest first.
+    pub occurrences: Vec<Occurrence>,
+    pub notes: Vec<String>,
+}
+
+/// Occurrences in one version of the service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct VersionCount {
+    pub value: String,
+    pub count: u64,
+}
+
+/// One log line or span event.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Occurrence {
+    pub time_ms: i64,
+    pub message: String,
+    pub trace_id: String,
+    pub instance: String,
+    pub user: String,
+}

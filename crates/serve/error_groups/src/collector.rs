@@ -1,0 +1,381 @@
+//! Sorts log lines and span events into groups, with bounded work and memory.
+//!
+//! Every service has a share of its own, so that a flood in one service hides no error of another. Within a service, repetitions
+//! are recognised without parsing them, so that a flood of one error hides no rare one.
+
+use crate::context::{self, Context, USER_ATTRIBUTES};
+use crate::group::{GroupStats, USERS_MAX};
+use crate::marks::Marks;
+use crate::pairing::Pairing;
+use crate::{Request, search_query};
+use base::{Lease, Result, hex};
+use exceptions::{Exception, group_number};
+use model::attribute::Value;
+use model::span::Event;
+use model::{RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// An amount that each service may use, a greater one while the total lasts, and this total.
+struct Share {
+    guaranteed: usize,
+    service_max: usize,
+    total: usize,
+}
+
+const OCCURRENCES: Share = Share { guaranteed: 5000, service_max: 500_000, total: 2_000_000 };
+const PARSES: Share = Share { guaranteed: 300, service_max: 20_000, total: 100_000 };
+const GROUPS: Share = Share { guaranteed: 20, service_max: 500, total: 5000 };
+/// Occurrences of a service that are parsed even if they look like repetitions.
+const EXACT_PARSES: usize = 200;
+const SERVICES_MAX: usize = 2000;
+/// Users of all groups together.
+const ALL_USERS_MAX: usize = 1_000_000;
+const SEARCH_WORDS_MAX: usize = 16;
+/// Approximate memory of a group, and of an entry in a hash table.
+const GROUP_BYTES: usize = 4096;
+const ENTRY_BYTES: usize = 32;
+
+impl Share {
+    fn allows(&self, own: usize, total: usize) -> bool {
+        own < self.guaranteed || (own < self.service_max && total < self.total)
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+struct Usage {
+    occurrences: usize,
+    parses: usize,
+    groups: usize,
+}
+
+/// A log line or an exception event.
+struct Report<'a> {
+    service: &'a str,
+    signal: Signal,
+    ts_ns: i64,
+    /// All that decides the group.
+    texts: [&'a str; 5],
+    /// `None` if it is no error.
+    parse: &'a dyn Fn() -> Option<Exception>,
+    query: &'a dyn Fn(&Exception) -> crate::Query,
+}
+
+pub struct Collector {
+    pub request: Request,
+    pub groups: BTreeMap<u64, GroupStats>,
+    /// Set while the time before the range is read: occurrences are not counted then, and make no groups.
+    pub is_looking_back: bool,
+    /// Services of which some occurrences were left out.
+    pub incomplete: BTreeSet<String>,
+    /// Services of which some occurrences before the range were left out.
+    pub incomplete_before: BTreeSet<String>,
+    /// Whether a scan has stopped before its end.
+    pub is_cut_short: bool,
+    marks: Marks,
+    detailed: Option<u64>,
+    words: Vec<String>,
+    usage: HashMap<String, Usage>,
+    total: Usage,
+    users: usize,
+    /// The group of each text that was parsed, by [`shape`].
+    shapes: HashMap<u64, Option<u64>>,
+    pairing: Pairing,
+    notes: BTreeSet<String>,
+    memory: Lease,
+}
+
+impl Collector {
+    pub fn new(request: &Request, marks: &Marks, detailed: Option<u64>, memory: Lease) -> Self {
+        Self {
+            request: request.clone(),
+            groups: BTreeMap::new(),
+            is_looking_back: false,
+            incomplete: BTreeSet::new(),
+            incomplete_before: BTreeSet::new(),
+            is_cut_short: false,
+            marks: marks.clone(),
+            detailed,
+            words: request.search.split_whitespace().take(SEARCH_WORDS_MAX).map(str::to_lowercase).collect(),
+            usage: HashMap::new(),
+            total: Usage::default(),
+            users: 0,
+            shapes: HashMap::new(),
+            pairing: Pairing::default(),
+            notes: BTreeSet::new(),
+            memory,
+        }
+    }
+
+    pub fn range(&self) -> TimeRange {
+        self.request.range
+    }
+
+    /// Gives all services new shares for the time before the range.
+    pub fn begin_look_back(&mut self) {
+        (self.is_looking_back, self.is_cut_short, self.total) = (true, false, Usage::default());
+        self.usage.clear();
+    }
+
+    pub fn note(&mut self, note: String) {
+        self.notes.insert(note);
+    }
+
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes: Vec<String> = self.notes.iter().cloned().collect();
+        if !self.incomplete.is_empty() {
+            notes.push(format!(
+                "Counts are lower bounds and older errors may be missing for {}: there are too many. Choose a shorter range.",
+                names(&self.incomplete)
+            ));
+        }
+        if !self.incomplete_before.is_empty() {
+            let names = names(&self.incomplete_before);
+            notes.push(format!(
+                "The errors of {names} may be older than shown: there are too many before the range."
+            ));
+        }
+        if self.pairing.has_overflowed && self.groups.values().any(|group| group.has_events) {
+            notes.push(
+                "There are so many occurrences that some may count twice, as a log line and as a span event."
+                    .to_owned(),
+            );
+        }
+        if self.users >= ALL_USERS_MAX || self.groups.values().any(|group| group.users.len() >= USERS_MAX) {
+            notes.push(format!(
+                "Numbers of users are lower bounds: at most {USERS_MAX} are counted for an error."
+            ));
+        }
+        notes
+    }
+
+    /// Adds the rows of `run`. With `needs_stack`, only lines with a stack trace are errors.
+    ///
+    /// # Errors
+    /// The refusal of the memory budget.
+    pub fn add_run(&mut self, signal: Signal, run: Run, needs_stack: bool) -> Result<()> {
+        let labels = &run.stream.labels;
+        if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
+            return Ok(());
+        }
+        let service = labels.get(crate::scan::service_label(signal)).unwrap_or("unknown_service");
+        let stream = Context::default().or_pairs(&mut labels.iter());
+        match run.rows {
+            RunRows::Spans(spans) => {
+                spans.spans().rev().for_each(|span| self.add_span(service, stream, span))
+            }
+            rows if signal == Signal::Span => {
+                let columns = SpanColumns::from_rows(&rows.into_plain());
+                let columns = columns.ok_or_else(|| base::Error::corrupt("a stored span is damaged"))?;
+                columns.spans().rev().for_each(|span| self.add_span(service, stream, span));
+            }
+            rows => rows
+                .with_texts()
+                .rows()
+                .rev()
+                .for_each(|row| self.add_line(service, stream, row, needs_stack)),
+        }
+        let entries = (self.shapes.len() + self.users) * ENTRY_BYTES;
+        self.memory.resize((self.groups.len() * GROUP_BYTES + entries + self.pairing.held_bytes()) as u64)
+    }
+
+    fn add_line(&mut self, service: &str, stream: Context<'_>, row: RowRef<'_>, needs_stack: bool) {
+        let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
+        let get = |name| metadata.get(name).unwrap_or("");
+        let error = metadata.get("error").unwrap_or_else(|| get("err"));
+        let report = Report {
+            service,
+            signal: Signal::Line,
+            ts_ns: row.ts_ns,
+            texts: [
+                get("exception_type"),
+                get("exception_message"),
+                get("exception_stacktrace"),
+                error,
+                &line,
+            ],
+            parse: &|| {
+                Some(Exception::of_log(&line, metadata.iter()))
+                    .filter(|found| !needs_stack || found.language.is_some())
+            },
+            query: &|exception| search_query::of_line(service, exception, &line, metadata),
+        };
+        let Some(number) = self.classify(&report) else { return };
+        let context = stream.or_pairs(&mut metadata.iter());
+        if self.is_looking_back {
+            return self.see(number, row.ts_ns, &context);
+        }
+        let context = context.or_line(&line);
+        self.pairing.add_line(context.trace_id(), number, row.ts_ns);
+        self.record(number, &report, &context, true);
+    }
+
+    fn add_span(&mut self, service: &str, stream: Context<'_>, span: SpanRef<'_>) {
+        for event in span.details().iter().flat_map(|details| &details.events) {
+            let [kind, message, stack] = ["exception.type", "exception.message", "exception.stacktrace"]
+                .map(|name| text_of(event, name));
+            if kind.is_empty() && message.is_empty() && stack.is_empty() {
+                continue;
+            }
+            let report = Report {
+                service,
+                signal: Signal::Span,
+                // An event without a time has one far before its span.
+                ts_ns: span.start_ns().saturating_add(event.ts_ns.max(0)),
+                texts: [kind, message, stack, "", ""],
+                parse: &|| Exception::from_parts(kind, message, stack),
+                query: &|exception| search_query::of_event(service, exception, kind, message),
+            };
+            let Some(number) = self.classify(&report) else { continue };
+            let trace = hex::encode(&span.trace_id());
+            let user =
+                USER_ATTRIBUTES.iter().find_map(|name| span.attribute(name)).map_or("", |user| user.text);
+            let context = Context { user: exceptions::cut(user, 128), trace: &trace, ..stream };
+            if self.is_looking_back {
+                self.see(number, report.ts_ns, &context);
+            } else {
+                let (number, is_counted) = self.pair(span, number, report.ts_ns);
+                self.record(number, &report, &context, is_counted);
+            }
+        }
+    }
+
+    /// The group that an event of the group `number` belongs to, and whether it is an occurrence that is not counted yet.
+    fn pair(&mut self, span: SpanRef<'_>, number: u64, ts_ns: i64) -> (u64, bool) {
+        let Some(event) = self.groups.get(&number) else { return (number, false) };
+        if !self.pairing.add_event(span.trace_id(), number, ts_ns) {
+            return (number, false);
+        }
+        let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(event));
+        let Some(line) = self.pairing.take_line(span.trace_id(), number, ts_ns, &is_similar) else {
+            return (number, true);
+        };
+        // Traces may be sampled and logs are not, so the line decides the group, unless only the event has a stack trace.
+        let has_stack = event.language.is_some();
+        match self.groups.get_mut(&line.group) {
+            Some(logged) if line.group != number && has_stack && logged.language.is_none() => {
+                logged.change_count(line.ts_ns, -1);
+                (number, true)
+            }
+            _ => (line.group, false),
+        }
+    }
+
+    fn see(&mut self, number: u64, ts_ns: i64, context: &Context<'_>) {
+        if let Some(group) = self.groups.get_mut(&number) {
+            group.see(ts_ns, context.version);
+        }
+    }
+
+    fn record(&mut self, number: u64, report: &Report<'_>, context: &Context<'_>, is_counted: bool) {
+        let Some(group) = self.groups.get_mut(&number) else { return };
+        if is_counted {
+            group.add(report.ts_ns, context, &|| (report.parse)().unwrap_or_default());
+        }
+        let user = if self.users < ALL_USERS_MAX { context.user } else { "" };
+        self.users +=
+            usize::from(group.add_context(report.ts_ns, &Context { user, ..*context }, report.signal));
+        if !group.matches_search {
+            let others = [report.service, context.user, context.version, context.trace, &group.id];
+            let text = [report.texts, others].concat().join("\n").to_lowercase();
+            group.matches_search = self.words.iter().all(|word| text.contains(word));
+        }
+    }
+
+    /// The number of the group of `report`, which is created if it is new. `None` if it is no error, or beyond the share.
+    fn classify(&mut self, report: &Report<'_>) -> Option<u64> {
+        if !self.usage.contains_key(report.service) {
+            if self.usage.len() >= SERVICES_MAX {
+                self.is_cut_short = true;
+                self.note(format!(
+                    "Only the errors of {SERVICES_MAX} services were read. Choose a service or a namespace."
+                ));
+                return None;
+            }
+            self.usage.insert(report.service.to_owned(), Usage::default());
+        }
+        let usage = self.usage.get_mut(report.service)?;
+        if !OCCURRENCES.allows(usage.occurrences, self.total.occurrences) {
+            return self.leave_out(report.service);
+        }
+        usage.occurrences += 1;
+        self.total.occurrences += 1;
+        let shape = shape(report);
+        if let Some(number) = self.shapes.get(&shape).filter(|_| usage.parses >= EXACT_PARSES) {
+            return *number;
+        }
+        if !PARSES.allows(usage.parses, self.total.parses) {
+            return self.leave_out(report.service);
+        }
+        usage.parses += 1;
+        self.total.parses += 1;
+        let Some(exception) = (report.parse)() else {
+            self.shapes.insert(shape, None);
+            return None;
+        };
+        let number = group_number(report.service, exception.fingerprint());
+        if !self.is_looking_back && !self.groups.contains_key(&number) {
+            let is_detailed = self.detailed == Some(number);
+            if !is_detailed && !GROUPS.allows(usage.groups, self.total.groups) {
+                return self.leave_out(report.service);
+            }
+            usage.groups += 1;
+            self.total.groups += 1;
+            let mut group = GroupStats::new(number, report.service, report.signal, &exception, self.range());
+            group.query = (report.query)(&exception);
+            group.examples = is_detailed.then(Box::default);
+            group.set_mark(self.marks.get(&group.id));
+            self.groups.insert(number, group);
+        }
+        self.shapes.insert(shape, Some(number));
+        Some(number)
+    }
+
+    fn leave_out(&mut self, service: &str) -> Option<u64> {
+        let services = if self.is_looking_back { &mut self.incomplete_before } else { &mut self.incomplete };
+        if !services.contains(service) {
+            services.insert(service.to_owned());
+        }
+        None
+    }
+}
+
+/// A hash of the texts without their words that have digits: times, ids and line numbers.
+fn shape(report: &Report<'_>) -> u64 {
+    let [kind, others @ ..] = report.texts;
+    let mut kept = Vec::with_capacity(others.iter().map(|text| text.len() + 1).sum());
+    for text in others {
+        let (mut word_start, mut has_digit) = (kept.len(), false);
+        for byte in text.bytes().chain([0]) {
+            if byte.is_ascii_alphanumeric() {
+                has_digit |= byte.is_ascii_digit();
+                kept.push(byte);
+            } else {
+                if has_digit {
+                    kept.truncate(word_start);
+                }
+                kept.push(byte);
+                (word_start, has_digit) = (kept.len(), false);
+            }
+        }
+    }
+    [report.service.as_bytes(), kind.as_bytes(), &kept]
+        .iter()
+        .fold(0, |seed, part| xxh3_64_with_seed(part, seed))
+}
+
+fn text_of<'a>(event: &'a Event, name: &str) -> &'a str {
+    match event.attributes.iter().find(|(own, _)| own == name) {
+        Some((_, Value::String(text))) => text,
+        _ => "",
+    }
+}
+
+fn names(services: &BTreeSet<String>) -> String {
+    const NAMED_MAX: usize = 5;
+    let named = services.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
+    match services.len().saturating_sub(NAMED_MAX) {
+        0 => named,
+        more => format!("{named} and {more} more services"),
+    }
+}

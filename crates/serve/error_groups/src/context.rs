@@ -1,0 +1,116 @@
+//! Who and what an occurrence concerns, under the names that loggers and SDKs use.
+
+use exceptions::cut;
+use model::span::{RESOURCE, TraceId};
+
+/// Attributes of spans that name a user, by precedence.
+pub const USER_ATTRIBUTES: [&str; 9] = [
+    "user.id",
+    "enduser.id",
+    "customer.id",
+    "user_id",
+    "customer_id",
+    "userId",
+    "app.user.id",
+    "usr.id",
+    "user.name",
+];
+
+// Names in lower case and without separators, by precedence.
+const USERS: &[&str] = &["userid", "enduserid", "customerid", "appuserid", "usrid", "username", "user"];
+const TRACES: &[&str] = &["traceid", "oteltraceid"];
+const VERSIONS: &[&str] = &["serviceversion", "appkubernetesioversion", "version"];
+const INSTANCES: &[&str] = &["k8spodname", "pod", "serviceinstanceid", "instance", "hostname", "host"];
+const ENVIRONMENTS: &[&str] = &["deploymentenvironmentname", "deploymentenvironment", "environment", "env"];
+const NAMESPACES: &[&str] = &["k8snamespacename", "namespace", "servicenamespace"];
+
+const VALUE_BYTES_MAX: usize = 128;
+/// Start of a line in which ids are searched.
+const LINE_BYTES_MAX: usize = 16 << 10;
+const NAME_BYTES_MAX: usize = 32;
+
+/// Values that are unknown are empty.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Context<'a> {
+    pub user: &'a str,
+    pub version: &'a str,
+    pub instance: &'a str,
+    pub trace: &'a str,
+}
+
+impl<'a> Context<'a> {
+    /// Fills the unknown values from labels, metadata or attributes.
+    pub fn or_pairs(self, pairs: &mut dyn Iterator<Item = (&'a str, &'a str)>) -> Self {
+        let mut found = [self.user, self.version, self.instance, self.trace]
+            .map(|value| (if value.is_empty() { usize::MAX } else { 0 }, value));
+        let mut buffer = [0; NAME_BYTES_MAX];
+        for (name, value) in pairs.filter(|(_, value)| !matches!(*value, "" | "-" | "null")) {
+            let name = normalise(name, &mut buffer);
+            for (names, best) in [USERS, VERSIONS, INSTANCES, TRACES].iter().zip(&mut found) {
+                if let Some(rank) =
+                    names.iter().position(|known| known.as_bytes() == name).filter(|rank| *rank < best.0)
+                {
+                    *best = (rank, cut(value, VALUE_BYTES_MAX));
+                }
+            }
+        }
+        let [user, version, instance, trace] = found.map(|(_, value)| value);
+        Self { user, version, instance, trace }
+    }
+
+    /// Fills an unknown user and trace from the text of a line. Its `host` or `version` may be those of a peer, and are not used.
+    pub fn or_line(self, line: &'a str) -> Self {
+        if !self.user.is_empty() && !self.trace.is_empty() {
+            return self;
+        }
+        let Self { user, trace, .. } = self.or_pairs(&mut pairs_in(cut(line, LINE_BYTES_MAX)));
+        Self { user, trace, ..self }
+    }
+
+    /// `None` for a missing or invalid id. Ids of 64 bits are padded, as in spans.
+    pub fn trace_id(&self) -> Option<TraceId> {
+        let id = u128::from_str_radix(self.trace, 16).ok().filter(|id| *id != 0 && self.trace.len() >= 16)?;
+        Some(id.to_be_bytes())
+    }
+}
+
+/// Whether a stream with `labels` is in the environment and the namespace. Empty ones match all.
+pub fn is_in(labels: &model::Labels, environment: &str, namespace: &str) -> bool {
+    let has = |names: &[&str], wanted: &str| {
+        let mut buffer = [0; NAME_BYTES_MAX];
+        let mut equal = labels.iter().filter(|(_, value)| *value == wanted);
+        wanted.is_empty()
+            || equal.any(|(name, _)| {
+                let name = normalise(name, &mut buffer);
+                names.iter().any(|known| known.as_bytes() == name)
+            })
+    };
+    has(ENVIRONMENTS, environment) && has(NAMESPACES, namespace)
+}
+
+fn normalise<'b>(name: &str, buffer: &'b mut [u8; NAME_BYTES_MAX]) -> &'b [u8] {
+    let letters = name.strip_prefix(RESOURCE).unwrap_or(name).bytes().filter(u8::is_ascii_alphanumeric);
+    let length =
+        buffer.iter_mut().zip(letters).map(|(slot, letter)| *slot = letter.to_ascii_lowercase()).count();
+    &buffer[..length]
+}
+
+/// Finds `name=value`, `"name": "value"` and `TraceID: value` anywhere in a line, without parsing it.
+fn pairs_in(line: &str) -> impl Iterator<Item = (&str, &str)> {
+    line.match_indices(['=', ':']).filter_map(|(at, separator)| {
+        let before = line[..at].strip_suffix('"').unwrap_or(&line[..at]);
+        let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"_.-".contains(byte);
+        let name =
+            &before[before.len() - before.bytes().rev().take(NAME_BYTES_MAX).take_while(is_name).count()..];
+        // In a sentence such as "cannot load user: timeout", a colon does not introduce a value.
+        let is_pair = separator == "=" || before.len() < at || name.ends_with("ID") || name.ends_with("Id");
+        let rest = cut(&line[at + 1..], VALUE_BYTES_MAX);
+        let rest = if separator == ":" { rest.trim_start() } else { rest };
+        let rest = rest.strip_prefix("{\"id\":").unwrap_or(rest);
+        let value = match rest.strip_prefix('"') {
+            Some(quoted) => quoted.split('"').next(),
+            None => rest.split(|c: char| c.is_whitespace() || ",;{}[]()\"\\".contains(c)).next(),
+        };
+        value.filter(|_| is_pair).map(|value| (name, value))
+    })
+}

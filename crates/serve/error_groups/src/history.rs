@@ -1,0 +1,131 @@
+//! Looks at the time before a range, to learn when its errors began.
+
+use crate::Reader;
+use crate::collector::Collector;
+use crate::group::GroupStats;
+use crate::scan::{Scope, service_label};
+use base::Result;
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
+use model::{Signal, StreamQuery, TimeRange};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Hours before the range at which the steps end. The first step is always taken.
+const STEP_HOURS: [i64; 9] = [1, 3, 6, 12, 24, 48, 72, 120, 168];
+/// Scanned bytes after which no further step begins.
+const SCANNED_BYTES_MAX: u64 = 2 << 30;
+/// A service must have had data for this long before an error, or its first errors would all be new.
+const QUIET_NS: i64 = 10 * MINUTE_NS;
+
+/// What a look-back has covered.
+#[derive(Default)]
+pub struct History {
+    /// Length of the time before the range that was read.
+    pub covered_ns: i64,
+    /// Time of the oldest data of each service, within a day before the range.
+    data_since_ns: HashMap<(Signal, String), i64>,
+}
+
+impl History {
+    /// Whether `group` began in the range, as far as that is certain.
+    pub fn is_new(&self, group: &GroupStats, collector: &Collector) -> bool {
+        let is_complete = self.covered_ns > 0
+            && !collector.incomplete.contains(&group.service)
+            && !collector.incomplete_before.contains(&group.service);
+        is_complete && self.has_begun(group, collector.range())
+    }
+
+    /// Whether no occurrence before `range` was found, although the service had data.
+    pub fn has_begun(&self, group: &GroupStats, range: TimeRange) -> bool {
+        let since_ns = self.data_since_ns.get(&(group.signal, group.service.clone()));
+        group.first.ts_ns >= range.start_ns
+            && since_ns.is_some_and(|since_ns| since_ns.saturating_add(QUIET_NS) <= group.first.ts_ns)
+    }
+
+    pub fn note(&self) -> Option<String> {
+        Some(match self.covered_ns {
+            0 => "The time before the range was not read, so errors may be older than shown.".to_owned(),
+            covered_ns => format!(
+                "First seen and new refer to the range and the {} before it.",
+                Period(covered_ns).prometheus_text()
+            ),
+        })
+    }
+}
+
+impl Reader {
+    /// Moves the first occurrences of the collector's groups back, by up to a week, for about `patience_ns`.
+    pub(crate) async fn look_back(
+        &self,
+        mut collector: Collector,
+        patience_ns: i64,
+    ) -> Result<(Collector, History)> {
+        let mut history = History::default();
+        if collector.groups.is_empty() {
+            return Ok((collector, history));
+        }
+        let services: BTreeSet<String> =
+            collector.groups.values().map(|group| group.service.clone()).collect();
+        let scope = Scope {
+            services: services.into_iter().collect(),
+            has_logs: true,
+            has_spans: collector.groups.values().any(|group| group.signal == Signal::Span),
+            stats: Arc::default(),
+        };
+        let (range, began_ns) = (collector.range(), self.clock.now_ns());
+        let bytes_max =
+            Some(self.limits.max_querier_bytes_read.0).filter(|bytes| *bytes > 0).unwrap_or(u64::MAX);
+        collector.begin_look_back();
+        for hours in STEP_HOURS {
+            let end_ns = range.start_ns.saturating_sub(history.covered_ns);
+            let start_ns =
+                range.start_ns.saturating_sub(hours * HOUR_NS).max(self.oldest_allowed_ns()).min(end_ns);
+            collector = self.scan(collector, TimeRange::new(start_ns, end_ns), &scope).await?;
+            if collector.is_cut_short {
+                break;
+            }
+            history.covered_ns = range.start_ns - start_ns;
+            let bytes = scope.stats.head_bytes.load(Ordering::Relaxed)
+                + scope.stats.block_bytes.load(Ordering::Relaxed);
+            let is_late = self.clock.now_ns().saturating_sub(began_ns) > patience_ns;
+            if is_late || bytes > SCANNED_BYTES_MAX.min(bytes_max / 2) {
+                break;
+            }
+        }
+        let day = TimeRange::new(range.start_ns.saturating_sub(DAY_NS), range.end_ns);
+        for signal in [Signal::Line, Signal::Span] {
+            let recent = collector
+                .groups
+                .values()
+                .filter(|group| group.signal == signal && group.first.ts_ns >= range.start_ns);
+            let services: BTreeSet<String> = recent.map(|group| group.service.clone()).collect();
+            if !services.is_empty() {
+                let scope =
+                    Scope { services: services.into_iter().collect(), stats: Arc::default(), ..scope };
+                self.find_oldest_data(&mut history, signal, day, &scope).await?;
+            }
+        }
+        Ok((collector, history))
+    }
+
+    async fn find_oldest_data(
+        &self,
+        history: &mut History,
+        signal: Signal,
+        range: TimeRange,
+        scope: &Scope,
+    ) -> Result<()> {
+        for tenant in &self.tenants {
+            let all = StreamQuery::new(tenant.clone(), signal, range, self.memory.clone());
+            for stats in
+                self.stores[signal].streams(StreamQuery { matchers: scope.matchers(signal)?, ..all }).await?
+            {
+                let service = stats.stream.labels.get(service_label(signal)).unwrap_or("");
+                let since_ns = history.data_since_ns.entry((signal, service.to_owned())).or_insert(i64::MAX);
+                *since_ns = stats.runs.iter().fold(*since_ns, |oldest_ns, run| oldest_ns.min(run.min_ns));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,199 @@
+//! What users have said about errors and findings, in the documents `marks/<tenant>/errors` and `marks/<tenant>/findings`.
+
+use base::unit::MS_NS;
+use base::{Clock, Error, Result};
+use bucket::{Bucket, Documents};
+use model::{BoxFuture, Tenant};
+use parking_lot::Mutex;
+use quota::{Charge, ObjectKind, Quotas};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+const ID_BYTES_MAX: usize = 256;
+const COMMENT_BYTES_MAX: usize = 1000;
+/// Approximate memory of a mark, without its texts.
+const MARK_BYTES: usize = 128;
+/// Attempts to write while other writers come first.
+const WRITE_ATTEMPTS: usize = 20;
+
+/// The kind of things that are marked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Subject {
+    Error,
+    Finding,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum MarkState {
+    Resolved,
+    Ignored,
+    /// For findings.
+    Expected,
+}
+
+/// A state that a user has set.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Mark {
+    pub state: MarkState,
+    /// When it was set, in Unix milliseconds.
+    pub time_ms: i64,
+    #[serde(default)]
+    pub comment: String,
+}
+
+/// Marks by the id of their error or finding.
+pub type Marks = BTreeMap<String, Mark>;
+
+struct Cached {
+    version: u64,
+    marks: Marks,
+    charge: Charge,
+}
+
+/// The marks of all tenants. Clones share everything.
+#[derive(Clone)]
+pub struct MarkStore {
+    documents: Documents,
+    quotas: Quotas,
+    clock: Clock,
+    /// The newest known version of each document that exists.
+    cache: Arc<Mutex<HashMap<String, Cached>>>,
+}
+
+impl MarkStore {
+    /// `bucket` is the part `marks` of the storage.
+    pub fn new(bucket: Bucket, quotas: Quotas, clock: Clock) -> Self {
+        Self { documents: Documents::urgent(bucket), quotas, clock, cache: Arc::default() }
+    }
+
+    /// The marks of `tenant`. The document is read only when it has changed.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
+    pub fn list<'a>(&'a self, tenant: &'a Tenant, subject: Subject) -> BoxFuture<'a, Result<Marks>> {
+        Box::pin(async move {
+            let name = document_name(tenant, subject);
+            let listed =
+                self.documents.watched_versions(tenant.as_str()).await?.get(&name).copied().unwrap_or(0);
+            let cached = self
+                .cache
+                .lock()
+                .get(&name)
+                .filter(|cached| cached.version >= listed)
+                .map(|cached| cached.marks.clone());
+            match cached {
+                Some(marks) => Ok(marks),
+                None if listed == 0 => Ok(Marks::new()),
+                None => Ok(self.read(tenant, &name).await?.1),
+            }
+        })
+    }
+
+    /// Sets the state of `id` as of now.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a wrong id, [`base::ErrorKind::Limit`], and the errors of [`MarkStore::list`].
+    pub fn set<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        subject: Subject,
+        id: &'a str,
+        state: MarkState,
+        comment: &'a str,
+    ) -> BoxFuture<'a, Result<Mark>> {
+        Box::pin(async move {
+            if comment.len() > COMMENT_BYTES_MAX {
+                let text = format!(
+                    "the comment has {} bytes, but the limit is {COMMENT_BYTES_MAX}; shorten it",
+                    comment.len()
+                );
+                return Err(Error::invalid(text));
+            }
+            let mark = Mark { state, time_ms: self.clock.now_ns() / MS_NS, comment: comment.to_owned() };
+            self.change(tenant, subject, id, Some(&mark)).await?;
+            Ok(mark)
+        })
+    }
+
+    /// Removes the mark of `id`, if it has one.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a wrong id, and the errors of [`MarkStore::list`].
+    pub fn remove<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        subject: Subject,
+        id: &'a str,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(self.change(tenant, subject, id, None))
+    }
+
+    async fn change(&self, tenant: &Tenant, subject: Subject, id: &str, mark: Option<&Mark>) -> Result<()> {
+        if subject == Subject::Error {
+            crate::group::parse_id(id)?;
+        } else if id.is_empty() || id.len() > ID_BYTES_MAX {
+            return Err(Error::invalid(format!(
+                "the id has {} bytes; the id of a finding has 1 to {ID_BYTES_MAX}",
+                id.len()
+            )));
+        }
+        let name = document_name(tenant, subject);
+        for _ in 0..WRITE_ATTEMPTS {
+            let (version, mut marks) = self.read(tenant, &name).await?;
+            let (count, bytes) = (marks.len(), held_bytes(&marks));
+            match mark {
+                Some(mark) => drop(marks.insert(id.to_owned(), mark.clone())),
+                None if marks.remove(id).is_none() => return Ok(()),
+                None => {}
+            }
+            if marks.len() > count {
+                self.quotas.check_count(tenant, ObjectKind::Mark, marks.len())?;
+            }
+            let mut growth = self.quotas.charge(tenant, ObjectKind::Mark);
+            growth.resize(held_bytes(&marks).saturating_sub(bytes))?;
+            let content = serde_json::to_vec(&marks).map_err(|error| Error::bug(error.to_string()))?;
+            if self.documents.replace(&name, version, &content).await? {
+                drop(growth);
+                self.keep(tenant, &name, version + 1, marks);
+                return Ok(());
+            }
+        }
+        Err(Error::busy("others are changing the states of errors and findings at the same time; try again"))
+    }
+
+    async fn read(&self, tenant: &Tenant, name: &str) -> Result<(u64, Marks)> {
+        let Some(document) = self.documents.read(name).await? else {
+            self.cache.lock().remove(name);
+            return Ok((0, Marks::new()));
+        };
+        let marks: Marks = serde_json::from_slice(&document.content)
+            .map_err(|error| Error::corrupt(format!("the document marks/{name} cannot be read: {error}")))?;
+        self.keep(tenant, name, document.version, marks.clone());
+        Ok((document.version, marks))
+    }
+
+    fn keep(&self, tenant: &Tenant, name: &str, version: u64, marks: Marks) {
+        let mut cache = self.cache.lock();
+        let empty = || Cached {
+            version: 0,
+            marks: Marks::new(),
+            charge: self.quotas.charge(tenant, ObjectKind::Mark),
+        };
+        let cached = cache.entry(name.to_owned()).or_insert_with(empty);
+        if version >= cached.version {
+            cached.charge.set(held_bytes(&marks));
+            (cached.version, cached.marks) = (version, marks);
+        }
+    }
+}
+
+fn document_name(tenant: &Tenant, subject: Subject) -> String {
+    format!("{}/{}", tenant.as_str(), if subject == Subject::Error { "errors" } else { "findings" })
+}
+
+fn held_bytes(marks: &Marks) -> u64 {
+    marks.iter().map(|(id, mark)| (MARK_BYTES + id.len() + mark.comment.len()) as u64).sum()
+}

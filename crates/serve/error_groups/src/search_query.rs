@@ -1,0 +1,69 @@
+//! Queries that find the occurrences of a group.
+
+use crate::Query;
+use exceptions::{Exception, PLACEHOLDER, cut, pattern_of};
+use model::labels::GoQuoted;
+use model::{DETECTED_LEVEL, LabelsRef};
+
+const LITERAL_BYTES_MAX: usize = 80;
+
+/// Filters by those parts of `exception` that the example has literally, so that the query finds at least the example.
+pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> Query {
+    let mut text = format!("{{service_name={}}}", GoQuoted(service));
+    let (function, literal) = (own_function(exception), longest_literal(&exception.message));
+    let kind = exception.kind.as_str();
+    let parts = if function.is_empty() || kind.is_empty() { [kind, &literal] } else { [kind, function] };
+    let mut filters = String::new();
+    for part in parts.into_iter().filter(|part| !part.is_empty()) {
+        let names = ["exception_type", "exception_message", "exception_stacktrace", "error", "err"];
+        match names
+            .iter()
+            .find_map(|name| Some((name, metadata.get(name).filter(|value| value.contains(part))?)))
+        {
+            Some((name, value)) if value == part => filters += &format!(" | {name}={}", GoQuoted(part)),
+            Some((name, _)) => filters += &format!(" | {name}=~{}", GoQuoted(&containing(part))),
+            None if line.contains(part) => text += &format!(" |= {}", GoQuoted(part)),
+            // The message was put together from several fields.
+            None => {
+                let pieces = part.split(": ").filter(|piece| !piece.is_empty() && line.contains(piece));
+                text.extend(pieces.map(|piece| format!(" |= {}", GoQuoted(piece))));
+            }
+        }
+    }
+    if let Some(level) = metadata.get(DETECTED_LEVEL).filter(|_| kind.is_empty()) {
+        filters += &format!(" | {DETECTED_LEVEL}={}", GoQuoted(level));
+    }
+    Query { language: "logql", text: text + &filters }
+}
+
+/// `kind` and `message` are the attributes of the event.
+pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str) -> Query {
+    let mut text = format!("{{resource.service.name={}", GoQuoted(service));
+    let (function, literal) = (own_function(exception), longest_literal(message));
+    if !kind.is_empty() {
+        text += &format!(" && event.exception.type={}", GoQuoted(cut(kind, 400)));
+    }
+    if !function.is_empty() {
+        text += &format!(" && event.exception.stacktrace=~{}", GoQuoted(&containing(function)));
+    } else if !literal.is_empty() {
+        text += &format!(" && event.exception.message=~{}", GoQuoted(&containing(&literal)));
+    }
+    Query { language: "traceql", text: text + "}" }
+}
+
+fn own_function(exception: &Exception) -> &str {
+    let function =
+        exception.top_frame().filter(|frame| !frame.is_library).map_or("", |frame| &frame.function);
+    // Generated numbers differ between releases.
+    function.trim_end_matches(|c: char| c.is_ascii_digit())
+}
+
+fn longest_literal(message: &str) -> String {
+    let pattern = pattern_of(message);
+    let longest = pattern.split(PLACEHOLDER).map(str::trim).max_by_key(|piece| piece.len());
+    cut(longest.unwrap_or(""), LITERAL_BYTES_MAX).to_owned()
+}
+
+fn containing(literal: &str) -> String {
+    format!("(?s).*{}.*", regex_syntax::escape(literal))
+}

@@ -1,0 +1,254 @@
+use super::*;
+use base::unit::{HOUR_NS, MINUTE_NS, MS_NS};
+use model::attribute::Value;
+use model::memory_store::MemoryStore;
+use model::span::{Event, Span};
+use model::{Append as _, BatchBuilder, Labels, RowRef, Signal};
+
+const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
+const STACK: &str = "java.lang.IllegalStateException: no stock\n\tat com.shop.Stock.take(Stock.java:12)";
+
+struct World {
+    stores: PerSignal<Arc<MemoryStore>>,
+    reader: Reader,
+}
+
+fn ago(minutes: i64) -> i64 {
+    NOW_NS - minutes * MINUTE_NS
+}
+
+fn last_hour() -> Request {
+    Request::new(TimeRange::new(NOW_NS - HOUR_NS, NOW_NS))
+}
+
+fn trace(number: u128) -> String {
+    format!("{number:032x}")
+}
+
+fn marked(id: &str, state: MarkState, ts_ns: i64) -> Marks {
+    [(id.to_owned(), Mark { state, time_ms: ts_ns / MS_NS, comment: String::new() })].into()
+}
+
+impl World {
+    fn new() -> Self {
+        let stores = PerSignal::new(|_| Arc::new(MemoryStore::new()));
+        let reader = Reader {
+            stores: stores.as_ref().map(|store| store.clone() as Arc<dyn Select>),
+            pool: Pool::inline(),
+            clock: Clock::manual(NOW_NS),
+            tenants: vec![Tenant::single()],
+            limits: Arc::default(),
+            memory: ByteBudget::unbounded("test"),
+        };
+        Self { stores, reader }
+    }
+
+    async fn append(&self, signal: Signal, labels: &[(&str, &str)], rows: Vec<RowRef<'_>>) {
+        let mut batch = BatchBuilder::new(Tenant::single(), signal, NOW_NS);
+        batch.add_rows(Labels::from_pairs(labels.iter().copied()).as_ref(), rows);
+        self.stores[signal].append(batch.build()).await.unwrap();
+    }
+
+    /// The level is `error` unless `metadata` has one.
+    async fn lines(&self, service: &str, lines: &[(i64, String)], metadata: &[(&str, &str)]) {
+        let mut all = model::LabelsBuilder::default();
+        for (name, value) in [("detected_level", "error")].iter().chain(metadata) {
+            all.set(name, value);
+        }
+        let all = all.build();
+        let rows = lines.iter().map(|(ts_ns, line)| RowRef {
+            ts_ns: *ts_ns,
+            body: line.as_bytes(),
+            metadata: all.as_ref(),
+        });
+        self.append(Signal::Line, &[("service_name", service), ("env", "prod")], rows.collect()).await;
+    }
+
+    async fn line(&self, service: &str, ts_ns: i64, line: &str, metadata: &[(&str, &str)]) {
+        self.lines(service, &[(ts_ns, line.to_owned())], metadata).await;
+    }
+
+    async fn event(&self, ts_ns: i64, trace: u128, name: &str, value: &str) {
+        let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
+        let mut span = Span {
+            trace_id: trace.to_be_bytes(),
+            span_id: ts_ns.to_be_bytes(),
+            start_ns: ts_ns - MS_NS,
+            ..Span::default()
+        };
+        span.attributes = text("enduser.id", &format!("user{trace}"));
+        span.details.events.push(Event { ts_ns, attributes: text(name, value), ..Event::default() });
+        let (mut body, metadata) = (Vec::new(), span.metadata());
+        span.encode_body(&mut body);
+        let row = RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() };
+        self.append(Signal::Span, &[("resource.service.name", "shop")], vec![row]).await;
+    }
+
+    async fn counts(&self, request: &Request) -> Vec<(String, u64)> {
+        let list = self.reader.list(request, &Marks::new()).await.unwrap();
+        list.errors.into_iter().map(|group| (group.message, group.count)).collect()
+    }
+
+    async fn news(&self, watch: &mut Watch, marks: &Marks, now_ns: i64) -> Vec<String> {
+        let news = self.reader.news(watch, marks, now_ns).await.unwrap();
+        news.iter().map(|news| format!("{} {}", news.reason.name(), news.title)).collect()
+    }
+}
+
+#[tokio::test]
+async fn a_group_has_its_history_users_and_examples() {
+    let world = World::new();
+    for (minutes, version, user) in [(3000, "1", "old"), (30, "2", "ann"), (20, "2", "bob"), (10, "3", "ann")]
+    {
+        let metadata = [
+            ("exception_stacktrace", STACK),
+            ("service_version", version),
+            ("trace_id", &trace(minutes as u128)),
+        ];
+        world.line("shop", ago(minutes), &format!("failed user_id={user}"), &metadata).await;
+    }
+    let (request, marks) = (last_hour(), Marks::new());
+    let list = world.reader.list(&request, &marks).await.unwrap();
+    let [group] = &list.errors[..] else { panic!("{list:?}") };
+    assert_eq!((group.count, group.users, group.is_new, &group.trace_id), (3, 2, false, &trace(10)));
+    assert_eq!((group.first_seen_ms, group.last_seen_ms), (ago(3000) / MS_NS, ago(10) / MS_NS));
+    assert_eq!((&*group.first_version, &*group.last_version), ("1", "3"));
+    assert_eq!(group.top_frame, "com.shop.Stock.take (Stock.java:12)");
+    assert_eq!((group.histogram.values.len(), group.histogram.values[30]), (60, 1));
+    assert_eq!(list.notes, ["First seen and new refer to the range and the 1w before it."]);
+    let detail = world.reader.detail(&group.id, &request, &marks).await.unwrap();
+    assert_eq!(
+        (&*detail.stack_trace, &detail.versions[0]),
+        (STACK, &VersionCount { value: "2".into(), count: 2 })
+    );
+    assert_eq!(detail.occurrences.iter().map(|one| &*one.user).collect::<Vec<_>>(), ["ann", "bob", "ann"]);
+    for (id, kind) in [("0123456789abcdef", ErrorKind::Missing), ("../x", ErrorKind::Invalid)] {
+        assert_eq!(world.reader.detail(id, &request, &marks).await.unwrap_err().kind(), kind);
+    }
+}
+
+#[tokio::test]
+async fn an_exception_in_a_line_and_in_spans_counts_once() {
+    let world = World::new();
+    world.line("shop", ago(9), STACK, &[("trace_id", &trace(1))]).await;
+    world.line("shop", ago(8), STACK, &[]).await;
+    world.line("shop", ago(7), "failed: no stock", &[("trace_id", &trace(3))]).await;
+    for (ts_ns, trace) in [(ago(9), 1), (ago(9) + MS_NS, 1), (ago(8) + MS_NS, 2), (ago(7), 3), (ago(6), 4)] {
+        world.event(ts_ns, trace, "exception.stacktrace", STACK).await;
+    }
+    world
+        .line("shop", ago(5), r#"{"msg":"no charge","err":"timeout","trace_id":"0000000000000005"}"#, &[])
+        .await;
+    world.event(ago(5), 5, "exception.message", "timeout").await;
+    assert_eq!(world.counts(&last_hour()).await, [("no stock".into(), 4), ("no charge: timeout".into(), 1)]);
+    assert_eq!(world.reader.list(&last_hour(), &Marks::new()).await.unwrap().errors[0].users, 4);
+}
+
+#[tokio::test]
+async fn levels_filters_and_words_choose_the_errors() {
+    let world = World::new();
+    world.line("shop", ago(5), "fine", &[("detected_level", "info")]).await;
+    world.line("shop", ago(5), "look   at this", &[("detected_level", "unknown")]).await;
+    world.line("shop", ago(4), STACK, &[("detected_level", "unknown")]).await;
+    world
+        .line(
+            "mail",
+            ago(3),
+            "retry",
+            &[("detected_level", "warn"), ("exception_type", "SslError"), ("exception_message", "expired")],
+        )
+        .await;
+    assert_eq!(world.counts(&last_hour()).await.len(), 2);
+    assert_eq!(
+        world.counts(&Request { search: "sslerror MAIL".into(), ..last_hour() }).await,
+        [("expired".into(), 1)]
+    );
+    assert_eq!(
+        world.counts(&Request { service: "shop".into(), environment: "prod".into(), ..last_hour() }).await,
+        [("no stock".into(), 1)]
+    );
+    assert_eq!(world.counts(&Request { environment: "test".into(), ..last_hour() }).await, []);
+    assert_eq!(world.counts(&Request { state: Some(State::Ignored), ..last_hour() }).await, []);
+    for range in [TimeRange::ALL, TimeRange::new(5, 5)] {
+        assert!(world.reader.list(&Request::new(range), &Marks::new()).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn floods_hide_no_rare_error_and_are_named() {
+    let world = World::new();
+    let flood: Vec<_> = (0..21_000).map(|at| (ago(10) + at, format!("order {at} failed"))).collect();
+    world.lines("shop", &flood, &[]).await;
+    world.line("shop", ago(50), "rare", &[]).await;
+    let word = |at: i64| at.to_string().bytes().map(|digit| char::from(digit + 49)).collect::<String>();
+    let distinct: Vec<_> = (0..600).map(|at| (ago(5) + at, word(at))).collect();
+    world.lines("noisy", &distinct, &[]).await;
+    let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    assert_eq!((list.errors.len(), &*list.errors[0].service), (500, "shop"));
+    assert!(
+        list.notes[0].contains("lower bounds") && list.notes[0].contains("for noisy:"),
+        "{:?}",
+        list.notes
+    );
+    let shop = world.counts(&Request { service: "shop".into(), ..last_hour() }).await;
+    assert_eq!(shop.iter().map(|(_, count)| *count).collect::<Vec<_>>(), [21_000, 1]);
+}
+
+#[tokio::test]
+async fn news_are_new_or_returned_errors() {
+    let (world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    world.line("shop", ago(2000), "daily", &[]).await;
+    world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
+    for (service, line) in [("shop", "daily"), ("shop", "fresh"), ("just-installed", "first")] {
+        world.line(service, ago(5), line, &[]).await;
+    }
+    assert_eq!(world.news(&mut watch, &none, ago(4)).await, ["new fresh"]);
+    assert_eq!(world.news(&mut watch, &none, ago(3)).await, ["new fresh"]);
+    assert_eq!(world.news(&mut Watch::default(), &none, ago(3)).await, ["new fresh"], "after a restart");
+    let id = exceptions::Exception::of_log("fresh", []).group_id("shop");
+    let (resolved, ignored) =
+        (marked(&id, MarkState::Resolved, ago(3)), marked(&id, MarkState::Ignored, ago(3)));
+    assert_eq!(world.news(&mut watch, &resolved, ago(2)).await, [""; 0]);
+    let first_state = async |marks| {
+        world
+            .reader
+            .list(&last_hour(), marks)
+            .await
+            .unwrap()
+            .errors
+            .iter()
+            .find(|group| group.id == id)
+            .unwrap()
+            .state
+    };
+    assert_eq!(first_state(&resolved).await, State::Resolved);
+    world.line("shop", ago(1), "fresh", &[]).await;
+    assert_eq!(
+        (first_state(&resolved).await, first_state(&ignored).await),
+        (State::Regressed, State::Ignored)
+    );
+    assert_eq!(world.news(&mut watch, &resolved, ago(0)).await, ["regressed fresh"]);
+    assert_eq!(world.news(&mut Watch::default(), &ignored, ago(0)).await, [""; 0]);
+    world.line("shop", ago(-14), "fresh", &[]).await;
+    assert_eq!(world.news(&mut watch, &resolved, ago(-13)).await, ["regressed fresh"]);
+    assert_eq!(world.news(&mut watch, &resolved, ago(-15)).await, [""; 0]);
+    assert_eq!(world.news(&mut Watch::default(), &resolved, ago(-15)).await, [""; 0], "after a restart");
+}
+
+#[tokio::test]
+async fn marks_are_shared_and_kept_apart() {
+    let (bucket, tenant, id) = (bucket::Bucket::memory(), Tenant::single(), "0123456789abcdef");
+    let open = || MarkStore::new(bucket.clone(), quota::Quotas::default(), Clock::manual(NOW_NS));
+    let (one, other) = (open(), open());
+    assert_eq!(other.list(&tenant, Subject::Error).await.unwrap(), Marks::new());
+    one.set(&tenant, Subject::Error, id, MarkState::Resolved, "").await.unwrap();
+    assert_eq!(other.list(&tenant, Subject::Error).await.unwrap(), marked(id, MarkState::Resolved, NOW_NS));
+    assert_eq!(other.list(&tenant, Subject::Finding).await.unwrap(), Marks::new());
+    assert_eq!(other.list(&Tenant::new("b").unwrap(), Subject::Error).await.unwrap(), Marks::new());
+    assert!(one.set(&tenant, Subject::Error, "x", MarkState::Ignored, "").await.is_err());
+    assert!(one.set(&tenant, Subject::Finding, "x", MarkState::Expected, &"x".repeat(1001)).await.is_err());
+    for _ in 0..2 {
+        other.remove(&tenant, Subject::Error, id).await.unwrap();
+    }
+    assert_eq!(one.list(&tenant, Subject::Error).await.unwrap(), Marks::new());
+}

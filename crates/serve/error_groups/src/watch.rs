@@ -1,0 +1,181 @@
+//! Finds errors that are new or have returned, for an alert.
+//!
+//! A call reads only the last minutes. It looks further back just for groups that it has not met before, so a watch that is lost
+//! in a restart finds the same news again.
+
+use crate::group::GroupStats;
+use crate::marks::{MarkState, Marks};
+use crate::{Query, Reader, Request};
+use base::Result;
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
+use model::{BoxFuture, TimeRange};
+use std::collections::{BTreeMap, HashMap};
+
+/// Time for which news is reported.
+const NEWS_NS: i64 = 15 * MINUTE_NS;
+/// Time that is read again, for data that arrives late.
+const OVERLAP_NS: i64 = 2 * MINUTE_NS;
+/// The newest data is not read: an exception in a log line must meet its span, which is sent later.
+const DELAY_NS: i64 = 15 * SECOND_NS;
+const LOOK_BACK_PATIENCE_NS: i64 = 10 * SECOND_NS;
+const KNOWN_NS: i64 = 7 * DAY_NS;
+const KNOWN_MAX: usize = 20_000;
+/// Most news at a time, so that messages which defeat the grouping cause no storm of alerts.
+const SERVICE_NEWS_MAX: usize = 10;
+const NEWS_MAX: usize = 100;
+
+/// Why an error is news.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reason {
+    New,
+    /// It has occurred after it was resolved.
+    Regressed,
+}
+
+impl Reason {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Regressed => "regressed",
+        }
+    }
+}
+
+/// An error that has begun or returned within the last 15 minutes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct News {
+    pub id: String,
+    pub service: String,
+    pub title: String,
+    pub reason: Reason,
+    /// Time of the first occurrence, or of the first after the error was resolved.
+    pub since_ms: i64,
+    /// Length of the time before in which a new error was not seen.
+    pub look_back_ms: i64,
+    pub version: String,
+    pub trace_id: String,
+    pub query: Query,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Known {
+    seen_ns: i64,
+    /// Time of the resolution whose regression was noticed.
+    regressed_mark_ms: Option<i64>,
+}
+
+/// What earlier calls of [`Reader::news`] have learnt about one tenant.
+#[derive(Debug, Default)]
+pub struct Watch {
+    /// The time that was read without a gap.
+    read: Option<TimeRange>,
+    known: HashMap<u64, Known>,
+    news: BTreeMap<String, News>,
+    notes: Vec<String>,
+}
+
+impl Watch {
+    /// Sentences that say what the last call has left out.
+    pub fn notes(&self) -> &[String] {
+        &self.notes
+    }
+
+    fn add(&mut self, group: &GroupStats, reason: Reason, since_ns: i64, look_back_ns: i64) {
+        let of_service = self.news.values().filter(|news| news.service == group.service).count();
+        if !self.news.contains_key(&group.id)
+            && (of_service >= SERVICE_NEWS_MAX || self.news.len() >= NEWS_MAX)
+        {
+            let note = format!(
+                "Some errors cause no alert: the limits are {SERVICE_NEWS_MAX} for a service and {NEWS_MAX} in all."
+            );
+            if !self.notes.contains(&note) {
+                self.notes.push(note);
+            }
+            return;
+        }
+        let news = News {
+            id: group.id.clone(),
+            service: group.service.clone(),
+            title: group.title.clone(),
+            reason,
+            since_ms: since_ns.div_euclid(MS_NS),
+            look_back_ms: look_back_ns / MS_NS,
+            version: group.last.version.clone(),
+            trace_id: group.trace_id(),
+            query: group.query.clone(),
+        };
+        self.news.insert(group.id.clone(), news);
+    }
+
+    fn forget(&mut self, marks: &Marks, now_ns: i64) {
+        self.news.retain(|id, news| {
+            let is_open = match marks.get(id) {
+                Some(mark) => mark.state == MarkState::Resolved && mark.time_ms < news.since_ms,
+                None => news.reason == Reason::New,
+            };
+            is_open && news.since_ms > now_ns.saturating_sub(NEWS_NS) / MS_NS
+        });
+        let mut oldest_ns = now_ns.saturating_sub(KNOWN_NS);
+        if self.known.len() > KNOWN_MAX {
+            let mut times_ns: Vec<i64> = self.known.values().map(|known| known.seen_ns).collect();
+            times_ns.sort_unstable();
+            oldest_ns = oldest_ns.max(times_ns[times_ns.len() - KNOWN_MAX]);
+        }
+        self.known.retain(|_, known| known.seen_ns > oldest_ns);
+    }
+}
+
+/// Time of the resolution after which `group` has occurred.
+fn regressed_mark_ms(group: &GroupStats) -> Option<i64> {
+    group.returned_ns.and(group.mark).map(|(_, time_ms)| time_ms)
+}
+
+impl Reader {
+    /// The errors that have begun or returned within 15 minutes before `now_ns`, without ignored ones. Call it each minute.
+    ///
+    /// # Errors
+    /// Those of [`Reader::list`]. The next call then reads the same time again.
+    pub fn news<'a>(
+        &'a self,
+        watch: &'a mut Watch,
+        marks: &'a Marks,
+        now_ns: i64,
+    ) -> BoxFuture<'a, Result<Vec<News>>> {
+        Box::pin(async move {
+            let (oldest_ns, end_ns) = (now_ns.saturating_sub(NEWS_NS), now_ns.saturating_sub(DELAY_NS));
+            let read = watch.read.filter(|read| (oldest_ns..=end_ns).contains(&read.end_ns));
+            let start_ns = read.map_or(oldest_ns, |read| read.end_ns.saturating_sub(OVERLAP_NS));
+            let range = TimeRange::new(start_ns, end_ns);
+            let mut collector = self.collect(&Request::new(range), marks, None).await?;
+            let seen: Vec<(u64, Option<i64>)> =
+                collector.groups.iter().map(|(number, group)| (*number, regressed_mark_ms(group))).collect();
+            collector.groups.retain(|number, group| {
+                let known = watch.known.get(number);
+                let has_returned = regressed_mark_ms(group)
+                    .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
+                group.count > 0 && (has_returned || (known.is_none() && group.mark.is_none()))
+            });
+            let (collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
+            watch.notes = collector.notes();
+            watch.forget(marks, now_ns);
+            let read_since_ns = read.map_or(start_ns, |read| read.start_ns);
+            let watched_ns = start_ns.saturating_sub(read_since_ns).min(KNOWN_NS);
+            for group in collector.groups.values() {
+                if let Some(returned_ns) = group.returned_ns {
+                    watch.add(group, Reason::Regressed, returned_ns, 0);
+                } else if history.is_new(group, &collector) {
+                    watch.add(group, Reason::New, group.first.ts_ns, history.covered_ns.max(watched_ns));
+                } else if watched_ns >= HOUR_NS && history.has_begun(group, range) {
+                    // The service has too many errors to look back, but this watch has seen them as they came.
+                    watch.add(group, Reason::New, group.first.ts_ns, watched_ns);
+                }
+            }
+            for (number, regressed_mark_ms) in seen {
+                watch.known.insert(number, Known { seen_ns: now_ns, regressed_mark_ms });
+            }
+            watch.read = Some(TimeRange::new(read_since_ns, end_ns));
+            watch.forget(marks, now_ns);
+            Ok(watch.news.values().cloned().collect())
+        })
+    }
+}

@@ -1,0 +1,192 @@
+//! The message of a log line, without the time, level, logger and ids that precede it.
+
+use crate::fields::{self, Fields};
+use crate::{MESSAGE_BYTES_MAX, TEXT_BYTES_MAX, cut};
+use std::borrow::Cow;
+
+const LEVELS: [&str; 16] = [
+    "error", "err", "fatal", "critical", "crit", "severe", "panic", "emerg", "warn", "warning", "info",
+    "notice", "debug", "trace", "fail", "ftl",
+];
+const DATE_WORDS: [&str; 23] = [
+    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
+    "Thu", "Fri", "Sat", "Sun", "AM", "PM", "UTC", "GMT",
+];
+/// Most words and brackets before a message.
+const PREFIX_TOKENS_MAX: usize = 24;
+
+/// The message of a line in JSON, logfmt or a common text layout, as one line. A line of an unknown layout is its own message.
+pub fn message_of(line: &str) -> String {
+    let line = without_colours(cut(line, TEXT_BYTES_MAX));
+    if let Some(message) = Fields::parse(&line).map(|fields| fields.message()).filter(|text| !text.is_empty())
+    {
+        return message;
+    }
+    let text = of_text(&line);
+    // Structured klog quotes the message, and appends pairs.
+    if let Some((message, rest)) = fields::take_quoted(text)
+        && let Some(pairs) = Fields::parse(rest)
+    {
+        return join(message.lines().next().unwrap_or(""), &pairs.message());
+    }
+    // The console layout of zap appends JSON after a tab.
+    let (message, rest) = text.split_at(text.find("\t{").unwrap_or(text.len()));
+    match Fields::parse(rest) {
+        Some(fields) => join(message, &fields.message()),
+        None => join(text, ""),
+    }
+}
+
+/// `first: second`, or the one of them that says all.
+pub(crate) fn join(first: &str, second: &str) -> String {
+    let (first, second) = (cut(first, MESSAGE_BYTES_MAX), cut(second, MESSAGE_BYTES_MAX));
+    if first.contains(second) {
+        first.to_owned()
+    } else if second.starts_with(first) {
+        second.to_owned()
+    } else {
+        cut(&format!("{}: {second}", first.trim_end_matches([':', ' '])), MESSAGE_BYTES_MAX).to_owned()
+    }
+}
+
+/// Removes the escape sequences with which terminals are coloured.
+pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {
+    let Some((first, rest)) = line.split_once("\x1b[") else { return line.into() };
+    let mut plain = first.to_owned();
+    for part in rest.split("\x1b[") {
+        let after = part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';');
+        plain.push_str(after.strip_prefix('m').unwrap_or(after));
+    }
+    plain.into()
+}
+
+/// The first line of `text` without its prefix.
+pub(crate) fn of_text(text: &str) -> &str {
+    let mut lines = text.trim().lines();
+    let line = lines.next().unwrap_or("").trim_end();
+    // The console logger of .NET has only level and category in its first line.
+    if (line.starts_with("fail: ") || line.starts_with("crit: ")) && line.ends_with(']') {
+        return lines.next().unwrap_or(line).trim();
+    }
+    // Python's default layout is `LEVEL:logger:message`.
+    if let Some((level, rest)) = line.split_once(':')
+        && is_level(level)
+        && let Some((_, message)) = rest.split_once(':').filter(|(logger, _)| !logger.contains(' '))
+    {
+        return message.trim();
+    }
+    Some(without_prefix(line)).filter(|message| !message.is_empty()).unwrap_or(line)
+}
+
+fn without_prefix(line: &str) -> &str {
+    let (mut rest, mut has_time, mut has_level) = (line, false, false);
+    for _ in 0..PREFIX_TOKENS_MAX {
+        let (token, after) = take_token(rest);
+        let (next, after_next) = take_token(after);
+        let (has_prefix, bare) = (has_time || has_level, token.trim_matches(['[', ']', ':', ',', '<', '>']));
+        // The level comes once; in "ERROR Error in handler", the second word belongs to the message.
+        let is_marked = bare.len() < token.len()
+            || !bare.contains(char::is_lowercase)
+            || rest[token.len()..].starts_with('\t');
+        if !has_level && is_level(bare) && is_marked && token != "panic:" {
+            has_level = true;
+        } else if is_time(bare) || (DATE_WORDS.contains(&token) && (has_time || is_date_part(next))) {
+            has_time = true;
+        } else if token.is_empty()
+            || !(has_prefix || token.starts_with('[') && is_time(bare.rsplit(' ').nth(1).unwrap_or("")))
+        {
+            break;
+        } else if token.starts_with('[') {
+            has_time = true;
+        } else if token == ":" || (token.ends_with(']') && token.contains(".go:")) {
+            // Spring Boot and klog end their prefix in this way.
+            return after;
+        } else if is_id_name(token) {
+            rest = after_next;
+            continue;
+        } else if !is_context(token)
+            && !is_process_id(token, next, has_level)
+            && !is_logger(token, next, after_next, has_level)
+        {
+            break;
+        }
+        rest = after;
+    }
+    rest
+}
+
+/// Splits a word, or a bracket with all that it contains, from the start of `text`.
+fn take_token(text: &str) -> (&str, &str) {
+    let (is_bracket, mut depth) = (text.starts_with('['), 0usize);
+    let end = text.find(|c: char| {
+        match c {
+            '[' if is_bracket => depth += 1,
+            ']' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        depth == 0 && c.is_whitespace()
+    });
+    let (token, rest) = text
+        .split_at(end.or_else(|| text.find(char::is_whitespace).filter(|_| depth > 0)).unwrap_or(text.len()));
+    (token, rest.trim_start())
+}
+
+fn is_level(word: &str) -> bool {
+    LEVELS.iter().any(|level| word.eq_ignore_ascii_case(level))
+}
+
+fn is_date_part(word: &str) -> bool {
+    DATE_WORDS.contains(&word) || word.starts_with(|c: char| c.is_ascii_digit())
+}
+
+/// Whether `word` is a date, a time, or klog's level with the date, such as `E0102`.
+fn is_time(word: &str) -> bool {
+    let is_klog = word.len() == 5
+        && word
+            .strip_prefix(['E', 'F', 'W', 'I'])
+            .is_some_and(|date| date.bytes().all(|b| b.is_ascii_digit()));
+    let digits = word.bytes().filter(u8::is_ascii_digit).count();
+    let is_stamp = word.bytes().all(|b| b.is_ascii_digit() || b"-/:.,+TZ ".contains(&b));
+    is_klog || (digits >= 6 && is_stamp && word.starts_with(|c: char| c.is_ascii_digit()))
+}
+
+/// Whether `token` is a label such as `TraceID:`, whose value is the next word.
+fn is_id_name(token: &str) -> bool {
+    let name = token.to_ascii_lowercase().replace(['_', '-', '.'], "");
+    matches!(name.as_str(), "traceid:" | "spanid:" | "requestid:")
+}
+
+/// Whether `token` is a separator, an id, or a pair.
+fn is_context(token: &str) -> bool {
+    let is_id = token.len() >= 16 && token.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-');
+    let is_pair = fields::take_pair(token).is_some_and(|(name, value, _)| {
+        !value.contains('"')
+            && !token.contains('"')
+            && !fields::MESSAGES.contains(&name)
+            && !fields::ERRORS.contains(&name)
+    });
+    is_id || is_pair || token.bytes().all(|b| b"-|#".contains(&b))
+}
+
+/// Whether `token` names a logger, a source file, a host or a program.
+fn is_logger(token: &str, next: &str, after_next: &str, has_level: bool) -> bool {
+    let name = token.trim_end_matches(':');
+    if crate::stack::is_exception_type(name) && next != ":" {
+        return false;
+    }
+    let is_qualified = (name.contains(['.', '#']) || name.contains("::"))
+        && name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && !name.ends_with('.')
+        && !name.contains(['(', '"', '='])
+        && !name.contains("://");
+    let is_program = |word: &str| word.ends_with("]:") || word == "kernel:";
+    let precedes_prefix = matches!(next, "-" | ":" | "|") && !after_next.is_empty()
+        || (!has_level && (is_program(next) || is_level(next) && !next.contains(char::is_lowercase)));
+    is_qualified || is_program(token) || precedes_prefix
+}
+
+/// Whether `token` is the number of a process or thread. A number between the level and a plain word begins the message.
+fn is_process_id(token: &str, next: &str, has_level: bool) -> bool {
+    token.bytes().all(|b| b.is_ascii_digit())
+        && (!has_level || !next.bytes().all(|b| b.is_ascii_alphabetic()))
+}

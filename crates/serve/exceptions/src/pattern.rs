@@ -1,0 +1,42 @@
+//! The constant part of a message.
+
+use crate::{MESSAGE_BYTES_MAX, cut};
+
+/// Stands for a value in a pattern, as in the patterns of logs.
+pub const PLACEHOLDER: &str = "<_>";
+
+/// The first line of `message`, with [`PLACEHOLDER`] for words with digits, mail addresses, quoted texts and the values of pairs.
+/// Values that only punctuation separates become one, so that lists and addresses of any length are equal.
+pub fn pattern_of(message: &str) -> String {
+    let mut rest = cut(message, MESSAGE_BYTES_MAX).trim().lines().next().unwrap_or("");
+    let mut pattern = String::with_capacity(rest.len());
+    // Length of the pattern after the last placeholder, until a word follows.
+    let mut value_end = None;
+    while let Some(first) = rest.chars().next() {
+        let (length, is_value) = if first.is_alphanumeric() {
+            let end = rest.find(|c: char| !c.is_alphanumeric() && !"_-.@+%".contains(c));
+            let word = rest[..end.unwrap_or(rest.len())].trim_end_matches('.');
+            let is_value = pattern.ends_with('=') || word.contains(|c: char| c.is_ascii_digit() || c == '@');
+            value_end = value_end.filter(|_| is_value);
+            (word.len(), is_value)
+        } else if matches!(first, '"' | '\'' | '`')
+            && !pattern.ends_with(char::is_alphanumeric)
+            && let Some(inner) = rest[1..].find(first)
+        {
+            (inner + 2, true)
+        } else {
+            let is_sign = first == '-' && rest[1..].starts_with(|c: char| c.is_ascii_digit());
+            (first.len_utf8(), is_sign)
+        };
+        match value_end {
+            _ if !is_value => pattern.push_str(&rest[..length]),
+            Some(end) => pattern.truncate(end),
+            None => {
+                pattern.push_str(PLACEHOLDER);
+                value_end = Some(pattern.len());
+            }
+        }
+        rest = &rest[length..];
+    }
+    pattern
+}

@@ -1,0 +1,97 @@
+//! Parsers of stack traces. Each returns the chain of exceptions, the outermost first.
+
+mod at_lines;
+mod go;
+mod library;
+mod python;
+mod rust;
+
+use crate::{Cause, Exception, Frame, Language, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, cut};
+
+/// Frames that are kept of one exception: the innermost ones.
+const FRAMES_MAX: usize = 200;
+/// Exceptions that are kept of one chain.
+const CHAIN_MAX: usize = 16;
+
+type Parser = fn(&str) -> Option<(Language, Vec<Cause>)>;
+
+/// Recognises the stack trace in `text`, which may begin with the prefix of a log line. Leaves `stack_trace` empty.
+pub fn parse(text: &str) -> Option<Exception> {
+    let parsers: [Parser; 4] = [python::parse, rust::parse, go::parse, at_lines::parse];
+    let (language, chain) = parsers.iter().find_map(|parse| parse(text))?;
+    let mut chain = chain.into_iter();
+    let Cause { kind, message, frames } = chain.next()?;
+    let (language, causes) = (Some(language), chain.collect());
+    Some(Exception { kind, message, language, stack_trace: String::new(), frames, causes })
+}
+
+/// Whether `word` is named as types of exceptions are.
+pub fn is_exception_type(word: &str) -> bool {
+    let name = word.rsplit('.').next().unwrap_or(word);
+    is_type_name(word)
+        && name.starts_with(|c: char| c.is_ascii_uppercase())
+        && ["Exception", "Error", "Throwable"].iter().any(|end| name.ends_with(end))
+}
+
+fn is_type_name(word: &str) -> bool {
+    word.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        && word.chars().all(|c| c.is_alphanumeric() || "._$`+<>".contains(c))
+}
+
+/// Finds `Type: message`, or a type at the end, anywhere in `line`.
+pub fn find_header(line: &str) -> Option<(&str, &str)> {
+    let mut rest = line.trim();
+    while !rest.is_empty() {
+        let (word, after) = rest.split_once([' ', '\t']).unwrap_or((rest, ""));
+        let kind = word.trim_end_matches(':');
+        if is_exception_type(kind) {
+            if kind.len() < word.len() || after.is_empty() {
+                return Some((kind, after.trim()));
+            }
+            // Node and .NET add a code: `Error [ERR_X]: …`, `SqlException (0x80131904): …`.
+            let (code, message) = after.split_once(' ').unwrap_or((after, ""));
+            if code.ends_with("]:") || code.ends_with("):") {
+                return Some((kind, message.trim()));
+            }
+        }
+        rest = after;
+    }
+    None
+}
+
+/// Splits a line that is known to begin an exception. Its type may have any name.
+fn split_header(line: &str) -> Option<(&str, &str)> {
+    let line = line.trim();
+    let (kind, message) = line.split_once(": ").unwrap_or((line.trim_end_matches(':'), ""));
+    is_type_name(kind).then_some((kind, message))
+}
+
+fn new_cause(kind: &str, message: &str) -> Cause {
+    let (kind, message) = (cut(kind, NAME_BYTES_MAX), cut(message.trim(), MESSAGE_BYTES_MAX));
+    Cause { kind: kind.to_owned(), message: message.to_owned(), frames: Vec::new() }
+}
+
+fn new_frame(language: Language, function: &str, file: &str, line: Option<u32>) -> Frame {
+    let (function, file) = (cut(function, NAME_BYTES_MAX), cut(file, NAME_BYTES_MAX));
+    let is_library = library::contains(language, function, file);
+    Frame { function: function.to_owned(), file: file.to_owned(), line, is_library }
+}
+
+fn push_frame(cause: &mut Cause, frame: Frame) {
+    if cause.frames.len() < FRAMES_MAX {
+        cause.frames.push(frame);
+    }
+}
+
+/// Splits `file:line` or `file:line:column`.
+fn split_location(location: &str) -> (&str, Option<u32>) {
+    let (mut file, mut line) = (location, None);
+    for _ in 0..2 {
+        let Some((before, Ok(number))) = file.rsplit_once(':').map(|(before, last)| (before, last.parse()))
+        else {
+            break;
+        };
+        (file, line) = (before, Some(number));
+    }
+    (file, line)
+}

@@ -1,0 +1,53 @@
+//! Stacks of Go: a line with the function, and an indented line with its file.
+
+use super::{new_cause, new_frame, push_frame, split_location};
+use crate::{Cause, Language, message};
+
+pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
+    if !text.contains(".go:") && !text.starts_with("panic: ") {
+        return None;
+    }
+    let (mut cause, mut previous) = (header(text), "");
+    for line in text.lines() {
+        // Only the first goroutine has failed.
+        if !cause.frames.is_empty() && (line.starts_with("goroutine ") || line.starts_with("created by ")) {
+            break;
+        }
+        let (file, number) = split_location(line.trim().split(" +0x").next().unwrap_or(""));
+        if line.starts_with(['\t', ' ']) && file.ends_with(".go") && number.is_some() {
+            let function = without_arguments(previous.trim());
+            // The calls above `panic` are those of the handler that has recovered.
+            if function == "panic" {
+                cause.frames.clear();
+            }
+            push_frame(&mut cause, new_frame(Language::Go, function, file, number));
+        }
+        previous = line;
+    }
+    (!cause.frames.is_empty() || text.starts_with("panic: ")).then(|| (Language::Go, vec![cause]))
+}
+
+fn header(text: &str) -> Cause {
+    for line in text.lines().take(16) {
+        for (marker, kind) in
+            [("panic: ", "panic"), ("fatal error: ", "fatal error"), ("panic serving ", "panic")]
+        {
+            let Some((_, message)) = line.split_once(marker) else { continue };
+            // The server of `net/http` names the client before the message.
+            let skip_client = message.split_once(": ").filter(|_| marker.ends_with("serving "));
+            let message = skip_client.map_or(message, |(_, message)| message);
+            return new_cause(kind, message.split(" [recovered").next().unwrap_or(message));
+        }
+    }
+    let has_sentence =
+        !text.starts_with("goroutine ") && !text.lines().nth(1).is_some_and(|line| line.starts_with('\t'));
+    new_cause(
+        "",
+        &if has_sentence { message::message_of(text.lines().next().unwrap_or("")) } else { String::new() },
+    )
+}
+
+/// Turns `main.(*Cart).Item(0xc000012345, 0x5)` into `main.(*Cart).Item`.
+fn without_arguments(call: &str) -> &str {
+    call.rsplit_once('(').filter(|_| call.ends_with(')')).map_or(call, |(function, _)| function)
+}

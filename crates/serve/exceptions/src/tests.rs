@@ -1,0 +1,186 @@
+//! The files in `tests/` are the output of Java 17, Python 3.11, Node 20, Go and Rust.
+
+use super::*;
+use proptest::prelude::*;
+
+const JAVA: &str = include_str!("tests/java.txt");
+const PYTHON: &str = include_str!("tests/python.txt");
+const NODE: &str = include_str!("tests/node.txt");
+const NODE_CRASH: &str = include_str!("tests/node_crash.txt");
+const GO: &str = include_str!("tests/go.txt");
+const RUST: &str = include_str!("tests/rust.txt");
+const RUST_FULL: &str = include_str!("tests/rust_full.txt");
+const DOTNET: &str = "Unhandled exception. System.ApplicationException: order 4711 failed
+ ---> System.NullReferenceException: Object reference not set to an instance of an object.
+   at System.Linq.Enumerable.Sum[TSource](IEnumerable`1 source)
+   at Shop.Cart.<Total>d__4.MoveNext() in C:\\src\\Cart.cs:line 6
+--- End of stack trace from previous location ---
+   at Shop.Orders.Place(Int32 id) in C:\\src\\Orders.cs:line 9
+   --- End of inner exception stack trace ---
+   at Program.<Main>$(String[] args) in C:\\src\\Program.cs:line 10";
+const ALL: [&str; 8] = [JAVA, PYTHON, NODE, NODE_CRASH, GO, RUST, RUST_FULL, DOTNET];
+
+fn of(line: &str) -> Exception {
+    Exception::of_log(line, [])
+}
+
+/// Language, title, types of the causes, and top frame.
+fn summary(exception: &Exception) -> String {
+    let causes: Vec<&str> = exception.causes.iter().map(|cause| cause.kind.as_str()).collect();
+    let Frame { function, file, line, .. } = exception.top_frame().unwrap();
+    format!(
+        "{:?} | {} | {} | {function} {file}:{}",
+        exception.language.unwrap(),
+        exception.title(),
+        causes.join(","),
+        line.unwrap()
+    )
+}
+
+#[test]
+fn stack_traces_of_all_runtimes_are_parsed() {
+    let rust = "Rust | panic: called `Result::unwrap()` on an `Err` value: ParseIntError { kind: InvalidDigit } |  | shop::price";
+    let expected = [
+        "Java | IllegalStateException: order 4711 failed | java.lang.NumberFormatException | com.shop.Shop.price Shop.java:4",
+        "Python | RuntimeError: order 4711 failed | json.decoder.JSONDecodeError | parse /srv/releases/41/shop.py:3",
+        "Node | Error: order 4711 failed | TypeError |  /srv/releases/41/shop.js:1",
+        "Node | Error: ENOENT: no such file or directory, open '/nope' |  |  /srv/releases/41/shop.js:3",
+        "Go | panic: runtime error: index out of range [5] with length 0 |  | main.(*Cart).Item ./shop.go:3",
+        &format!("{rust} ./shop.rs:1"),
+        &format!("{rust} /srv/releases/41/shop.rs:1"),
+        "Dotnet | ApplicationException: order 4711 failed | System.NullReferenceException | Shop.Cart.<Total>d__4.MoveNext C:\\src\\Cart.cs:6",
+    ];
+    assert_eq!(ALL.map(|text| summary(&of(text))), expected);
+    assert_eq!(of(JAVA).frames.len(), 2, "frames of suppressed exceptions are left out");
+    assert_eq!(of(JAVA).message, "order 4711 failed\nsecond line");
+    assert_eq!((of(DOTNET).frames.len(), of(DOTNET).causes[0].frames.len()), (1, 3));
+}
+
+#[test]
+fn every_carrier_gives_the_same_fingerprint() {
+    for text in ALL {
+        let (expected, quoted) = (of(text).fingerprint(), serde_json::to_string(text).unwrap());
+        for line in [
+            format!("2026-01-02 03:04:05,678 ERROR [main] com.shop.Api - Request 17 failed\n{text}"),
+            format!(r#"{{"level":"error","message":"Request failed","stack_trace":{quoted}}}"#),
+            format!(r#"{{"level":50,"err":{{"stack":{quoted}}},"msg":"Request failed"}}"#),
+            format!(r#"level=error msg="Request failed" exc_info={quoted}"#),
+        ] {
+            assert_eq!(of(&line).fingerprint(), expected, "{line}");
+        }
+        assert_eq!(Exception::of_log("failed", [("exception_stacktrace", text)]).fingerprint(), expected);
+        assert_eq!(
+            Exception::from_attributes([("exception.stacktrace", text)]).unwrap().fingerprint(),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_release_keeps_the_fingerprint_and_another_function_changes_it() {
+    for (text, function) in [
+        (JAVA, "price"),
+        (PYTHON, "parse"),
+        (NODE, "total"),
+        (GO, "Item"),
+        (RUST_FULL, "price"),
+        (DOTNET, "Total"),
+    ] {
+        let digit =
+            |c: char| c.to_digit(10).and_then(|digit| char::from_digit(digit % 9 + 1, 10)).unwrap_or(c);
+        let released = text.chars().map(digit).collect::<String>().replace("1x", "0x");
+        assert_eq!(of(&released).fingerprint(), of(text).fingerprint(), "{released}");
+        assert_ne!(of(&text.replace(function, "other")).fingerprint(), of(text).fingerprint(), "{text}");
+    }
+    assert_ne!(of(&JAVA.replace("NumberFormat", "Other")).fingerprint(), of(JAVA).fingerprint());
+    assert_eq!(of(JAVA.split_once("Caused by: ").unwrap().1).fingerprint(), of(JAVA).fingerprint());
+    assert_eq!(of(RUST).fingerprint(), of(RUST_FULL).fingerprint());
+}
+
+#[test]
+fn ids_stay_as_they_are_because_states_are_stored_under_them() {
+    assert_eq!([JAVA, GO, "ERROR order 17 failed"].map(|text| of(text).group_id("shop")), ["A", "B", "C"]);
+}
+
+#[test]
+fn messages_lose_their_prefix() {
+    for line in [
+        "card declined",
+        "2026-01-02T03:04:05.678Z ERROR 1 --- [shop] [nio-8080-exec-1] c.s.Payments   : card declined",
+        "2026-01-02 03:04:05.678 ERROR [shop,4bf92f35,00f067aa] 7 --- [  main] o.a.c.c.C.[.[.[/].[dispatcherServlet]    : card declined",
+        "21:07:45.645 ERROR o.a.c.c.C.[.[.[.[dispatcherServlet]#175 TraceID: 4bf92f3577b34da6 SpanID: 00f067aa0ba902b7 card declined",
+        "03:04:05.678 [pool 1] ERROR com.shop.Payments - card declined",
+        "2026-01-02 03:04:05,678 - payments - ERROR - card declined",
+        "ERROR:shop.payments:card declined",
+        "E0102 03:04:05.678901       1 payments.go:12] card declined",
+        "2026/01/02 03:04:05 payments.go:12: card declined",
+        "2026-01-02T03:04:05.678Z\terror\tshop/payments.go:12\tcard declined\t{\"order\": 17}",
+        "\x1b[2m2026-01-02T03:04:05Z\x1b[0m \x1b[31mERROR\x1b[0m shop::payments: card declined",
+        "[Fri Jan 02 03:04:05 2026] [error] [client 10.0.0.1] card declined",
+        "Jan  2 03:04:05 host1 shop[123]: error: card declined",
+        "fail: Shop.Payments[0]\n      card declined",
+        r#"ts=2026-01-02T03:04:05Z level=error msg="card declined" order=17"#,
+        r#"{"level":"error","msg":"card declined","order":17}"#,
+    ] {
+        assert_eq!(message_of(line), "card declined", "{line}");
+    }
+    for line in [
+        r#"{"msg":"no charge","error":"timeout"}"#,
+        r#"E0102 03:04:05.678901 1 a.go:1] "no charge" err="timeout""#,
+    ] {
+        assert_eq!(message_of(line), "no charge: timeout");
+    }
+    assert_eq!(message_of("ERROR Error in handler"), "Error in handler");
+    assert_eq!(message_of("03:04:05 ERROR 3 retries failed"), "3 retries failed");
+    assert_eq!(message_of("May not connect"), "May not connect");
+}
+
+#[test]
+fn patterns_hide_values() {
+    assert_eq!(
+        pattern_of("order 17 of a@b.org can't reach 10.0.0.1:80."),
+        "order <_> of <_> can't reach <_>."
+    );
+    assert_eq!(pattern_of("no key 'blue' in [1, -2, 3] for user=ann"), "no key <_> in [<_>] for user=<_>");
+}
+
+#[test]
+fn sentences_are_no_exceptions() {
+    for line in [
+        "Error: no such file",
+        "retry\nat 10:30:15",
+        "look\n at the door (left)",
+        "an Exception happened",
+        "",
+    ] {
+        assert_eq!(Exception::from_line(line), None, "{line}");
+    }
+    assert_eq!(
+        of("03:04:05 ERROR call failed: java.net.ConnectException: refused").title(),
+        "ConnectException: refused"
+    );
+}
+
+#[test]
+fn huge_stack_traces_are_bounded() {
+    let cause =
+        format!("Caused by: a.BException: {}\n{}", "é".repeat(1500), "\tat a.B.c(B.java:1)\n".repeat(300));
+    let exception = of(&format!("a.AException\n\tat a.A.b(A.java:1)\n{}", cause.repeat(40)));
+    assert_eq!((exception.causes.len(), exception.causes[0].frames.len()), (15, 200));
+    assert!(exception.stack_trace.len() <= TEXT_BYTES_MAX);
+    assert_eq!(of(&"é".repeat(5000)).title().chars().count(), TITLE_CHARS_MAX);
+}
+
+proptest! {
+    #[test]
+    fn no_text_panics(pieces in prop::collection::vec((0..ALL.len(), 0..900usize, 0..200usize, r#"[é\u{2003}\n\t "'=:\[\]{}()\\\x1b-]{0,3}"#), 0..8)) {
+        let piece = |(text, start, length, noise): &(usize, usize, usize, String)| {
+            ALL[*text].chars().cycle().skip(*start).take(*length).chain(noise.chars()).collect::<String>()
+        };
+        let text: String = pieces.iter().map(piece).collect();
+        for exception in [of(&text), Exception::from_parts("", "", &text).unwrap_or_default()] {
+            prop_assert!(!exception.title().contains('\n'));
+            prop_assert_eq!(exception.group_id("shop").len(), 16);
+        }
+    }
+}
