@@ -79,6 +79,9 @@ fn origins(target: &str) -> &'static [Origin] {
         "promql" => &[Scripts("tests/scripts/promql"), Tests("crates/engine/query/src/promql")],
         "rule_file" => &[Tests("crates/serve/rules"), Manual],
         "docker_log" | "log_splitter" | "syslog_message" => &[Tests("crates/collect/agent/src/source")],
+        "stack_trace" => {
+            &[Files("crates/serve/exceptions/src/tests", ".txt"), Tests("crates/serve/exceptions")]
+        }
         "traceql" => &[Scripts("tests/scripts/traceql"), Tests("crates/engine/query/src/traceql")],
         "wal_segment" => {
             &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]

@@ -99,7 +99,10 @@ fn a_release_keeps_the_fingerprint_and_another_function_changes_it() {
 
 #[test]
 fn ids_stay_as_they_are_because_states_are_stored_under_them() {
-    assert_eq!([JAVA, GO, "ERROR order 17 failed"].map(|text| of(text).group_id("shop")), ["A", "B", "C"]);
+    assert_eq!(
+        [JAVA, GO, "ERROR order 17 failed"].map(|text| of(text).group_id("shop")),
+        ["45c3e465381a18b0", "fcc428e2a32ac6ae", "d997f7c8a988b71e"]
+    );
 }
 
 #[test]
