@@ -1,6 +1,7 @@
 //! Command line: every command with its options and help texts.
 
 mod cluster;
+mod diagnose;
 mod incident;
 mod rules;
 mod token;
@@ -8,6 +9,7 @@ mod token;
 use base::unit::ByteSize;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 pub use cluster::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
+pub use diagnose::{DiagnoseOptions, FindingsFormat};
 pub use incident::{IncidentOptions, McpOptions, OpenOptions};
 pub use rules::{
     RulesBackfillOptions, RulesCommand, RulesEvalOptions, RulesImportOptions, RulesNoiseOptions,
@@ -58,6 +60,8 @@ pub enum Command {
     Agent(Box<AgentArgs>),
     /// Search lines or traces, or plot a metric: `trefoil query '{app="shop"} |= "error"'`
     Query(QueryOptions),
+    /// Name the cause of what goes wrong, with its evidence: `trefoil diagnose --since 30m`
+    Diagnose(DiagnoseOptions),
     /// Draw a trace as a waterfall: `trefoil trace 4bf92f3577b34da6a3ce929d0e0e4736`
     Trace(TraceOptions),
     /// List traces that a TraceQL query finds: `trefoil traces '{ status = error }'`

@@ -7,6 +7,7 @@ pub mod check;
 mod client;
 pub mod cluster;
 pub mod completions;
+pub mod diagnose;
 pub mod explain;
 pub mod import;
 pub mod incident;

@@ -84,6 +84,7 @@ async fn run(args: Args) -> Result<()> {
         Command::Demo(options) => commands::run::run(options, true).await,
         Command::Agent(agent) => run_agent(*agent).await,
         Command::Query(options) => commands::query::query(options).await,
+        Command::Diagnose(options) => commands::diagnose::run(options).await,
         Command::Trace(options) => commands::trace::run(options).await,
         Command::Traces(options) => commands::traces::run(options).await,
         Command::Context(options) => commands::query::context(options).await,

@@ -21,6 +21,7 @@ use bucket::{Bucket, Documents};
 use cluster::handoff::Handoff;
 use config::Config;
 use dashboards::DashboardStore;
+use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
 use ingest::samples::StoredMetricMetadata;
 use model::{Tenant, TenantLimits};
@@ -106,6 +107,7 @@ pub async fn start(
     };
     let detail =
         Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone()));
+    let marks = MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System);
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
     let (alertmanager, rules) =
@@ -120,6 +122,7 @@ pub async fn start(
     let services = Services {
         patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
+        marks: Some(marks),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),

@@ -5,6 +5,7 @@ use crate::internal_client::InternalClient;
 use crate::query::QueryRequest;
 use crate::query::limits::clamp_range;
 use crate::query::tempo::params::check_length;
+use crate::query::trefoil::findings;
 use axum::response::IntoResponse as _;
 use base::unit::{HOUR_NS, MS_NS};
 use base::{ErrorKind, Lease};
@@ -42,7 +43,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     let (has_service_lines, has_history) = allowed_lines(&request, &mut manifest).await?;
     let limits = request.limits();
     let lookback_ns = limits.max_query_lookback.ns();
-    let export = Export {
+    let mut export = Export {
         tenant,
         oldest_ns: if lookback_ns > 0 { request.now_ns.saturating_sub(lookback_ns) } else { i64::MIN },
         has_service_lines,
@@ -63,6 +64,10 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         pool: request.resources.pool.clone(),
         memory: request.resources.memory.clone(),
     };
+    match findings::to_save(&request, &export.manifest, export.redactor.as_deref()).await {
+        Ok(diagnosis) => export.manifest.diagnosis = diagnosis,
+        Err(warning) => export.manifest.warnings.push(warning),
+    }
     let (mut file, memory) = incident::export(export).await?;
     // The file is needed most while something is broken, so it is made, and says what it lacks to everybody who opens it.
     file.manifest.warnings.splice(..0, request.missing.tell());

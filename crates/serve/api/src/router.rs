@@ -22,7 +22,7 @@ use crate::push;
 use crate::query::prometheus::delete_series;
 use crate::query::queue::{self, QueryQueue};
 use crate::query::tempo::streaming::HttpApi;
-use crate::query::trefoil::{deletes, documents};
+use crate::query::trefoil::{deletes, documents, marks};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
 use crate::rules::{manage, noise, status};
@@ -38,7 +38,7 @@ use http::{Method, StatusCode};
 use methods::{get, get_or_post, on, post};
 use quota::ObjectKind::{
     Acknowledgement, Agent, Alert, AlertmanagerConfig, Calendar, Dashboard, DeleteRequest, Deployment,
-    DetailRequest, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
+    DetailRequest, Mark, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
 };
 use rules::Origin;
 use table::Table;
@@ -335,6 +335,20 @@ fn trefoil_queries() -> Table {
         .route("/trefoil/api/v1/deployments", get(trefoil::deployments::list))
         .route("/trefoil/api/v1/blind_selectors", get(trefoil::blind_selectors::list))
         .route("/trefoil/api/v1/evidence", get(trefoil::evidence::evidence))
+        .route("/trefoil/api/v1/findings", get(trefoil::findings::findings))
+        .route("/trefoil/api/v1/errors", get(trefoil::errors::list))
+        .route("/trefoil/api/v1/errors/{id}", get(trefoil::errors::detail))
+}
+
+/// Expected findings, and the states of errors.
+fn mark_endpoints() -> Table {
+    Table::new()
+        .route("/trefoil/api/v1/findings/expected", get(marks::list_expected))
+        .route(
+            "/trefoil/api/v1/findings/expected/{id}",
+            on(PUT, marks::set_expected, Stores(Mark)).and(DELETE, marks::remove_expected, Removes(Mark)),
+        )
+        .route("/trefoil/api/v1/errors/{id}/state", on(PUT, marks::set_error_state, Stores(Mark)))
 }
 
 /// Requests to delete rows, except for those below Prometheus' paths.
@@ -520,6 +534,7 @@ fn query_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .merge(queued(zipkin_queries()))
         .merge(queued(federation()))
         .merge(queued(trefoil_queries()))
+        .merge(mark_endpoints())
         .merge(delete_endpoints())
 }
 

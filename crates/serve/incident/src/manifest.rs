@@ -5,6 +5,9 @@ use model::TimeRange;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Longest [`Manifest::diagnosis`] that is used, in bytes. It is parsed for each request.
+pub const DIAGNOSIS_BYTES_MAX: usize = 1 << 20;
+
 /// Description of an incident. Times are Unix milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -29,6 +32,10 @@ pub struct Manifest {
     /// Alerts that fired, by their start.
     #[serde(deserialize_with = "crate::bounded::list")]
     pub alerts: Vec<Alert>,
+    /// Findings of the server that made the file, as the text of a JSON object; empty without them. As a text it takes no more memory
+    /// than its length, whoever made the file.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub diagnosis: String,
     /// Reasons why rows may be missing.
     #[serde(deserialize_with = "crate::bounded::list")]
     pub warnings: Vec<String>,

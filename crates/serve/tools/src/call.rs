@@ -146,6 +146,11 @@ impl<'a> Call<'a> {
         add_text(&self.notes, NOTES_MAX, text.as_ref());
     }
 
+    /// Tells the caller the `notes` of an answer of the API.
+    pub fn pass_on_notes(&self, answer: &Value) {
+        items(&answer["notes"]).iter().for_each(|note| self.note(text_of(note)));
+    }
+
     /// Cuts `list` to `limit` items, with a note.
     pub fn keep<T>(&self, list: &mut Vec<T>, limit: usize, what: &str) {
         if list.len() > limit {

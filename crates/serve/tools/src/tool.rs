@@ -2,8 +2,10 @@
 
 mod ask;
 mod compare;
+mod errors;
 mod evidence;
 mod explain;
+mod findings;
 mod labels;
 mod overview;
 mod search;
@@ -16,8 +18,10 @@ use model::BoxFuture;
 use serde_json::{Map, Value, json};
 
 /// All tools, in the order in which they are listed.
-pub static TOOLS: [Tool; 8] = [
+pub static TOOLS: [Tool; 10] = [
     overview::TOOL,
+    findings::TOOL,
+    errors::TOOL,
     labels::TOOL,
     search::TOOL,
     ask::TOOL,

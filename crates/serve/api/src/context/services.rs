@@ -4,6 +4,7 @@ use super::process::Lifecycle;
 use crate::patterns::PatternMiners;
 use alertmanager::AlertmanagerService;
 use dashboards::DashboardStore;
+use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
 use fleet::targets::RejectedObjects;
 use incident::{BlockEncoder, Manifest};
@@ -23,6 +24,8 @@ pub struct Services {
     pub patterns: Option<PatternMiners>,
     /// Dashboards and saved views of the UI.
     pub dashboards: Option<DashboardStore>,
+    /// States of errors, and the findings that are expected.
+    pub marks: Option<MarkStore>,
     /// Recording and alerting rules.
     pub rules: Option<RuleServices>,
     /// Notifies receivers of alerts.

@@ -1,7 +1,7 @@
 //! `evidence`: what is known about an alert, or about a service that fails.
 
 use super::overview::{active_alerts, alert_fields, alert_json};
-use super::{Fields, Tool, ask, search};
+use super::{Fields, Tool, ask, errors, findings, search};
 use crate::answer::{self, VALUE_CHARS_MAX, cut, fields, integer_of, items, number_of, rounded, second_text};
 use crate::answer::{series, text_of, traces};
 use crate::call::{Call, ToolError, ToolResult};
@@ -27,8 +27,9 @@ const SERVICE_LABELS: [&str; 6] =
 
 pub const TOOL: Tool = Tool {
     name: "evidence",
-    description: "Tells why an alert fires or fired, or why a service fails: the message that is new in its errors, its most \
-        frequent errors, failed traces, and a deployment shortly before. Give alert, service or both.",
+    description: "Tells why an alert fires or fired, or why a service fails: the finding that names the cause, the message \
+        that is new in its errors, its exceptions and most frequent errors, failed traces, and a deployment shortly before. \
+        Give alert, service or both.",
     parameters: &[
         optional("alert", "Name of an alert that is active, or that fired in the range."),
         optional("service", "Name of a service. Default: that of the alert."),
@@ -53,6 +54,8 @@ fn answer_fields() -> Fields {
         ("service?", text("Service that the other fields are about.")),
         ("start?", text("Start of the time that they are about.")),
         ("end?", text("")),
+        ("finding?", findings::schema()),
+        ("exceptions?", list(errors::schema(), "The most frequent first.")),
         ("message?", message),
         ("deployment?", object([("time", text("")), ("version", text("")), ("previous", text(""))])),
         ("errors?", list(search::group_schema(), "Groups of lines with errors, the largest first.")),
@@ -84,7 +87,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let end_ns = time("until").unwrap_or(range.end_ns);
     let start_ns =
         time("since").map(|ns| ns - EARLIER_NS).filter(|ns| *ns < end_ns).unwrap_or(range.start_ns);
-    let mut answer = findings(call, service, TimeRange::new(start_ns, end_ns)).await?;
+    let mut answer = of_service(call, service, TimeRange::new(start_ns, end_ns)).await?;
     answer["alerts"] = alerts.clone().into();
     Ok(answer)
 }
@@ -166,7 +169,7 @@ fn with_evidence(alert: &Value) -> Value {
     short
 }
 
-async fn findings(call: &Call<'_>, service: &str, range: TimeRange) -> ToolResult {
+async fn of_service(call: &Call<'_>, service: &str, range: TimeRange) -> ToolResult {
     let found = call.get_in("/trefoil/api/v1/evidence", range, &[("service", service.to_owned())]).await?;
     let errors = search::groups(call, &search::query(service, "", "error"), range, ERRORS_MAX).await;
     let failed = format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service));
@@ -179,6 +182,11 @@ async fn findings(call: &Call<'_>, service: &str, range: TimeRange) -> ToolResul
         "errors": call.part("errors", errors)?.1,
         "failedTraces": call.part("traces", failed)?,
     });
+    call.pass_on_notes(&found);
+    answer["exceptions"] = items(&found["exceptions"]).iter().map(errors::group).collect();
+    if let finding @ Value::Object(_) = &found["finding"] {
+        answer["finding"] = findings::with_evidence(call, finding);
+    }
     if let message @ Value::Object(_) = &found["message"] {
         answer["message"] = json!({
             "text": short(&message["text"]),

@@ -1,6 +1,6 @@
-//! `overview`: services, alerts and deployments.
+//! `overview`: services, findings, alerts and deployments.
 
-use super::{Fields, Tool};
+use super::{Fields, Tool, findings};
 use crate::answer::{VALUE_CHARS_MAX, cut, fields, integer_of, items, labels, second_text, text_of};
 use crate::call::{Call, ToolResult};
 use crate::parameter::{END, SINCE, START};
@@ -11,13 +11,14 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 const SERVICES_MAX: usize = 200;
+const FINDINGS_MAX: usize = 3;
 const ALERTS_MAX: usize = 30;
 const DEPLOYMENTS_MAX: usize = 20;
 
 pub const TOOL: Tool = Tool {
     name: "overview",
     description: "Begin here: the present time, the services that have log lines or traces, the alerts that are active now, and \
-        the deployments in a range.",
+        the top findings and the deployments in a range.",
     parameters: &[SINCE, START, END],
     fields: answer_fields,
     run: |call| Box::pin(run(call)),
@@ -29,6 +30,10 @@ fn answer_fields() -> Fields {
     vec![
         ("now", text("")),
         ("services", texts("service_name in LogQL, resource.service.name in TraceQL.")),
+        (
+            "findings",
+            list(object(findings::headline_fields()), "The tool findings has all, with their evidence."),
+        ),
         ("alerts", list(object(alert_fields()), "Those that fire come first.")),
         ("deployments", list(deployment, "The newest first.")),
     ]
@@ -73,6 +78,8 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let of_lines = get("services of lines", "/loki/api/v1/label/service_name/values").await?;
     let of_spans = get("services of spans", "/api/v2/search/tag/resource.service.name/values").await?;
     let deployments = get("deployments", "/trefoil/api/v1/deployments").await?;
+    let diagnosis = get("findings", "/trefoil/api/v1/findings").await?;
+    let mut findings: Vec<_> = items(&diagnosis["findings"]).iter().map(findings::headline).collect();
     let short = |value: &Value| cut(text_of(value), VALUE_CHARS_MAX);
     let of_spans = items(&of_spans["tagValues"]).iter().map(|tag| &tag["value"]);
     let services: BTreeSet<_> = items(&of_lines["data"]).iter().chain(of_spans).map(short).collect();
@@ -88,9 +95,10 @@ async fn run(call: &Call<'_>) -> ToolResult {
     });
     let mut deployments: Vec<_> = deployments.collect();
     call.keep(&mut services, SERVICES_MAX, "services");
+    call.keep(&mut findings, FINDINGS_MAX, "findings");
     call.keep(&mut alerts, ALERTS_MAX, "alerts");
     call.keep(&mut deployments, DEPLOYMENTS_MAX, "deployments");
     Ok(
-        json!({"now": second_text(call.now_ns), "services": services, "alerts": alerts, "deployments": deployments}),
+        json!({"now": second_text(call.now_ns), "services": services, "findings": findings, "alerts": alerts, "deployments": deployments}),
     )
 }

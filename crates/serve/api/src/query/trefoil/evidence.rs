@@ -1,15 +1,19 @@
-//! `/trefoil/api/v1/evidence`: what the errors of a service say since it fails, and whether it runs a new version. Alerts carry the
-//! same.
+//! `/trefoil/api/v1/evidence`: what the errors of a service say since it fails, whether it runs a new version, and which
+//! finding explains it. Alerts carry the same.
 
+use super::{errors, findings};
 use crate::error::{HttpError, HttpResult};
 use crate::query::{QueryRequest, json_text};
-use base::unit::MS_NS;
-use model::PerSignal;
+use base::unit::{HOUR_NS, MS_NS};
+use model::{PerSignal, TimeRange};
 use rules::engines::{Engines, Scope};
 use rules::service::message::Message;
 use rules::service::versions::VersionChange;
 use rules::service::{FailureTimes, Service, deployments, message};
 use serde_json::{Value, json};
+
+/// Most groups of exceptions in an answer.
+const EXCEPTIONS_MAX: usize = 3;
 
 /// Returns what is known about `service`, which fails in the range.
 pub async fn evidence(request: QueryRequest) -> HttpResult {
@@ -24,8 +28,60 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
     let message =
         message::most_frequent(&engines, &scope, &service.lines, times.during(), times.before()).await?;
     let deployment = deployments::near(&engines, &scope, &service.name, times).await?;
-    let body = json!({"message": message.map(message_json), "deployment": deployment.map(deployment_json)});
+    let mut notes = Vec::new();
+    let finding = finding(&request, range, &mut notes).await.unwrap_or_else(|error| {
+        notes.push(format!("The diagnosis failed: {}", error.text()));
+        None
+    });
+    let exceptions = exceptions(&request, range, &mut notes).await.unwrap_or_else(|error| {
+        notes.push(format!("Exceptions cannot be read: {}", error.text()));
+        Vec::new()
+    });
+    let body = json!({
+        "message": message.map(message_json),
+        "deployment": deployment.map(deployment_json),
+        "finding": finding,
+        "exceptions": exceptions,
+        "notes": notes,
+    });
     request.json_with_warnings(json_text(&body)?)
+}
+
+/// The highest finding that concerns the service in `range`.
+async fn finding(
+    request: &QueryRequest,
+    range: TimeRange,
+    notes: &mut Vec<String>,
+) -> HttpResult<Option<Value>> {
+    // The range has only the failure. Its onset shows against the time before.
+    let start_ns = range.start_ns.min(range.end_ns.min(request.now_ns).saturating_sub(HOUR_NS));
+    let wider = findings::past_part(request, TimeRange::new(start_ns, range.end_ns))?;
+    let answer = findings::diagnose(request, wider).await?;
+    notes.extend(answer.notes);
+    let service = request.params.get("service");
+    Ok(answer
+        .findings
+        .into_iter()
+        .find(|one| findings::concerns(one, service) && findings::overlaps(one, range)))
+}
+
+/// The service's most frequent exceptions in `range`, without those that users ignore.
+async fn exceptions(
+    request: &QueryRequest,
+    range: TimeRange,
+    notes: &mut Vec<String>,
+) -> HttpResult<Vec<Value>> {
+    let mut answer = errors::groups(request, range).await?;
+    notes.extend(
+        answer["notes"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned),
+    );
+    let Value::Array(mut groups) = answer["errors"].take() else { return Ok(Vec::new()) };
+    groups.retain(|group| {
+        group["type"].as_str().is_some_and(|name| !name.is_empty()) && group["state"] != "ignored"
+    });
+    groups.sort_by_key(|group| std::cmp::Reverse(group["count"].as_u64()));
+    groups.truncate(EXCEPTIONS_MAX);
+    Ok(groups)
 }
 
 /// Engines of rules that read with the rights and the memory of `request`.

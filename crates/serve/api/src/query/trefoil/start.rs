@@ -33,7 +33,7 @@ struct StartResponse<'a> {
     newest_ns: NewestRows,
     /// The file that this server shows.
     #[serde(skip_serializing_if = "Option::is_none")]
-    incident: Option<&'a incident::Manifest>,
+    incident: Option<incident::Manifest>,
     /// Reasons why newer data may exist.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -84,7 +84,13 @@ pub async fn start(
         lines_max: context.config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,
-        incident: context.services().incidents.opened.as_deref(),
+        // The findings are large, and have their own endpoint.
+        incident: context
+            .services()
+            .incidents
+            .opened
+            .as_deref()
+            .map(|manifest| incident::Manifest { diagnosis: String::new(), ..manifest.clone() }),
         warnings: missing.tell(),
     };
     json_of(&response)

@@ -91,6 +91,7 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
         let services = &mut parts.services;
         (services.rules, services.alertmanager) = (Some(rules), Some(alertmanager));
         services.dashboards = Some(dashboards::DashboardStore::new(Bucket::memory(), "", quotas.clone()));
+        services.marks = Some(error_groups::MarkStore::new(Bucket::memory(), quotas.clone(), clock.clone()));
         services.deletes = Some(Arc::new(deletes));
         let detail = fleet::detail::DetailRequests::new(documents(), clock.clone(), quotas.clone());
         services.detail = Some(Arc::new(detail));

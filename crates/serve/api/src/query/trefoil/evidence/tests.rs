@@ -45,12 +45,12 @@ async fn the_most_frequent_error_is_compared_with_the_time_before() {
     assert_eq!(status, 200, "{body}");
     let query = "{service_name=\"cart\"} |= \"no connection\"";
     let message = json!({"text": "no connection", "query": query, "share": 0.3, "before": 0.0});
-    assert_eq!(
-        serde_json::from_str::<Value>(&body).unwrap(),
-        json!({"message": message, "deployment": null})
-    );
-    let nothing = json!({"message": null, "deployment": null});
-    assert_eq!(serde_json::from_str::<Value>(&get("&service=other").await.1).unwrap(), nothing);
+    let fields = |body: &str| {
+        let body: Value = serde_json::from_str(body).unwrap();
+        json!(["message", "deployment", "exceptions"].map(|field| body.get(field).unwrap()))
+    };
+    assert_eq!(fields(&body), json!([message, null, []]));
+    assert_eq!(fields(&get("&service=other").await.1), json!([null, null, []]));
     let (status, body) = get("").await;
     assert!(status == 400 && body.contains("service=cart"), "{body}");
 }

@@ -1,0 +1,71 @@
+//! `/trefoil/api/v1/errors`: exceptions and error lines in groups.
+
+use super::findings::filter;
+use super::marks;
+use crate::error::HttpResult;
+use crate::query::limits::clamp_range;
+use crate::query::{QueryRequest, json_text};
+use axum::extract::Path;
+use base::Error;
+use error_groups::{Reader, Request, Subject};
+use model::{PerSignal, TimeRange};
+use serde::Serialize;
+use serde_json::Value;
+
+/// Returns the groups that occur in the range.
+pub async fn list(request: QueryRequest) -> HttpResult {
+    let answer = groups(&request, request.params.forward_range(request.now_ns)?).await?;
+    request.json_with_warnings(json_text(&answer)?)
+}
+
+/// Returns one group with its stack trace and its latest occurrences.
+pub async fn detail(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
+    marks::check_id(&id)?;
+    let subject = subject(&request, request.params.forward_range(request.now_ns)?)?;
+    let (states, note) = marks::of_query(&request, Subject::Error).await;
+    let detail = reader(&request).detail(&id, &subject, &states).await?;
+    request.json_with_warnings(json_text(&with_note(&detail, note)?)?)
+}
+
+/// The body of [`list`] for `range`, and the filters that the request names.
+pub(super) async fn groups(request: &QueryRequest, range: TimeRange) -> HttpResult<Value> {
+    let subject = subject(request, range)?;
+    let (states, note) = marks::of_query(request, Subject::Error).await;
+    with_note(&reader(request).list(&subject, &states).await?, note)
+}
+
+fn subject(request: &QueryRequest, range: TimeRange) -> HttpResult<Request> {
+    let mut subject = Request::new(clamp_range(range, &request.limits(), request.now_ns)?);
+    subject.service = filter(request, "service")?;
+    subject.environment = filter(request, "environment")?;
+    subject.namespace = filter(request, "namespace")?;
+    subject.search = filter(request, "search")?;
+    subject.state = match filter(request, "state")?.as_str() {
+        "" => None,
+        state => Some(state.parse()?),
+    };
+    Ok(subject)
+}
+
+fn reader(request: &QueryRequest) -> Reader {
+    Reader {
+        stores: PerSignal::new(|signal| request.store(signal)),
+        pool: request.resources.pool.clone(),
+        clock: request.context.clock().clone(),
+        tenants: request.tenants.all().to_vec(),
+        limits: request.limits(),
+        memory: request.resources.memory.clone(),
+    }
+}
+
+/// The object `answer` as JSON, with `note` at the end of its field `notes`.
+fn with_note(answer: &impl Serialize, note: Option<String>) -> HttpResult<Value> {
+    let mut answer = serde_json::to_value(answer)
+        .map_err(|e| Error::bug("errors cannot be written as JSON").with_source(e))?;
+    let notes =
+        answer.as_object_mut().map(|fields| fields.entry("notes").or_insert(Value::Array(Vec::new())));
+    if let Some(Value::Array(notes)) = notes {
+        notes.extend(note.map(Value::from));
+    }
+    Ok(answer)
+}

@@ -1,0 +1,105 @@
+//! `/trefoil/api/v1/findings`: the diagnosis of a range.
+
+mod saved;
+
+pub use saved::to_save;
+
+use super::marks;
+use crate::error::{HttpError, HttpResult};
+use crate::query::limits::clamp_range;
+use crate::query::{QueryRequest, json_text};
+use base::Error;
+use base::unit::MS_NS;
+use diagnosis_reader::{Diagnosis, Reader, Request};
+use error_groups::Subject;
+use model::{PerSignal, TimeRange};
+use serde::Serialize;
+use serde_json::Value;
+
+/// Longest name of a service, environment or namespace, and longest search text, in bytes.
+const FILTER_BYTES_MAX: usize = 2048;
+
+/// Body of the response. Findings are JSON, because those of an incident file take their place.
+#[derive(Serialize)]
+pub(super) struct Answer {
+    pub findings: Vec<Value>,
+    services: Vec<diagnosis::ServiceSummary>,
+    pub notes: Vec<String>,
+    environments: Vec<String>,
+    namespaces: Vec<String>,
+}
+
+/// Returns the ranked findings, and the figures of services.
+pub async fn findings(request: QueryRequest) -> HttpResult {
+    let range = request.params.forward_range(request.now_ns)?;
+    let service = filter(&request, "service")?;
+    let mut answer = diagnose(&request, past_part(&request, range)?).await?;
+    if !service.is_empty() {
+        answer.findings.retain(|finding| concerns(finding, &service));
+        answer.services.retain(|row| row.name == service);
+    }
+    request.json_with_warnings(json_text(&answer)?)
+}
+
+/// The parameter `name`; empty without one.
+pub(super) fn filter(request: &QueryRequest, name: &str) -> HttpResult<String> {
+    let value = request.params.get(name);
+    if value.len() > FILTER_BYTES_MAX {
+        let text =
+            format!("{name} has {} bytes, but the limit is {FILTER_BYTES_MAX}; shorten it", value.len());
+        return Err(HttpError::bad_request(text));
+    }
+    Ok(value.to_owned())
+}
+
+/// The part of `range` that the limits allow and that has passed. The future has no data, which would look like an outage.
+pub(super) fn past_part(request: &QueryRequest, range: TimeRange) -> HttpResult<TimeRange> {
+    let range = TimeRange::new(range.start_ns.max(0), range.end_ns.min(request.now_ns));
+    if range.end_ns <= range.start_ns {
+        let now = model::time::rfc3339(request.now_ns);
+        let text = format!(
+            "the range is empty, or lies in the future; choose a start before its end and before {now}"
+        );
+        return Err(HttpError::bad_request(text));
+    }
+    clamp_range(range, &request.limits(), request.now_ns)
+}
+
+/// Diagnoses `range` for the environment and namespace that the request names.
+pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpResult<Answer> {
+    let (environment, namespace) = (filter(request, "environment")?, filter(request, "namespace")?);
+    let is_filtered = !environment.is_empty() || !namespace.is_empty();
+    let (expected, note) = marks::of_query(request, Subject::Finding).await;
+    let reader = Reader {
+        stores: PerSignal::new(|signal| request.store(signal)),
+        pool: request.resources.pool.clone(),
+        clock: request.context.clock().clone(),
+        tenants: request.tenants.all().to_vec(),
+        limits: request.limits(),
+        memory: request.resources.memory.clone(),
+    };
+    let subject = Request { range, environment, namespace, expected: expected.into_keys().collect() };
+    let Diagnosis { report, environments, namespaces, .. } = reader.diagnose(&subject).await?;
+    let findings = report.findings.iter().map(serde_json::to_value).collect::<Result<_, _>>();
+    let findings = findings.map_err(|e| Error::bug("a finding cannot be written as JSON").with_source(e))?;
+    let mut answer =
+        Answer { findings, services: report.services, notes: report.notes, environments, namespaces };
+    answer.notes.extend(note);
+    if let Some(manifest) = &request.context.services().incidents.opened {
+        saved::apply(manifest, range, is_filtered, &mut answer);
+    }
+    Ok(answer)
+}
+
+/// Whether `service` is the cause of `finding`, a candidate or affected. A finding about the whole system concerns every service.
+pub(super) fn concerns(finding: &Value, service: &str) -> bool {
+    let lists =
+        |field: &str| finding[field].as_array().is_some_and(|names| names.iter().any(|name| name == service));
+    finding["service"] == service || finding["service"] == "" || lists("candidates") || lists("affected")
+}
+
+/// Whether the latest occurrence of `finding` has a part in `range`.
+pub(super) fn overlaps(finding: &Value, range: TimeRange) -> bool {
+    finding["startMs"].as_i64().is_none_or(|start_ms| start_ms <= range.end_ns / MS_NS)
+        && finding["endMs"].as_i64().is_none_or(|end_ms| end_ms >= range.start_ns / MS_NS)
+}

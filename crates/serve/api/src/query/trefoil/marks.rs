@@ -1,0 +1,144 @@
+//! What users say about findings and errors: that a finding is expected, and that an error is resolved or ignored.
+
+use crate::context::Context;
+use crate::error::{HttpError, HttpResult};
+use crate::list_reply::ListReply;
+use crate::query::QueryRequest;
+use crate::tenant::Tenants;
+use auth::audit::Change;
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::IntoResponse as _;
+use bytes::Bytes;
+use error_groups::{MarkState, MarkStore, Marks, Subject};
+use http::StatusCode;
+use serde::Deserialize;
+use serde_json::json;
+use std::time::Duration;
+
+/// Longest id of a finding or an error, in bytes.
+const ID_BYTES_MAX: usize = 512;
+
+/// Time that a query waits for marks. A diagnosis is needed most while something is down, which may be the bucket.
+const READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Body of a request that sets a mark.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct MarkBody {
+    state: String,
+    comment: String,
+}
+
+/// `GET /trefoil/api/v1/findings/expected`
+pub async fn list_expected(State(context): State<Context>, tenants: Tenants) -> HttpResult {
+    let tenant = tenants.single()?;
+    let marks = match &context.services().marks {
+        Some(store) => store.list(tenant, Subject::Finding).await?,
+        None => Marks::new(),
+    };
+    let held_bytes =
+        marks.iter().map(|(id, mark)| size_of_val(mark) + id.len() + mark.comment.len()).sum::<usize>();
+    let expected = marks
+        .into_iter()
+        .map(|(id, mark)| json!({"id": id, "timeMs": mark.time_ms, "comment": mark.comment}));
+    ListReply::new(&context, tenant, held_bytes as u64)?.json("{\"expected\":[", expected, "]}").await
+}
+
+/// `PUT /trefoil/api/v1/findings/expected/{id}`
+pub async fn set_expected(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> HttpResult {
+    check_id(&id)?;
+    let comment = parse(&body)?.comment;
+    store(&context)?.set(tenants.single()?, Subject::Finding, &id, MarkState::Expected, &comment).await?;
+    changed(format!("the finding {id} is expected"))
+}
+
+/// `DELETE /trefoil/api/v1/findings/expected/{id}`
+pub async fn remove_expected(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path(id): Path<String>,
+) -> HttpResult {
+    check_id(&id)?;
+    store(&context)?.remove(tenants.single()?, Subject::Finding, &id).await?;
+    changed(format!("the finding {id} is no longer expected"))
+}
+
+/// `PUT /trefoil/api/v1/errors/{id}/state`
+pub async fn set_error_state(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path(id): Path<String>,
+    body: Bytes,
+) -> HttpResult {
+    check_id(&id)?;
+    let (MarkBody { state, comment }, tenant) = (parse(&body)?, tenants.single()?);
+    let mark = match state.as_str() {
+        "resolved" => Some(MarkState::Resolved),
+        "ignored" => Some(MarkState::Ignored),
+        "unresolved" => None,
+        other => {
+            let other: String = other.chars().take(80).collect();
+            return Err(HttpError::bad_request(format!(
+                "state is {other:?}, must be resolved, ignored or unresolved"
+            )));
+        }
+    };
+    match mark {
+        Some(mark) => store(&context)?.set(tenant, Subject::Error, &id, mark, &comment).await.map(drop)?,
+        None => store(&context)?.remove(tenant, Subject::Error, &id).await?,
+    }
+    changed(format!("the error {id} is {state}"))
+}
+
+/// The marks that apply to a query, or a note that says why none do.
+pub(super) async fn of_query(request: &QueryRequest, subject: Subject) -> (Marks, Option<String>) {
+    let Some(store) = &request.context.services().marks else { return (Marks::new(), None) };
+    let consequence = match subject {
+        Subject::Finding => "No finding is shown as expected",
+        Subject::Error => "All errors are shown as unresolved",
+    };
+    let reason = match request.tenants.all() {
+        [tenant] => match tokio::time::timeout(READ_TIMEOUT, store.list(tenant, subject)).await {
+            Ok(Ok(marks)) => return (marks, None),
+            Ok(Err(error)) => format!("the marks cannot be read: {error}"),
+            Err(_) => format!("the bucket has not answered within {} s", READ_TIMEOUT.as_secs()),
+        },
+        _ => "the query has several tenants".to_owned(),
+    };
+    (Marks::new(), Some(format!("{consequence}, because {reason}.")))
+}
+
+/// Refuses an id that is too long to be repeated in messages.
+pub(super) fn check_id(id: &str) -> HttpResult<()> {
+    if id.len() > ID_BYTES_MAX {
+        let text = format!(
+            "the id has {} bytes, but the limit is {ID_BYTES_MAX}; take it from the field id of a list",
+            id.len()
+        );
+        return Err(HttpError::bad_request(text));
+    }
+    Ok(())
+}
+
+fn parse(body: &[u8]) -> HttpResult<MarkBody> {
+    if body.trim_ascii().is_empty() {
+        return Ok(MarkBody::default());
+    }
+    serde_json::from_slice(body)
+        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))
+}
+
+fn store(context: &Context) -> HttpResult<&MarkStore> {
+    let missing = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server stores no marks");
+    context.services().marks.as_ref().ok_or_else(missing)
+}
+
+fn changed(text: String) -> HttpResult {
+    Ok((StatusCode::NO_CONTENT, Extension(Change(text))).into_response())
+}
