@@ -10,15 +10,15 @@ use std::path::Path;
 use std::process::{Child, ChildStdout, Stdio};
 
 /// `trefoil open`. It is killed when this is dropped.
-struct Viewer {
+pub struct Viewer {
     child: Child,
-    url: String,
+    pub url: String,
     /// The process ends if it cannot print.
     _output: BufReader<ChildStdout>,
 }
 
 impl Viewer {
-    fn start(file: &Path) -> Self {
+    pub fn start(file: &Path) -> Self {
         let mut command = trefoil(&["open"]);
         command.arg(file).env("TMPDIR", file.parent().unwrap());
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
@@ -34,7 +34,7 @@ impl Viewer {
         call_tool(&self.url, "", name, &arguments).await
     }
 
-    async fn get(&self, path: &str) -> Value {
+    pub async fn get(&self, path: &str) -> Value {
         send(Method::GET, &format!("{}/trefoil/api/v1/{path}", self.url), "", &Value::Null).await.1
     }
 }

@@ -24,6 +24,7 @@ mod crash;
 mod dashboard_limits;
 mod deletes;
 mod detail;
+mod diagnosis;
 mod earlier_release;
 mod incident_file;
 mod joins;

@@ -52,6 +52,8 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
     vec![
         ("overview", json!({}), "/services", json!(["cart", "payroll", "trefoil", "web"])),
         ("overview", json!({}), "/alerts/0/summary", json!("orders wait")),
+        ("findings", json!({"service": "payroll", "end": "2020-01-01T00:00:00Z"}), "/findings", json!([])),
+        ("errors", json!({"service": "cart"}), "/errors/0/count", json!(30)),
         ("labels", json!({"name": "service_name", "contains": "PAY"}), "/items", json!(["payroll"])),
         ("labels", json!({"signal": "metrics", "name": "job", "selector": "waiting"}), "/total", json!(2)),
         ("labels", json!({"signal": "traces", "contains": "db."}), "/items", json!(["span.db.password"])),
@@ -90,8 +92,25 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
     ]
 }
 
+fn description() -> Value {
+    serde_json::from_slice(&std::fs::read(DESCRIPTION).unwrap()).unwrap()
+}
+
+/// Checks an answer of the tool `name` against its description. Returns the paths of the fields that it has.
+pub fn check_answer(name: &str, answer: &Value) -> BTreeSet<String> {
+    let (description, mut seen) = (description(), BTreeSet::new());
+    let operation = &description["paths"][format!("/trefoil/api/v1/tools/{name}")]["post"];
+    check(answer, answer_schema(&description, operation), name, &mut seen);
+    seen
+}
+
+fn answer_schema<'a>(description: &'a Value, operation: &Value) -> &'a Value {
+    let reference = operation["responses"]["200"]["content"]["application/json"]["schema"]["$ref"].as_str();
+    description.pointer(&reference.unwrap()[1..]).unwrap()
+}
+
 async fn answers_are_as_described(shop: &Shop) {
-    let description: Value = serde_json::from_slice(&std::fs::read(DESCRIPTION).unwrap()).unwrap();
+    let description = description();
     let url = format!("{}/trefoil/api/v1/openapi.json", shop.server.url());
     let served = send(Method::GET, &url, &shop.reader, &Value::Null).await.1;
     assert!(served == description, "write the answer of {url} to docs/reference/openapi.json");
@@ -100,9 +119,7 @@ async fn answers_are_as_described(shop: &Shop) {
         let operation = &description["paths"][format!("/trefoil/api/v1/tools/{name}")]["post"];
         let input = &operation["requestBody"]["content"]["application/json"]["schema"];
         check(&arguments, input, "arguments", &mut seen);
-        let reference =
-            operation["responses"]["200"]["content"]["application/json"]["schema"]["$ref"].as_str();
-        let schema = description.pointer(&reference.unwrap()[1..]).unwrap();
+        let schema = answer_schema(&description, operation);
         let answer = shop.tool(name, &arguments).await;
         assert_eq!(answer.pointer(place), Some(&expected), "{name} {arguments}: {answer}");
         assert!(!answer.to_string().contains("could not be read"), "{answer}");
@@ -115,7 +132,16 @@ async fn answers_are_as_described(shop: &Shop) {
     let is_missing = |path: &&String| {
         !path.ends_with(".notes") && !path.ends_with(".incomplete") && *path != "evidence.alerts.until"
     };
-    let missing: Vec<_> = all.difference(&seen).filter(is_missing).collect();
+    // This shop has too little traffic for findings, and no exceptions. The test of the diagnosis checks their fields.
+    let elsewhere = [
+        "findings.findings.",
+        "overview.findings.",
+        "evidence.finding",
+        "evidence.exceptions.",
+        "errors.stackTrace",
+    ];
+    let is_checked_here = |path: &&String| !elsewhere.iter().any(|start| path.starts_with(start));
+    let missing: Vec<_> = all.difference(&seen).filter(is_missing).filter(is_checked_here).collect();
     assert!(missing.is_empty(), "no answer has {missing:?}");
 }
 
