@@ -23,7 +23,7 @@ const FILTER_BYTES_MAX: usize = 2048;
 #[derive(Serialize)]
 pub(super) struct Answer {
     pub findings: Vec<Value>,
-    services: Vec<diagnosis::ServiceSummary>,
+    services: Vec<diagnosis::report::ServiceSummary>,
     pub notes: Vec<String>,
     environments: Vec<String>,
     namespaces: Vec<String>,

@@ -17,7 +17,7 @@ use serde_json::json;
 use std::time::Duration;
 
 /// Longest id of a finding or an error, in bytes.
-const ID_BYTES_MAX: usize = 512;
+const ID_BYTES_MAX: usize = 256;
 
 /// Time that a query waits for marks. A diagnosis is needed most while something is down, which may be the bucket.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
