@@ -8,7 +8,7 @@ const LEVELS: [&str; 16] = [
     "error", "err", "fatal", "critical", "crit", "severe", "panic", "emerg", "warn", "warning", "info",
     "notice", "debug", "trace", "fail", "ftl",
 ];
-const DATE_WORDS: [&str; 23] = [
+pub(crate) const DATE_WORDS: [&str; 23] = [
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
     "Thu", "Fri", "Sat", "Sun", "AM", "PM", "UTC", "GMT",
 ];

@@ -1,12 +1,13 @@
 //! The constant part of a message.
 
+use crate::message::DATE_WORDS;
 use crate::{MESSAGE_BYTES_MAX, cut};
 
 /// Stands for a value in a pattern, as in the patterns of logs.
 pub const PLACEHOLDER: &str = "<_>";
 
-/// The first line of `message`, with [`PLACEHOLDER`] for words with digits, mail addresses, quoted texts and the values of pairs.
-/// Values that only punctuation separates become one, so that lists and addresses of any length are equal.
+/// The first line of `message`, with [`PLACEHOLDER`] for words with digits, dates, mail addresses, quoted texts and the values of
+/// pairs. Values that only punctuation separates become one, so that lists and addresses of any length are equal.
 pub fn pattern_of(message: &str) -> String {
     let mut rest = cut(message, MESSAGE_BYTES_MAX).trim().lines().next().unwrap_or("");
     let mut pattern = String::with_capacity(rest.len());
@@ -16,7 +17,9 @@ pub fn pattern_of(message: &str) -> String {
         let (length, is_value) = if first.is_alphanumeric() {
             let end = rest.find(|c: char| !c.is_alphanumeric() && !"_-.@+%".contains(c));
             let word = rest[..end.unwrap_or(rest.len())].trim_end_matches('.');
-            let is_value = pattern.ends_with('=') || word.contains(|c: char| c.is_ascii_digit() || c == '@');
+            let is_value = pattern.ends_with('=')
+                || DATE_WORDS.contains(&word)
+                || word.contains(|c: char| c.is_ascii_digit() || c == '@');
             value_end = value_end.filter(|_| is_value);
             (word.len(), is_value)
         } else if matches!(first, '"' | '\'' | '`')

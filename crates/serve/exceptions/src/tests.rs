@@ -140,6 +140,7 @@ fn messages_lose_their_prefix() {
 
 #[test]
 fn patterns_hide_values() {
+    assert_eq!(pattern_of("expired at Sun Jul 10 07:24:24 UTC 2005"), "expired at <_>");
     assert_eq!(
         pattern_of("order 17 of a@b.org can't reach 10.0.0.1:80."),
         "order <_> of <_> can't reach <_>."
