@@ -1,55 +1,42 @@
-<!-- Measures of machines, containers and programs, with the highest value of each. -->
+<!-- Measures of hosts, containers and programs, with the highest value of each. -->
 <script lang="ts">
+  import { query as ask } from '../../api/query.svelte'
+  import DataSection from '../../components/DataSection.svelte'
   import { href } from '../../state/route.svelte'
+  import type { TimeRange } from '../../state/time'
   import { fullCount } from '../../state/units'
-  import type { Reading } from './measures'
+  import { fetchReadings, type Reading } from './measures'
+  import { minutely } from './minutely'
 
-  let { readings }: { readings: Reading[] } = $props()
+  let { range }: { range: TimeRange } = $props()
+
+  const keep = minutely<Reading[]>()
+  const readings = ask((signal) => keep('', () => fetchReadings(range, signal)))
 </script>
 
-<h2>Highest in the metrics</h2>
-<table class="data">
-  <thead>
-    <tr>
-      <th>Measure</th>
-      <th class="number">Highest</th>
-      <th>Where</th>
-      <th class="number">Half are under</th>
-      <th class="number">Series</th>
-    </tr>
-  </thead>
-  <tbody>
-    {#each readings as one, at (at)}
-      <tr>
-        <td><a href={href('metrics', { q: one.query })}>{one.title}</a></td>
-        <td class="number" class:bad={one.finding}>{one.format(one.highest)}</td>
-        <td class="cut">{one.who}</td>
-        <td class="number">{one.format(one.median)}</td>
-        <td class="number">{fullCount(one.series)}</td>
-      </tr>
-    {/each}
-  </tbody>
-</table>
-
-<style>
-  h2 {
-    margin: 20px 0 8px;
-  }
-  table {
-    background: var(--card);
-    border: 1px solid var(--line);
-    border-radius: var(--round);
-  }
-  td {
-    height: 34px;
-    max-width: 420px;
-  }
-  a {
-    color: inherit;
-    font-weight: 600;
-  }
-  .bad {
-    color: var(--error);
-    font-weight: 600;
-  }
-</style>
+{#if readings.error || readings.data?.length}
+  <DataSection title="Highest in the metrics" query={readings} empty={false}>
+    <table class="data">
+      <thead>
+        <tr>
+          <th>Measure</th>
+          <th class="number">Max</th>
+          <th>Where</th>
+          <th class="number optional">Median</th>
+          <th class="number optional">Series</th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each readings.data ?? [] as one, at (at)}
+          <tr>
+            <td><a href={href('metrics', { q: one.query })}><b>{one.title}</b></a></td>
+            <td class="number">{one.format(one.highest)}</td>
+            <td class="long cut">{one.who}</td>
+            <td class="number optional">{one.format(one.median)}</td>
+            <td class="number optional">{fullCount(one.series)}</td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+  </DataSection>
+{/if}

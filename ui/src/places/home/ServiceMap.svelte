@@ -1,153 +1,168 @@
-<!-- Services and their calls: a line is as wide as the rate, and its colour and pattern say how many calls fail. -->
+<!-- Services, databases and their calls. A line is as wide as its rate, and red and dashed if many of its calls fail. -->
 <script lang="ts">
-  import ErrorBox from '../../components/ErrorBox.svelte'
-  import Waiting from '../../components/Waiting.svelte'
+  import { rolesOf, type Report } from '../../api/findings'
   import type { Query } from '../../api/query.svelte'
-  import { href } from '../../state/route.svelte'
-  import { percentText, secondsText, threeDigits } from '../../state/units'
-  import type { Call } from './map'
-  import { foldCalls, layout, namesIn, type MapPoint } from './mapLayout'
-  import type { ServiceHealth } from './services'
+  import { PEER_TITLES, type Call } from '../../components/callSample'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import { perSecondText } from '../../components/figures'
+  import { callUrl, serviceUrl } from '../../components/serviceLinks'
+  import Waiting from '../../components/Waiting.svelte'
+  import { percentText, secondsText } from '../../state/units'
+  import { foldCalls, layout, namesIn } from './mapLayout'
+  import { drawLines, GAP_X, LABEL_H, NODE_H, NODE_W, x, y } from './mapLines'
 
-  let { services, calls, wanted }: { services: ServiceHealth[]; calls: Query<Call[]>; wanted: string } = $props()
+  interface Props {
+    report: Report
+    calls: Query<Call[]>
+    /** Part of the names whose connections are shown. */
+    wanted: string
+  }
+  let { report, calls, wanted = $bindable() }: Props = $props()
 
-  const [NODE_W, NODE_H, GAP_X, GAP_Y] = [176, 52, 130, 30]
-
-  const PEER_ATTRIBUTES = ['peer.service', 'db.namespace', 'db.name', 'db.system', 'db.system.name', 'server.address']
   const ROWS_MAX = 9
-  const [ZOOM_MIN, ZOOM_STEP] = [0.15, 1.4]
+  const HEIGHT_MAX = 720
+  const [ZOOM_MIN, ZOOM_STEP] = [0.02, 1.4]
+  /** The smallest zoom at which a map opens. Text is hard to read below it. */
+  const LEGIBLE_ZOOM = 0.75
+  const [FAILING_SHARE, NOTICEABLE_SHARE] = [0.02, 0.005]
+  const NAME_CHARS_MAX = 20
 
   let isUnfolded = $state(false)
-  let zoom = $state(1)
+  let chosenZoom = $state<number>()
+  let roomW = $state(0)
 
-  const isWanted = (name: string) => name.toLowerCase().includes(wanted.trim().toLowerCase())
-  const matching = $derived((calls.data ?? []).filter(({ from, to }) => isWanted(from) || isWanted(to)))
-  const folded = $derived(foldCalls(matching, ROWS_MAX))
+  const all = $derived(calls.data ?? [])
+  const roles = $derived(rolesOf(report.findings))
+  const known = $derived(new Map(report.services.map((one) => [one.name, one])))
+  const kinds = $derived(new Map(all.map(({ to, kind }) => [to, kind])))
+  const matching = $derived.by(() => {
+    const exact = all.filter(({ from, to }) => from === wanted || to === wanted)
+    const isWanted = (name: string) => name.toLowerCase().includes(wanted.trim().toLowerCase())
+    return exact.length > 0 ? exact : all.filter(({ from, to }) => isWanted(from) || isWanted(to))
+  })
+  const folded = $derived(foldCalls(matching, ROWS_MAX, roles))
   const shown = $derived(isUnfolded ? matching : folded)
+  /** The number of each service's connections that are not drawn. */
+  const undrawn = $derived.by(() => {
+    const [counts, drawn] = [new Map<string, number>(), new Set(shown)]
+    const names = all.filter((call) => !drawn.has(call)).flatMap(({ from, to }) => [from, to])
+    for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1)
+    return counts
+  })
   const map = $derived(layout(namesIn(shown).sort(), shown))
-  const known = $derived(new Map(services.map((one) => [one.name, one])))
-  const most = $derived(Math.max(0.001, ...(calls.data ?? []).map((call) => call.perSecond)))
-  const x = (column: number) => 16 + column * (NODE_W + GAP_X)
-  const y = (row: number) => 16 + row * (NODE_H + GAP_Y)
+  const lines = $derived(drawLines(map, labelOf))
+  const most = $derived(Math.max(0.001, ...all.map((call) => call.perSecond)))
+  const [width, height] = $derived([x(map.columns) - GAP_X + 16, y(map.rows)])
+  const zoom = $derived(chosenZoom ?? Math.min(1, Math.max(LEGIBLE_ZOOM, roomW / width)))
 
-  /** A curve from the right side of the caller to the left side of the called service. */
-  function curve(points: MapPoint[]): string {
-    return points
-      .slice(1)
-      .map((to, at) => {
-        const from = points[at] ?? to
-        // Between the services a line goes straight through the width of a box.
-        const start = at === 0 ? x(from.column) + NODE_W : x(from.column)
-        const [y1, y2] = [y(from.row) + NODE_H / 2, y(to.row) + NODE_H / 2]
-        const pass = at === 0 ? `M${start} ${y1}` : `H${x(from.column) + NODE_W}`
-        const left = x(from.column) + NODE_W
-        const bend = Math.max(40, Math.abs(x(to.column) - left) / 2)
-        return `${pass}C${left + bend} ${y1} ${x(to.column) - bend} ${y2} ${x(to.column)} ${y2}`
-      })
-      .join('')
+  function labelOf({ perSecond, failedShare }: Call): string {
+    return perSecondText(perSecond) + (failedShare > NOTICEABLE_SHARE ? ` · ${percentText(failedShare)}` : '')
   }
-  const label = (points: MapPoint[]) => {
-    const [before, last] = [points.at(-2), points.at(-1)]
-    return { x: x(last?.column ?? 0) - GAP_X / 2, y: (y(before?.row ?? 0) + y(last?.row ?? 0)) / 2 + NODE_H / 2 - 8 }
+
+  function factsOf(name: string): string {
+    const service = known.get(name)
+    if (!service) return PEER_TITLES[kinds.get(name) ?? 'service']
+    const [rate, p95S, failed] = [service.requestsPerSecond, service.p95Seconds, service.failedShare].map(
+      (trend) => trend.recent,
+    )
+    const facts = [rate && perSecondText(rate), p95S && secondsText(p95S), failed && percentText(failed)]
+    return facts.filter(Boolean).join(' · ')
   }
-  const colour = (share: number) =>
-    share > 0.02 ? 'var(--bar-error)' : share > 0.005 ? 'var(--bar-warn)' : 'var(--edge)'
-  /** A database or external service sends no spans, so its link leads to the client spans that name it. */
-  const peerUrl = (name: string) =>
-    href('traces', { q: `{ ${PEER_ATTRIBUTES.map((key) => `span.${key} = ${JSON.stringify(name)}`).join(' || ')} }` })
-  const callUrl = (call: Call) =>
-    !known.has(call.to)
-      ? peerUrl(call.to)
-      : href('traces', {
-          q: `{ resource.service.name = ${JSON.stringify(call.from)} } > { resource.service.name = ${JSON.stringify(call.to)}${call.failedShare > 0 ? ' && status = error' : ''} }`,
-        })
+
+  function showConnections(name: string): void {
+    isUnfolded = wanted === name
+    wanted = name
+  }
 </script>
 
-<div class="row heading">
-  <h2>Service map</h2>
-  {#if folded.length < matching.length}
-    <span class="dim">{shown.length} of {matching.length} connections, by failures and traffic</span>
-    <button class="button small" aria-pressed={isUnfolded} onclick={() => (isUnfolded = !isUnfolded)}>Show all</button>
-  {/if}
-  {#if shown.length > 0}
-    <button class="button small quiet" disabled={zoom <= ZOOM_MIN} onclick={() => (zoom /= ZOOM_STEP)}>Smaller</button>
-    <button class="button small quiet" disabled={zoom > 0.99} onclick={() => (zoom *= ZOOM_STEP)}>Larger</button>
-  {/if}
-</div>
-<Waiting query={calls} />
-{#if calls.error}<ErrorBox error={calls.error} retry={() => calls.again()} />{/if}
-{#if map.services.size > 0}
-  <div class="map">
-    <svg
-      viewBox="0 0 {x(map.columns)} {y(map.rows)}"
-      width={x(map.columns) * zoom}
-      height={y(map.rows) * zoom}
-      role="group"
-      aria-label="Map of services"
-    >
-      {#each map.lines as { call, points } (call.from + '\n' + call.to)}
-        <a href={callUrl(call)}>
-          <title>
-            {call.from} calls {call.to}: {threeDigits(call.perSecond)} per second. Of all requests to {call.to}, {percentText(
-              call.failedShare,
-            )} fail.
-          </title>
-          <path class="reach" d={curve(points)} />
-          <path
-            d={curve(points)}
-            style:stroke={colour(call.failedShare)}
-            style:stroke-width="{1.5 + 4 * (call.perSecond / most)}px"
-            stroke-dasharray={call.failedShare > 0.02 ? '10 4' : undefined}
-          />
-        </a>
-      {/each}
-      <!-- Labels follow all lines, so that no line strikes through one. -->
-      {#each map.lines as { call, points }, at (at)}
-        <text x={label(points).x} y={label(points).y} class:failed={call.failedShare > 0.005}>
-          {threeDigits(call.perSecond)}/s{call.failedShare > 0.005 ? ` · ${percentText(call.failedShare)}` : ''}
-        </text>
-      {/each}
-      {#each map.services as [name, point] (name)}
-        {@const service = known.get(name)}
-        <a
-          href={service ? href('traces', { q: `{ resource.service.name = ${JSON.stringify(name)} }` }) : peerUrl(name)}
-        >
-          <title>{name}</title>
-          <rect
-            x={x(point.column)}
-            y={y(point.row)}
-            width={NODE_W}
-            height={NODE_H}
-            rx="6"
-            stroke-dasharray={service ? undefined : '4 3'}
-            style:stroke={colour(service?.failedShare ?? 0)}
-          />
-          <text class="name" x={x(point.column) + 12} y={y(point.row) + 21}>
-            {name.length > 21 ? name.slice(0, 20) + '…' : name}
-          </text>
-          <text class="facts" x={x(point.column) + 12} y={y(point.row) + 39}>
-            {service ? '' : 'database or external'}{service?.requestRate
-              ? `${threeDigits(service.requestRate)}/s`
-              : ''}{service?.p95S ? ` · ${secondsText(service.p95S)}` : ''}{service && service.failedShare > 0.0005
-              ? ` · ${percentText(service.failedShare)} fail`
-              : ''}
-          </text>
-        </a>
-      {/each}
-    </svg>
+<section aria-label="Service map">
+  <div class="row wrap heading">
+    <h2>Service map</h2>
+    {#if wanted}<button class="button small" onclick={() => (wanted = '')}>All services</button>{/if}
+    {#if folded.length < matching.length}
+      <span class="dim">{shown.length} of {matching.length} connections</span>
+      <button class="button small" onclick={() => (isUnfolded = !isUnfolded)}>{isUnfolded ? 'Fold' : 'Unfold'}</button>
+    {/if}
+    <span class="gap"></span>
+    {#if shown.length > 0}
+      <button class="button small" disabled={zoom <= ZOOM_MIN} onclick={() => (chosenZoom = zoom / ZOOM_STEP)}>
+        Zoom out
+      </button>
+      <button class="button small" disabled={zoom >= 1} onclick={() => (chosenZoom = Math.min(1, zoom * ZOOM_STEP))}>
+        Zoom in
+      </button>
+      <button class="button small" onclick={() => (chosenZoom = Math.min(1, roomW / width, HEIGHT_MAX / height))}>
+        Fit
+      </button>
+    {/if}
   </div>
-{:else if calls.data && !calls.loading}
-  <p class="dim">No calls between {wanted ? 'matching ' : ''}services in this range.</p>
-{/if}
+  <Waiting query={calls} />
+  {#if calls.error}<ErrorBox error={calls.error} retry={() => calls.again()} />{/if}
+  {#if map.services.size > 0}
+    <div class="map card" bind:clientWidth={roomW} style:max-height="{HEIGHT_MAX + 2}px">
+      <svg viewBox="0 0 {width} {height}" width={width * zoom} height={height * zoom} role="group" aria-label="Calls">
+        {#each lines as { call, path }, at (at)}
+          <a href={callUrl(call, call.failedShare > NOTICEABLE_SHARE)} class:failing={call.failedShare > FAILING_SHARE}>
+            <title>
+              {call.from} calls {call.to}: {perSecondText(call.perSecond)}, {percentText(call.failedShare)} failed
+            </title>
+            <path class="reach" d={path} />
+            <path class="call" d={path} style:stroke-width="{1.25 + 2.5 * (call.perSecond / most)}px" />
+          </a>
+        {/each}
+        {#each lines as { call, label }, at (at)}
+          {#if label}
+            <g class="label" class:failing={call.failedShare > FAILING_SHARE}>
+              <rect x={label.x - label.width / 2} y={label.y - LABEL_H / 2} width={label.width} height={LABEL_H} />
+              <text x={label.x} y={label.y + 4}>{label.text}</text>
+            </g>
+          {/if}
+        {/each}
+        {#each map.services as [name, point] (name)}
+          {@const role = roles.get(name)}
+          {@const isPeer = !known.has(name)}
+          {@const more = undrawn.get(name)}
+          <g transform="translate({x(point.column)} {y(point.row)})">
+            <a class="node {role ?? ''}" class:peer={isPeer} href={serviceUrl(name)}>
+              <title>{name}</title>
+              <rect width={NODE_W} height={NODE_H} rx={isPeer ? 18 : 6} />
+              <text class="name" x="12" y="21">
+                {name.length > NAME_CHARS_MAX ? name.slice(0, NAME_CHARS_MAX - 1) + '…' : name}
+              </text>
+              <text x="12" y="39">{factsOf(name)}</text>
+              {#if role}<text class="role" x={NODE_W - 4} y="-4">{role}</text>{/if}
+            </a>
+            {#if more}
+              <foreignObject x="4" y={NODE_H - 6} width="80" height="22">
+                <button aria-label="Show the connections of {name}" onclick={() => showConnections(name)}>+{more}</button>
+              </foreignObject>
+            {/if}
+          </g>
+        {/each}
+      </svg>
+    </div>
+    <p class="note dim">
+      Boxes show the rate, p95 and failed share of the last five minutes, and lines the calls of the whole range.
+      {#if shown.some((call) => call.isEstimate)}The calls are estimated from a sample of traces.{/if}
+    </p>
+  {:else if calls.data && !calls.loading}
+    <p class="dim">No calls between {wanted ? 'matching ' : ''}services in this range.</p>
+  {/if}
+</section>
 
 <style>
   .heading {
-    flex-wrap: wrap;
     margin: 20px 0 4px;
   }
   .map {
-    max-height: 780px;
     overflow: auto;
+  }
+  svg {
+    display: block;
+    margin: auto;
+  }
+  a:hover {
+    text-decoration: none;
   }
   path {
     fill: none;
@@ -156,41 +171,74 @@
     stroke: transparent;
     stroke-width: 16px;
   }
-  a:hover path:not(.reach) {
-    stroke: var(--leaf) !important;
+  .call {
+    stroke: var(--edge);
+  }
+  .failing .call {
+    stroke: var(--bar-error);
+    stroke-dasharray: 10 4;
+  }
+  a:hover .call {
+    stroke: var(--leaf);
   }
   rect {
     fill: var(--card);
-    stroke-width: 1.5px;
-  }
-  a:hover rect {
-    fill: var(--hover);
   }
   text {
     fill: var(--dim);
-    stroke: var(--page);
-    stroke-width: 4px;
-    pointer-events: none;
-    paint-order: stroke;
     font-size: 11px;
-    text-anchor: middle;
     font-variant-numeric: tabular-nums;
   }
-  .name,
-  .facts {
-    stroke: none;
-    text-anchor: start;
+  .label {
+    pointer-events: none;
+    text-anchor: middle;
+  }
+  .failing text,
+  .cause .role {
+    fill: var(--error);
+  }
+  .node rect {
+    stroke: var(--edge);
+    stroke-width: 1.25px;
+  }
+  .peer rect {
+    fill: var(--sunk);
+    stroke-dasharray: 4 3;
+  }
+  .cause rect {
+    fill: color-mix(in srgb, var(--error) 8%, var(--card));
+    stroke: var(--bar-error);
+    stroke-width: 2.5px;
+  }
+  .affected rect {
+    stroke: var(--bar-warn);
+    stroke-width: 2px;
+  }
+  .node:hover rect {
+    fill: var(--hover);
   }
   .name {
     fill: var(--ink);
     font-size: 13px;
     font-weight: 600;
   }
-  .failed {
-    fill: var(--error);
+  .role {
+    fill: var(--warn);
     font-weight: 600;
+    text-anchor: end;
   }
-  p {
-    padding: 8px 0;
+  foreignObject button {
+    display: block;
+    padding: 0 6px;
+    border: 1px solid var(--edge);
+    border-radius: 8px;
+    background: var(--card);
+    font-size: 11px;
+    line-height: 14px;
+    cursor: pointer;
+  }
+  .note {
+    margin-top: 4px;
+    font-size: 12px;
   }
 </style>

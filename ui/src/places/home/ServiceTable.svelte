@@ -1,147 +1,170 @@
-<!-- Services with their requests, failures, durations and lines, those in trouble first. -->
+<!-- The last five minutes of each service, causes first. The small charts of a column share one scale. -->
 <script lang="ts">
   import { deployments } from '../../api/deployments.svelte'
+  import { hasData, rolesOf, type Report, type ServiceSummary } from '../../api/findings'
+  import { server } from '../../api/info.svelte'
+  import { orDash, perSecondText } from '../../components/figures'
+  import { errorLogsQuery, logsQuery, requestsUrl, serviceUrl } from '../../components/serviceLinks'
   import Spark from '../../components/Spark.svelte'
-  import { quoted } from '../../language/tokens'
-  import { href, route } from '../../state/route.svelte'
-  import { percentText, secondsText, threeDigits } from '../../state/units'
-  import { errorLinesQuery, type Cause } from './cause'
-  import { requestRate } from './headline'
-  import type { ServiceHealth } from './services'
-  import type { Problem, ProblemKind } from './problem'
+  import { href } from '../../state/route.svelte'
+  import { percentText, secondsText } from '../../state/units'
 
   interface Props {
-    services: ServiceHealth[]
-    problems: Map<string, Problem[]>
-    causes: Cause[]
+    report: Report
     /** Part of the names that are shown. */
     wanted: string
   }
-  let { services, problems, causes, wanted }: Props = $props()
+  let { report, wanted }: Props = $props()
 
-  const shown = $derived.by(() => {
-    const all = services.filter((one) => one.name.toLowerCase().includes(wanted.toLowerCase()))
-    const order = [...new Set([...causes.map((cause) => cause.service), ...problems.keys()])]
-    const rank = (one: ServiceHealth) => (order.includes(one.name) ? order.indexOf(one.name) : order.length)
-    const share = (one: ServiceHealth) => Math.max(one.failedShare, one.errorShare)
-    return all.toSorted((a, b) => rank(a) - rank(b) || share(b) - share(a))
-  })
-  const hasRequests = $derived(services.some((one) => one.requestRate !== undefined))
-  const hasLines = $derived(services.some((one) => one.lineRate !== undefined))
-
-  const logsUrl = (one: ServiceHealth, errors = false) =>
-    href('logs', { q: errors ? errorLinesQuery(one.name) : `{service_name=${quoted(one.name)}}` })
-  const requestsUrl = (one: ServiceHealth, condition = '') =>
-    one.hasSpans
-      ? href('traces', { q: `{ resource.service.name = ${JSON.stringify(one.name)}${condition} }` })
-      : href('metrics', { q: requestRate(one.counters?.all) })
-
-  $effect(() => deployments.load(route.range))
-  const marksOf = (one: ServiceHealth) => {
-    const { startMs, endMs } = route.range
-    const own = deployments.in(route.range).filter(({ service }) => service === one.name)
-    return own.map(({ timeMs }) => (timeMs - startMs) / (endMs - startMs))
+  type Figure = Exclude<keyof ServiceSummary, 'name'>
+  interface Column {
+    key: Figure
+    title: string
+    /** The figure that tells whether a service has this signal. */
+    signal: Figure
+    format: (value: number) => string
+    url: (service: ServiceSummary) => string
   }
-  const has = (one: ServiceHealth, kind: ProblemKind) => problems.get(one.name)?.some((it) => it.kind === kind) ?? false
+
+  const ROWS_MAX = 15
+  /** The least top of the scale of shares, so that rare errors stay small. */
+  const SHARE_SCALE_MIN = 0.1
+
+  const spansUrl = (name: string, condition = '') =>
+    server.start?.newestNs.traces ? requestsUrl(name, condition) : serviceUrl(name)
+  const [REQUESTS, LOGS] = ['requestsPerSecond', 'linesPerSecond'] as const
+  const COLUMNS: Column[] = [
+    { key: REQUESTS, title: 'Requests', signal: REQUESTS, format: perSecondText, url: ({ name }) => spansUrl(name) },
+    {
+      key: 'failedShare',
+      title: 'Failed',
+      signal: REQUESTS,
+      format: percentText,
+      url: ({ name }) => spansUrl(name, 'status = error'),
+    },
+    {
+      key: 'p95Seconds',
+      title: 'p95',
+      signal: REQUESTS,
+      format: secondsText,
+      url: ({ name, p95Seconds }) => spansUrl(name, `duration > ${(0.8 * (p95Seconds.recent ?? 0)).toFixed(3)}s`),
+    },
+    { key: LOGS, title: 'Logs', signal: LOGS, format: perSecondText, url: (one) => href('logs', { q: logsQuery(one.name) }) },
+    {
+      key: 'errorLineShare',
+      title: 'Error logs',
+      signal: LOGS,
+      format: percentText,
+      url: ({ name }) => href('logs', { q: errorLogsQuery(name) }),
+    },
+  ]
+
+  let order = $state<Figure>()
+  let showsAll = $state(false)
+
+  const { range } = $derived(report.scope)
+  const roles = $derived(rolesOf(report.findings))
+  const columns = $derived(
+    COLUMNS.filter(({ signal }) => report.services.some((one) => hasData(one[signal]))).map((column) => {
+      const isShare = column.format === percentText
+      const peaks = report.services.map((one) => Math.max(0, ...one[column.key].values.map((value) => value ?? 0)))
+      return { ...column, isShare, max: Math.max(isShare ? SHARE_SCALE_MIN : 0, ...peaks) }
+    }),
+  )
+  const hasRequests = $derived(columns.some(({ key }) => key === REQUESTS))
+  const matching = $derived.by(() => {
+    const named = [...new Set([...roles.keys(), ...report.findings.map(({ service }) => service)])]
+    const ranks = new Map(named.map((name, at) => [name, at]))
+    const rank = ({ name }: ServiceSummary) => (order ? 0 : (ranks.get(name) ?? ranks.size))
+    const value = (one: ServiceSummary) => one[order ?? REQUESTS].recent ?? -1
+    return report.services
+      .filter(({ name }) => name.toLowerCase().includes(wanted.trim().toLowerCase()))
+      .sort((a, b) => rank(a) - rank(b) || value(b) - value(a) || a.name.localeCompare(b.name))
+  })
+  const shown = $derived(showsAll ? matching : matching.slice(0, ROWS_MAX))
+
+  $effect(() => deployments.load(range))
+  const marksOf = (name: string) =>
+    deployments
+      .in(range)
+      .filter(({ service }) => service === name)
+      .map(({ timeMs }) => (timeMs - range.startMs) / (range.endMs - range.startMs))
 </script>
 
 <table class="data">
   <thead>
     <tr>
-      <th>Service</th>
-      {#if hasRequests}
-        <th class="number">Requests</th>
-        <th class="number">Failed</th>
-        <th class="spark"><span class="hidden">Trend</span></th>
-        <th class="number">95 % under</th>
-        <th class="spark"><span class="hidden">Trend</span></th>
-      {/if}
-      {#if hasLines}
-        <th class="number lines">Lines</th>
-        <th class="number lines">Errors in lines</th>
-        <th class="spark"><span class="hidden">Trend</span></th>
-      {/if}
+      <th><button title="Sort by findings" onclick={() => (order = undefined)}>Service</button></th>
+      {#each columns as { key, title, signal } (key)}
+        <th
+          class="number"
+          class:optional={hasRequests && signal === LOGS}
+          aria-sort={order === key ? 'descending' : undefined}
+        >
+          <button onclick={() => (order = key)}>{title}{order === key ? ' ↓' : ''}</button>
+        </th>
+        <th class="spark"><span class="hidden">Trend of {title}</span></th>
+      {/each}
     </tr>
   </thead>
   <tbody>
     {#each shown as one (one.name)}
+      {@const role = roles.get(one.name)}
+      {@const marks = marksOf(one.name)}
       <tr>
-        <td class="name">
-          <i class:bad={problems.has(one.name)}></i><a href={logsUrl(one)}>{one.name}</a>
+        <td class="name cut" title={role ? `${one.name}: ${role}` : one.name}>
+          <i class={role}></i><a href={serviceUrl(one.name)}>{one.name}</a>
         </td>
-        {#if hasRequests}
-          <td class="number">
-            {#if one.requestRate !== undefined}<a href={requestsUrl(one)}>{threeDigits(one.requestRate)}/s</a>{/if}
-          </td>
-          <td class="number" class:bad={has(one, 'failures')}>
-            {#if one.requestRate !== undefined}<a href={requestsUrl(one, ' && status = error')}>
-                {percentText(one.failedShare)}
-              </a>{/if}
+        {#each columns as { key, title, signal, format, url, isShare, max } (key)}
+          {@const { recent, values } = one[key]}
+          {@const isSent = hasData(one[signal])}
+          <td class="number" class:optional={hasRequests && signal === LOGS} class:bad={role && isShare && recent}>
+            {#if isSent}<a href={url(one)}>{orDash(recent, format)}</a>{/if}
           </td>
           <td class="spark">
-            {#if one.failures.length > 0}<Spark
-                values={one.failures}
-                colour="var(--bar-error)"
-                label="Failed requests over time"
-                marks={marksOf(one)}
-              />{/if}
+            {#if isSent}
+              <Spark
+                {values}
+                {max}
+                {marks}
+                colour="var({isShare ? '--bar-error' : '--bar-info'})"
+                label="{title} over the range, on a scale to {format(max)}"
+              />
+            {/if}
           </td>
-          <td class="number" class:bad={has(one, 'slow')}>
-            {#if one.p95S !== undefined}<a href={requestsUrl(one, ` && duration > ${(one.p95S * 0.8).toFixed(3)}s`)}>
-                {secondsText(one.p95S)}
-              </a>{/if}
-          </td>
-          <td class="spark">
-            {#if one.durations.length > 0}<Spark
-                values={one.durations}
-                label="95 % of durations over time"
-                marks={marksOf(one)}
-              />{/if}
-          </td>
-        {/if}{#if hasLines}
-          <td class="number lines">
-            {#if one.lineRate !== undefined}<a href={logsUrl(one)}>{threeDigits(one.lineRate)}/s</a>{/if}
-          </td>
-          <td class="number lines" class:bad={has(one, 'errors')}>
-            {#if one.lineRate !== undefined}<a href={logsUrl(one, true)}>{percentText(one.errorShare)}</a>{/if}
-          </td>
-          <td class="spark">
-            {#if one.lineRate !== undefined}<Spark
-                values={one.errorLines}
-                colour="var(--bar-error)"
-                label="Errors in lines over time"
-                marks={marksOf(one)}
-              />{/if}
-          </td>
-        {/if}
+        {/each}
       </tr>
     {:else}
-      <tr>
-        <td colspan="9" class="dim">
-          {wanted ? 'No service is called so.' : 'No service sent anything in this range. Choose an earlier one above.'}
-        </td>
-      </tr>
+      <tr><td colspan={1 + 2 * columns.length} class="dim">No service has such a name.</td></tr>
     {/each}
   </tbody>
 </table>
+{#if matching.length > ROWS_MAX}
+  <p>
+    <button class="button small" onclick={() => (showsAll = !showsAll)}>
+      {showsAll ? `Show the first ${ROWS_MAX}` : `Show all ${matching.length} services`}
+    </button>
+  </p>
+{/if}
 
 <style>
   table {
     background: var(--card);
     border: 1px solid var(--line);
-    border-radius: var(--round);
   }
   td {
-    height: 34px;
+    height: 32px;
     white-space: nowrap;
   }
   td a {
     color: inherit;
   }
-  .name a {
+  .name {
+    width: 24%;
+    max-width: 0;
     font-weight: 600;
   }
-  .name i {
+  i {
     display: inline-block;
     width: 8px;
     height: 8px;
@@ -149,9 +172,12 @@
     border: 1.5px solid var(--edge);
     border-radius: 50%;
   }
-  .name i.bad {
+  .cause {
     border-color: var(--bar-error);
     background: var(--bar-error);
+  }
+  .affected {
+    border: 2px solid var(--bar-warn);
   }
   .bad {
     color: var(--error);
@@ -161,13 +187,19 @@
     width: 104px;
     padding-left: 0;
   }
-  @media (max-width: 900px) {
+  p {
+    margin-top: 8px;
+  }
+  @media (max-width: 1150px) {
     .spark {
       display: none;
     }
+    .name {
+      width: 40%;
+    }
   }
   @media (max-width: 720px) {
-    .lines {
+    .optional {
       display: none;
     }
   }

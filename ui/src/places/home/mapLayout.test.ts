@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest'
-import { foldCalls, layout } from './mapLayout'
+import type { Call } from '../../components/callSample'
+import { drawLines, LABEL_H } from './mapLines'
+import { foldCalls, layout, namesIn } from './mapLayout'
+
+const USUAL = { kind: 'service', perSecond: 1, failedShare: 0, p95S: 0, isEstimate: false } as const
+const call = (from: string, to: string): Call => ({ ...USUAL, from, to })
 
 test('services that call each other have places', () => {
-  const call = (from: string, to: string) => ({ from, to, perSecond: 1, failedShare: 0 })
   const calls = [call('accounts', 'checkout'), call('checkout', 'accounts'), call('checkout', 'bank')]
   const { services, lines, rows, columns } = layout(['accounts', 'checkout', 'bank'], calls)
   const numbers = [rows, columns, ...[...services.values()].flatMap(({ column, row }) => [column, row])]
@@ -13,10 +17,20 @@ test('services that call each other have places', () => {
 
 test('a folded map keeps failing calls, then busy ones', () => {
   const calls = Array.from({ length: 134 }, (_, at) => ({
-    from: 'gateway',
-    to: `s${at}`,
+    ...call('gateway', `s${at}`),
     perSecond: at + 1,
     failedShare: at === 0 ? 0.5 : 0,
   }))
   expect(foldCalls(calls, 3).map(({ to }) => to)).toEqual(['s0', 's132', 's133'])
+  expect(foldCalls(calls, 3, new Map([['s7', 'cause']])).map(({ to }) => to)).toEqual(['s0', 's7', 's133'])
+})
+
+test('labels avoid the point where two lines cross', () => {
+  const calls = [call('a', 'c'), call('a', 'd'), call('b', 'c'), call('b', 'd')]
+  const labels = drawLines(layout(namesIn(calls), calls), () => '1/s').flatMap(({ label }) => label ?? [])
+  expect(labels.length).toBeGreaterThanOrEqual(2)
+  for (const one of labels) {
+    const near = labels.filter(({ x, y }) => Math.abs(x - one.x) < one.width && Math.abs(y - one.y) < LABEL_H)
+    expect(near).toEqual([one])
+  }
 })

@@ -1,6 +1,6 @@
 // Places of services and calls on the map.
 
-import type { Call } from './map'
+import type { Call } from '../../components/callSample'
 
 export interface MapPoint {
   column: number
@@ -77,11 +77,13 @@ export const namesIn = (calls: Call[]): string[] => [...new Set(calls.flatMap(({
 /** Most calls of a folded map. */
 const FOLDED_CALLS_MAX = 40
 
-/** Folds a map to `rowsMax` rows. Calls with many failures stay first, then busy ones. */
-export function foldCalls(calls: Call[], rowsMax: number): Call[] {
+/** Folds a map to `rowsMax` rows. Calls of `marked` services stay first, then those with many failures, then busy ones. */
+export function foldCalls(calls: Call[], rowsMax: number, marked: Map<string, string> = new Map()): Call[] {
+  const weight = (name: string) => (marked.get(name) === 'cause' ? 3 : Number(marked.has(name)))
+  const marks = (call: Call) => weight(call.from) + weight(call.to)
   const failures = (call: Call) => call.perSecond * call.failedShare
   const kept = calls
-    .toSorted((a, b) => failures(b) - failures(a) || b.perSecond - a.perSecond)
+    .toSorted((a, b) => marks(b) - marks(a) || failures(b) - failures(a) || b.perSecond - a.perSecond)
     .slice(0, FOLDED_CALLS_MAX)
   while (kept.length > 1 && layout(namesIn(kept), kept).rows > rowsMax) kept.pop()
   return calls.filter((call) => kept.includes(call))

@@ -4,55 +4,50 @@ export interface Measure {
   title: string
   /** Metrics of which it is made. */
   needs: string[]
-  /** The measure of the series with these labels, which are conditions of a selector. */
-  query: (labels: string) => string
+  query: string
   /** Whether it is a part of something that can be full. */
   isShare?: boolean
 }
 
-const and = (labels: string, own: string) => [labels, own].filter(Boolean).join(', ')
 const REAL_DISKS = 'fstype!~"tmpfs|ramfs|overlay|squashfs|iso9660"'
 
 const KNOWN: Measure[] = [
   {
     title: 'CPU',
     needs: ['node_cpu_seconds_total'],
-    query: (labels) => `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{${and(labels, 'mode="idle"')}}[5m]))`,
+    query:  `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{mode="idle"}[5m]))`,
     isShare: true,
   },
   {
     title: 'CPU',
     needs: ['system_cpu_time_seconds_total'],
-    query: (labels) =>
-      `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{${and(labels, 'state="idle"')}}[5m]))`,
+    query: 
+      `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{state="idle"}[5m]))`,
     isShare: true,
   },
   {
     title: 'memory',
     needs: ['node_memory_MemAvailable_bytes', 'node_memory_MemTotal_bytes'],
-    query: (labels) => `1 - node_memory_MemAvailable_bytes{${labels}} / node_memory_MemTotal_bytes{${labels}}`,
+    query:  `1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes`,
     isShare: true,
   },
   {
     title: 'disk',
     needs: ['node_filesystem_avail_bytes', 'node_filesystem_size_bytes'],
-    query: (labels) => {
-      const selector = `{${and(labels, REAL_DISKS)}}`
-      return `1 - node_filesystem_avail_bytes${selector} / node_filesystem_size_bytes${selector}`
-    },
+    query: `1 - node_filesystem_avail_bytes{${REAL_DISKS}} / node_filesystem_size_bytes{${REAL_DISKS}}`,
     isShare: true,
   },
   {
     title: 'CPU of pods',
     needs: ['container_cpu_usage_seconds_total'],
-    query: (labels) =>
-      `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{${and(labels, 'pod!=""')}}[5m]))`,
+    query: 
+      `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{pod!=""}[5m]))`,
   },
   {
     title: 'memory of pods',
     needs: ['container_memory_working_set_bytes'],
-    query: (labels) =>
-      `sum by (namespace, pod) (container_memory_working_set_bytes{${and(labels, 'container!="", pod!=""')}})`,
+    query: 
+      `sum by (namespace, pod) (container_memory_working_set_bytes{container!="", pod!=""})`,
   },
 ]
 
@@ -69,6 +64,6 @@ export function measuresOf(names: Set<string>): Measure[] {
   const guessed = [...names].filter((name) => TELLING.test(name) && !NOT_TELLING.test(name)).slice(0, GUESSED_MAX)
   return [
     ...known,
-    ...guessed.map((name) => ({ title: name, needs: [name], query: (labels: string) => `${name}{${labels}}` })),
+    ...guessed.map((name) => ({ title: name, needs: [name], query: name })),
   ]
 }

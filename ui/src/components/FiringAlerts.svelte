@@ -1,13 +1,14 @@
 <!-- Alerts that fire now, each with the way to its rule. -->
 <script lang="ts">
-  import { fetchRules, fetchSilences, type Silence } from '../../api/alerts'
-  import { query as ask } from '../../api/query.svelte'
-  import { fetchManagedAlerts, type ManagedAlert } from '../../api/routing'
-  import { href, route } from '../../state/route.svelte'
-  import { agoText } from '../../state/time'
-  import { rulesOf, unsilenced, withPostedAlerts } from '../../api/alertRules'
+  import { fetchRules, fetchSilences, type Silence } from '../api/alerts'
+  import { query as ask } from '../api/query.svelte'
+  import { fetchManagedAlerts, type ManagedAlert } from '../api/routing'
+  import { href, route } from '../state/route.svelte'
+  import { agoText } from '../state/time'
+  import { rulesOf, unsilenced, withPostedAlerts } from '../api/alertRules'
 
   const SHOWN_MAX = 6
+  const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
 
   const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
   // A server without an Alertmanager has no silences.
@@ -15,14 +16,18 @@
   const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const firing = $derived(
     withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key }) => {
-      const alerts = unsilenced(rule, silences.data ?? [], 'firing')
+      const alerts = unsilenced(rule, silences.data ?? [], 'firing').filter(
+        ({ labels }) => !service || SERVICE_LABELS.some((name) => labels[name]?.split('/').at(-1) === service),
+      )
       return alerts.length > 0 ? [{ rule, key, count: alerts.length, activeAt: alerts[0]?.activeAt }] : []
     }),
   )
   const count = $derived(firing.reduce((sum, one) => sum + one.count, 0))
 </script>
 
-{#if silences.data && count > 0}
+{#if groups.error}
+  <p class="firing">The alerts could not be read: {groups.error.message}</p>
+{:else if silences.data && count > 0}
   <div class="firing" role="status">
     <strong>{count} {count === 1 ? 'alert fires' : 'alerts fire'}</strong>
     {#each firing.slice(0, SHOWN_MAX) as { rule, key, count, activeAt } (key)}

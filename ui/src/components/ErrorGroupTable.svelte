@@ -1,0 +1,58 @@
+<!-- The first unresolved error groups of a service, or of all services. -->
+<script lang="ts">
+  import { fetchErrors } from '../api/errors'
+  import type { Scope } from '../api/findings'
+  import { query as ask } from '../api/query.svelte'
+  import { href, route } from '../state/route.svelte'
+  import { agoText } from '../state/time'
+  import { fullCount } from '../state/units'
+  import DataSection from './DataSection.svelte'
+  import { filters, serviceUrl } from './serviceLinks'
+
+  let { scope }: { scope: Scope } = $props()
+
+  const SHOWN_MAX = 6
+
+  const answer = ask((signal) => {
+    const { range, ...filter } = scope
+    return fetchErrors(range, filter, signal)
+  })
+  const groups = $derived(answer.data?.errors.filter(({ state }) => state !== 'resolved' && state !== 'ignored') ?? [])
+</script>
+
+<DataSection
+  title="Errors"
+  query={answer}
+  empty={groups.length === 0 && 'No unresolved errors in this range.'}
+  note={answer.data?.notes.join(' ')}
+  link={{ text: 'All errors', url: href('errors', { service: scope.service, ...filters() }) }}
+>
+  <table class="data">
+    <thead>
+      <tr>
+        <th>Error</th>
+        {#if !scope.service}<th>Service</th>{/if}
+        <th class="number">Count</th>
+        <th class="number optional">Last seen</th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each groups.slice(0, SHOWN_MAX) as group, at (at)}
+        <tr>
+          <td class="long cut" title={group.message}>
+            {#if group.isNew || group.state === 'regressed'}
+              <b class="level-warn">{group.isNew ? 'New' : 'Regressed'}</b>
+            {/if}
+            <a href={href('errors', { service: group.service, id: group.id, ...filters() })}>
+              <b>{group.type}</b>
+              {group.message}
+            </a>
+          </td>
+          {#if !scope.service}<td><a href={serviceUrl(group.service)}>{group.service}</a></td>{/if}
+          <td class="number">{fullCount(group.count)}</td>
+          <td class="number optional">{agoText(group.lastSeenMs, route.nowMs)}</td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+</DataSection>

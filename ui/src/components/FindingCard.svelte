@@ -1,0 +1,201 @@
+<!-- One finding: its cause, times, evidence and chart. Only an ongoing incident is red. -->
+<script lang="ts">
+  import { asApiError } from '../api/client'
+  import { setExpected, type Finding, type Report } from '../api/findings'
+  import { server } from '../api/info.svelte'
+  import { notice } from '../state/notice.svelte'
+  import Chart from './Chart.svelte'
+  import { momentText } from './figures'
+  import { CHART_FORMATS, evidenceLinks, findingLinks, KIND_TITLES, timesText } from './findingView'
+  import { serviceUrl } from './serviceLinks'
+
+  interface Props {
+    finding: Finding
+    report: Report
+    /** Called after the finding was marked as expected, or the mark was removed. */
+    changed: () => void
+  }
+  let { finding, report, changed }: Props = $props()
+
+  const NAMES_MAX = 8
+
+  let showsAllNames = $state(false)
+  let isSaving = $state(false)
+  let failure = $state('')
+
+  const { chart, service } = $derived(finding)
+  const { range } = $derived(report.scope)
+  const summary = $derived(report.services.find(({ name }) => name === service))
+  const format = $derived(CHART_FORMATS[chart.unit])
+  const colour = $derived({ now: '--bar-error', earlier: '--dim', worth_a_look: '--bar-info' }[finding.section])
+  const times = $derived(chart.values.map((_, at) => (chart.startMs + (at + 0.5) * chart.stepMs) / 1000))
+  // The chart may begin before the range, where it shows the baseline.
+  const chartRange = $derived({ startMs: Math.min(chart.startMs, range.startMs), endMs: range.endMs })
+
+  async function toggleExpected(): Promise<void> {
+    const isExpected = !finding.isExpected
+    isSaving = true
+    try {
+      await setExpected(finding.id, isExpected)
+      failure = ''
+      notice.show(isExpected ? 'Marked as expected. It is now under “Worth a look”.' : 'No longer marked as expected.')
+      changed()
+    } catch (error) {
+      failure = `The mark was not saved: ${asApiError(error).message}`
+    }
+    isSaving = false
+  }
+</script>
+
+{#snippet names(title: string, all: string[])}
+  {@const shown = showsAllNames ? all : all.slice(0, NAMES_MAX)}
+  {#if all.length > 0}
+    <p class="names">
+      <span class="dim">{title}</span>
+      {#each shown as name, at (at)}<a href={serviceUrl(name)}>{name}</a>{/each}
+      {#if shown.length < all.length}
+        <button class="button small quiet" onclick={() => (showsAllNames = true)}>
+          {all.length - shown.length} more
+        </button>
+      {/if}
+    </p>
+  {/if}
+{/snippet}
+
+<article class="finding card {finding.section}" style:--accent="var({colour})">
+  <div class="text">
+    <p class="row wrap">
+      {#if service}<a class="service" href={serviceUrl(service)}>{service}</a>{:else}<b>All services</b>{/if}
+      <span class="tag">{KIND_TITLES[finding.kind]}</span>
+      {#if finding.confidence === 'weak'}<span class="tag level-warn">Weak evidence</span>{/if}
+      {#if finding.isExpected}<span class="tag">Expected</span>{/if}
+      <span class="times">{timesText(finding, range)}</span>
+    </p>
+    <h3>{finding.summary}</h3>
+    <p class="row wrap actions">
+      {#each findingLinks(finding, summary, range) as { text, url } (text)}
+        <a class="button small" href={url}>{text}</a>
+      {/each}
+      {#if !server.start?.incident}
+        <button class="button small" disabled={isSaving} onclick={toggleExpected}>
+          {finding.isExpected ? 'Undo “expected”' : 'Mark as expected'}
+        </button>
+      {/if}
+    </p>
+    {#if failure}<p class="level-error" role="alert">{failure}</p>{/if}
+    {#if finding.evidence.length > 0}
+      <ul aria-label="Evidence">
+        {#each finding.evidence as fact, at (at)}
+          <li>
+            {#if fact.timeMs}<span class="dim">{momentText(fact.timeMs)}</span>{/if}
+            {fact.text}
+            {#each evidenceLinks(fact) as { text, url } (text)}<a href={url}>{text}</a>{/each}
+          </li>
+        {/each}
+      </ul>
+    {/if}
+    {@render names('Other possible causes:', finding.candidates)}
+    {@render names('Affected:', finding.affected)}
+  </div>
+  {#if chart.values.some((value) => value !== null)}
+    <figure>
+      <figcaption class="row dim">
+        <span class="cut gap" title={chart.title}>{chart.title}</span>
+        {#if chart.baseline !== null}<span class="baseline">baseline {format(chart.baseline)}</span>{/if}
+      </figcaption>
+      <div class="plot">
+        <Chart
+          label={chart.title}
+          range={chartRange}
+          {service}
+          {times}
+          series={[{ name: chart.title, colour, values: chart.values, fill: 0.12 }]}
+          {format}
+          min={0}
+          thresholds={chart.baseline === null ? [] : [{ value: chart.baseline, colour: '--edge' }]}
+          events={[{ ms: finding.startMs, endMs: finding.endMs ?? range.endMs, colour, text: 'Onset' }]}
+        />
+      </div>
+    </figure>
+  {/if}
+</article>
+
+<style>
+  article {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 10px 24px;
+    padding: 10px 14px 12px;
+    border-left: 3px solid var(--accent);
+  }
+  .text {
+    display: grid;
+    flex: 3 1 380px;
+    grid-template-columns: minmax(0, 1fr);
+    align-content: start;
+    gap: 6px;
+    min-width: 0;
+    overflow-wrap: anywhere;
+  }
+  .row {
+    row-gap: 4px;
+  }
+  .service {
+    font-weight: 600;
+  }
+  .tag {
+    padding: 0 6px;
+    border: 1px solid var(--line);
+    border-radius: 10px;
+    font-size: 11px;
+    line-height: 18px;
+  }
+  .times {
+    color: var(--dim);
+  }
+  .now .times {
+    color: var(--error);
+  }
+  h3 {
+    font-size: 14px;
+  }
+  ul {
+    margin-top: 2px;
+    padding-left: 16px;
+    list-style: disc;
+  }
+  li::marker {
+    color: var(--edge);
+  }
+  li a {
+    display: inline-block;
+    margin-right: 8px;
+    text-decoration: underline;
+  }
+  .names {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 10px;
+  }
+  figure {
+    flex: 2 1 280px;
+    min-width: 0;
+  }
+  figcaption {
+    font-size: 12px;
+  }
+  .baseline {
+    white-space: nowrap;
+  }
+  .baseline::before {
+    content: '';
+    display: inline-block;
+    width: 16px;
+    margin-right: 4px;
+    border-top: 1px dashed var(--edge);
+    vertical-align: middle;
+  }
+  .plot {
+    height: 124px;
+  }
+</style>

@@ -1,0 +1,100 @@
+<!-- The findings of a report in one ranked column. It says that nothing is wrong only if the present request was answered. -->
+<script lang="ts">
+  import type { Finding, Report, Scope } from '../api/findings'
+  import type { Query } from '../api/query.svelte'
+  import { incomplete } from '../state/incomplete.svelte'
+  import ErrorBox from './ErrorBox.svelte'
+  import FindingCard from './FindingCard.svelte'
+  import Waiting from './Waiting.svelte'
+
+  let { report, scope }: { report: Query<Report>; scope: Scope } = $props()
+
+  const SECTIONS: { name: Finding['section']; title: string; shownMax: number }[] = [
+    { name: 'now', title: 'Now', shownMax: 8 },
+    { name: 'earlier', title: 'Earlier', shownMax: 3 },
+    { name: 'worth_a_look', title: 'Worth a look', shownMax: 3 },
+  ]
+
+  let unfolded = $state<Record<string, boolean>>({})
+
+  const isStopped = $derived(!report.loading && !report.error && report.data?.scope !== scope)
+
+  function emptyText({ findings, services, notes }: Report): string {
+    if (findings.length + services.length === 0) {
+      return `${scope.service || 'No service'} sent ${scope.service ? 'no' : 'any'} requests or logs in this range.`
+    }
+    return notes.length > 0 || incomplete.reasons.length > 0
+      ? 'No ongoing incident was found, but the diagnosis has the limits that are noted on this page.'
+      : 'No ongoing incident was found.'
+  }
+</script>
+
+<div class="findings">
+  <Waiting query={report} />
+  {#if report.error}
+    <p class="level-error">
+      The diagnosis failed, so the present state is unknown.
+      {#if report.data}What follows is from an earlier answer.{/if}
+    </p>
+    <ErrorBox error={report.error} retry={() => report.again()} />
+  {:else if isStopped}
+    <p class="level-warn">
+      The diagnosis was stopped, so the present state is unknown.
+      <button class="button small" onclick={() => report.again()}>Try again</button>
+    </p>
+  {:else if !report.data}
+    <p class="dim" role="status">Diagnosing…</p>
+  {/if}
+  {#if report.data}
+    {@const data = report.data}
+    {#each SECTIONS as { name, title, shownMax } (name)}
+      {@const all = data.findings.filter(({ section }) => section === name)}
+      {@const shown = unfolded[name] ? all : all.slice(0, shownMax)}
+      {#if all.length > 0 || (name === 'now' && !report.error && !isStopped)}
+        <section aria-label={title}>
+          <h2>{title} {#if all.length > 0}<span class="dim">{all.length}</span>{/if}</h2>
+          {#each shown as finding, at (`${finding.id} ${at}`)}
+            <FindingCard {finding} report={data} changed={() => report.again()} />
+          {:else}
+            <p class="card empty" role="status">{emptyText(data)}</p>
+          {/each}
+          {#if shown.length < all.length}
+            <p>
+              <button class="button small" onclick={() => (unfolded[name] = true)}>
+                Show {all.length - shown.length} more
+              </button>
+            </p>
+          {/if}
+        </section>
+      {/if}
+    {/each}
+    {#if data.notes.length > 0}
+      <ul class="dim" aria-label="Notes">
+        {#each data.notes as note, at (at)}<li><b>Note:</b> {note}</li>{/each}
+      </ul>
+    {/if}
+  {/if}
+</div>
+
+<style>
+  .findings,
+  section {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 8px;
+  }
+  section + section {
+    margin-top: 10px;
+  }
+  h2 span {
+    margin-left: 4px;
+    font-weight: 400;
+  }
+  .empty {
+    padding: 10px 14px;
+  }
+  p,
+  ul {
+    overflow-wrap: anywhere;
+  }
+</style>

@@ -1,0 +1,85 @@
+// Estimates of calls from a sample of traces, for spans that span metrics have not counted.
+
+import type { Labels } from '../api/series'
+
+export interface Call {
+  from: string
+  to: string
+  /** The kind of `to`. */
+  kind: 'service' | 'database' | 'queue' | 'external'
+  perSecond: number
+  failedShare: number
+  p95S: number
+  /** Whether the figures come from a sample of traces. */
+  isEstimate: boolean
+}
+
+export const PEER_TITLES: Record<Call['kind'], string> = {
+  service: 'service',
+  database: 'database',
+  queue: 'queue',
+  external: 'outside host',
+}
+
+export interface SampledSpan {
+  id: string
+  seconds: number
+  /** The far end that its attributes name, or empty. */
+  peer: string
+  /** The selected attributes and intrinsics. */
+  values: Labels
+}
+
+type Ends = Pick<Call, 'from' | 'to'>
+
+export const keyOf = ({ from, to }: Ends): string => JSON.stringify([from, to])
+
+/** Whether the counted calls explain the request rate of some service. They do not if its spans arrived too late. */
+export function isCounted(counted: Call[], rates: Map<string, number>): boolean {
+  const received = new Map<string, number>()
+  for (const { to, perSecond } of counted) received.set(to, (received.get(to) ?? 0) + perSecond)
+  return [...rates].some(([name, rate]) => Math.abs((received.get(name) ?? 0) - rate) < 0.25 * rate)
+}
+
+const serviceOf = (span: SampledSpan | undefined) => span?.values['service.name'] ?? ''
+const parentOf = ({ values }: SampledSpan) => values['span:parentID'] ?? values.parentID ?? ''
+
+function peerKind({ values }: SampledSpan): Call['kind'] {
+  if (values['db.system.name'] || values['db.system'] || values['db.namespace'] || values['db.name']) return 'database'
+  return values.kind === 'producer' || values['messaging.system'] ? 'queue' : 'external'
+}
+
+/** The calls in `traces`. Their counts are scaled by `rates`, the exact requests per second of either end. */
+export function callsOf(traces: SampledSpan[][], rates: Map<string, number>): Call[] {
+  const found = new Map<string, Ends & { kind: Call['kind']; spans: SampledSpan[] }>()
+  const requests = new Map<string, number>()
+  const add = (ends: Ends, kind: Call['kind'], span: SampledSpan) => {
+    const call = found.get(keyOf(ends)) ?? { ...ends, kind, spans: [] }
+    call.spans.push(span)
+    found.set(keyOf(ends), call)
+  }
+  for (const trace of traces) {
+    const spans = new Map(trace.map((span) => [span.id, span]))
+    const parents = new Set(trace.map(parentOf))
+    for (const span of spans.values()) {
+      const [own, caller] = [serviceOf(span), serviceOf(spans.get(parentOf(span)))]
+      if (!own) continue
+      if (caller !== own) requests.set(own, (requests.get(own) ?? 0) + 1)
+      if (caller && caller !== own) add({ from: caller, to: own }, 'service', span)
+      const isUnanswered = span.values.kind === 'client' && !parents.has(span.id)
+      if (span.peer && (isUnanswered || span.values.kind === 'producer')) {
+        add({ from: own, to: span.peer }, peerKind(span), span)
+      }
+    }
+  }
+  const weight = (name: string) => (requests.has(name) ? (rates.get(name) ?? 0) / (requests.get(name) ?? 1) : 0)
+  return [...found.values()].map(({ from, to, kind, spans }) => ({
+    from,
+    to,
+    kind: requests.has(to) ? 'service' : kind,
+    perSecond: spans.length * (weight(to) || weight(from)),
+    failedShare: spans.filter(({ values }) => values.status === 'error').length / spans.length,
+    p95S: spans.map(({ seconds }) => seconds).sort((a, b) => a - b)[Math.floor(0.95 * spans.length)] ?? 0,
+    isEstimate: true,
+  }))
+}

@@ -1,0 +1,80 @@
+// Calls between services, and to databases, queues and outside hosts: from span metrics, or from a sample of traces.
+
+import { getJson } from '../api/client'
+import { meanOf, type Report } from '../api/findings'
+import { server as info } from '../api/info.svelte'
+import { fetchServiceCalls, type ServiceCalls } from '../api/server'
+import { attributesOf, type Attribute } from '../api/tempo'
+import type { TimeRange } from '../state/time'
+import { callsOf, isCounted, keyOf, type Call, type SampledSpan } from './callSample'
+import { PEER_ATTRIBUTES, peerCondition } from './serviceLinks'
+
+/** Parts of the range from which traces are sampled, traces of each part, and spans of each trace. */
+const [PARTS, TRACES, SPANS] = [6, 40, 100]
+
+const SELECTED = ['span:parentID', 'resource.service.name', 'status', 'kind']
+
+interface SearchAnswer {
+  traces?: { spanSets?: { spans?: { spanID?: string; durationNanos?: string; attributes?: Attribute[] }[] }[] }[]
+}
+
+/** The spans of traces from all parts of the range. With `name`, only traces in which it takes part. */
+async function sampleTraces(name: string, range: TimeRange, signal: AbortSignal): Promise<SampledSpan[][]> {
+  const own = name && `{ resource.service.name = ${JSON.stringify(name)} || ${peerCondition(name)} } && `
+  const q = `${own}{ } | select(${[...SELECTED, ...PEER_ATTRIBUTES.map((key) => `span.${key}`)].join(', ')})`
+  const lengthS = (range.endMs - range.startMs) / 1000 / PARTS
+  const parts = Array.from({ length: PARTS }, (_, at) => {
+    const start = range.startMs / 1000 + at * lengthS
+    const params = { q, start: Math.floor(start), end: Math.ceil(start + lengthS), limit: TRACES, spss: SPANS }
+    return getJson<SearchAnswer>('tempo/api/search', params, { signal })
+  })
+  return (await Promise.all(parts))
+    .flatMap(({ traces = [] }) => traces)
+    .map(({ spanSets = [] }) =>
+      spanSets
+        .flatMap(({ spans = [] }) => spans)
+        .map(({ spanID = '', durationNanos = '0', attributes }) => {
+          const values = attributesOf(attributes)
+          const peer = PEER_ATTRIBUTES.map((key) => values[key]).find(Boolean) ?? ''
+          return { id: spanID, seconds: Number(durationNanos) / 1e9, peer, values }
+        }),
+    )
+}
+
+const KINDS: Record<string, Call['kind']> = { database: 'database', virtual_node: 'external' }
+
+/** One call for each pair of client and server, which the server lists by type of connection. */
+function joined(counted: ServiceCalls[]): Call[] {
+  const calls = new Map<string, Call>()
+  for (const one of counted.toSorted((a, b) => b.requestsPerSecond - a.requestsPerSecond)) {
+    const ends = { from: one.client, to: one.server }
+    // `user` stands for clients that send no spans, so the server of such a call is a service.
+    const kind = one.client === 'user' ? 'service' : (KINDS[one.connectionType] ?? 'service')
+    const empty: Call = { ...ends, kind, perSecond: 0, failedShare: 0, p95S: one.p95Seconds, isEstimate: false }
+    const call = calls.get(keyOf(ends)) ?? empty
+    const failures = call.perSecond * call.failedShare + one.failuresPerSecond
+    call.perSecond += one.requestsPerSecond
+    call.failedShare = Math.min(1, failures / (call.perSecond || 1))
+    calls.set(keyOf(ends), call)
+  }
+  return [...calls.values()]
+}
+
+/** The calls that the services of a report make; for a report about one service, also those that it receives. */
+export async function fetchCalls({ scope, services }: Pick<Report, 'scope' | 'services'>, signal: AbortSignal): Promise<Call[]> {
+  const rates = new Map(services.map((one) => [one.name, meanOf(one.requestsPerSecond)]))
+  const isWanted = ({ from, to }: Call) =>
+    from !== to && (scope.service ? from === scope.service || to === scope.service : rates.has(from))
+  // An incident file of some services has whole traces, but only these services' part of the service graph.
+  const counted = info.start?.incident?.services.length ? [] : joined(await fetchServiceCalls(scope.range, signal))
+  const exact = counted.filter((call) => isWanted(call) && call.from !== 'user')
+  const isComplete = isCounted(counted, rates)
+  if (isComplete && !scope.service) return exact
+  const sampled = callsOf(await sampleTraces(scope.service, scope.range, signal), rates).filter(isWanted)
+  // Span metrics may name a peer by another attribute, so the second source adds only the kinds of peers that the first lacks.
+  const [first, second] = isComplete ? [exact, sampled] : [sampled, exact]
+  const keys = new Set(first.map(keyOf))
+  const peerKey = ({ from, kind }: Call) => keyOf({ from, to: kind })
+  const peers = new Set(first.filter(({ kind }) => kind !== 'service').map(peerKey))
+  return [...first, ...second.filter((call) => !keys.has(keyOf(call)) && !peers.has(peerKey(call)))]
+}

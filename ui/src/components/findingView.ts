@@ -1,0 +1,120 @@
+// The words, times and links of a finding.
+
+import {
+  hasData,
+  type Finding,
+  type FindingChart,
+  type FindingEvidence,
+  type FindingKind,
+  type ServiceSummary,
+} from '../api/findings'
+import { server } from '../api/info.svelte'
+import { href } from '../state/route.svelte'
+import type { TimeRange } from '../state/time'
+import { bytesText, percentText, secondsText, shortCount, threeDigits } from '../state/units'
+import { momentText, perSecondText } from './figures'
+import { errorLogsQuery, filters, logsQuery, peerUrl, REQUESTS, requestsUrl, spansQuery } from './serviceLinks'
+
+export const KIND_TITLES: Record<FindingKind, string> = {
+  errors: 'Errors',
+  latency: 'Latency',
+  network: 'Network',
+  unreachable: 'Unreachable',
+  retries: 'Retries',
+  queue_lag: 'Queue lag',
+  restarts: 'Restarts',
+  oom_kills: 'OOM kills',
+  saturation: 'Saturation',
+  traffic_drop: 'Traffic drop',
+  traffic_surge: 'Traffic surge',
+  silence: 'No data',
+  new_errors: 'New errors',
+  missing_operation: 'Missing operation',
+}
+
+export const CHART_FORMATS: Record<FindingChart['unit'], (value: number) => string> = {
+  share: percentText,
+  seconds: secondsText,
+  per_second: perSecondText,
+  bytes: bytesText,
+  cores: threeDigits,
+  number: shortCount,
+}
+
+/** `Ongoing since 12:23 (14 min)`, or `Ended: from 12:23 to 12:28 (5 min)`. */
+export function timesText({ startMs, endMs, occurrences }: Finding, range: TimeRange): string {
+  const isOlder = startMs <= range.startMs
+  const start = isOlder ? `before ${momentText(range.startMs)}` : momentText(startMs)
+  const minutes = Math.max(1, Math.round(((endMs ?? range.endMs) - startMs) / 60_000))
+  const times = endMs === null ? `Ongoing since ${start}` : `Ended: from ${start} to ${momentText(endMs)}`
+  const length = isOlder ? '' : ` (${secondsText(minutes * 60)})`
+  return times + length + (occurrences > 1 ? `, ${occurrences} times in this range` : '')
+}
+
+export interface FindingLink {
+  text: string
+  url: string
+}
+
+const QUERY_PAGES = {
+  logql: ['logs', 'Logs'],
+  promql: ['metrics', 'Metrics'],
+  traceql: ['traces', 'Traces'],
+} as const
+
+/** Links that open the query and the example trace of a fact. */
+export function evidenceLinks({ query, traceId }: FindingEvidence): FindingLink[] {
+  const links: FindingLink[] = []
+  if (query) {
+    const [page, text] = QUERY_PAGES[query.language]
+    links.push({ text, url: href(page, { q: query.text }) })
+  }
+  if (traceId) links.push({ text: 'Example trace', url: href('traces', { id: traceId }) })
+  return links
+}
+
+/** The duration in seconds above which a request counts as slow: twice the service's usual p95. */
+function slowLimitS({ chart, startMs }: Finding, { p95Seconds: { values } }: ServiceSummary, range: TimeRange): number {
+  const stepsBefore = Math.floor((values.length * (startMs - range.startMs)) / (range.endMs - range.startMs))
+  const before = values.slice(0, Math.max(0, stepsBefore)).filter((value) => value !== null)
+  const median = before.toSorted((a, b) => a - b)[before.length >> 1]
+  const usual = median ?? (chart.unit === 'seconds' ? chart.baseline : null) ?? 0
+  return Number(Math.max(0.001, 2 * usual).toPrecision(2))
+}
+
+/** The ways from a finding to the logs and traces of its cause. `summary` is missing for a database or a host. */
+export function findingLinks(finding: Finding, summary: ServiceSummary | undefined, range: TimeRange): FindingLink[] {
+  const { service, kind } = finding
+  const hasTraces = Boolean(server.start?.newestNs.traces)
+  if (!service) return []
+  if (!summary) {
+    const isCalled = hasTraces && finding.affected.length > 0
+    return isCalled ? [{ text: 'Calls to it', url: peerUrl(service) }] : []
+  }
+  const links: FindingLink[] = []
+  const add = (isUseful: boolean, text: string, url: string) => isUseful && links.push({ text, url })
+  const hasSpans = hasTraces && hasData(summary.requestsPerSecond)
+  const hasErrorLogs = hasData(summary.errorLineShare)
+  const hasFailures = hasSpans && hasData(summary.failedShare)
+  const logs = logsQuery(service)
+  add(hasErrorLogs, 'Its errors', href('logs', { q: errorLogsQuery(service) }))
+  if (kind === 'errors' || kind === 'new_errors') {
+    add(hasFailures, 'Failed traces', requestsUrl(service, 'status = error'))
+    const differs = hasErrorLogs
+      ? href('logs', { q: logs, view: 'differs' })
+      : href('traces', { q: spansQuery(service, REQUESTS), view: 'differs' })
+    add(hasErrorLogs || hasFailures, 'What differs when it fails?', differs)
+    add(hasErrorLogs || hasFailures, 'Error groups', href('errors', { service, ...filters() }))
+  } else if (kind === 'latency') {
+    const limitS = slowLimitS(finding, summary, range)
+    const box = [Math.max(range.startMs, finding.startMs), Math.round(finding.endMs ?? range.endMs), limitS, 0]
+    const differs = href('traces', { q: spansQuery(service, REQUESTS), view: 'differs', box: box.join('_') })
+    add(hasSpans, 'Slow traces', requestsUrl(service, `duration > ${limitS}s`))
+    add(hasSpans, 'What differs when it is slow?', differs)
+  } else {
+    add(hasData(summary.linesPerSecond), kind === 'silence' ? 'Its last logs' : 'Its logs', href('logs', { q: logs }))
+    add(hasFailures, 'Failed traces', requestsUrl(service, 'status = error'))
+    add(hasSpans && !hasFailures, 'Its traces', requestsUrl(service))
+  }
+  return links
+}

@@ -1,0 +1,62 @@
+// Queries and addresses for the data of one service.
+
+import { quoted } from '../language/tokens'
+import { href, route } from '../state/route.svelte'
+import type { Call } from './callSample'
+
+/** Spans that handle a request or a message. */
+export const REQUESTS = '(kind = server || kind = consumer)'
+
+/** Attributes that name the far end of a call, the most specific first. */
+export const PEER_ATTRIBUTES = [
+  'peer.service',
+  'db.namespace',
+  'db.name',
+  'messaging.destination.name',
+  'server.address',
+  'net.peer.name',
+  'db.system.name',
+  'db.system',
+  'messaging.system',
+]
+
+const anyEquals = (fields: string[], value: string) =>
+  `(${fields.map((field) => `${field} = ${JSON.stringify(value)}`).join(' || ')})`
+
+/** The environment and the namespace in the address. */
+export const filters = () => ({ environment: route.get('environment'), namespace: route.get('namespace') })
+
+/** TraceQL for the spans of a service that meet `conditions` and the filters in the address. */
+export function spansQuery(service: string, ...conditions: string[]): string {
+  const { environment, namespace } = filters()
+  const all = [
+    `resource.service.name = ${JSON.stringify(service)}`,
+    environment && anyEquals(['resource.deployment.environment.name', 'resource.deployment.environment'], environment),
+    namespace && anyEquals(['resource.k8s.namespace.name', 'resource.service.namespace'], namespace),
+    ...conditions,
+  ]
+  return `{ ${all.filter(Boolean).join(' && ')} }`
+}
+
+/** Condition for the client spans that name a database, a queue or an outside host. */
+export const peerCondition = (name: string): string =>
+  anyEquals(
+    PEER_ATTRIBUTES.map((key) => `span.${key}`),
+    name,
+  )
+
+export const logsQuery = (service: string): string => `{service_name=${quoted(service)}}`
+export const errorLogsQuery = (service: string): string =>
+  `${logsQuery(service)} | detected_level=~"error|critical|fatal"`
+
+export const serviceUrl = (name: string): string => href('service', { name, ...filters() })
+export const peerUrl = (name: string): string => href('traces', { q: `{ ${peerCondition(name)} }` })
+export const requestsUrl = (service: string, ...conditions: string[]): string =>
+  href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
+
+/** Address of the traces with a call, or of those in which it failed. */
+export function callUrl({ from, to, kind }: Call, isFailed: boolean): string {
+  const failed = isFailed ? 'status = error' : ''
+  const q = kind === 'service' ? `${spansQuery(from)} > ${spansQuery(to, failed)}` : spansQuery(from, peerCondition(to), failed)
+  return href('traces', { q })
+}

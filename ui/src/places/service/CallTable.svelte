@@ -1,0 +1,62 @@
+<!-- The callers of a service, or its dependencies. -->
+<script lang="ts">
+  import type { Query } from '../../api/query.svelte'
+  import { PEER_TITLES, type Call } from '../../components/callSample'
+  import DataSection from '../../components/DataSection.svelte'
+  import { orDash, perSecondText } from '../../components/figures'
+  import { callUrl, serviceUrl } from '../../components/serviceLinks'
+  import { percentText, secondsText } from '../../state/units'
+
+  interface Props {
+    service: string
+    calls: Query<Call[]>
+    /** The end of the calls that is listed. */
+    end: 'from' | 'to'
+  }
+  let { service, calls, end }: Props = $props()
+
+  const SHOWN_MAX = 50
+
+  const own = $derived(
+    (calls.data ?? [])
+      .filter((call) => call[end] !== service)
+      .sort((a, b) => b.perSecond * b.failedShare - a.perSecond * a.failedShare || b.perSecond - a.perSecond),
+  )
+  const note = $derived(
+    (own.some((call) => call.isEstimate) ? '≈ is estimated from a sample of traces. ' : '') +
+      (own.length > SHOWN_MAX ? `The first ${SHOWN_MAX} of ${own.length} are shown.` : ''),
+  )
+</script>
+
+<DataSection
+  title={end === 'from' ? 'Callers' : 'Dependencies'}
+  query={calls}
+  empty={own.length === 0 && 'None were found in the traces of this range.'}
+  {note}
+>
+  <table class="data">
+    <thead>
+      <tr>
+        <th>Name</th>
+        <th class="number">Calls</th>
+        <th class="number">Failed</th>
+        <th class="number">p95</th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each own.slice(0, SHOWN_MAX) as call, at (at)}
+        <tr>
+          <td class="long cut" title={call[end]}>
+            <a href={serviceUrl(call[end])}><b>{call[end]}</b></a>
+            {#if end === 'to' && call.kind !== 'service'}<span class="dim">{PEER_TITLES[call.kind]}</span>{/if}
+          </td>
+          <td class="number">
+            <a href={callUrl(call, false)}>{call.isEstimate ? '≈ ' : ''}{orDash(call.perSecond || null, perSecondText)}</a>
+          </td>
+          <td class="number"><a href={callUrl(call, true)}>{percentText(call.failedShare)}</a></td>
+          <td class="number">{orDash(call.p95S || null, secondsText)}</td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+</DataSection>

@@ -1,0 +1,75 @@
+<!-- The routes of a service over the range. A name selects its route for the charts, and a figure opens its traces. -->
+<script lang="ts">
+  import type { Query } from '../../api/query.svelte'
+  import DataSection from '../../components/DataSection.svelte'
+  import { orDash, perSecondText } from '../../components/figures'
+  import { requestsUrl } from '../../components/serviceLinks'
+  import { hrefHere, route } from '../../state/route.svelte'
+  import { percentText, secondsText } from '../../state/units'
+  import { QUANTILES, type Requests } from './requests'
+
+  let { requests }: { requests: Query<Requests> } = $props()
+
+  const SHOWN_MAX = 50
+
+  const { routes = [], family, hasSpans, scope } = $derived<Partial<Requests>>(requests.data ?? {})
+  const note = $derived(
+    [
+      family ? `From the metric ${family.counter}.` : 'From spans.',
+      family && hasSpans && 'It lacks spans that arrived late.',
+      'The figures cover the whole range, and percentiles are estimated from histograms.',
+      routes.length > SHOWN_MAX && `The busiest ${SHOWN_MAX} of ${routes.length} routes are shown.`,
+    ]
+      .filter(Boolean)
+      .join(' '),
+  )
+</script>
+
+{#snippet figure(text: string, name: string, condition: string)}
+  {#if hasSpans && scope}
+    <a href={requestsUrl(scope.service, `name = ${JSON.stringify(name)}`, condition)}>{text}</a>
+  {:else}{text}{/if}
+{/snippet}
+
+<DataSection
+  title="Routes"
+  query={requests}
+  empty={routes.length === 0 && 'No server spans or request metrics in this range.'}
+  note={routes.length > 0 && note}
+>
+  <table class="data">
+    <thead>
+      <tr>
+        <th>Route</th>
+        <th class="number">Requests</th>
+        <th class="number">Failed</th>
+        {#each QUANTILES as p (p)}<th class="number" class:optional={p !== 0.95}>p{p * 100}</th>{/each}
+      </tr>
+    </thead>
+    <tbody>
+      {#each routes.slice(0, SHOWN_MAX) as { name, perSecond, failedShare, latencies }, row (row)}
+        <tr class:chosen={name && name === route.get('route')}>
+          <td class="long cut" title={name}>
+            {#if name}<a href={hrefHere({ route: name })}><b>{name}</b></a>{:else}Without a route{/if}
+          </td>
+          <td class="number">{@render figure(perSecondText(perSecond), name, '')}</td>
+          <td class="number">{@render figure(percentText(failedShare), name, 'status = error')}</td>
+          {#each latencies as seconds, at (at)}
+            <td class="number" class:optional={at !== 1}>
+              {@render figure(orDash(seconds, secondsText), name, `duration > ${(0.8 * (seconds || 0)).toFixed(4)}s`)}
+            </td>
+          {/each}
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+</DataSection>
+
+<style>
+  .chosen {
+    background: var(--hover);
+  }
+  .number {
+    min-width: min(90px, 14vw);
+  }
+</style>

@@ -1,0 +1,100 @@
+<!-- Everything about one service. A database, a queue or an outside host has its findings and callers here. -->
+<script lang="ts">
+  import { fetchReport } from '../../api/findings'
+  import { server } from '../../api/info.svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { fetchCalls } from '../../components/calls'
+  import ErrorGroupTable from '../../components/ErrorGroupTable.svelte'
+  import FindingList from '../../components/FindingList.svelte'
+  import FiringAlerts from '../../components/FiringAlerts.svelte'
+  import ScopeFilters from '../../components/ScopeFilters.svelte'
+  import { logsQuery, peerUrl, spansQuery } from '../../components/serviceLinks'
+  import { go, href, route } from '../../state/route.svelte'
+  import CallTable from './CallTable.svelte'
+  import Operations from './Operations.svelte'
+  import { fetchRequests } from './requests'
+  import RouteTable from './RouteTable.svelte'
+  import ServiceCharts from './ServiceCharts.svelte'
+  import StatementTable from './StatementTable.svelte'
+
+  let { service }: { service: string } = $props()
+
+  const environment = $derived(route.get('environment'))
+  const namespace = $derived(route.get('namespace'))
+  const scope = $derived({ range: route.range, service, environment, namespace })
+  const routeName = $derived(route.get('route'))
+  const hasTraces = $derived(Boolean(server.start?.newestNs.traces))
+
+  const report = ask((signal) => fetchReport(scope, signal))
+  const requests = ask((signal) => fetchRequests(scope, signal))
+  // Without a report, calls that are estimated have no rate.
+  const calls = ask((signal) =>
+    hasTraces && (report.data || report.error) ? fetchCalls(report.data ?? { scope, services: [] }, signal) : undefined,
+  )
+  const isPeer = $derived(
+    requests.data?.routes.length === 0 && calls.data?.some(({ to, kind }) => to === service && kind !== 'service'),
+  )
+</script>
+
+<div class="service">
+  <header class="row wrap">
+    <h2 class="cut">{service}</h2>
+    {#if !isPeer}<a class="button" href={href('logs', { q: logsQuery(service) })}>Its logs</a>{/if}
+    {#if hasTraces}
+      <a class="button" href={isPeer ? peerUrl(service) : href('traces', { q: spansQuery(service) })}>Its traces</a>
+    {/if}
+    <span class="gap"></span>
+    <ScopeFilters report={report.data} />
+  </header>
+  {#if environment || namespace}
+    <p class="dim">
+      The filters apply to findings, errors and figures from spans. Metrics, log lines, calls and deployments are those of
+      all environments and namespaces.
+    </p>
+  {/if}
+  {#if server.has('alerts')}<FiringAlerts {service} />{/if}
+  <FindingList {report} {scope} />
+  {#if !isPeer}
+    <div class="row heading">
+      <h2 class="cut">{routeName ? `Route ${routeName}` : 'Overview'}</h2>
+      {#if routeName}<button class="button small" onclick={() => go({ route: null })}>All routes</button>{/if}
+    </div>
+    {#if requests.data}<ServiceCharts requests={requests.data} {routeName} />{/if}
+    <RouteTable {requests} />
+    <ErrorGroupTable {scope} />
+  {/if}
+  {#if hasTraces}
+    <div class="columns">
+      <CallTable {service} {calls} end="from" />
+      {#if !isPeer}<CallTable {service} {calls} end="to" />{/if}
+    </div>
+  {/if}
+  {#if requests.data?.hasSpans}<StatementTable requests={requests.data} />{/if}
+  {#if !isPeer}<div class="columns"><Operations {scope} /></div>{/if}
+</div>
+
+<style>
+  .service {
+    position: relative;
+    height: 100%;
+    overflow: auto;
+    padding: 10px 12px 24px;
+  }
+  header,
+  p {
+    margin-bottom: 8px;
+  }
+  header h2 {
+    margin-right: 8px;
+    font-size: 20px;
+    line-height: 28px;
+  }
+  .heading {
+    margin: 20px 0 6px;
+  }
+  .columns {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(380px, 100%), 1fr));
+    gap: 0 16px;
+  }
+</style>

@@ -1,0 +1,192 @@
+// Rate, errors and latency of a service: from its spans, or from metrics if there are no spans or too many.
+
+import { asApiError } from '../../api/client'
+import type { Scope } from '../../api/findings'
+import { server } from '../../api/info.svelte'
+import { fetchSeries, fetchValues, type InstantValue } from '../../api/prometheus'
+import type { Frame } from '../../api/series'
+import { fetchSpanSeries, fetchSpanValues } from '../../api/tempo'
+import { REQUESTS, spansQuery } from '../../components/serviceLinks'
+import { escapedRegex, quoted } from '../../language/tokens'
+import { niceStep, type TimeRange } from '../../state/time'
+
+export const QUANTILES = [0.5, 0.95, 0.99]
+
+/** Metrics of requests under the names that a library or a standard gives them. */
+interface Family {
+  counter: string
+  buckets: string
+  /** Selects the requests that a service handles. */
+  selector: (service: string) => string
+  /** Each selects the failed requests; a program has one of these labels. */
+  failed: string[]
+  route: string
+}
+
+/** The job of OpenTelemetry's metrics begins with the namespace of the service. */
+const ofJob = (service: string) => `job=~${quoted(`(.+/)?${escapedRegex(service)}`)}`
+
+const SPAN_METRICS: Family = {
+  counter: 'traces_spanmetrics_calls_total',
+  buckets: 'traces_spanmetrics_latency_bucket',
+  selector: (service) => `service=${quoted(service)}, span_kind=~"SPAN_KIND_SERVER|SPAN_KIND_CONSUMER"`,
+  failed: ['status_code="STATUS_CODE_ERROR"'],
+  route: 'span_name',
+}
+
+const FAMILIES: Family[] = [
+  SPAN_METRICS,
+  {
+    counter: 'http_server_request_duration_seconds_count',
+    buckets: 'http_server_request_duration_seconds_bucket',
+    selector: ofJob,
+    failed: ['http_response_status_code=~"5.."'],
+    route: 'http_route',
+  },
+  {
+    counter: 'http_requests_total',
+    buckets: 'http_request_duration_seconds_bucket',
+    selector: ofJob,
+    failed: ['code=~"5.."', 'status=~"5.."', 'status_code=~"5.."'],
+    route: 'handler',
+  },
+  {
+    counter: 'grpc_server_handled_total',
+    buckets: 'grpc_server_handling_seconds_bucket',
+    selector: ofJob,
+    failed: ['grpc_code=~"Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss"'],
+    route: 'grpc_method',
+  },
+]
+
+/** Spans of a tenant up to which the spans themselves are read. Span metrics are cheaper, but lack late spans. */
+const SPANS_MAX = 2_000_000
+/** Longest range of TraceQL metrics that the server accepts by default. */
+const SPANS_RANGE_MS_MAX = 86_400_000
+/** Least window of a rate in seconds: two samples of a target that is scraped once a minute. */
+const WINDOW_S_MIN = 150
+const POINTS = 60
+
+export interface Route {
+  name: string
+  perSecond: number
+  failedShare: number
+  /** Seconds, in the order of QUANTILES. */
+  latencies: (number | undefined)[]
+}
+
+export interface Requests {
+  scope: Scope
+  /** The metrics that were read; undefined if the spans were. */
+  family: Family | undefined
+  /** Whether the service sends spans. */
+  hasSpans: boolean
+  /** The busiest first. Empty if the service has no requests. */
+  routes: Route[]
+}
+
+export const lengthS = ({ startMs, endMs }: TimeRange): number => Math.ceil((endMs - startMs) / 1000)
+
+/** The value of the series whose labels include `labels`. */
+export const valueOf = (values: InstantValue[], labels: Record<string, string>): number | undefined =>
+  values.find((one) => Object.entries(labels).every(([name, value]) => (one.labels[name] ?? '') === value))?.value
+
+function routesOf(label: string, [all = [], failed = [], latencies = []]: InstantValue[][]): Route[] {
+  return all
+    .filter(({ value }) => value > 0)
+    .map(({ labels: { [label]: name = '' }, value }) => ({
+      name,
+      perSecond: value,
+      failedShare: (valueOf(failed, { [label]: name }) ?? 0) / value,
+      latencies: QUANTILES.map((p) => valueOf(latencies, { [label]: name, p: String(p) })),
+    }))
+    .sort((a, b) => b.perSecond - a.perSecond)
+}
+
+/** TraceQL for the rate of all requests, that of failed ones, and the quantiles with the label `p`. */
+const spanQueries = (service: string, condition: string, by: string) => [
+  `${spansQuery(service, REQUESTS, condition)} | rate()${by}`,
+  `${spansQuery(service, REQUESTS, condition, 'status = error')} | rate()${by}`,
+  `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
+]
+
+/** The same three in PromQL. */
+function metricQueries(family: Family, service: string, condition: string, by: string, windowS: number): string[] {
+  const rate = (metric: string, more = '') =>
+    `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${windowS}s])`
+  const quantile = (p: number) =>
+    `label_replace(histogram_quantile(${p}, sum by (le, ${by}) (${rate(family.buckets)})), "p", "${p}", "", "")`
+  return [
+    `sum by (${by}) (${rate(family.counter)})`,
+    `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`,
+    QUANTILES.map(quantile).join(' or '),
+  ]
+}
+
+async function fetchSpanRoutes({ service, range }: Scope, signal: AbortSignal): Promise<Route[]> {
+  if (!server.start?.newestNs.traces || range.endMs - range.startMs > SPANS_RANGE_MS_MAX) return []
+  const queries = spanQueries(service, '', ' by (name)')
+  const [counted] = await fetchValues(`sum(increase(${SPAN_METRICS.counter}[${lengthS(range)}s]))`, range.endMs, {
+    signal,
+  })
+  if ((counted?.value ?? 0) > SPANS_MAX) return []
+  return routesOf('name', await Promise.all(queries.map((query) => fetchSpanValues(query, range, { signal }))))
+}
+
+/** The routes of a service over the range, from the first source that has any. */
+export async function fetchRequests(scope: Scope, signal: AbortSignal): Promise<Requests> {
+  const { service, range } = scope
+  let failure: unknown
+  const routes = await fetchSpanRoutes(scope, signal).catch((error: unknown) => {
+    // Metrics may answer where spans exceed a limit.
+    if (signal.aborted || asApiError(error).status === 0) throw error
+    failure = error
+    return []
+  })
+  if (routes.length > 0) return { scope, family: undefined, hasSpans: true, routes }
+  for (const family of FAMILIES) {
+    const queries = metricQueries(family, service, '', family.route, Math.max(WINDOW_S_MIN, lengthS(range)))
+    const values = await Promise.all(queries.map((query) => fetchValues(query, range.endMs, { signal })))
+    const counted = routesOf(family.route, values)
+    if (counted.length > 0) return { scope, family, hasSpans: family === SPAN_METRICS, routes: counted }
+  }
+  if (failure) throw failure
+  return { scope, family: undefined, hasSpans: false, routes: [] }
+}
+
+export interface RequestSeries {
+  /** Unix seconds. */
+  times: number[]
+  perSecond: (number | null)[]
+  failedShare: (number | null)[]
+  /** Seconds, in the order of QUANTILES. */
+  latencies: (number | null)[][]
+}
+
+/** The figures over time, of one route or, if `route` is empty, of all. */
+export async function fetchRequestSeries(
+  { scope: { service, range }, family }: Requests,
+  route: string,
+  signal: AbortSignal,
+): Promise<RequestSeries> {
+  const stepS = niceStep(range, POINTS)
+  const queries = family
+    ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '', Math.max(WINDOW_S_MIN, stepS))
+    : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '')
+  const fetch = family ? fetchSeries : fetchSpanSeries
+  const [all, failed, latencies] = await Promise.all(queries.map((query) => fetch(query, range, stepS, { signal })))
+  // The range covers its first and last step only in part, so their rates would be too low.
+  const isWhole = (time: number) => (time - stepS) * 1000 >= range.startMs && time * 1000 <= range.endMs
+  const times = all?.times.filter(isWhole) ?? []
+  const aligned = (frame: Frame | undefined, p?: number) => {
+    const series = frame?.series.find(({ labels }) => p === undefined || Number(labels.p) === p)
+    return times.map((time) => series?.values[frame?.times.indexOf(time) ?? -1] ?? null)
+  }
+  const [perSecond, failures] = [aligned(all), aligned(failed)]
+  return {
+    times,
+    perSecond,
+    failedShare: perSecond.map((rate, at) => (rate ? (failures[at] ?? 0) / rate : null)),
+    latencies: QUANTILES.map((p) => aligned(latencies, p).map((value, at) => (perSecond[at] ? value : null))),
+  }
+}
