@@ -7,16 +7,16 @@ import type { Call } from './callSample'
 /** Spans that handle a request or a message. */
 export const REQUESTS = '(kind = server || kind = consumer)'
 
-/** Attributes that name the far end of a call, the most specific first. */
+/** Attributes that name the far end of a call, in the order in which the service graph tries them. */
 export const PEER_ATTRIBUTES = [
   'peer.service',
   'db.namespace',
   'db.name',
+  'db.system',
+  'db.system.name',
   'messaging.destination.name',
   'server.address',
   'net.peer.name',
-  'db.system.name',
-  'db.system',
   'messaging.system',
 ]
 

@@ -80,7 +80,7 @@
     title="SLOs"
     query={slos}
     empty={slos.data?.length === 0 && 'This service has no SLO.'}
-    link={{ text: 'All SLOs', url: href('alerts', { view: 'objectives' }) }}
+    link={{ text: 'All SLOs', url: href('slos') }}
   >
     <table class="data">
       <thead><tr><th>SLO</th><th class="number">Target</th><th class="number">Error budget left</th></tr></thead>
