@@ -13,7 +13,7 @@ export interface Incident {
   /** Minutes before the end at which it began, unless it came slowly, and at which it was over. */
   begins?: number
   ends?: number
-  /** What the page must say about it. */
+  /** What the first finding must say about it. */
   says: RegExp[]
   make: (endMs: number) => SystemData
 }
@@ -63,7 +63,13 @@ function request(random: Random, { stockMs, bankError, pricing, catalogError }: 
     service: 'inventory',
     name: 'reserve',
     ownMs: 2,
-    calls: [{ name: 'SELECT stock', ownMs: stockMs, attributes: { 'db.system.name': 'postgresql' } }],
+    calls: [
+      {
+        name: 'SELECT stock',
+        ownMs: stockMs,
+        attributes: { 'db.system.name': 'postgresql', 'db.query.text': 'SELECT amount FROM stock WHERE item = $1' },
+      },
+    ],
     log: ['info', `reserved ${random.int(1, 5)} items`],
   }
   const order: Operation = {
@@ -107,17 +113,30 @@ const joined = (one: SystemData, other: SystemData): SystemData => ({
 
 const before = (endMs: number, minutes: number) => endMs - minutes * MINUTE_MS
 
-const slowDatabase: Incident = {
+export const slowDatabase: Incident = {
   name: 'a slow database',
   begins: 22,
-  says: [/inventory is slow/, /(8\.\d|9|9\.\d) s instead of 2\d ms/, /SELECT stock/, /still/],
+  says: [
+    /^(inventory|postgresql) Latency/,
+    /inventory/,
+    /(8\.\d|9|9\.\d) s\b.*up from 2\d ms/,
+    /SELECT stock/,
+    /Ongoing/,
+  ],
   make: (endMs) => market(endMs, (ms) => (ms >= before(endMs, 22) ? { stockMs: 9000 } : {})),
 }
 
 /** It began hours ago, so only the day before tells what is usual. */
 const longSlowDatabase: Incident = {
   name: 'a database that is slow for hours',
-  says: [/inventory is slow/, /(8\.\d|9|9\.\d) s instead of 2\d ms/, /since before/, /SELECT stock/, /still/],
+  says: [
+    /^(inventory|postgresql) Latency/,
+    /inventory/,
+    /(8\.\d|9|9\.\d) s\b.*up from 2\d ms/,
+    /since before/,
+    /SELECT stock/,
+    /Ongoing/,
+  ],
   make: (endMs) =>
     joined(
       market(endMs - DAY_MS),
@@ -128,7 +147,7 @@ const longSlowDatabase: Incident = {
 const newVersion: Incident = {
   name: 'a deployment with a new message',
   begins: 25,
-  says: [/pricing/, /cannot parse price/, /1\.9\.0/],
+  says: [/^pricing/, /cannot parse price/, /1\.9\.0/],
   make(endMs) {
     const deployedMs = before(endMs, 25)
     const wrong: Operation = { ...pricing, log: ['error', 'cannot parse price "12,50": invalid decimal'] }
@@ -166,7 +185,7 @@ const busyHost: Incident = {
 const noisyHost: Incident = {
   name: 'one noisy host of 200',
   begins: 18,
-  says: [/worker/, /h150/, /I\/O error/],
+  says: [/^worker/, /h150/, /I\/O error/],
   make(endMs) {
     const random = new Random(13)
     const system = new System(random, () => ({}))
@@ -188,17 +207,17 @@ const bankOutage: Incident = {
   name: 'an outage of the bank that is over',
   begins: 28,
   ends: 15,
-  says: [/payment/, /connection refused/, /over since/],
+  says: [/^(payment|api\.bank\.example)/, /payment/, /connection refused/, /Ended/],
   make: (endMs) =>
     market(endMs, (ms) =>
       ms >= before(endMs, 28) && ms < before(endMs, 15) ? { bankError: 'bank: connection refused' } : {},
     ),
 }
 
-const brokenPod: Incident = {
+export const brokenPod: Incident = {
   name: 'one pod of six',
   begins: 16,
-  says: [/catalog/, /catalog-4/, /read-only file system/],
+  says: [/^catalog/, /catalog-4/, /read-only file system/],
   make(endMs) {
     let pod = ''
     return market(
@@ -216,7 +235,7 @@ const brokenPod: Incident = {
 const silentService: Incident = {
   name: 'a service that died',
   begins: 14,
-  says: [/mailer/, /nothing/],
+  says: [/^mailer No data/],
   make(endMs) {
     const random = new Random(14)
     const data = market(endMs)
@@ -232,7 +251,7 @@ const silentService: Incident = {
 const failingProgram: Incident = {
   name: 'failed requests in metrics alone',
   begins: 20,
-  says: [/api/, /fails in (19|2\d) %/, /only with instance = b/],
+  says: [/^api Errors/, /(19|2\d) ?%/, /instance = b/],
   make(endMs) {
     const random = new Random(15)
     const { data } = new System(random, () => ({}))
@@ -256,7 +275,7 @@ const failingProgram: Incident = {
 
 const fullDisk: Incident = {
   name: 'a disk that fills, in metrics alone',
-  says: [/db-2/, /disk/i, /9\d(\.\d)? %/],
+  says: [/db-2/, /disk/i, /9\d(\.\d)? ?%/],
   make(endMs) {
     const { data } = new System(new Random(16), () => ({}))
     for (const instance of ['db-1', 'db-2', 'db-3']) {
@@ -277,7 +296,7 @@ const fullDisk: Incident = {
 const deadProgram: Incident = {
   name: 'a program that does not answer, in metrics alone',
   begins: 12,
-  says: [/search-3/, /of search/, /does not answer/],
+  says: [/search-3/, /of search/, /was down/],
   make(endMs) {
     const { data } = new System(new Random(17), () => ({}))
     for (const instance of ['search-1', 'search-2', 'search-3']) {

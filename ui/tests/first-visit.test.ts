@@ -12,6 +12,8 @@ test('an empty server says how to send, and shows the first line without a reloa
   await pushText(server.url, { service_name: 'hello' }, [[Date.now(), 'my first line']])
   await page.getByRole('row', { name: /hello/ }).waitFor()
   await page.getByRole('link', { name: 'hello' }).click()
+  await page.getByText('No server spans or request metrics').waitFor()
+  await page.getByRole('link', { name: 'Its logs' }).click()
   await page.getByRole('grid', { name: 'Log lines' }).getByText('my first line').waitFor()
   expectNoErrors(page)
 })

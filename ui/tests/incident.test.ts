@@ -10,7 +10,7 @@ test('from a red number to the line, the trace, its slowest span, and back', asy
     addresses.push(page.url())
     expect(page.url()).toContain(`from=${startMs}`)
   }
-  // The table of errors, which may come earlier or later, names the service, too.
+  // The table of errors names the service, too.
   const row = page.getByRole('row', { name: /^payment [\d.]+\/s/ })
   await row.waitFor()
   const first = page.getByRole('row').nth(1)

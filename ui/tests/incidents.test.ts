@@ -15,12 +15,12 @@ async function openAfter(make: (endMs: number) => SystemData) {
   await pushSystem(server.url, make(endMs))
   const openedMs = performance.now()
   const page = await openPage(`${server.url}/ui/home?tz=utc`)
-  const causes = page.locator('.causes section')
+  const findings = page.locator('.finding')
   return {
     page,
     endMs,
     openedMs,
-    texts: async () => (await causes.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
+    texts: async () => (await findings.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
   }
 }
 
@@ -30,24 +30,22 @@ const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shif
 
 test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends }) => {
   const { page, endMs, openedMs, texts } = await openAfter(make)
-  const missing = async () => {
-    const all = await texts()
-    const lacks = all.map((text) => says.filter((one) => !one.test(text)))
-    return lacks.some((one) => one.length === 0) ? [] : [all, lacks]
-  }
-  await expect.poll(missing).toEqual([])
+  await page.getByRole('region', { name: 'Now' }).waitFor()
   expect(performance.now() - openedMs).toBeLessThan(NAMED_WITHIN_MS)
-  const named = (await texts()).find((text) => says.every((one) => one.test(text)))
-  const since = /\bsince (\d\d:\d\d)/.exec(named ?? '')?.[1]
+  const [named = ''] = await texts()
+  for (const pattern of says) expect.soft(named).toMatch(pattern)
+  const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
   if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)
-  if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(/over since (\d\d:\d\d)/.exec(named ?? '')?.[1])
+  if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(until)
+  const section = page.getByRole('region', { name: ends === undefined ? 'Now' : 'Earlier' })
+  expect(await section.locator('.finding').count()).toBe(1)
   expectNoErrors(page)
 })
 
 test('a small rate of errors that was always there is no headline', async () => {
   const { page, texts } = await openAfter(quietHour)
   await page.getByRole('row', { name: /^pricing [\d.]+\/s/ }).waitFor()
-  await page.waitForLoadState('networkidle')
+  await page.getByText('No ongoing incident was found').waitFor()
   expect(await texts()).toEqual([])
   expectNoErrors(page)
 })

@@ -52,7 +52,10 @@
       {@const shown = unfolded[name] ? all : all.slice(0, shownMax)}
       {#if all.length > 0 || (name === 'now' && !report.error && !isStopped)}
         <section aria-label={title}>
-          <h2>{title} {#if all.length > 0}<span class="dim">{all.length}</span>{/if}</h2>
+          <h2>
+            {title}
+            {#if all.length > 0}<span class="dim">{all.length}</span>{/if}
+          </h2>
           {#each shown as finding, at (`${finding.id} ${at}`)}
             <FindingCard {finding} report={data} changed={() => report.again()} />
           {:else}

@@ -61,7 +61,10 @@ function joined(counted: ServiceCalls[]): Call[] {
 }
 
 /** The calls that the services of a report make; for a report about one service, also those that it receives. */
-export async function fetchCalls({ scope, services }: Pick<Report, 'scope' | 'services'>, signal: AbortSignal): Promise<Call[]> {
+export async function fetchCalls(
+  { scope, services }: Pick<Report, 'scope' | 'services'>,
+  signal: AbortSignal,
+): Promise<Call[]> {
   const rates = new Map(services.map((one) => [one.name, meanOf(one.requestsPerSecond)]))
   const isWanted = ({ from, to }: Call) =>
     from !== to && (scope.service ? from === scope.service || to === scope.service : rates.has(from))

@@ -57,6 +57,7 @@ export const requestsUrl = (service: string, ...conditions: string[]): string =>
 /** Address of the traces with a call, or of those in which it failed. */
 export function callUrl({ from, to, kind }: Call, isFailed: boolean): string {
   const failed = isFailed ? 'status = error' : ''
-  const q = kind === 'service' ? `${spansQuery(from)} > ${spansQuery(to, failed)}` : spansQuery(from, peerCondition(to), failed)
+  const q =
+    kind === 'service' ? `${spansQuery(from)} > ${spansQuery(to, failed)}` : spansQuery(from, peerCondition(to), failed)
   return href('traces', { q })
 }

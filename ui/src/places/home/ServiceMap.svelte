@@ -134,7 +134,9 @@
             </a>
             {#if more}
               <foreignObject x="4" y={NODE_H - 6} width="80" height="22">
-                <button aria-label="Show the connections of {name}" onclick={() => showConnections(name)}>+{more}</button>
+                <button aria-label="Show the connections of {name}" onclick={() => showConnections(name)}>
+                  +{more}
+                </button>
               </foreignObject>
             {/if}
           </g>

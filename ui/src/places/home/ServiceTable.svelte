@@ -49,7 +49,13 @@
       format: secondsText,
       url: ({ name, p95Seconds }) => spansUrl(name, `duration > ${(0.8 * (p95Seconds.recent ?? 0)).toFixed(3)}s`),
     },
-    { key: LOGS, title: 'Logs', signal: LOGS, format: perSecondText, url: (one) => href('logs', { q: logsQuery(one.name) }) },
+    {
+      key: LOGS,
+      title: 'Logs',
+      signal: LOGS,
+      format: perSecondText,
+      url: (one) => href('logs', { q: logsQuery(one.name) }),
+    },
     {
       key: 'errorLineShare',
       title: 'Error logs',

@@ -53,7 +53,9 @@ function pointAt([a, b, c, d]: Curve, t: number): Point {
 
 const pathOf = (curves: Curve[]): string =>
   curves
-    .map(([start, ...rest], at) => `${at ? 'L' : 'M'}${start.x} ${start.y}C${rest.map((p) => `${p.x} ${p.y}`).join(' ')}`)
+    .map(
+      ([start, ...rest], at) => `${at ? 'L' : 'M'}${start.x} ${start.y}C${rest.map((p) => `${p.x} ${p.y}`).join(' ')}`,
+    )
     .join('')
 
 const covers = (label: Label, point: Point, width: number, height: number) =>

@@ -15,20 +15,19 @@ const KNOWN: Measure[] = [
   {
     title: 'CPU',
     needs: ['node_cpu_seconds_total'],
-    query:  `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{mode="idle"}[5m]))`,
+    query: `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{mode="idle"}[5m]))`,
     isShare: true,
   },
   {
     title: 'CPU',
     needs: ['system_cpu_time_seconds_total'],
-    query: 
-      `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{state="idle"}[5m]))`,
+    query: `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{state="idle"}[5m]))`,
     isShare: true,
   },
   {
     title: 'memory',
     needs: ['node_memory_MemAvailable_bytes', 'node_memory_MemTotal_bytes'],
-    query:  `1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes`,
+    query: `1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes`,
     isShare: true,
   },
   {
@@ -40,14 +39,12 @@ const KNOWN: Measure[] = [
   {
     title: 'CPU of pods',
     needs: ['container_cpu_usage_seconds_total'],
-    query: 
-      `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{pod!=""}[5m]))`,
+    query: `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{pod!=""}[5m]))`,
   },
   {
     title: 'memory of pods',
     needs: ['container_memory_working_set_bytes'],
-    query: 
-      `sum by (namespace, pod) (container_memory_working_set_bytes{container!="", pod!=""})`,
+    query: `sum by (namespace, pod) (container_memory_working_set_bytes{container!="", pod!=""})`,
   },
 ]
 
@@ -62,8 +59,5 @@ const GUESSED_MAX = 8
 export function measuresOf(names: Set<string>): Measure[] {
   const known = KNOWN.filter((measure) => measure.needs.every((name) => names.has(name)))
   const guessed = [...names].filter((name) => TELLING.test(name) && !NOT_TELLING.test(name)).slice(0, GUESSED_MAX)
-  return [
-    ...known,
-    ...guessed.map((name) => ({ title: name, needs: [name], query: name })),
-  ]
+  return [...known, ...guessed.map((name) => ({ title: name, needs: [name], query: name }))]
 }

@@ -51,7 +51,9 @@
             {#if end === 'to' && call.kind !== 'service'}<span class="dim">{PEER_TITLES[call.kind]}</span>{/if}
           </td>
           <td class="number">
-            <a href={callUrl(call, false)}>{call.isEstimate ? '≈ ' : ''}{orDash(call.perSecond || null, perSecondText)}</a>
+            <a href={callUrl(call, false)}>
+              {call.isEstimate ? '≈ ' : ''}{orDash(call.perSecond || null, perSecondText)}
+            </a>
           </td>
           <td class="number"><a href={callUrl(call, true)}>{percentText(call.failedShare)}</a></td>
           <td class="number">{orDash(call.p95S || null, secondsText)}</td>

@@ -48,8 +48,8 @@
   </header>
   {#if environment || namespace}
     <p class="dim">
-      The filters apply to findings, errors and figures from spans. Metrics, log lines, calls and deployments are those of
-      all environments and namespaces.
+      The filters apply to findings, errors and figures from spans. Metrics, log lines, calls and deployments are those
+      of all environments and namespaces.
     </p>
   {/if}
   {#if server.has('alerts')}<FiringAlerts {service} />{/if}

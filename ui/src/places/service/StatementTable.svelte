@@ -16,11 +16,18 @@
   const all = $derived(statements.data ?? [])
   const note = $derived(
     (requests.family ? `Only the last ${RECENT_MINUTES} minutes of the range were read. ` : '') +
-      (all.length > SHOWN_MAX ? `The ${SHOWN_MAX} of ${all.length} statements with the most total time are shown.` : ''),
+      (all.length > SHOWN_MAX
+        ? `The ${SHOWN_MAX} of ${all.length} statements with the most total time are shown.`
+        : ''),
   )
 </script>
 
-<DataSection title="Slow statements" query={statements} empty={all.length === 0 && 'No database spans were found.'} {note}>
+<DataSection
+  title="Slow statements"
+  query={statements}
+  empty={all.length === 0 && 'No database spans were found.'}
+  {note}
+>
   <table class="data">
     <thead>
       <tr>

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { brokenPod } from '../shop/incidents.ts'
+import { pushSystem } from '../shop/otlp.ts'
+import { expectNoErrors, openPage, pushText, startServer } from './harness.ts'
+
+test('a finding leads to its traces, is filtered and marked as expected, and a failed diagnosis is not calm', async () => {
+  const { url } = await startServer()
+  const data = brokenPod.make(Date.now())
+  for (const { resource } of data.spans) resource['deployment.environment.name'] = 'production'
+  await pushSystem(url, data)
+  await pushText(url, { service_name: 'sandbox', deployment_environment_name: 'test' }, [[Date.now(), 'started']])
+  const page = await openPage(`${url}/ui/home`)
+  const section = (name: string) => page.getByRole('region', { name, exact: true })
+  const calm = page.getByText('No ongoing incident was found')
+
+  await section('Service map').locator('.cause', { hasText: 'catalog' }).waitFor()
+  await section('Service map').locator('.peer', { hasText: 'postgresql' }).waitFor()
+  await section('Now').getByRole('link', { name: 'Example trace' }).first().click()
+  await page.getByText('list items').first().waitFor()
+  await page.goBack()
+
+  await section('Now').getByRole('button', { name: 'Mark as expected' }).click()
+  await calm.waitFor()
+  await page.reload()
+  await section('Worth a look').getByRole('button', { name: 'Undo' }).click()
+  await section('Now').locator('.finding').waitFor()
+
+  await page.getByLabel('Environment').selectOption('test')
+  await calm.waitFor()
+  expect(page.url()).toContain('environment=test')
+  expect(await section('Services').locator('td.name').allInnerTexts()).toEqual(['sandbox'])
+
+  await page.route('**/v1/findings?*', (route) => route.fulfill({ status: 503, body: 'the store is down' }))
+  await page.getByRole('button', { name: 'Refresh', exact: true }).click()
+  await page.getByText('the store is down').waitFor()
+  expect(await calm.count()).toBe(0)
+  expectNoErrors(page)
+})

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { slowDatabase } from '../shop/incidents.ts'
+import { pushSystem } from '../shop/otlp.ts'
+import { expectNoErrors, openPage, startServer } from './harness.ts'
+
+test('the page of a service has its routes, calls and statements, also for spans that arrived late', async () => {
+  const { url } = await startServer(['limits_config.metrics_generator_ingestion_time_range_slack=30s'])
+  await pushSystem(url, slowDatabase.make(Date.now()))
+  const page = await openPage(`${url}/ui/service?name=inventory`)
+  const section = (name: string) => page.getByRole('region', { name, exact: true })
+  const text = (name: string) => expect.poll(async () => (await section(name).innerText()).replace(/\s+/g, ' '))
+
+  await text('Now').toContain('SELECT stock')
+  // Three of ten requests to the market, which gets one a second, are orders.
+  await text('Routes').toMatch(/reserve 0\.[23]\d?\/s 0 % [\d.]+ ms [\d.]+ s [\d.]+ s/)
+  await text('Callers').toMatch(/checkout ≈ 0\.[23]\d?\/s/)
+  await text('Dependencies').toMatch(/postgresql database ≈ 0\.[23]\d?\/s/)
+  await text('Slow statements').toMatch(/SELECT amount FROM stock WHERE item = \$1 [\d,]+ [\d.]+ s/)
+  await section('Routes').getByRole('link', { name: 'reserve' }).click()
+  await page.getByRole('heading', { name: 'Route reserve' }).waitFor()
+
+  await page.goto(`${url}/ui/service?name=payment`)
+  await section('Dependencies').getByRole('link', { name: 'api.bank.example' }).click()
+  await page.getByRole('heading', { name: 'api.bank.example' }).waitFor()
+  await text('Callers').toContain('payment')
+  expectNoErrors(page)
+})
