@@ -1,45 +1,13 @@
-// Messages in lines: what most of them say, and when something was said for the first time.
+// Messages in lines: when one was logged for the first time, and by which version.
 
-import { constantOf, templateOf } from '../language/template'
+import { constantOf } from '../language/template'
 import { quoted } from '../language/tokens'
 import type { TimeRange } from '../state/time'
 import { fetchLines, type Line } from './loki'
 import type { Deployment } from './server'
 
-export interface Message {
-  /** One of the texts. */
-  text: string
-  /** Template that all of them have. */
-  template: string
-  count: number
-  lines: Line[]
-}
-
-const TEXT_CHARS_MAX = 160
 /** Shorter texts stand in many lines that say something else. */
 const CONSTANT_CHARS_MIN = 6
-
-/** The message in a line of JSON or logfmt, or else the line. */
-function messageOf(text: string): string {
-  const found =
-    /"(?:msg|message|error|err)"\s*:\s*"((?:[^"\\]|\\.)+)"|\b(?:msg|message|error|err)="((?:[^"\\]|\\.)+)"/.exec(text)
-  return (found?.[1] ?? found?.[2] ?? text).slice(0, TEXT_CHARS_MAX)
-}
-
-/** What `lines` say, the most frequent first. */
-export function messagesOf(lines: Line[]): Message[] {
-  const found = new Map<string, Message>()
-  for (const line of lines) {
-    const text = messageOf(line.shown)
-    const template = templateOf(text)
-    const known = found.get(template)
-    if (known) {
-      known.count += 1
-      known.lines.push(line)
-    } else found.set(template, { text, template, count: 1, lines: [line] })
-  }
-  return [...found.values()].sort((a, b) => b.count - a.count)
-}
 
 /** The first line of a selector with a template, in a range; undefined if there is none, or if its text cannot be searched for. */
 export async function fetchFirstLine(

@@ -257,30 +257,6 @@ export async function fetchDeployments({ startMs, endMs }: TimeRange, signal?: A
   return (await getJson<{ deployments: Deployment[] }>(`${API}deployments`, params, { signal })).deployments
 }
 
-/** What is known about a service that fails; the same that alerts carry. */
-export interface Evidence {
-  /** What most of its errors say. */
-  message: {
-    text: string
-    /** LogQL for the lines that say so. */
-    query: string
-    /** Share of all its lines. */
-    share: number
-    /** The same before; null if there were no lines. */
-    before: number | null
-  } | null
-  /** The version that it began to run just before. */
-  deployment: { version: string; previous: string; timeMs: number } | null
-}
-
-/** Evidence for a service that fails since the start of a range. */
-export const fetchEvidence = (
-  service: string,
-  { startMs, endMs }: TimeRange,
-  signal?: AbortSignal,
-): Promise<Evidence> =>
-  getJson(`${API}evidence`, { service, start: nanoseconds(startMs), end: nanoseconds(endMs) }, { signal })
-
 export interface ServiceCalls {
   client: string
   server: string

@@ -99,36 +99,6 @@ export async function fetchSearchCost(query: string, range: TimeRange, limit: nu
   }
 }
 
-export interface CallSpan {
-  id: string
-  parentId: string
-  service: string
-  isError: boolean
-}
-
-/** Spans of some traces with their parents, to see who calls whom. */
-export async function fetchCallSpans(range: TimeRange, traces: number, signal?: AbortSignal): Promise<CallSpan[][]> {
-  const q = '{ } | select(span:parentID, resource.service.name, status)'
-  const found = await getJson<SearchAnswer>(
-    `${API}search`,
-    { q, ...seconds(range), limit: traces, spss: 100 },
-    { signal },
-  )
-  return (found.traces ?? []).map((trace) =>
-    (trace.spanSets ?? []).flatMap(({ spans = [] }) =>
-      spans.map(({ spanID = '', attributes }) => {
-        const values = attributesOf(attributes)
-        return {
-          id: spanID,
-          parentId: values['span:parentID'] ?? values.parentID ?? '',
-          service: values['service.name'] ?? '',
-          isError: values.status === 'error',
-        }
-      }),
-    ),
-  )
-}
-
 interface SpanSeries {
   labels?: Attribute[]
   samples?: { timestampMs: string; value?: number }[]

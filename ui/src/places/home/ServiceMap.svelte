@@ -22,7 +22,7 @@
   const ROWS_MAX = 9
   const HEIGHT_MAX = 720
   const [ZOOM_MIN, ZOOM_STEP] = [0.02, 1.4]
-  /** The smallest zoom at which a map opens. Text is hard to read below it. */
+  /** The smallest zoom at which a folded map opens. Text is hard to read below it. */
   const LEGIBLE_ZOOM = 0.75
   const [FAILING_SHARE, NOTICEABLE_SHARE] = [0.02, 0.005]
   const NAME_CHARS_MAX = 20
@@ -53,7 +53,7 @@
   const lines = $derived(drawLines(map, labelOf))
   const most = $derived(Math.max(0.001, ...all.map((call) => call.perSecond)))
   const [width, height] = $derived([x(map.columns) - GAP_X + 16, y(map.rows)])
-  const zoom = $derived(chosenZoom ?? Math.min(1, Math.max(LEGIBLE_ZOOM, roomW / width)))
+  const zoom = $derived(chosenZoom ?? Math.min(1, Math.max(isUnfolded ? ZOOM_MIN : LEGIBLE_ZOOM, roomW / width)))
 
   function labelOf({ perSecond, failedShare }: Call): string {
     return perSecondText(perSecond) + (failedShare > NOTICEABLE_SHARE ? ` · ${percentText(failedShare)}` : '')
@@ -70,8 +70,13 @@
   }
 
   function showConnections(name: string): void {
-    isUnfolded = wanted === name
+    setUnfolded(wanted === name)
     wanted = name
+  }
+
+  function setUnfolded(value: boolean): void {
+    isUnfolded = value
+    chosenZoom = undefined
   }
 </script>
 
@@ -81,7 +86,7 @@
     {#if wanted}<button class="button small" onclick={() => (wanted = '')}>All services</button>{/if}
     {#if folded.length < matching.length}
       <span class="dim">{shown.length} of {matching.length} connections</span>
-      <button class="button small" onclick={() => (isUnfolded = !isUnfolded)}>{isUnfolded ? 'Fold' : 'Unfold'}</button>
+      <button class="button small" onclick={() => setUnfolded(!isUnfolded)}>{isUnfolded ? 'Fold' : 'Unfold'}</button>
     {/if}
     <span class="gap"></span>
     {#if shown.length > 0}

@@ -25,6 +25,13 @@ test('a folded map keeps failing calls, then busy ones', () => {
   expect(foldCalls(calls, 3, new Map([['s7', 'cause']])).map(({ to }) => to)).toEqual(['s0', 's7', 's133'])
 })
 
+test('a map of 300 services wraps its tall column, and no boxes overlap', () => {
+  const calls = Array.from({ length: 299 }, (_, at) => call('gateway', `s${at}`))
+  const { services, rows } = layout(namesIn(calls), calls)
+  expect(rows).toBeLessThan(40)
+  expect(new Set([...services.values()].map(({ column, row }) => `${column} ${row}`)).size).toBe(300)
+})
+
 test('labels avoid the point where two lines cross', () => {
   const calls = [call('a', 'c'), call('a', 'd'), call('b', 'c'), call('b', 'd')]
   const labels = drawLines(layout(namesIn(calls), calls), () => '1/s').flatMap(({ label }) => label ?? [])

@@ -35,9 +35,30 @@ function columnsOf(services: string[], calls: Call[]): Map<string, number> {
   return new Map([...columns].map(([name, column]) => [name, used.indexOf(column)]))
 }
 
+/** Calls beyond which a map is packed, and the rows of a packed map. */
+const [SPREAD_CALLS_MAX, PACKED_ROWS] = [150, 32]
+
+/** Wraps tall columns, so that hundreds of services fill the width of a screen. Lines pass behind the boxes. */
+function packed(columns: Map<string, number>, calls: Call[]): MapLayout {
+  const services = new Map<string, MapPoint>()
+  let column = 0
+  for (const depth of [...new Set(columns.values())].sort((a, b) => a - b)) {
+    const names = [...columns.keys()].filter((name) => columns.get(name) === depth)
+    const rows = Math.ceil(names.length / Math.ceil(names.length / PACKED_ROWS))
+    const top = (PACKED_ROWS - rows) / 2
+    for (const [at, name] of names.entries()) {
+      services.set(name, { column: column + Math.floor(at / rows), row: top + (at % rows) })
+    }
+    column += Math.ceil(names.length / rows)
+  }
+  const lines = calls.map((call) => ({ call, points: [call.from, call.to].flatMap((end) => services.get(end) ?? []) }))
+  return { services, lines, columns: column, rows: PACKED_ROWS }
+}
+
 /** Places services in columns. Lines over several columns get places of their own between the services. */
 export function layout(services: string[], calls: Call[]): MapLayout {
   const columns = columnsOf(services, calls)
+  if (calls.length > SPREAD_CALLS_MAX) return packed(columns, calls)
   const cells: string[][] = []
   const before = new Map<string, string[]>()
   const add = (column: number, key: string) => (cells[column] = [...(cells[column] ?? []), key])

@@ -23,7 +23,7 @@
       .sort((a, b) => b.perSecond * b.failedShare - a.perSecond * a.failedShare || b.perSecond - a.perSecond),
   )
   const note = $derived(
-    (own.some((call) => call.isEstimate) ? '≈ is estimated from a sample of traces. ' : '') +
+    (own.some((call) => call.isEstimate) ? 'Rows with ≈ are estimated from a sample of traces. ' : '') +
       (own.length > SHOWN_MAX ? `The first ${SHOWN_MAX} of ${own.length} are shown.` : ''),
   )
 </script>

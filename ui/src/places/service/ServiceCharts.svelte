@@ -49,7 +49,6 @@
         series={all}
         {format}
         min={0}
-        softMax={format === percentText ? 0.05 : undefined}
         stacked={all === levels}
       />
     </div>
