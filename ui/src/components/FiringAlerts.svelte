@@ -7,6 +7,9 @@
   import { agoText } from '../state/time'
   import { rulesOf, unsilenced, withPostedAlerts } from '../api/alertRules'
 
+  /** With `service`, only the alerts whose labels name it. */
+  let { service = '' }: { service?: string } = $props()
+
   const SHOWN_MAX = 6
   const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
 

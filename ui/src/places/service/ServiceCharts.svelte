@@ -41,16 +41,7 @@
       {/if}
     </figcaption>
     <div>
-      <Chart
-        label={title}
-        {service}
-        {range}
-        {times}
-        series={all}
-        {format}
-        min={0}
-        stacked={all === levels}
-      />
+      <Chart label={title} {service} {range} {times} series={all} {format} min={0} stacked={all === levels} />
     </div>
   </figure>
 {/snippet}
