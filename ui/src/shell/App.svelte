@@ -21,9 +21,11 @@
   const OTHERS_AFTER_MS = 2000
   const OTHERS: (() => Promise<unknown>)[] = [
     ...PLACE_LIST.map((one) => one.load),
+    () => import('./paletteEntries'),
     () => import('../components/chart'),
     () => import('../components/codemirror'),
     () => import('../places/logs/Differs.svelte'),
+    () => import('../places/logs/LineDetail.svelte'),
     () => import('../places/logs/Patterns.svelte'),
     () => import('../places/logs/MetricResult.svelte'),
   ]

@@ -2,8 +2,9 @@
      open what they name, and other numbers and addresses what happened to them. -->
 <script lang="ts">
   import Dialog from '../components/Dialog.svelte'
+  import { loadPart } from '../state/parts'
   import { open } from '../state/route.svelte'
-  import { findEntries, loadEntries, type PaletteEntry } from './palette'
+  import { findEntries, type PaletteEntry } from './palette'
   import type { Place } from './places'
 
   let { places, close }: { places: Place[]; close: () => void } = $props()
@@ -13,7 +14,9 @@
   let all = $state.raw<PaletteEntry[]>([])
   const found = $derived(findEntries(text, all))
 
-  $effect(() => loadEntries(places, (entries) => (all = entries)))
+  let source = $state.raw<typeof import('./paletteEntries')>()
+  void loadPart(() => import('./paletteEntries')).then((module) => (source = module))
+  $effect(() => source?.loadEntries(places, (entries) => (all = entries)))
 
   function choose(entry: PaletteEntry | undefined): void {
     if (!entry) return

@@ -38,7 +38,6 @@
   import FieldPanel from './FieldPanel.svelte'
   import Histogram from './Histogram.svelte'
   import { searchedTexts } from './line'
-  import LineDetail from './LineDetail.svelte'
   import { LineLoader } from './lines.svelte'
   import LogList from './LogList.svelte'
   import NoLines from './NoLines.svelte'
@@ -81,6 +80,12 @@
 
   $effect(() => {
     requestAnimationFrame(() => setTimeout(() => (isEditorDrawn = true)))
+  })
+  // The detail of a line is not part of the first view, and is loaded with the first lines.
+  let LineDetail = $state.raw<typeof import('./LineDetail.svelte').default>()
+  $effect(() => {
+    if (!LineDetail && lines.length > 0)
+      void loadPart(() => import('./LineDetail.svelte')).then((part) => (LineDetail = part?.default))
   })
   // The editor follows the address, for Back and for clicks that edit the query.
   $effect(() => {
@@ -334,7 +339,7 @@
         {/if}
       </div>
     </section>
-    {#if opened}
+    {#if opened && LineDetail}
       <LineDetail
         line={opened}
         {around}

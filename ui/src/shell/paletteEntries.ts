@@ -1,0 +1,127 @@
+// Entries of the palette: pages, actions, and names that come from the server. The first view does not load them.
+
+import { fetchRules } from '../api/alerts'
+import { fetchLabelValues } from '../api/loki'
+import { fetchMetricLabelValues } from '../api/prometheus'
+import { listDocuments, readDocument } from '../api/server'
+import { fetchTagValues } from '../api/tempo'
+import { rulesOf } from '../api/alertRules'
+import { queryFor, metricKind } from '../language/promql'
+import { quoted } from '../language/tokens'
+import { go, href, lastHref, open, route, serverPath, type Changes, type PlaceName } from '../state/route.svelte'
+import { pastQueries, settings } from '../state/settings.svelte'
+import type { PaletteEntry, SavedView } from './palette'
+import type { Place } from './places'
+
+const SYNONYMS: Partial<Record<PlaceName, string>> = {
+  home: 'findings diagnosis services map',
+  errors: 'exceptions issues stack traces',
+  kubernetes: 'kubernetes nodes workloads',
+  boards: 'boards grafana',
+  slos: 'objectives error budgets burn rate',
+}
+
+/** Views inside pages: title, page, parameters, and other words that find the view. */
+const VIEWS: [string, PlaceName, Changes, string?][] = [
+  ['Firing alerts', 'alerts', { view: 'active' }],
+  ['Alert rules', 'alerts', { view: 'all' }, 'recording'],
+  ['New alert rule', 'alerts', { new: true }, 'create'],
+  ['Silences', 'alerts', { view: 'silences' }, 'mute maintenance'],
+  ['Routes', 'alerts', { view: 'routes' }, 'delivery notification policies'],
+  ['Receivers', 'alerts', { view: 'receivers' }, 'delivery contact points slack email pagerduty webhook'],
+  ['On call', 'alerts', { view: 'on-call' }, 'on-call oncall schedules escalation overrides'],
+  ['Notifications', 'alerts', { view: 'notifications' }, 'delivery history'],
+  ['Alert noise', 'alerts', { view: 'noise' }],
+  ['Agents', 'server', { view: 'agents' }],
+  ['Slow queries', 'server', { view: 'queries' }],
+  ['Storage and cardinality', 'server', { view: 'space' }],
+  ['Limits', 'server', { view: 'limits' }],
+  ['Configuration', 'server', { view: 'config' }, 'settings'],
+]
+
+function pageEntries(places: Place[]): PaletteEntry[] {
+  const views = VIEWS.filter(([, name]) => places.some((place) => place.name === name))
+  return [
+    ...places.map(({ title, name }) => ({ title, kind: 'page', synonyms: SYNONYMS[name], url: lastHref(name) })),
+    ...views.map(([title, name, changes, synonyms]) => ({ title, kind: 'page', synonyms, url: href(name, changes) })),
+  ]
+}
+
+/** The page of each service that has logs or spans, and the logs of those that have some. */
+async function serviceEntries(signal: AbortSignal): Promise<PaletteEntry[]> {
+  const [logged, traced] = await Promise.all([
+    fetchLabelValues('service_name', route.range, '', signal).catch(() => []),
+    fetchTagValues('resource.service.name', route.range, '', signal).catch(() => []),
+  ])
+  const names = [...new Set([...logged, ...traced.map(({ value }) => value)])]
+  return [
+    ...names.map((name) => ({ title: name, kind: 'service', url: href('service', { name }) })),
+    ...logged.map((name) => ({
+      title: name,
+      kind: 'logs of service',
+      url: href('logs', { q: `{service_name=${quoted(name)}}` }),
+    })),
+  ]
+}
+
+const ruleEntries = async (signal: AbortSignal): Promise<PaletteEntry[]> =>
+  rulesOf(await fetchRules(signal)).map(({ rule, key }) => ({
+    title: rule.name,
+    kind: `${rule.type} rule`,
+    url: href('alerts', { view: 'all', alert: key }),
+  }))
+
+/** Calls `update` with more entries as they arrive. Returns a function that ends it. */
+export function loadEntries(places: Place[], update: (entries: PaletteEntry[]) => void): () => void {
+  const controller = new AbortController()
+  const { signal } = controller
+  const entries: PaletteEntry[] = [
+    ...pageEntries(places),
+    { title: 'Light theme', kind: 'action', run: () => settings.setTheme('light') },
+    { title: 'Dark theme', kind: 'action', run: () => settings.setTheme('dark') },
+    { title: 'System theme', kind: 'action', run: () => settings.setTheme('auto') },
+    { title: 'Times in UTC', kind: 'action', run: () => go({ tz: 'utc' }) },
+    ...pastQueries().map(({ place, text }) => ({
+      title: text,
+      kind: `past query in ${place}`,
+      url: href(places.find((one) => one.name === place)?.name ?? 'logs', { q: text }),
+    })),
+  ]
+  const add = async (load: Promise<PaletteEntry[]>) => {
+    try {
+      entries.push(...(await load))
+      if (!signal.aborted) update([...entries])
+    } catch {
+      // Without this kind of data the others remain.
+    }
+  }
+  update([...entries])
+  const { range } = route
+  void add(serviceEntries(signal))
+  if (places.some(({ name }) => name === 'alerts')) void add(ruleEntries(signal))
+  void add(
+    fetchMetricLabelValues('__name__', range, undefined, signal).then((names) =>
+      names.map((name) => ({
+        title: name,
+        kind: 'metric',
+        url: href('metrics', { q: queryFor(name, metricKind(name, undefined)) }),
+      })),
+    ),
+  )
+  void add(
+    listDocuments('board', signal).then((boards) =>
+      boards.map((board) => ({ title: board.title, kind: 'dashboard', url: href('boards', { board: board.name }) })),
+    ),
+  )
+  void add(
+    listDocuments('view', signal).then((views) =>
+      views.map((view) => ({ title: view.title, kind: 'saved view', run: () => void openView(view.name) })),
+    ),
+  )
+  return () => controller.abort()
+}
+
+async function openView(name: string): Promise<void> {
+  const { content } = await readDocument<SavedView>('view', name)
+  open(`${serverPath}ui/${content.address}`)
+}
