@@ -152,13 +152,13 @@ test('an import names everything that will be missing', () => {
       [{ name: 'sister', title: 'Sister' }],
     ),
   ).toEqual([
-    '“A”, “B”: asks postgres. Only logs, metrics and traces of this server are here.',
+    '“A”, “B”: queries postgres. Only logs, metrics and traces of this server are here.',
     '“D”: the transformation heatmap is left out.',
     '“B”: Its alert is not taken over. Make a rule of it under Alerts.',
     '“C”: Expressions over other queries are not calculated.',
     'The variable group is of the kind groupby and keeps its stored value.',
-    'The variable user asks mysql, which is not here, and keeps its stored value.',
-    'The annotation “Deploys” asks elasticsearch, which is not here.',
+    'The variable user queries mysql, which is not here, and keeps its stored value.',
+    'The annotation “Deploys” queries elasticsearch, which is not here.',
     'The annotation “Notes” marks what people wrote into Grafana, which is not part of a dashboard.',
     'Links to “brother” appear as soon as these dashboards are here, too.',
   ])

@@ -32,7 +32,10 @@
 
   /** Services of earlier answers stay in the menu while it is narrowed to one. */
   let known: string[] = []
-  const services = $derived((known = [...new Set([...known, service, ...all.map((one) => one.service)])].sort()))
+  const services = $derived.by(() => {
+    known = [...new Set([...known, service, ...all.map((one) => one.service)])].sort()
+    return known
+  })
 
   const urlOf = (group: ErrorGroup) => hrefHere({ id: group.id, of: group.service })
 </script>
