@@ -19,6 +19,9 @@ const MUCH: f64 = 0.3;
 /// Ratio of calls for each request from which the caller multiplies them.
 const MULTIPLE_MIN: f64 = 1.6;
 
+/// Rise of the failed share from which more calls may be retries of failed ones.
+const RETRIED_SHARE_MIN: f64 = 0.1;
+
 /// The end of a walk: the cause, its kind of problem, and the figure that shows it.
 struct Verdict {
     cause: usize,
@@ -206,7 +209,16 @@ impl<'a> Walk<'a> {
             return self.network(id);
         }
         match self.enter(edge.server) {
-            Some((subject, load)) => self.slow_requests(edge.server, subject, load),
+            Some((subject, load)) => {
+                let found = self.slow_requests(edge.server, subject, load);
+                // The mean of all requests may hide that those of this client are slow.
+                let (usual, mean) = episode.levels(&load.seconds, &load.count);
+                if found.subject == subject && mean < 1.2 * usual {
+                    Verdict { subject: Subject::Calls(id), ..found }
+                } else {
+                    found
+                }
+            }
             None => verdict(edge.server, Kind::Latency, Subject::Calls(id), Kind::Latency),
         }
     }
@@ -260,8 +272,11 @@ impl<'a> Walk<'a> {
         let is_used =
             |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
         let others = self.system.incoming(edge.server).filter(is_used).map(|(_, other)| rise(other));
-        let is_alone = others.reduce(f64::max).is_some_and(|most| most < rise(edge) / 20.0);
-        if is_alone || distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source) {
+        let is_clients = match others.reduce(f64::max) {
+            Some(most) => most < rise(edge) / 20.0,
+            None => distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source),
+        };
+        if is_clients {
             self.candidates.push(edge.server);
             return verdict(edge.client, sign, subject, sign);
         }
@@ -272,7 +287,7 @@ impl<'a> Walk<'a> {
     fn multiplied_calls(&mut self, id: usize) -> Verdict {
         let (edge, episode) = (&self.system.edges[id], self.episode);
         let (usual, share) = episode.levels(&edge.calls.failed, &edge.calls.count);
-        if share - usual > 0.1 && self.multiple(edge) * (1.0 - share) < 1.2 {
+        if share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < 1.2 {
             return self.failed_calls(id);
         }
         verdict(edge.client, Kind::Retries, Subject::Calls(id), Kind::Retries)
@@ -337,7 +352,10 @@ impl<'a> Walk<'a> {
         if self.factor(&self.system.nodes[edge.client].requests.count) >= factor.sqrt() {
             return if self.enter(edge.client).is_some() { self.more_requests(edge.client) } else { here };
         }
-        if self.multiple(edge) >= MULTIPLE_MIN && edge.kind != PeerKind::Queue {
+        let (usual, share) = self.episode.levels(&edge.calls.failed, &edge.calls.count);
+        if (self.multiple(edge) >= MULTIPLE_MIN || share - usual > RETRIED_SHARE_MIN)
+            && edge.kind != PeerKind::Queue
+        {
             self.multiplied_calls(id)
         } else {
             here

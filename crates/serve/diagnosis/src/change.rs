@@ -335,11 +335,11 @@ fn best_runs(gains: &[f64], cost: f64) -> Vec<Range<usize>> {
 /// Whether a run is one of several of its length, with pauses that are longer than the runs.
 fn recurs(runs: &[Range<usize>], index: usize) -> bool {
     let run = &runs[index];
-    let is_like = |other: &&Range<usize>| {
+    let is_like = |other: &Range<usize>| {
         other.len() * 2 + 1 >= run.len()
             && other.start.abs_diff(run.start) >= 2 * run.len().max(other.len()) + 2
     };
-    runs.iter().filter(is_like).count() >= 1
+    runs.iter().any(is_like)
 }
 
 #[cfg(test)]

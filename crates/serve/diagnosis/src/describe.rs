@@ -57,14 +57,14 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     };
     let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
         let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
-        let what = if matches!(subject, Subject::Calls(_)) { "calls" } else { "requests" };
-        let who = match subject {
+
+        let what = match subject {
             Subject::Calls(edge) => {
-                format!("{} from {}", system.name(system.edges[edge].server), system.name(node))
+                format!("calls from {} to {}", system.name(node), system.name(system.edges[edge].server))
             }
-            _ => system.name(node).to_owned(),
+            _ => format!("requests of {}", system.name(node)),
         };
-        format!("No {what} of {who} were recorded for {span}, down from {rate}/s")
+        format!("No {what} were recorded for {span}, down from {rate}/s")
     } else {
         format!("{}{}{} {when}{comparison}", lead.0, amount(level, unit), lead.1)
     };

@@ -4,6 +4,7 @@ mod measures;
 mod messages;
 mod operations;
 mod requests;
+mod vanished_logs;
 mod volume;
 
 use crate::observations::Observations;
@@ -17,7 +18,9 @@ pub fn symptoms(system: &System<'_>, observations: &Observations) -> Vec<Symptom
     volume::detect(system, &mut symptoms);
     operations::detect(system, &mut symptoms);
     messages::detect(system, &observations.messages, &mut symptoms);
+    vanished_logs::detect(system, observations, &mut symptoms);
     measures::detect(system, &observations.measures, &mut symptoms);
+    measures::confirm(&mut symptoms);
     symptoms.retain(|symptom| symptom.episode.steps.end > system.timeline.range_start);
     symptoms
 }

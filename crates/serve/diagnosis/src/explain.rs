@@ -1,6 +1,6 @@
 //! Lets one symptom explain another where no figure can be followed: overload, and the side effects of failures.
 
-use crate::report::Kind;
+use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom};
 use crate::system::{System, WHOLE};
 use crate::timeline::ratio;
@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 const SLACK_SECONDS: f64 = 90.0;
 /// Ratio by which the traffic of a node must have grown for overload to explain its problem.
 const OVERLOAD_FACTOR: f64 = 1.3;
+
+/// Ratio by which traffic from outside must have grown to overload anything.
+const SURGE_FACTOR: f64 = 1.8;
 
 struct Rules<'a> {
     system: &'a System<'a>,
@@ -46,6 +49,17 @@ pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
     }
 }
 
+/// Whether a symptom is more load that starts at its cause. Callers that repeat failed calls also bring a surge, but as an effect.
+pub fn can_overload(system: &System<'_>, symptom: &Symptom) -> bool {
+    let added = |counts: &[f64]| symptom.episode.rates(counts).1 - symptom.episode.rates(counts).0;
+    let (usual, rate) = symptom.episode.rates(&system.nodes[symptom.cause].requests.count);
+    let from_callers: f64 = system.incoming(symptom.cause).map(|(_, edge)| added(&edge.calls.count)).sum();
+    match symptom.kind {
+        Kind::TrafficSurge => rate >= SURGE_FACTOR * usual && 2.0 * from_callers < rate - usual,
+        kind => kind == Kind::Retries,
+    }
+}
+
 impl Rules<'_> {
     fn explains(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
         let (a, b) = (&cause.episode.steps, &effect.episode.steps);
@@ -62,7 +76,7 @@ impl Rules<'_> {
         }
         if matches!(cause.kind, Kind::Retries | Kind::TrafficSurge) && cause.sign == cause.kind && !is_absence
         {
-            return self.overloads(cause, effect);
+            return can_overload(self.system, cause) && self.overloads(cause, effect);
         }
         let is_side_effect = is_absence
             || matches!(
@@ -79,7 +93,16 @@ impl Rules<'_> {
                     && effect.kind != Kind::TrafficSurge
                     && (effect.kind != Kind::NewErrors || cause.events * 10.0 >= effect.events)
             }
-            Kind::Latency | Kind::Network => passes && cause.is_harmful && effect.kind != Kind::TrafficSurge,
+            // Waiting fills pools and queues and ends in timeouts, but it takes no CPU.
+            Kind::Latency | Kind::Network => {
+                let is_long =
+                    cause.severity >= 0.5 || matches!(effect.kind, Kind::Saturation | Kind::QueueLag);
+                passes
+                    && cause.is_harmful
+                    && is_long
+                    && effect.kind != Kind::TrafficSurge
+                    && effect.chart.unit != Unit::Cores
+            }
             Kind::TrafficDrop => {
                 let lacks_callee =
                     effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);

@@ -3,8 +3,9 @@
 use crate::change::SIGNIFICANCE_STRONG;
 use crate::describe::split;
 use crate::distinction::distinction;
+use crate::explain::can_overload;
 use crate::observations::{Deployment, Observations};
-use crate::report::{Confidence, Evidence, Finding, Kind, Section, State};
+use crate::report::{Confidence, Evidence, Finding, Kind, Section, State, Unit};
 use crate::symptom::{Subject, Symptom};
 use crate::system::{System, WHOLE};
 use crate::timeline::{PRESENT_SECONDS, largest};
@@ -19,6 +20,8 @@ const CANDIDATES_MAX: usize = 3;
 const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
 /// Episodes that are closer are one occurrence.
 const PAUSE_SECONDS_MIN: f64 = 60.0;
+/// Significance that a finding needs while it goes on, and after it has ended.
+const NOTABLE_SIGNIFICANCES: (f64, f64) = (9.0, 14.0);
 /// Kinds that explain more come first. The first that a cause shows names its finding.
 const KINDS: [Kind; 14] = [
     Kind::OomKills,
@@ -116,11 +119,21 @@ impl<'a> Group<'a> {
                 _ => occurrences.push(steps),
             }
         }
-        let lead = lead_of(&symptoms, occurrences.last()?, is_incident)?;
+        let latest = occurrences.last()?;
+        let least = if system.timeline.is_ongoing(latest) {
+            NOTABLE_SIGNIFICANCES.0
+        } else {
+            NOTABLE_SIGNIFICANCES.1
+        };
+        if symptoms.iter().all(|symptom| symptom.episode.significance < least) {
+            return None;
+        }
+        let lead = lead_of(system, &symptoms, latest, is_incident)?;
         Some(Self { symptoms, lead, is_incident, occurrences })
     }
 
-    /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race.
+    /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race, and a
+    /// problem that shows at the very end wins over one that has paused.
     fn score(&self, system: &System<'_>, is_deployed: bool) -> f64 {
         let mut signs = BTreeSet::new();
         let distinct = self
@@ -130,7 +143,9 @@ impl<'a> Group<'a> {
         let strength: f64 =
             distinct.zip([1.0, 0.3, 0.2, 0.1]).map(|(symptom, weight)| symptom.strength() * weight).sum();
         let age = 1.0 - self.latest().start as f64 / system.timeline.steps as f64;
-        strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed))
+        let is_paused =
+            self.latest().end + system.timeline.steps_in(PAUSE_SECONDS_MIN / 2.0) < system.timeline.settled;
+        strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed) - 0.25 * f64::from(is_paused))
     }
 
     fn latest(&self) -> Range<usize> {
@@ -206,8 +221,7 @@ impl<'a> Group<'a> {
                 "; {} with {name} = {value}",
                 if apart.bad_share > 0.97 { "only" } else { "mostly" }
             );
-            let [bad, good] =
-                [apart.bad_share, apart.good_share].map(|share| amount(share, crate::report::Unit::Share));
+            let [bad, good] = [apart.bad_share, apart.good_share].map(|share| amount(share, Unit::Share));
             fact(
                 format!("{bad} of the failed or slow spans have {name} = {value}, but {good} of the others."),
                 None,
@@ -244,16 +258,24 @@ impl<'a> Group<'a> {
 }
 
 /// Chooses among the symptoms of the latest occurrence. A harmless change leads only if it came with the harm and can cause it.
-fn lead_of<'a>(symptoms: &[&'a Symptom], latest: &Range<usize>, is_incident: bool) -> Option<&'a Symptom> {
+fn lead_of<'a>(
+    system: &System<'_>,
+    symptoms: &[&'a Symptom],
+    latest: &Range<usize>,
+    is_incident: bool,
+) -> Option<&'a Symptom> {
     let is_harmful = |kind: Kind| symptoms.iter().any(|one| one.kind == kind && one.is_incident());
     let rated = symptoms.iter().filter(|one| !one.is_explained).map(|&one| {
         let steps = &one.episode.steps;
         let is_current = steps.start < latest.end + 2 && latest.start < steps.end + 2;
-        let can_cause =
-            matches!(one.kind, Kind::OomKills | Kind::Restarts | Kind::Retries | Kind::TrafficSurge)
-                || one.kind == Kind::Saturation
-                    && !one.episode.baseline.is_empty()
-                    && is_harmful(Kind::Latency);
+        let can_cause = match one.kind {
+            Kind::OomKills | Kind::Restarts => true,
+            Kind::Saturation if one.episode.baseline.is_empty() || 2 * steps.len() < latest.len() => false,
+            Kind::Saturation => {
+                is_harmful(Kind::Latency) || is_harmful(Kind::Network) || one.chart.unit == Unit::Share
+            }
+            _ => can_overload(system, one),
+        };
         let counts =
             if is_incident { is_harmful(one.kind) || can_cause } else { one.kind == symptoms[0].kind };
         let rank = KINDS.iter().position(|kind| *kind == one.kind).unwrap_or(KINDS.len());

@@ -84,6 +84,15 @@ impl<'a> Traces<'a> {
         matches!(self.spans[span].kind, SpanKind::Client | SpanKind::Producer)
     }
 
+    /// The number of distinct traces of some spans, divided by the number of the spans.
+    pub fn independence(&self, spans: impl Iterator<Item = usize>) -> f64 {
+        let mut ids: Vec<u128> = spans.map(|span| self.spans[span].trace_id).collect();
+        let count = ids.len().max(1) as f64;
+        ids.sort_unstable();
+        ids.dedup();
+        ids.len() as f64 / count
+    }
+
     /// The request for which a span works.
     pub fn request_of(&self, span: usize) -> Option<usize> {
         std::iter::successors(Some(span), |span| self.parents[*span])
@@ -96,7 +105,7 @@ impl<'a> Traces<'a> {
 pub fn union_length(intervals: &mut [(i64, i64)]) -> i64 {
     intervals.sort_unstable();
     let (mut length, mut reached) = (0_i64, i64::MIN);
-    for &(start, end) in &*intervals {
+    for &(start, end) in intervals.iter().filter(|(start, end)| start < end) {
         length = length.saturating_add(end.saturating_sub(start.max(reached)).max(0));
         reached = reached.max(end);
     }

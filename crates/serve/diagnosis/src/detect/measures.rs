@@ -17,6 +17,9 @@ const LOOP_SECONDS_MAX: f64 = 1_800.0;
 /// Time for which a queue must lag or a target be down before that is an incident.
 const LASTING_SECONDS_MIN: f64 = 120.0;
 
+/// Share of the CPU usage that must be new for it to count as contention.
+const CONTENTION_SEVERITY_MIN: f64 = 0.7;
+
 /// The series of one metric for all instances of a workload.
 struct Workload<'a> {
     system: &'a System<'a>,
@@ -40,6 +43,24 @@ pub fn detect(system: &System<'_>, measures: &[Measure], symptoms: &mut Vec<Symp
             MeasureKind::Up => workload.outages(symptoms),
             _ => workload.gauges(symptoms),
         }
+    }
+}
+
+/// Makes a rise of CPU usage harmful if requests or calls of its node were slower then. Neither would be enough alone.
+pub fn confirm(symptoms: &mut [Symptom]) {
+    let is_slowness = |one: &&Symptom| matches!(one.sign, Kind::Latency | Kind::Network);
+    let slow: Vec<_> =
+        symptoms.iter().filter(is_slowness).map(|one| (one.node, one.episode.steps.clone())).collect();
+    for symptom in symptoms
+        .iter_mut()
+        .filter(|one| one.chart.unit == Unit::Cores && one.severity >= CONTENTION_SEVERITY_MIN)
+    {
+        let own = &symptom.episode.steps;
+        let is_felt = |(node, steps): &(usize, Range<usize>)| {
+            let shared = steps.end.min(own.end).saturating_sub(steps.start.max(own.start));
+            *node == symptom.node && 2 * shared >= own.len()
+        };
+        symptom.is_harmful = !symptom.episode.is_recurring && slow.iter().any(is_felt);
     }
 }
 
@@ -145,7 +166,12 @@ impl Workload<'_> {
             let (_, floor, factor) = scale_of(measure.kind);
             let (sums, weights) = logarithms(&values, floor, &|_| 1.0);
             let mut episodes = Test::new(Noise::Gaussian, &sums, &weights, factor, timeline).episodes();
-            episodes.retain(|episode| episode.steps.end > first);
+            // A short peak is a start or a garbage collection, unless it is the newest value and the first of its kind.
+            let last = values.iter().rposition(|value| !value.is_nan()).unwrap_or(0);
+            episodes.retain(|episode| {
+                let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN;
+                episode.steps.end > first && (is_lasting || episode.steps.end > last && !episode.is_recurring)
+            });
             let is_share = measure.kind == MeasureKind::Saturation;
             episodes.retain(|episode| {
                 !is_share || values[episode.steps.clone()].iter().any(|value| *value >= 0.75)
@@ -155,7 +181,7 @@ impl Workload<'_> {
                 let start =
                     values.iter().rposition(|value| *value < FULL_SHARE).map_or(first, |step| step + 1);
                 let steps = start.min(timeline.present().start)..timeline.steps;
-                episodes.push(Episode { steps, significance: SIGNIFICANCE_MIN, ..Episode::default() });
+                episodes.push(Episode { steps, significance: SIGNIFICANCE_STRONG, ..Episode::default() });
             }
             symptoms.extend(episodes.into_iter().map(|episode| self.describe(measure, &values, episode)));
         }

@@ -9,11 +9,13 @@ use crate::system::System;
 use crate::timeline::{first_step, ratio};
 use crate::wording::{counted, number, quote, window};
 
+/// Least ratio of rates that is reported, and the least for an incident: known errors come and go with their clients.
 const FACTOR: f64 = 3.0;
+const INCIDENT_FACTOR: f64 = 10.0;
 /// Errors for each request from which they count as an effect on requests.
 const ERRORS_PER_REQUEST_MIN: f64 = 0.05;
 /// Errors must be spread over this time to be an incident; one failure often writes many lines at once.
-const SPREAD_SECONDS_MIN: f64 = 45.0;
+const SPREAD_SECONDS_MIN: f64 = 60.0;
 
 pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symptom>) {
     let start = symptoms.len();
@@ -78,7 +80,9 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
     );
     let is_spread = timeline.seconds_of(&episode.steps) >= SPREAD_SECONDS_MIN && episode.steps.len() > 1;
     Symptom {
-        is_harmful: is_spread && share >= ERRORS_PER_REQUEST_MIN,
+        is_harmful: is_spread
+            && share >= ERRORS_PER_REQUEST_MIN
+            && episode.rates(counts).1 >= INCIDENT_FACTOR * usual,
         severity: share.min(1.0).sqrt() / 2.0,
         events,
         query: Some(queries::error_lines(name)),

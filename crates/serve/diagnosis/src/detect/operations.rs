@@ -1,6 +1,7 @@
 //! Operations that vanish from the traces that had them. A request that returns early, or whose exception is caught, shows nothing else.
 
-use crate::change::{Episode, Noise, Test};
+use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, Test};
+use crate::observations::SpanKind;
 use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Symptom, chart};
@@ -17,6 +18,9 @@ const CONTINUATIONS_MAX: usize = 32;
 const USUAL_SHARE_MAX: f64 = 0.3;
 /// Least rise of that share, and the share from which it is an incident.
 const MISSING_SHARES: (f64, f64) = (0.2, 0.4);
+
+/// Time for which an operation must be missing before that is an incident.
+const LASTING_SECONDS_MIN: f64 = 60.0;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let traces = &system.traces;
@@ -47,12 +51,13 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             let mut missing = counts.clone();
             links.iter().for_each(|link| missing[traces.steps[link.1]] -= 1.0);
             let test = Test::new(Noise::Binomial, &missing, &counts, 4.0, &system.timeline);
-            for episode in (Test { difference: MISSING_SHARES.0, ..test }).episodes() {
+            for mut episode in (Test { difference: MISSING_SHARES.0, ..test }).episodes() {
                 let lacks = |span: &usize| links.binary_search_by_key(span, |link| link.1).is_err();
                 let spans = parents
                     .iter()
                     .map(|parent| parent.1)
                     .filter(|span| episode.steps.contains(&traces.steps[*span]));
+                episode.significance *= traces.independence(spans.clone().filter(lacks));
                 let trace_ids =
                     spans.filter(lacks).take(200).map(|span| traces.spans[span].trace_id).collect();
                 let found = describe(system, (links[0].1, links[0].2), [&missing, &counts], episode);
@@ -66,7 +71,7 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
 fn continuations(traces: &Traces<'_>, parent: usize, next: &mut Vec<usize>) {
     for &child in traces.children(parent) {
         next.push(child);
-        if traces.spans[child].kind == crate::observations::SpanKind::Client {
+        if traces.spans[child].kind == SpanKind::Client {
             next.extend(traces.children(child).iter().filter(|span| traces.is_request(**span)));
         }
     }
@@ -82,6 +87,14 @@ fn describe(
     let (usual, share) = episode.levels(missing, counts);
     let (service, timeline) = (&parent.source.service, &system.timeline);
     let node = system.node_id(service).filter(|_| usual <= USUAL_SHARE_MAX)?;
+    // An operation that vanishes together with as many error logs was the handling of those errors.
+    let (errors_before, errors) = episode.rates(&system.nodes[node].error_lines);
+    let events = episode.excess(missing, counts);
+    let is_improvement =
+        2.0 * errors < errors_before && (errors_before - errors) * episode.steps.len() as f64 >= events / 3.0;
+    if is_improvement || episode.significance < SIGNIFICANCE_MIN {
+        return None;
+    }
     let callee = system.node_id(&child.source.service).filter(|callee| *callee != node);
     let step = match callee {
         Some(callee) => format!("the call of {} ({})", system.name(callee), child.name),
@@ -97,9 +110,11 @@ fn describe(
     let title = format!("Traces of {} without {}", parent.name, child.name);
     let chart = chart(timeline, title, Unit::Share, ratios(missing, counts), Some(usual));
     Some(Symptom {
-        is_harmful: share - usual >= MISSING_SHARES.1 && !episode.is_recurring,
+        is_harmful: share - usual >= MISSING_SHARES.1
+            && !episode.is_recurring
+            && timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN,
         severity: (share - usual) / 2.0,
-        events: episode.excess(missing, counts),
+        events,
         candidates: callee.into_iter().collect(),
         query: Some(queries::spans(service, &queries::named(&parent.name))),
         ..Symptom::new(node, Kind::MissingOperation, episode, text, chart)

@@ -1,6 +1,6 @@
 //! Requests and calls that fail or are slow, and calls that multiply.
 
-use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, Test, logarithms};
+use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, logarithms};
 use crate::describe::describe;
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
@@ -15,7 +15,9 @@ const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
 const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
 /// Least ratio of mean durations.
 const SLOWER_FACTOR: f64 = 1.4;
-/// Slowness that comes back again and again is taken for routine below this rise.
+/// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
+const LASTING_SECONDS_MIN: f64 = 150.0;
+/// Slowness that is short or comes back again and again is taken for routine below this rise.
 const ROUTINE_SECONDS_MAX: f64 = 0.5;
 /// Rise of the time that messages wait from which it is an incident.
 const WAIT_SECONDS_MIN: f64 = 5.0;
@@ -94,21 +96,32 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
         let test = Test::new(Noise::Binomial, &load.slow, &load.count, 2.5, timeline);
         Test { difference: SHARE_RISE_MIN, ..test }.episodes()
     };
-    for episode in episodes {
+    for mut episode in episodes {
         let (usual, mean) = episode.levels(&load.seconds, &load.count);
         let added = mean - usual;
-        if added < ADDED_SECONDS.0 || mean < usual * SLOWER_FACTOR {
+        episode.significance *= independence(system, load, &episode);
+        if added < ADDED_SECONDS.0 || mean < usual * SLOWER_FACTOR || episode.significance < SIGNIFICANCE_MIN
+        {
             continue;
         }
-        let is_lasting = timeline.seconds_of(&episode.steps) >= 45.0;
+        let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN;
         let least = match sign {
             Kind::QueueLag => WAIT_SECONDS_MIN,
             _ if episode.is_recurring || !is_lasting => ROUTINE_SECONDS_MAX,
             _ => ADDED_SECONDS.1,
         };
         let mut symptom = describe(system, subject, sign, episode);
-        symptom.is_harmful = added >= least;
+        symptom.is_harmful = added >= least && (mean >= 2.0 * usual || added >= ROUTINE_SECONDS_MAX);
         symptom.severity = added / (added + least.max(ROUTINE_SECONDS_MAX));
         symptoms.push(symptom);
     }
+}
+
+/// Traces for each span of an episode. The spans of one trace are slow together, so they count as one observation.
+fn independence(system: &System<'_>, load: &Load, episode: &Episode) -> f64 {
+    if load.slow.is_empty() {
+        return 1.0;
+    }
+    let within = load.spans.iter().filter(|span| episode.steps.contains(&system.traces.steps[**span]));
+    system.traces.independence(within.copied())
 }

@@ -41,7 +41,10 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         }
         for episode in silences(timeline, &node.lines, first_step(&whole.lines)) {
             let lived = timeline.seconds_of(&(first_step(&node.lines)..episode.steps.start));
-            let is_harmful = !episode.is_recurring && (node.is_instrumented() || lived >= STEADY_SECONDS_MIN);
+            let is_working = episode.during(&node.requests.count) >= 10.0;
+            let is_steady = lived >= STEADY_SECONDS_MIN
+                && first_step(&node.lines) <= system.first_step() + timeline.steps_in(PAUSE_SECONDS_MIN);
+            let is_harmful = !episode.is_recurring && (is_working || is_steady);
             symptoms.push(Symptom { is_harmful, ..silence(system, id, "log lines", &node.lines, episode) });
         }
     }
