@@ -17,7 +17,7 @@ pub fn load_of<'a>(system: &'a System<'_>, subject: Subject) -> Option<&'a Load>
         Subject::Requests(node, None) => Some(&system.nodes[node].requests),
         Subject::Requests(node, Some(index)) => Some(&system.nodes[node].operations[index].1),
         Subject::Calls(edge) => Some(&system.edges[edge].calls),
-        Subject::Other => None,
+        Subject::Statement | Subject::Other => None,
     }
 }
 
@@ -57,7 +57,6 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     };
     let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
         let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
-
         let what = match subject {
             Subject::Calls(edge) => {
                 format!("calls from {} to {}", system.name(node), system.name(system.edges[edge].server))
@@ -189,6 +188,6 @@ fn query_of(
                 &format!(" && (kind = client || kind = producer){name}{condition}"),
             )
         }
-        Subject::Other => return None,
+        Subject::Statement | Subject::Other => return None,
     })
 }

@@ -20,7 +20,7 @@ pub fn symptoms(system: &System<'_>, observations: &Observations) -> Vec<Symptom
     messages::detect(system, &observations.messages, &mut symptoms);
     vanished_logs::detect(system, observations, &mut symptoms);
     measures::detect(system, &observations.measures, &mut symptoms);
-    measures::confirm(&mut symptoms);
+    measures::confirm(system, &mut symptoms);
     symptoms.retain(|symptom| symptom.episode.steps.end > system.timeline.range_start);
     symptoms
 }

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 const SLACK_SECONDS: f64 = 90.0;
 /// Ratio by which the traffic of a node must have grown for overload to explain its problem.
 const OVERLOAD_FACTOR: f64 = 1.3;
-
 /// Ratio by which traffic from outside must have grown to overload anything.
 const SURGE_FACTOR: f64 = 1.8;
 
@@ -18,12 +17,20 @@ struct Rules<'a> {
     system: &'a System<'a>,
     slack: usize,
     downstream: BTreeMap<usize, Vec<bool>>,
+    /// Whether a node got more calls, by the node and the bounds of an episode.
+    loads: BTreeMap<(usize, usize, usize), bool>,
 }
 
 /// Gives each explained symptom the cause of the strongest symptom that explains it. Symptoms are sorted by strength.
 pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
-    let mut rules =
-        Rules { system, slack: system.timeline.steps_in(SLACK_SECONDS), downstream: BTreeMap::new() };
+    let mut rules = Rules {
+        system,
+        slack: system.timeline.steps_in(SLACK_SECONDS),
+        downstream: BTreeMap::new(),
+        loads: BTreeMap::new(),
+    };
+    let is_load: Vec<bool> =
+        symptoms.iter().map(|one| is_more_load(one) && can_overload(system, one)).collect();
     let mut parents: Vec<usize> = (0..symptoms.len()).collect();
     let root = |parents: &[usize], mut index: usize| {
         while parents[index] != index {
@@ -34,7 +41,9 @@ pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
     for (index, effect) in symptoms.iter().enumerate().rev() {
         let explains = |other: &usize| {
             let cause = &symptoms[*other];
-            cause.cause != effect.cause && rules.explains(cause, effect) && root(&parents, *other) != index
+            cause.cause != effect.cause
+                && rules.explains(cause, is_load[*other], effect)
+                && root(&parents, *other) != index
         };
         parents[index] = (0..symptoms.len()).find(explains).unwrap_or(index);
     }
@@ -49,6 +58,10 @@ pub fn reassign(system: &System<'_>, symptoms: &mut [Symptom]) {
     }
 }
 
+fn is_more_load(symptom: &Symptom) -> bool {
+    matches!(symptom.kind, Kind::Retries | Kind::TrafficSurge) && symptom.sign == symptom.kind
+}
+
 /// Whether a symptom is more load that starts at its cause. Callers that repeat failed calls also bring a surge, but as an effect.
 pub fn can_overload(system: &System<'_>, symptom: &Symptom) -> bool {
     let added = |counts: &[f64]| symptom.episode.rates(counts).1 - symptom.episode.rates(counts).0;
@@ -61,7 +74,8 @@ pub fn can_overload(system: &System<'_>, symptom: &Symptom) -> bool {
 }
 
 impl Rules<'_> {
-    fn explains(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
+    /// `is_load` says whether the cause is more load that can overload others.
+    fn explains(&mut self, cause: &Symptom, is_load: bool, effect: &Symptom) -> bool {
         let (a, b) = (&cause.episode.steps, &effect.episode.steps);
         let shared =
             (a.end + self.slack).min(b.end).saturating_sub(a.start.saturating_sub(self.slack).max(b.start));
@@ -74,9 +88,8 @@ impl Rules<'_> {
                 || effect.sign == Kind::TrafficDrop
                 || effect.kind == Kind::Unreachable && effect.subject == Subject::Other;
         }
-        if matches!(cause.kind, Kind::Retries | Kind::TrafficSurge) && cause.sign == cause.kind && !is_absence
-        {
-            return can_overload(self.system, cause) && self.overloads(cause, effect);
+        if is_more_load(cause) && !is_absence {
+            return is_load && self.overloads(cause, effect);
         }
         let is_side_effect = is_absence
             || matches!(
@@ -85,6 +98,9 @@ impl Rules<'_> {
             );
         if !is_side_effect {
             return false;
+        }
+        if cause.is_wrong_answer() && effect.kind == Kind::MissingOperation && effect.cause == cause.node {
+            return true;
         }
         let passes = cause.path.contains(&effect.cause) || cause.node == effect.cause;
         match cause.sign {
@@ -106,7 +122,9 @@ impl Rules<'_> {
             Kind::TrafficDrop => {
                 let lacks_callee =
                     effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);
-                passes && is_absence || lacks_callee && cause.kind != Kind::MissingOperation
+                // Fewer requests do not change what each of them does.
+                let is_of_each = effect.subject == Subject::Statement || effect.is_wrong_answer();
+                passes && is_absence && !is_of_each || lacks_callee && cause.kind != Kind::MissingOperation
             }
             Kind::QueueLag => false,
             _ => self.disturbs_caller(cause, effect),
@@ -120,12 +138,16 @@ impl Rules<'_> {
             Subject::Calls(edge) => system.edges[edge].server,
             _ => cause.cause,
         };
-        let is_later = effect.episode.steps.start + self.slack >= cause.episode.steps.start;
-        let calls = system.incoming(effect.cause).map(|(_, edge)| cause.episode.rates(&edge.calls.count));
-        let (usual, rate) = calls.fold((0.0, 0.0), |sum, rates| (sum.0 + rates.0, sum.1 + rates.1));
+        let steps = &cause.episode.steps;
+        let is_later = effect.episode.steps.start + self.slack >= steps.start;
         is_later
-            && ratio(rate, usual) >= OVERLOAD_FACTOR
             && (effect.cause == server || self.reaches(server, effect.cause))
+            && *self.loads.entry((effect.cause, steps.start, steps.end)).or_insert_with(|| {
+                let calls =
+                    system.incoming(effect.cause).map(|(_, edge)| cause.episode.rates(&edge.calls.count));
+                let (usual, rate) = calls.fold((0.0, 0.0), |sum, rates| (sum.0 + rates.0, sum.1 + rates.1));
+                ratio(rate, usual) >= OVERLOAD_FACTOR
+            })
     }
 
     /// Whether a callee's errors or early returns account for those of a caller, though no span has failed.
@@ -137,8 +159,11 @@ impl Rules<'_> {
         if matches!(cause.sign, Kind::Restarts | Kind::OomKills | Kind::Unreachable) {
             return self.system.outgoing(effect.cause).any(|(_, edge)| edge.server == cause.cause);
         }
-        if !is_quiet(cause.sign) || !self.reaches(effect.cause, cause.node) {
+        if !is_quiet(cause.sign) || cause.is_minor || !self.reaches(effect.cause, cause.node) {
             return false;
+        }
+        if effect.last_callee == Some(cause.node) {
+            return true;
         }
         let shared = effect.trace_ids.iter().take(50).filter(|id| cause.trace_ids.contains(id)).count();
         // Lists of examples that are far from complete may miss each other by chance.
@@ -147,7 +172,13 @@ impl Rules<'_> {
             return 3 * shared >= effect.trace_ids.len().min(50).min(cause.trace_ids.len()).max(1);
         }
         let is_together = cause.episode.steps.start.abs_diff(effect.episode.steps.start) <= self.slack;
-        is_together && 2.0 * cause.events >= effect.events
+        // A missing log line is too weak a sign to account for errors elsewhere.
+        let is_fit = cause.subject != Subject::Statement
+            || effect.subject == Subject::Statement && cause.strength() >= effect.strength();
+        is_together
+            && is_fit
+            && (cause.is_harmful || !effect.is_harmful)
+            && 2.0 * cause.events >= effect.events
     }
 
     fn reaches(&mut self, from: usize, to: usize) -> bool {

@@ -125,7 +125,7 @@ impl<'a> Group<'a> {
         } else {
             NOTABLE_SIGNIFICANCES.1
         };
-        if symptoms.iter().all(|symptom| symptom.episode.significance < least) {
+        if symptoms.iter().all(|symptom| symptom.is_minor || symptom.episode.significance < least) {
             return None;
         }
         let lead = lead_of(system, &symptoms, latest, is_incident)?;
@@ -178,7 +178,10 @@ impl<'a> Group<'a> {
         let doubts = if lead.sign == Kind::MissingOperation { &[] } else { &lead.candidates[..] };
         let candidates =
             names(&mut doubts.iter().rev().chain(&self.symptoms[0].candidates).copied(), CANDIDATES_MAX);
-        let is_clear = self.symptoms.iter().any(|one| one.episode.significance >= 1.5 * SIGNIFICANCE_STRONG);
+        // A log line can also be missing because somebody changed a setting.
+        let is_clear = self.symptoms.iter().any(|one| {
+            one.subject != Subject::Statement && one.episode.significance >= 1.5 * SIGNIFICANCE_STRONG
+        });
         Finding {
             id,
             service: system.name(lead.cause).to_owned(),
@@ -242,6 +245,8 @@ impl<'a> Group<'a> {
         }
         evidence
             .extend([lead].iter().chain(&self.symptoms).find_map(|symptom| commonest_error(system, symptom)));
+        evidence
+            .extend([lead].iter().chain(&self.symptoms).find_map(|symptom| slow_statement(system, symptom)));
         let mut others: Vec<&Symptom> = self.symptoms.clone();
         others.sort_by_key(|one| (one.node != lead.cause, one.episode.steps.end <= self.latest().start));
         let mut titles = BTreeSet::from([&lead.chart.title]);
@@ -278,7 +283,10 @@ fn lead_of<'a>(
         };
         let counts =
             if is_incident { is_harmful(one.kind) || can_cause } else { one.kind == symptoms[0].kind };
-        let rank = KINDS.iter().position(|kind| *kind == one.kind).unwrap_or(KINDS.len());
+        // A process that waits for CPU time seems to have a slow network.
+        let is_contention = one.kind == Kind::Saturation && one.chart.unit == Unit::Cores && one.is_harmful;
+        let ranked_as = if is_contention { Kind::TrafficSurge } else { one.kind };
+        let rank = KINDS.iter().position(|kind| *kind == ranked_as).unwrap_or(KINDS.len());
         let is_at_cause =
             one.node == one.cause || matches!(one.subject, Subject::Calls(_)) && one.path.len() <= 1;
         let is_direct = one.sign == one.kind || one.sign == Kind::TrafficDrop;
@@ -293,7 +301,9 @@ fn lead_of<'a>(
         ];
         (
             one,
-            points.iter().map(|(holds, points)| f64::from(*holds) * points).sum::<f64>() - 20.0 * rank as f64,
+            points.iter().map(|(holds, points)| f64::from(*holds) * points).sum::<f64>()
+                - 40.0 * rank as f64
+                - 20.0 * f64::from(is_contention),
         )
     });
     largest(rated).map(|(symptom, _)| symptom).or(symptoms.first().copied())
@@ -325,6 +335,21 @@ fn commonest_error(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
         query: symptom.query.clone(),
         trace_id: Some(format!("{trace_id:032x}")),
     })
+}
+
+/// The most frequent name of the slow calls of a database or an outside host.
+fn slow_statement(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
+    let Subject::Calls(edge) = symptom.subject else { return None };
+    let server = &system.nodes[system.edges[edge].server];
+    if symptom.sign != Kind::Latency || server.is_instrumented() {
+        return None;
+    }
+    let mut counts = BTreeMap::new();
+    for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
+        *counts.entry(&system.traces.spans[span].name).or_insert(0.0) += 1.0;
+    }
+    let text = format!("The most frequent slow call of {} is {}.", server.name, quote(largest(counts)?.0));
+    Some(Evidence { text, ..evidence_of(symptom) })
 }
 
 /// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.

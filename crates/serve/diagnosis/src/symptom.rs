@@ -11,7 +11,9 @@ pub enum Subject {
     /// A node, and perhaps the index of one of its operations.
     Requests(usize, Option<usize>),
     Calls(usize),
-    /// Logs, a metric or the shape of traces.
+    /// The lines of a log statement.
+    Statement,
+    /// Errors in logs, a metric or the shape of traces.
     Other,
 }
 
@@ -32,6 +34,10 @@ pub struct Symptom {
     pub episode: Episode,
     /// Whether users or operators feel it. Other symptoms make an incident only beside such a one.
     pub is_harmful: bool,
+    /// Whether it is too small or too short for a finding of its own. It can still be evidence.
+    pub is_minor: bool,
+    /// The node after whose answer requests now end, though they used to go on.
+    pub last_callee: Option<usize>,
     /// Whether it has its cause from another symptom.
     pub is_explained: bool,
     /// Size of the effect, from 0 to 1.
@@ -59,6 +65,8 @@ impl Symptom {
             candidates: Vec::new(),
             episode,
             is_harmful: false,
+            is_minor: false,
+            last_callee: None,
             is_explained: false,
             severity: 0.0,
             events: 0.0,
@@ -76,7 +84,13 @@ impl Symptom {
 
     /// Significance counts by its logarithm: beyond doubt, the size of the effect matters more.
     pub fn strength(&self) -> f64 {
-        self.episode.significance.min(1_000.0).ln_1p() * (1.0 + self.severity.clamp(0.0, 1.0))
+        let size = if self.is_minor { 0.5 } else { 1.0 + self.severity.clamp(0.0, 1.0) };
+        self.episode.significance.min(1_000.0).ln_1p() * size
+    }
+
+    /// Whether it is blamed on the answers of a callee.
+    pub fn is_wrong_answer(&self) -> bool {
+        self.last_callee == Some(self.cause)
     }
 
     /// Whether the episodes overlap or are at most `slack` steps apart.

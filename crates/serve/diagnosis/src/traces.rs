@@ -5,7 +5,7 @@ use crate::timeline::Timeline;
 use std::collections::HashMap;
 
 /// Spans whose request lies further up belong to no request. This also ends cycles of parents.
-const DEPTH_MAX: usize = 64;
+pub const DEPTH_MAX: usize = 64;
 
 /// The spans of the observations. Spans are named by their index there.
 pub struct Traces<'a> {

@@ -3,9 +3,9 @@
 use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, logarithms, runs_of};
 use crate::observations::{Measure, MeasureKind};
 use crate::report::{Kind, Unit};
-use crate::symptom::{Symptom, chart};
+use crate::symptom::{Subject, Symptom, chart};
 use crate::system::System;
-use crate::timeline::{Timeline, quantile, total};
+use crate::timeline::{PRESENT_SECONDS, Timeline, quantile, total};
 use crate::wording::{amount, counted, duration, window};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,7 +16,10 @@ const FULL_SHARE: f64 = 0.9;
 const LOOP_SECONDS_MAX: f64 = 1_800.0;
 /// Time for which a queue must lag or a target be down before that is an incident.
 const LASTING_SECONDS_MIN: f64 = 120.0;
-
+/// Time for which a resource must have filled or been full before that is an incident. Batch jobs fill it for a while.
+const FULL_SECONDS_MIN: f64 = 600.0;
+/// A sample of CPU usage tells of about this time before it.
+const SAMPLE_DELAY_SECONDS: f64 = 60.0;
 /// Share of the CPU usage that must be new for it to count as contention.
 const CONTENTION_SEVERITY_MIN: f64 = 0.7;
 
@@ -47,20 +50,29 @@ pub fn detect(system: &System<'_>, measures: &[Measure], symptoms: &mut Vec<Symp
 }
 
 /// Makes a rise of CPU usage harmful if requests or calls of its node were slower then. Neither would be enough alone.
-pub fn confirm(symptoms: &mut [Symptom]) {
-    let is_slowness = |one: &&Symptom| matches!(one.sign, Kind::Latency | Kind::Network);
-    let slow: Vec<_> =
-        symptoms.iter().filter(is_slowness).map(|one| (one.node, one.episode.steps.clone())).collect();
+pub fn confirm(system: &System<'_>, symptoms: &mut [Symptom]) {
+    let mut slow: BTreeMap<usize, Vec<Range<usize>>> = BTreeMap::new();
+    for one in
+        symptoms.iter().filter(|one| matches!(one.sign, Kind::Latency | Kind::Network) && !one.is_minor)
+    {
+        // A server without CPU time accepts its calls late, which only its clients measure.
+        let server =
+            if let Subject::Calls(edge) = one.subject { Some(system.edges[edge].server) } else { None };
+        for node in server.into_iter().chain([one.node]) {
+            slow.entry(node).or_default().push(one.episode.steps.clone());
+        }
+    }
+    let delay = system.timeline.steps_in(SAMPLE_DELAY_SECONDS);
     for symptom in symptoms
         .iter_mut()
         .filter(|one| one.chart.unit == Unit::Cores && one.severity >= CONTENTION_SEVERITY_MIN)
     {
         let own = &symptom.episode.steps;
-        let is_felt = |(node, steps): &(usize, Range<usize>)| {
-            let shared = steps.end.min(own.end).saturating_sub(steps.start.max(own.start));
-            *node == symptom.node && 2 * shared >= own.len()
+        let is_felt = |steps: &Range<usize>| {
+            2 * (steps.end + delay).min(own.end).saturating_sub(steps.start.max(own.start)) >= own.len()
         };
-        symptom.is_harmful = !symptom.episode.is_recurring && slow.iter().any(is_felt);
+        symptom.is_harmful = !symptom.episode.is_recurring
+            && slow.get(&symptom.node).is_some_and(|all| all.iter().any(is_felt));
     }
 }
 
@@ -207,8 +219,19 @@ impl Workload<'_> {
             chart(timeline, format!("{} of {name}{place}", measure.title), unit, values.to_vec(), usual);
         let is_lag = measure.kind == MeasureKind::QueueLag;
         let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN && !episode.is_recurring;
+        let limit = match measure.kind {
+            MeasureKind::Saturation => 1.0,
+            MeasureKind::Other if measure.title.contains("percent") && peak <= 100.0 => 100.0,
+            _ => f64::INFINITY,
+        };
+        let last =
+            episode.steps.end.saturating_sub(timeline.steps_in(PRESENT_SECONDS)).max(episode.steps.start)
+                ..episode.steps.end;
+        let has_filled = usual.is_some()
+            && median(values, &[last]) >= FULL_SHARE * limit
+            && timeline.seconds_of(&episode.steps) >= FULL_SECONDS_MIN;
         Symptom {
-            is_harmful: is_lag && is_lasting,
+            is_harmful: is_lasting && (is_lag || has_filled),
             severity: usual.map_or(0.0, |usual| 1.0 - (usual + floor) / (peak + floor)),
             query: measure.query.clone(),
             ..Symptom::new(

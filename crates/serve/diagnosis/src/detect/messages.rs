@@ -7,7 +7,7 @@ use crate::report::{Kind, Unit};
 use crate::symptom::{Symptom, chart};
 use crate::system::System;
 use crate::timeline::{first_step, ratio};
-use crate::wording::{counted, number, quote, window};
+use crate::wording::{counted, quote, window};
 
 /// Least ratio of rates that is reported, and the least for an incident: known errors come and go with their clients.
 const FACTOR: f64 = 3.0;
@@ -63,10 +63,10 @@ fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
 fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episode: Episode) -> Symptom {
     let (name, timeline) = (system.name(node), &system.timeline);
     let usual = episode.rates(counts).0;
-    let comparison = if usual > 0.0 {
-        format!("where {} would be usual", number(usual * episode.steps.len() as f64))
-    } else {
-        "which is new".to_owned()
+    let comparison = match usual * episode.steps.len() as f64 {
+        0.0 => "which is new".to_owned(),
+        ..1.0 => "which used to be rare".to_owned(),
+        count => format!("where {count:.0} would be usual"),
     };
     let text = format!("{name} {what} {}, {comparison}", window(timeline, &episode.steps));
     let values = counts.iter().map(|count| count / timeline.step_seconds).collect();

@@ -6,9 +6,10 @@ use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Symptom, chart};
 use crate::system::System;
-use crate::timeline::ratios;
-use crate::traces::Traces;
+use crate::timeline::{largest, ratios};
+use crate::traces::{DEPTH_MAX, Traces};
 use crate::wording::{amount, window};
+use std::collections::BTreeMap;
 
 /// Spans that an operation needs before its continuations are judged.
 const SPANS_MIN: usize = 12;
@@ -18,12 +19,15 @@ const CONTINUATIONS_MAX: usize = 32;
 const USUAL_SHARE_MAX: f64 = 0.3;
 /// Least rise of that share, and the share from which it is an incident.
 const MISSING_SHARES: (f64, f64) = (0.2, 0.4);
-
+/// Spans that must lack an operation for a finding.
+const MISSING_SPANS_MIN: f64 = 10.0;
+/// Spans that are kept as examples, and in which the last call is looked for.
+const EXAMPLES_MAX: usize = 200;
 /// Time for which an operation must be missing before that is an incident.
 const LASTING_SECONDS_MIN: f64 = 60.0;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
-    let traces = &system.traces;
+    let (traces, start) = (&system.traces, symptoms.len());
     let is_judged = |span: &usize| {
         !traces.spans[*span].is_failed
             && !traces.is_call(*span)
@@ -58,10 +62,69 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
                     .map(|parent| parent.1)
                     .filter(|span| episode.steps.contains(&traces.steps[*span]));
                 episode.significance *= traces.independence(spans.clone().filter(lacks));
-                let trace_ids =
-                    spans.filter(lacks).take(200).map(|span| traces.spans[span].trace_id).collect();
+                let examples: Vec<usize> = spans.filter(lacks).take(EXAMPLES_MAX).collect();
+                let complete: Vec<usize> = links.iter().take(EXAMPLES_MAX).map(|link| link.1).collect();
                 let found = describe(system, (links[0].1, links[0].2), [&missing, &counts], episode);
-                symptoms.extend(found.map(|symptom| Symptom { trace_ids, ..symptom }));
+                symptoms.extend(found.map(|symptom| with_examples(system, symptom, &examples, &complete)));
+            }
+        }
+    }
+    blame_common_callees(&mut symptoms[start..]);
+}
+
+/// The service that a span called last, through however many of its own spans.
+fn last_callee(system: &System<'_>, span: usize) -> Option<usize> {
+    let traces = &system.traces;
+    let last_child = |span: &usize| {
+        traces.children(*span).iter().copied().max_by_key(|child| traces.spans[*child].start_ns)
+    };
+    let descent = std::iter::successors(Some(span), last_child).take(DEPTH_MAX);
+    let mut services = descent.map(|span| &traces.spans[span].source.service);
+    system.node_id(services.find(|service| **service != traces.spans[span].source.service)?)
+}
+
+/// Adds the traces of the spans that lack an operation, and the callee after which they end while the `complete` ones go on.
+fn with_examples(
+    system: &System<'_>,
+    mut symptom: Symptom,
+    lacking: &[usize],
+    complete: &[usize],
+) -> Symptom {
+    symptom.trace_ids = lacking.iter().map(|span| system.traces.spans[*span].trace_id).collect();
+    let shares = |spans: &[usize]| {
+        let mut shares = BTreeMap::new();
+        for callee in spans.iter().filter_map(|span| last_callee(system, *span)) {
+            *shares.entry(callee).or_insert(0.0) += 1.0 / spans.len() as f64;
+        }
+        shares
+    };
+    if let Some((callee, share)) = largest(shares(lacking))
+        && share - shares(complete).get(&callee).unwrap_or(&0.0) >= 0.6
+    {
+        symptom.text += &format!("; most of these ended after an answer of {}", system.name(callee));
+        symptom.candidates.insert(0, callee);
+        symptom.last_callee = Some(callee);
+    }
+    symptom
+}
+
+/// If several services give up after the answer of the same callee, its answers are wrong.
+fn blame_common_callees(symptoms: &mut [Symptom]) {
+    let mut by_callee: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+    for (index, symptom) in symptoms.iter().enumerate().filter(|(_, symptom)| !symptom.is_minor) {
+        if let Some(callee) = symptom.last_callee {
+            by_callee.entry(callee).or_default().push(index);
+        }
+    }
+    for (callee, indexes) in by_callee {
+        for &index in &indexes {
+            let one = &symptoms[index];
+            if indexes
+                .iter()
+                .any(|other| symptoms[*other].node != one.node && symptoms[*other].overlaps(one, 0))
+            {
+                let symptom = &mut symptoms[index];
+                (symptom.cause, symptom.path, symptom.candidates) = (callee, vec![symptom.node], Vec::new());
             }
         }
     }
@@ -110,7 +173,9 @@ fn describe(
     let title = format!("Traces of {} without {}", parent.name, child.name);
     let chart = chart(timeline, title, Unit::Share, ratios(missing, counts), Some(usual));
     Some(Symptom {
+        is_minor: events < MISSING_SPANS_MIN,
         is_harmful: share - usual >= MISSING_SHARES.1
+            && events >= MISSING_SPANS_MIN
             && !episode.is_recurring
             && timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN,
         severity: (share - usual) / 2.0,

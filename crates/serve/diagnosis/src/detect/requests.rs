@@ -17,6 +17,12 @@ const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
 const SLOWER_FACTOR: f64 = 1.4;
 /// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
 const LASTING_SECONDS_MIN: f64 = 150.0;
+/// Slowness is no such pause either if it lasts this time, hits most requests, and multiplies their duration by this factor.
+const STARK: (f64, f64) = (60.0, 5.0);
+/// Slowness of less than this time and this number of requests is never an incident.
+const HICCUP: (f64, f64) = (45.0, 30.0);
+/// Rise of the mean duration that is listed if it lasts, and if it does not.
+const NOTABLE_SECONDS: (f64, f64) = (0.025, 0.25);
 /// Slowness that is short or comes back again and again is taken for routine below this rise.
 const ROUTINE_SECONDS_MAX: f64 = 0.5;
 /// Rise of the time that messages wait from which it is an incident.
@@ -48,7 +54,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
         let test = Test::new(Noise::Poisson, &edge.calls.count, requests, 1.7, &system.timeline);
         for episode in (Test { difference: 0.5, episode_steps: 2, ..test }).episodes() {
-            symptoms.push(describe(system, subject, Kind::Retries, episode));
+            let is_minor = system.timeline.seconds_of(&episode.steps) < LASTING_SECONDS_MIN;
+            symptoms.push(Symptom { is_minor, ..describe(system, subject, Kind::Retries, episode) });
         }
     }
 }
@@ -104,14 +111,22 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
         {
             continue;
         }
-        let is_lasting = timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN;
+        let seconds = timeline.seconds_of(&episode.steps);
+        let is_stark = seconds >= STARK.0
+            && mean >= STARK.1 * usual
+            && episode.levels(&load.slow, &load.count).1 >= 0.75;
+        let is_lasting = seconds >= LASTING_SECONDS_MIN || is_stark;
         let least = match sign {
             Kind::QueueLag => WAIT_SECONDS_MIN,
             _ if episode.is_recurring || !is_lasting => ROUTINE_SECONDS_MAX,
             _ => ADDED_SECONDS.1,
         };
+        let is_hiccup = seconds < HICCUP.0 && episode.during(&load.count) < HICCUP.1;
         let mut symptom = describe(system, subject, sign, episode);
-        symptom.is_harmful = added >= least && (mean >= 2.0 * usual || added >= ROUTINE_SECONDS_MAX);
+        symptom.is_harmful =
+            !is_hiccup && added >= least && (mean >= 2.0 * usual || added >= ROUTINE_SECONDS_MAX);
+        symptom.is_minor =
+            !symptom.is_harmful && added < if is_lasting { NOTABLE_SECONDS.0 } else { NOTABLE_SECONDS.1 };
         symptom.severity = added / (added + least.max(ROUTINE_SECONDS_MAX));
         symptoms.push(symptom);
     }

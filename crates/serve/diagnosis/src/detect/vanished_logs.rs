@@ -1,81 +1,199 @@
-//! Log lines that came with each request of an operation, and have stopped. The code after a caught exception shows this way.
+//! Log lines that came with each request or call, and are now missing. The code after a caught exception shows this way.
+//!
+//! One statement may give several patterns, because its arguments differ. Patterns that begin alike are therefore also judged together.
 
 use crate::change::{Episode, Noise, Test};
-use crate::observations::{Level, Message, Observations};
+use crate::observations::{Level, Message, Observations, Series};
 use crate::report::{Kind, Unit};
-use crate::symptom::{Symptom, chart};
-use crate::system::{Node, System};
-use crate::timeline::{first_step, largest, ratio, ratios, total};
-use crate::wording::{counted, quote, window};
+use crate::symptom::{Subject, Symptom, chart};
+use crate::system::System;
+use crate::timeline::{Timeline, first_step, largest, ratio, ratios, total};
+use crate::wording::{amount, quote, window};
+use std::collections::BTreeMap;
+use std::ops::Range;
 
-/// Lines that a pattern needs in the first half of its time.
+/// Patterns of a service that are judged.
+const PATTERNS_MAX: usize = 200;
+/// Lines that a statement needs in the first half of its service's time.
 const LINES_MIN: f64 = 30.0;
-/// Largest share of steps' counts by which lines and requests may differ. Requests near the end of a step log in the next.
-const MISMATCH_MAX: f64 = 0.15;
-const FALL_FACTOR: f64 = 0.25;
+/// Shares by which lines and requests may differ then: in total, and step by step. A request near the end of a step logs in the next.
+const MISMATCHES_MAX: (f64, f64) = (0.03, 0.25);
+/// Least share and least number of lines that must be missing.
+const MISSING_MIN: (f64, f64) = (0.3, 10.0);
+/// Time for which lines must be missing before that is an incident.
+const LASTING_SECONDS_MIN: f64 = 45.0;
+/// Time before an episode in which a deployment excuses it: a new version may word its logs differently.
+const DEPLOYMENT_MS_MAX: i64 = 900_000;
+
+/// The patterns of a service, and the counts that its statements may follow.
+struct Logger<'a> {
+    system: &'a System<'a>,
+    node: usize,
+    /// Sorted by their words.
+    patterns: Vec<&'a Message>,
+    /// Length of the beginning that each pattern shares with the next.
+    shared: Vec<usize>,
+    /// `sums[i]` has the lines of the first `i` patterns.
+    sums: Vec<Series>,
+    /// Its requests, those of each operation, and its calls of each callee; each with its total in `early`.
+    references: Vec<(&'a [f64], f64)>,
+    /// The steps in which statements and references are matched.
+    early: Range<usize>,
+}
 
 pub fn detect(system: &System<'_>, observations: &Observations, symptoms: &mut Vec<Symptom>) {
-    let timeline = &system.timeline;
+    let mut by_node: BTreeMap<usize, Vec<&Message>> = BTreeMap::new();
     for message in observations.messages.iter().filter(|message| message.level == Level::Info) {
-        let Some(node) = system.node_id(&message.service) else { continue };
-        let lines = timeline.counts(&message.count);
-        let Some(mut requests) = matching_requests(&system.nodes[node], &lines).map(<[f64]>::to_vec) else {
-            continue;
-        };
-        requests[timeline.settled..].fill(0.0);
-        for episode in Test::new(Noise::Poisson, &lines, &requests, FALL_FACTOR, timeline).episodes() {
-            // A new version may word its logs differently, and a service whose logs all stop is silent.
-            let times =
-                timeline.start_ms(episode.steps.start) - 900_000..timeline.start_ms(episode.steps.start + 2);
-            let mut own = observations.deployments.iter().filter(|one| one.service == message.service);
-            let is_deployed = own.any(|one| times.contains(&(one.at_ns / 1_000_000)));
-            if !is_deployed && episode.during(&system.nodes[node].lines) > episode.during(&lines) {
-                symptoms.push(describe(system, node, message, [&lines, &requests], episode));
+        if let Some(node) = system.node_id(&message.service).filter(|id| system.nodes[*id].is_instrumented())
+        {
+            by_node.entry(node).or_default().push(message);
+        }
+    }
+    for (node, mut patterns) in by_node {
+        patterns.truncate(PATTERNS_MAX);
+        let (logger, mut found) = (Logger::new(system, node, patterns), Vec::new());
+        logger.judge(0..logger.patterns.len(), &[], &mut found);
+        symptoms.extend(found.into_iter().filter(|symptom| {
+            let (timeline, start) = (&system.timeline, symptom.episode.steps.start);
+            let times = timeline.start_ms(start) - DEPLOYMENT_MS_MAX..timeline.start_ms(start + 2);
+            let mut own = observations.deployments.iter().filter(|one| *one.service == *system.name(node));
+            !own.any(|one| times.contains(&(one.at_ns / 1_000_000)))
+        }));
+    }
+}
+
+/// The words of a text that have no digits.
+fn words_of(text: &str) -> Vec<&str> {
+    let words = text.split(|character: char| !character.is_alphanumeric());
+    words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())).collect()
+}
+
+/// Sets each surplus of lines off against the lack in the steps beside it, because a request and its line may lie in different steps.
+fn settle(missing: &mut [f64]) {
+    for step in 0..missing.len() {
+        let mut surplus = (-missing[step]).max(0.0);
+        missing[step] += surplus;
+        for other in [step.wrapping_sub(1), step + 1] {
+            if let Some(lack) = missing.get_mut(other) {
+                let part = surplus.min(lack.max(0.0));
+                (*lack, surplus) = (*lack - part, surplus - part);
             }
         }
     }
 }
 
-/// The requests of the service or of an operation whose counts were at first those of the lines.
-fn matching_requests<'a>(node: &'a Node, lines: &[f64]) -> Option<&'a [f64]> {
-    let first = first_step(lines);
-    let early = first..first + (lines.len() - first) / 2;
-    let count = Some(total(lines, &early)).filter(|count| *count >= LINES_MIN && node.is_instrumented())?;
-    let loads = [&node.requests].into_iter().chain(node.operations.iter().map(|(_, load)| load));
-    let mismatch =
-        |requests: &[f64]| early.clone().map(|step| (lines[step] - requests[step]).abs()).sum::<f64>();
-    let (requests, fit) = largest(loads.map(|load| (&load.count[..], -mismatch(&load.count))))?;
-    (-fit <= MISMATCH_MAX * count).then_some(requests)
-}
+impl<'a> Logger<'a> {
+    fn new(system: &'a System<'a>, id: usize, patterns: Vec<&'a Message>) -> Self {
+        let (node, timeline) = (&system.nodes[id], &system.timeline);
+        let mut worded: Vec<_> = patterns.into_iter().map(|one| (words_of(&one.text), one)).collect();
+        worded.sort_by(|a, b| a.0.cmp(&b.0));
+        let common = |a: &[&str], b: &[&str]| a.iter().zip(b).take_while(|(a, b)| a == b).count();
+        let shared = worded.windows(2).map(|two| common(&two[0].0, &two[1].0)).collect();
+        let patterns: Vec<&Message> = worded.into_iter().map(|(_, message)| message).collect();
+        let (mut sum, mut sums) = (timeline.zeros(), vec![timeline.zeros()]);
+        for message in &patterns {
+            Timeline::add(&mut sum, &message.count);
+            sums.push(sum.clone());
+        }
+        let first = (first_step(&sum).max(first_step(&node.requests.count)) + 1).min(timeline.steps);
+        let early = first..first + (timeline.steps - first) / 2;
+        let loads = [&node.requests].into_iter().chain(node.operations.iter().map(|(_, load)| load));
+        let loads = loads.chain(system.outgoing(id).map(|(_, edge)| &edge.calls));
+        let references = loads.map(|load| (&load.count[..], total(&load.count, &early)));
+        let references = references.filter(|(_, count)| *count >= LINES_MIN).collect();
+        Self { system, node: id, patterns, shared, sums, references, early }
+    }
 
-fn describe(
-    system: &System<'_>,
-    node: usize,
-    message: &Message,
-    [lines, requests]: [&[f64]; 2],
-    episode: Episode,
-) -> Symptom {
-    let (timeline, quoted) = (&system.timeline, quote(&message.text));
-    let (usual, share) = episode.levels(lines, requests);
-    let text = format!(
-        "{} logged {quoted} {} for {} {}, though it used to for each",
-        message.service,
-        counted(episode.during(lines), "time"),
-        counted(episode.during(requests), "request"),
-        window(timeline, &episode.steps)
-    );
-    let chart = chart(
-        timeline,
-        format!("{quoted} for each request"),
-        Unit::Number,
-        ratios(lines, requests),
-        Some(usual),
-    );
-    Symptom {
-        is_harmful: !episode.is_recurring && episode.steps.len() > 1,
-        severity: (1.0 - ratio(share, usual)) / 2.0,
-        events: -episode.excess(lines, requests),
-        query: message.query.clone(),
-        ..Symptom::new(node, Kind::MissingOperation, episode, text, chart)
+    fn lines(&self, family: &Range<usize>) -> Series {
+        self.sums[family.end].iter().zip(&self.sums[family.start]).map(|(a, b)| a - b).collect()
+    }
+
+    /// Judges a family of patterns, or else its parts. `kin` has the lines of the enclosing family, if its patterns begin alike.
+    fn judge(&self, family: Range<usize>, kin: &[f64], symptoms: &mut Vec<Symptom>) {
+        let lines = self.lines(&family);
+        let count = total(&lines, &self.early);
+        if count < LINES_MIN {
+            return;
+        }
+        let follows = |index: &usize| {
+            let (counts, sum) = self.references[*index];
+            let differences = self.early.clone().map(|step| (lines[step] - counts[step]).abs());
+            (count - sum).abs() <= MISMATCHES_MAX.0 * count + 1.0
+                && differences.sum::<f64>() <= MISMATCHES_MAX.1 * count
+        };
+        let followed: Vec<usize> = (0..self.references.len()).filter(follows).collect();
+        let least = self.shared[family.start..family.end - 1].iter().min();
+        if !followed.is_empty() && least != Some(&0) {
+            // The family is one statement. Its parts differ in their arguments, which may change with the users.
+            return self.compare(&family, [&lines, kin], &followed, symptoms);
+        }
+        let Some(least) = least else { return };
+        let mut start = family.start;
+        for last in family.clone().filter(|last| last + 1 == family.end || self.shared[*last] == *least) {
+            self.judge(start..last + 1, if *least > 0 { &lines } else { &[] }, symptoms);
+            start = last + 1;
+        }
+    }
+
+    /// Lines are missing only if they are fewer than each of the references that they followed.
+    fn compare(
+        &self,
+        family: &Range<usize>,
+        [lines, kin]: [&[f64]; 2],
+        followed: &[usize],
+        symptoms: &mut Vec<Symptom>,
+    ) {
+        let (timeline, node) = (&self.system.timeline, &self.system.nodes[self.node]);
+        let (mut due, mut missing) = (timeline.zeros(), timeline.zeros());
+        for step in self.early.start..timeline.settled {
+            due[step] = followed.iter().map(|index| self.references[*index].0[step]).fold(f64::MAX, f64::min);
+            missing[step] = due[step] - lines[step];
+        }
+        settle(&mut missing);
+        let test = Test::new(Noise::Binomial, &missing, &due, 4.0, timeline);
+        for episode in (Test { difference: MISSING_MIN.0, episode_steps: 2, ..test }).episodes() {
+            let lost = episode.during(&due) - episode.during(lines);
+            let share = ratio(lost, episode.during(&due)).min(1.0);
+            let without =
+                |all: &[f64]| -> Series { all.iter().zip(lines).map(|(all, own)| all - own).collect() };
+            // Similar lines in their place have only another argument.
+            let is_replaced = episode.excess(&without(kin), &due) >= lost / 2.0;
+            // If the other lines are missing as well, the collector has lost them.
+            let (usual, level) = episode.levels(&without(&node.lines), &node.requests.count);
+            let is_alone = episode.during(&node.lines) > 0.0 && level >= usual * (1.0 - share / 2.0);
+            if share >= MISSING_MIN.0 && lost >= MISSING_MIN.1 && is_alone && !is_replaced {
+                let symptom = self.describe(family, [lines, &due], share, episode);
+                symptoms.extend(symptom.map(|symptom| Symptom { events: lost, ..symptom }));
+            }
+        }
+    }
+
+    fn describe(
+        &self,
+        family: &Range<usize>,
+        [lines, due]: [&[f64]; 2],
+        share: f64,
+        episode: Episode,
+    ) -> Option<Symptom> {
+        let timeline = &self.system.timeline;
+        let deficit =
+            |index: usize| (self.patterns[index], -episode.excess(&self.lines(&(index..index + 1)), due));
+        let (message, _) = largest(family.clone().map(deficit))?;
+        let quoted = quote(&message.text);
+        let text = format!(
+            "{} skipped the log line {quoted} in {} of cases {}, though its requests went on",
+            message.service,
+            amount(share, Unit::Share),
+            window(timeline, &episode.steps)
+        );
+        let title = format!("{quoted} for each request or call");
+        let chart = chart(timeline, title, Unit::Number, ratios(lines, due), Some(1.0));
+        Some(Symptom {
+            subject: Subject::Statement,
+            is_harmful: !episode.is_recurring && timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN,
+            severity: share / 2.0,
+            query: message.query.clone(),
+            ..Symptom::new(self.node, Kind::MissingOperation, episode, text, chart)
+        })
     }
 }

@@ -14,6 +14,8 @@ const FALL_FACTOR: f64 = 0.55;
 const SURGE_FACTOR: f64 = 2.0;
 /// A change of traffic must show between the times of this length before and after its start. A daily curve is too gentle for that.
 const ONSET_SECONDS: f64 = 600.0;
+/// Users come in bursts, so a change of traffic that is below all of these is minor: seconds, requests, and ratio of the rates.
+const NOTABLE: (f64, f64, f64) = (240.0, 300.0, 5.0);
 /// Shorter pauses are the normal delay of batches.
 const PAUSE_SECONDS_MIN: f64 = 60.0;
 /// A service that only logs must have done so for this time before its silence is an incident; a job that ends looks the same.
@@ -53,19 +55,31 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
 fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     let (timeline, counts) = (&system.timeline, &system.nodes[node].requests.count);
     let subject = Subject::Requests(node, None);
+    let is_minor = |episode: &Episode| {
+        let (usual, rate) = episode.rates(counts);
+        timeline.seconds_of(&episode.steps) < NOTABLE.0
+            && (rate - usual).abs() * (episode.steps.len() as f64) < NOTABLE.1
+            && usual.max(rate) < NOTABLE.2 * usual.min(rate)
+    };
     for episode in changes(timeline, counts, first_step(&system.nodes[WHOLE].requests.count), FALL_FACTOR) {
         let (usual, rate) = episode.rates(counts);
-        let is_harmful =
-            !episode.is_recurring && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
+        let is_minor = is_minor(&episode);
+        let is_harmful = !is_minor
+            && !episode.is_recurring
+            && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
         let severity = (1.0 - ratio(rate, usual)) / 2.0;
         symptoms.push(Symptom {
             is_harmful,
+            is_minor,
             severity,
             ..describe(system, subject, Kind::TrafficDrop, episode)
         });
     }
     for episode in changes(timeline, counts, first_step(counts), SURGE_FACTOR) {
-        symptoms.push(describe(system, subject, Kind::TrafficSurge, episode));
+        symptoms.push(Symptom {
+            is_minor: is_minor(&episode),
+            ..describe(system, subject, Kind::TrafficSurge, episode)
+        });
     }
 }
 

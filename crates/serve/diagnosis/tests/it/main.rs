@@ -6,4 +6,5 @@
 mod accuracy;
 mod degenerate;
 mod generator;
+mod rules;
 mod truth;

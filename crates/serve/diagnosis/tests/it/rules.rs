@@ -1,0 +1,158 @@
+//! Single rules, each with the smallest observations that show it and with a near miss.
+
+use diagnosis::observations::*;
+use diagnosis::report::{Confidence, Kind, Section};
+use diagnosis::{Finding, diagnose};
+use std::sync::Arc;
+
+const STEPS: usize = 120;
+const STEP_NS: i64 = 15_000_000_000;
+/// The step at which faults begin, two minutes before the end.
+const ONSET: usize = STEPS - 8;
+
+fn nothing() -> Observations {
+    Observations { grid: Grid { start_ns: 0, step_ns: STEP_NS, steps: STEPS }, ..Observations::default() }
+}
+
+/// A series that changes at the step `at`.
+fn jump(before: f64, at: usize, after: f64) -> Series {
+    (0..STEPS).map(|step| if step < at { before } else { after }).collect()
+}
+
+fn requests(service: &str, count: Series) -> Requests {
+    Requests { service: service.into(), count, ..Requests::default() }
+}
+
+fn heads(findings: &[Finding]) -> Vec<(&str, Kind, Section)> {
+    findings.iter().map(|it| (it.service.as_str(), it.kind, it.section)).collect()
+}
+
+/// The findings of a service with 20 requests in each step, whose patterns have these counts before and after the onset.
+fn logging(patterns: &[(&str, f64, f64)]) -> Vec<Finding> {
+    let message = |&(text, before, after): &(&str, f64, f64)| Message {
+        service: "shop".into(),
+        level: Level::Info,
+        text: text.into(),
+        count: jump(before, ONSET, after),
+        ..Message::default()
+    };
+    let lines = jump(patterns.iter().map(|it| it.1).sum(), ONSET, patterns.iter().map(|it| it.2).sum());
+    let observations = Observations {
+        aggregates: Some(Aggregates {
+            requests: vec![requests("shop", vec![20.0; STEPS])],
+            calls: Vec::new(),
+        }),
+        logs: vec![LogVolume { service: "shop".into(), lines, errors: Vec::new() }],
+        messages: patterns.iter().map(message).collect(),
+        ..nothing()
+    };
+    diagnose(&observations).findings
+}
+
+#[test]
+fn a_skipped_statement_is_found_though_its_arguments_vary() {
+    let findings =
+        logging(&[("cache read", 50.0, 50.0), ("paid by card", 12.0, 2.0), ("paid by bill", 8.0, 6.0)]);
+    assert_eq!(heads(&findings), [("shop", Kind::MissingOperation, Section::Now)]);
+    assert!(findings[0].summary.contains("“paid by card” in 60% of cases"), "{}", findings[0].summary);
+    assert_eq!(findings[0].confidence, Confidence::Weak);
+}
+
+#[test]
+fn other_arguments_and_lost_logs_are_no_skipped_statement() {
+    let cache = ("cache read", 50.0, 50.0);
+    assert!(logging(&[cache, ("paid by card", 20.0, 2.0), ("paid by bill", 0.0, 18.0)]).is_empty());
+    assert!(logging(&[cache, ("went to Rome", 20.0, 2.0), ("went to Oslo", 20.0, 38.0)]).is_empty());
+    assert!(logging(&[("cache read", 50.0, 25.0), ("paid by card", 20.0, 10.0)]).is_empty());
+}
+
+/// Four requests of `client` in each step. `calls` gives the servers and the client's milliseconds for a step and a request.
+fn trace(
+    observations: &mut Observations,
+    client: &str,
+    calls: impl Fn(usize, usize) -> Vec<(&'static str, i64)>,
+) {
+    for (step, request) in (0..STEPS).flat_map(|step| (0..4).map(move |request| (step, request))) {
+        let (trace_id, calls) = (observations.spans.len() as u128, calls(step, request));
+        let mut add = |service: &str, name: &str, kind, [span_id, parent_id]: [u64; 2], ms: i64| {
+            observations.spans.push(Span {
+                trace_id,
+                span_id,
+                parent_id,
+                source: Arc::new(Source { service: service.into(), ..Source::default() }),
+                name: name.into(),
+                kind,
+                start_ns: step as i64 * STEP_NS + span_id as i64,
+                duration_ns: ms * 1_000_000,
+                peer: (name == "SELECT stock").then(|| (PeerKind::Database, "postgresql".into())),
+                ..Span::default()
+            });
+        };
+        add(client, "GET /", SpanKind::Server, [1, 0], 5 + calls.iter().map(|call| call.1).sum::<i64>());
+        for (id, (server, ms)) in (2..).step_by(2).zip(calls) {
+            add(client, server, SpanKind::Client, [id, 1], ms);
+            if server != "SELECT stock" {
+                add(server, "GET /", SpanKind::Server, [id + 1, id], 2);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_callee_is_blamed_if_several_callers_give_up_after_its_answer() {
+    let calls = |step: usize, _| [("stock", 3), ("price", 3)][..if step < ONSET { 2 } else { 1 }].to_vec();
+    let mut observations = nothing();
+    trace(&mut observations, "web", calls);
+    let findings = diagnose(&observations).findings;
+    assert_eq!((findings[0].service.as_str(), findings[0].candidates[0].as_str()), ("web", "stock"));
+    trace(&mut observations, "app", calls);
+    assert_eq!(heads(&diagnose(&observations).findings), [("stock", Kind::MissingOperation, Section::Now)]);
+}
+
+#[test]
+fn short_slowness_is_an_incident_only_if_it_is_stark() {
+    let findings = |is_slow: &dyn Fn(usize, usize) -> bool, ms| {
+        let mut observations = nothing();
+        trace(&mut observations, "web", |step, request| {
+            vec![("stock", if is_slow(step, request) { ms } else { 3 })]
+        });
+        diagnose(&observations).findings
+    };
+    assert_eq!(heads(&findings(&|step, _| step >= ONSET, 200)), [("stock", Kind::Network, Section::Now)]);
+    assert!(findings(&|step, request| step >= ONSET && request < 2, 200).is_empty());
+    let hiccup = findings(&|step, _| step >= STEPS - 2, 900);
+    assert_eq!(heads(&hiccup), [("stock", Kind::Network, Section::WorthALook)]);
+}
+
+#[test]
+fn the_slow_statement_is_named() {
+    let mut observations = nothing();
+    trace(&mut observations, "web", |step, _| vec![("SELECT stock", if step < ONSET { 20 } else { 9_000 })]);
+    let findings = diagnose(&observations).findings;
+    assert!(findings[0].evidence.iter().any(|it| it.text.ends_with("postgresql is “SELECT stock”.")));
+}
+
+#[test]
+fn a_burst_of_a_few_requests_is_not_listed() {
+    let findings = |at| {
+        let aggregates =
+            Aggregates { requests: vec![requests("shop", jump(7.0, at, 20.0))], calls: Vec::new() };
+        diagnose(&Observations { aggregates: Some(aggregates), ..nothing() }).findings
+    };
+    assert!(findings(ONSET).is_empty());
+    assert_eq!(heads(&findings(STEPS - 30)), [("shop", Kind::TrafficSurge, Section::WorthALook)]);
+}
+
+#[test]
+fn a_resource_that_became_full_and_stays_so_is_an_incident() {
+    let section = |kind, title: &str, values| {
+        let measure =
+            Measure { kind, title: title.into(), instance: "db-2".into(), values, ..Measure::default() };
+        diagnose(&Observations { measures: vec![measure], ..nothing() }).findings[0].section
+    };
+    assert_eq!(section(MeasureKind::Saturation, "disk", jump(0.5, 60, 0.97)), Section::Now);
+    assert_eq!(section(MeasureKind::Saturation, "disk", jump(0.5, 100, 0.97)), Section::WorthALook);
+    assert_eq!(section(MeasureKind::Saturation, "disk", vec![0.97; STEPS]), Section::WorthALook);
+    assert_eq!(section(MeasureKind::Other, "cpu_percent", jump(22.0, 60, 95.0)), Section::Now);
+    assert_eq!(section(MeasureKind::Other, "connections", jump(22.0, 60, 95.0)), Section::WorthALook);
+}
