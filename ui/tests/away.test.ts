@@ -57,7 +57,7 @@ test('while the server is away, the page keeps its numbers and says so, and then
   await page.getByRole('button', { name: 'Refresh', exact: true }).click()
   await page.getByText('The server has not answered since').waitFor()
   expect(await payment.isVisible()).toBe(true)
-  expect(await page.getByText('No service sent anything').count()).toBe(0)
+  expect(await page.getByText('No service sent any').count()).toBe(0)
   await page.getByRole('link', { name: 'Logs', exact: true }).click()
   await page.getByRole('textbox', { name: 'Query' }).waitFor()
 

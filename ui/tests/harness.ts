@@ -98,6 +98,9 @@ export function openShop(): Shop {
   }
 }
 
+/** Parameters for the hour before `endMs`. With them a diagnosis is the same however long a scene takes. */
+export const hourBefore = (endMs: number): string => `from=${endMs - 3_600_000}&to=${endMs}`
+
 /** Id of an error group in this range. */
 export async function firstErrorId(url: string, startMs: number, endMs: number): Promise<string> {
   const answer = await fetch(`${url}/trefoil/api/v1/errors?start=${startMs}000000&end=${endMs}000000`)

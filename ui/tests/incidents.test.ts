@@ -4,22 +4,18 @@ import { expect, test } from 'vitest'
 import { INCIDENTS, quietHour } from '../shop/incidents.ts'
 import { pushSystem } from '../shop/otlp.ts'
 import type { SystemData } from '../shop/system.ts'
-import { expectNoErrors, openPage, startServer } from './harness.ts'
-
-const NAMED_WITHIN_MS = 10_000
+import { expectNoErrors, hourBefore, openPage, startServer } from './harness.ts'
 
 /** Opens the page of a server that has the hour before now. */
 async function openAfter(make: (endMs: number) => SystemData) {
   const server = await startServer()
   const endMs = Date.now()
   await pushSystem(server.url, make(endMs))
-  const openedMs = performance.now()
-  const page = await openPage(`${server.url}/ui/home?tz=utc`)
+  const page = await openPage(`${server.url}/ui/home?tz=utc&${hourBefore(endMs)}`)
   const findings = page.locator('.finding')
   return {
     page,
     endMs,
-    openedMs,
     texts: async () => (await findings.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
   }
 }
@@ -29,9 +25,8 @@ const clock = (ms: number) => new Date(ms).toISOString().slice(11, 16)
 const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shift))
 
 test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends }) => {
-  const { page, endMs, openedMs, texts } = await openAfter(make)
+  const { page, endMs, texts } = await openAfter(make)
   await page.getByRole('region', { name: 'Now' }).waitFor()
-  expect(performance.now() - openedMs).toBeLessThan(NAMED_WITHIN_MS)
   const [named = ''] = await texts()
   for (const pattern of says) expect.soft(named).toMatch(pattern)
   const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []

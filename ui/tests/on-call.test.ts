@@ -4,12 +4,15 @@ import { json } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
 
+/** Start of a weekly schedule whose first shift does not end during a scene. */
+const yesterday = () => new Date(Date.now() - 86_400_000).toISOString().slice(0, 16).replace('T', ' ')
+
 test('the page shows who is on call, and takes an override', async () => {
   const server = await startServer(['alertmanager.enable_api=true'])
   const config = `
 route: {receiver: shop}
 receivers:
-  - {name: shop, schedule: {people: [anna, ben], starts: 2026-01-05 09:00}}
+  - {name: shop, schedule: {people: [anna, ben], starts: ${yesterday()}}}
   - {name: anna, webhook_configs: [{url: 'http://127.0.0.1:9/anna'}]}
   - {name: ben, webhook_configs: [{url: 'http://127.0.0.1:9/ben'}]}
 `
@@ -62,7 +65,7 @@ test('an alert is escalated until somebody acknowledges it on a phone, by the li
     receivers: [
       {
         name: 'shop',
-        schedule: { people: ['anna'], starts: '2026-01-05 09:00' },
+        schedule: { people: ['anna'], starts: yesterday() },
         escalation: [{ after: '2s', receiver: 'ben' }],
       },
       ...['anna', 'ben'].map((name) => ({ name, webhook_configs })),
