@@ -21,10 +21,12 @@
 
   function emptyText({ findings, services, notes }: Report): string {
     if (findings.length + services.length === 0) {
-      return `${scope.service || 'No service'} sent ${scope.service ? 'no' : 'any'} requests or logs in this range.`
+      return scope.service
+        ? `No ongoing incident was found, and ${scope.service} sent no requests or logs in this range.`
+        : 'No service sent any requests or logs in this range.'
     }
     return notes.length > 0 || incomplete.reasons.length > 0
-      ? 'No ongoing incident was found, but the diagnosis has the limits that are noted on this page.'
+      ? 'No ongoing incident was found. The notes on this page say what the diagnosis could not cover.'
       : 'No ongoing incident was found.'
   }
 </script>

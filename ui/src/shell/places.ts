@@ -89,9 +89,7 @@ export const PLACE_LIST: Place[] = [
     icon: 'home',
     key: '',
     isHidden: true,
-    load:
-      Object.values(import.meta.glob<{ default: Component }>('../places/service/Service.svelte'))[0] ??
-      (() => import('../places/home/Home.svelte')),
+    load: () => import('../places/service/Service.svelte'),
   },
   {
     name: 'timeline',
