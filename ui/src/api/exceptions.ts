@@ -31,6 +31,9 @@ export function exceptionOfSpan({ events, attributes, isError, statusMessage }: 
   return { type: '', message, stackTrace: '' }
 }
 
+/** Characters of an exception that a row shows. */
+const TEXT_CHARS_MAX = 300
+
 /** One line such as `NullPointerException: customer is null`, without the package of the type. */
 export const exceptionText = ({ type, message }: Exception): string =>
-  [type.split('.').at(-1), message.split('\n', 1)[0]].filter(Boolean).join(': ')
+  [type.split('.').at(-1), message.split('\n', 1)[0]].filter(Boolean).join(': ').slice(0, TEXT_CHARS_MAX)
