@@ -201,7 +201,8 @@ impl<'a> Test<'a> {
         for start in (earliest..masses.len()).filter(|step| masses[*step].weight > 0.0) {
             let before = prefixes[start];
             let usual = before.level();
-            let is_worse = (masses[start].level() > usual) == (self.factor >= 1.0);
+            // A window gains nothing from a first step that is not bad enough itself, so a steady series takes linear time.
+            let is_worse = self.is_large(usual, masses[start].level());
             let mut length = self.episode_steps.max(1);
             while is_worse && before.weight > 0.0 {
                 let end = (start + length).min(masses.len());

@@ -97,7 +97,12 @@ impl Rules<'_> {
                 Kind::NewErrors | Kind::Saturation | Kind::QueueLag | Kind::TrafficSurge
             );
         if !is_side_effect {
-            return false;
+            // Calls that name no peer and get no answer belong to no edge, so they look like the caller's own failures.
+            return cause.kind == Kind::Unreachable
+                && cause.is_harmful
+                && matches!(effect.kind, Kind::Errors | Kind::Latency)
+                && a.start.abs_diff(b.start) <= self.slack
+                && self.calls(effect.cause, cause.cause);
         }
         if cause.is_wrong_answer() && effect.kind == Kind::MissingOperation && effect.cause == cause.node {
             return true;
@@ -157,7 +162,7 @@ impl Rules<'_> {
             return false;
         }
         if matches!(cause.sign, Kind::Restarts | Kind::OomKills | Kind::Unreachable) {
-            return self.system.outgoing(effect.cause).any(|(_, edge)| edge.server == cause.cause);
+            return self.calls(effect.cause, cause.cause);
         }
         if !is_quiet(cause.sign) || cause.is_minor || !self.reaches(effect.cause, cause.node) {
             return false;
@@ -177,8 +182,12 @@ impl Rules<'_> {
             || effect.subject == Subject::Statement && cause.strength() >= effect.strength();
         is_together
             && is_fit
-            && (cause.is_harmful || !effect.is_harmful)
+            && (cause.is_incident() || !effect.is_incident())
             && 2.0 * cause.events >= effect.events
+    }
+
+    fn calls(&self, client: usize, server: usize) -> bool {
+        self.system.outgoing(client).any(|(_, edge)| edge.server == server)
     }
 
     fn reaches(&mut self, from: usize, to: usize) -> bool {

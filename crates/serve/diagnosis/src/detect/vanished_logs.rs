@@ -144,6 +144,12 @@ impl<'a> Logger<'a> {
         symptoms: &mut Vec<Symptom>,
     ) {
         let (timeline, node) = (&self.system.timeline, &self.system.nodes[self.node]);
+        let (counts, _) = self.references[followed[0]];
+        if (self.early.start..timeline.settled)
+            .all(|step| lines[step] >= (1.0 - MISSING_MIN.0) * counts[step])
+        {
+            return;
+        }
         let (mut due, mut missing) = (timeline.zeros(), timeline.zeros());
         for step in self.early.start..timeline.settled {
             due[step] = followed.iter().map(|index| self.references[*index].0[step]).fold(f64::MAX, f64::min);
