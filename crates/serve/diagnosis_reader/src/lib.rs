@@ -1,8 +1,24 @@
-//! Reads the observations for a diagnosis from the stores, within the limits of a query.
+//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/design/diagnosis-reader.md` says what is
+//! read, and within which bounds.
 
-use base::{ByteBudget, Clock, Pool, Result};
-use diagnosis::Report;
+mod context;
+pub mod deployments;
+mod grid;
+mod identity;
+mod inventory;
+mod logs;
+mod measures;
+mod metric;
+mod requests;
+mod spans;
+pub mod versions;
+
+use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
+use context::Context;
+use diagnosis::{Observations, Report};
+use inventory::Inventory;
 use model::{BoxFuture, Limits, PerSignal, Select, Tenant, TimeRange};
+use query::logql::run::limits::{check_length, clip_to_lookback};
 use std::sync::Arc;
 
 /// The stores, with the permissions and limits of one caller.
@@ -38,9 +54,73 @@ pub struct Diagnosis {
 }
 
 impl Reader {
-    /// Reads the range and its baseline, and diagnoses them.
+    /// Reads the range and its baseline, and diagnoses them. A part of the data that exceeds a limit is left out, with a note.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Limit`] for a range beyond `max_query_length`, [`ErrorKind::Cancelled`] after `query_timeout`, and errors of the
+    /// stores: data that may be missing must not look like silence.
     pub fn diagnose<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<Diagnosis>> {
-        let _ = request;
-        Box::pin(async { Ok(Diagnosis::default()) })
+        Box::pin(async move {
+            let timeout = self.limits.query_timeout;
+            if timeout.is_zero() {
+                return self.read_and_diagnose(request).await;
+            }
+            tokio::time::timeout(timeout.duration(), self.read_and_diagnose(request)).await.unwrap_or_else(
+                |_| {
+                    let text = format!(
+                        "the diagnosis took longer than query_timeout ({timeout}); choose a shorter range"
+                    );
+                    Err(Error::new(ErrorKind::Cancelled, text))
+                },
+            )
+        })
+    }
+
+    async fn read_and_diagnose(&self, request: &Request) -> Result<Diagnosis> {
+        let context = self.context(request.range)?;
+        let inventory = Inventory::read(&context, request).await?;
+        let observations = observe(&context, &inventory, request).await?;
+        let report = self.pool.run(move || diagnosis::diagnose(&observations)).await?;
+        Ok(Diagnosis { report, environments: inventory.environments, namespaces: inventory.namespaces })
+    }
+
+    fn context(&self, range: TimeRange) -> Result<Context<'_>> {
+        check_length(&self.limits, range.start_ns, range.end_ns)?;
+        let now_ns = self.clock.now_ns();
+        let oldest_ns = clip_to_lookback(&self.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns);
+        let context = Context::new(self, grid::of_range(range, oldest_ns, now_ns), oldest_ns, now_ns);
+        if range.start_ns < oldest_ns {
+            let limit = self.limits.max_query_lookback;
+            context.note(format!("Data older than max_query_lookback ({limit}) was not read."));
+        }
+        Ok(context)
     }
 }
+
+async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request) -> Result<Observations> {
+    let ((traffic, exceptions), (logs, mut messages), measures, deployments) =
+        futures_util::future::try_join4(
+            Box::pin(spans::read(context, inventory)),
+            Box::pin(logs::read(context, inventory)),
+            Box::pin(measures::read(context, inventory)),
+            Box::pin(deployments::read(context, inventory)),
+        )
+        .await?;
+    logs::add_exceptions(&mut messages, exceptions);
+    Ok(Observations {
+        grid: context.grid,
+        range_start_ns: request.range.start_ns.clamp(context.range.start_ns, context.range.end_ns),
+        unsettled_ns: context.unsettled_ns(),
+        spans: traffic.spans,
+        aggregates: traffic.aggregates,
+        logs,
+        messages: messages.into_iter().map(|group| group.message).collect(),
+        measures,
+        deployments,
+        expected: request.expected.clone(),
+        notes: context.notes(),
+    })
+}
+
+#[cfg(test)]
+mod tests;

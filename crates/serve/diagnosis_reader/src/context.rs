@@ -1,0 +1,153 @@
+//! Reads from the stores for one diagnosis: within its limits, on its memory, and with its notes.
+
+use crate::Reader;
+use base::unit::SECOND_NS;
+use base::{Error, ErrorKind, Lease, Result};
+use diagnosis::observations::Grid;
+use futures_util::{FutureExt as _, StreamExt as _};
+use model::{
+    Matcher, Run, RunStream, ScanCounts, Selection, Signal, StreamQuery, StreamStats, Tenant, TimeRange,
+};
+use parking_lot::Mutex;
+use query::logql::run::limits::check_bytes_to_read;
+use query::shared::engine::check_scanned_bytes;
+use std::collections::BTreeSet;
+
+/// Time in which SDKs and agents deliver what has happened.
+const DELIVERY_NS: i64 = 20 * SECOND_NS;
+/// Rows that one job of the pool takes, about. A job for each run would cost more than its rows.
+const JOB_ROWS: usize = 16_384;
+
+/// Takes the runs of a scan, on the pool.
+pub trait Sink: Send + 'static {
+    /// Takes a run of the tenant at the position `tenant`. An error ends the scan.
+    fn add(&mut self, tenant: usize, run: &Run) -> Result<()>;
+}
+
+pub struct Context<'a> {
+    pub reader: &'a Reader,
+    pub grid: Grid,
+    /// Time that the grid covers.
+    pub range: TimeRange,
+    pub now_ns: i64,
+    /// Oldest time that the tenant may read.
+    oldest_ns: i64,
+    notes: Mutex<BTreeSet<String>>,
+    /// Memory of the observations.
+    leases: Mutex<Vec<Lease>>,
+}
+
+impl<'a> Context<'a> {
+    pub fn new(reader: &'a Reader, grid: Grid, oldest_ns: i64, now_ns: i64) -> Self {
+        let range = TimeRange::new(grid.start_ns, crate::grid::start_of(grid, grid.steps));
+        Self { reader, grid, range, now_ns, oldest_ns, notes: Mutex::default(), leases: Mutex::default() }
+    }
+
+    pub fn unsettled_ns(&self) -> i64 {
+        (DELIVERY_NS - self.now_ns.saturating_sub(self.range.end_ns)).clamp(0, DELIVERY_NS)
+    }
+
+    pub fn note(&self, sentence: String) {
+        self.notes.lock().insert(sentence);
+    }
+
+    pub fn notes(&self) -> Vec<String> {
+        self.notes.lock().iter().cloned().collect()
+    }
+
+    /// Turns an exceeded limit into a note about `part`, a plural. Nothing of the part may be used then: a half of it would look like
+    /// silence.
+    pub fn optional<T>(&self, part: &str, result: Result<T>) -> Result<Option<T>> {
+        match result {
+            Err(error) if error.kind() == ErrorKind::Limit => {
+                self.note(format!("{part} were not read: {}.", error.message()));
+                Ok(None)
+            }
+            other => other.map(Some),
+        }
+    }
+
+    pub fn lease(&self) -> Result<Lease> {
+        self.reader.memory.lease(0)
+    }
+
+    /// Holds `lease` until the diagnosis is done.
+    pub fn keep(&self, lease: Lease) {
+        self.leases.lock().push(lease);
+    }
+
+    fn permitted(&self, range: TimeRange) -> TimeRange {
+        TimeRange::new(range.start_ns.max(self.oldest_ns).min(range.end_ns), range.end_ns)
+    }
+
+    /// All complete rows of the first tenant. [`Context::scan`] reads the same of the others.
+    pub fn selection(&self, signal: Signal, range: TimeRange) -> Result<Selection> {
+        let tenant = self.reader.tenants.first().ok_or_else(|| Error::bug("a diagnosis without a tenant"))?;
+        Ok(Selection::new(tenant.clone(), signal, self.permitted(range), self.reader.memory.clone()))
+    }
+
+    fn stream_query(&self, tenant: &Tenant, signal: Signal) -> StreamQuery {
+        StreamQuery::new(tenant.clone(), signal, self.permitted(self.range), self.reader.memory.clone())
+    }
+
+    /// The streams with rows in the grid, from the indexes.
+    pub async fn streams(&self, signal: Signal, matchers: Vec<Matcher>) -> Result<Vec<StreamStats>> {
+        let (mut streams, mut lease) = (Vec::new(), self.lease()?);
+        for tenant in &self.reader.tenants {
+            let query = StreamQuery { matchers: matchers.clone(), ..self.stream_query(tenant, signal) };
+            let own = self.reader.stores[signal].streams(query).await?;
+            lease.grow(own.iter().map(StreamStats::held_bytes).sum())?;
+            streams.extend(own);
+        }
+        self.keep(lease);
+        Ok(streams)
+    }
+
+    /// The values of a label of metrics, from the indexes.
+    pub async fn label_values(&self, name: &str) -> Result<BTreeSet<String>> {
+        let mut values = BTreeSet::new();
+        for tenant in &self.reader.tenants {
+            let query = self.stream_query(tenant, Signal::Sample);
+            values.extend(self.reader.stores.metrics.label_values(query, name).await?);
+        }
+        Ok(values)
+    }
+
+    /// Gives the rows of `selection` of all tenants to `sink`.
+    pub async fn scan<S: Sink>(&self, selection: Selection, mut sink: S) -> Result<S> {
+        for (position, tenant) in self.reader.tenants.iter().enumerate() {
+            let own = Selection { tenant: tenant.clone(), ..selection.clone() };
+            let mut runs: RunStream = Box::pin(self.reader.stores[selection.signal].select(own).fuse());
+            while let Some(ready) = self.next_runs(&mut runs, &selection).await? {
+                let job = move || ready.iter().try_for_each(|run| sink.add(position, run)).map(|()| sink);
+                sink = self.reader.pool.run(job).await??;
+            }
+        }
+        Ok(sink)
+    }
+
+    /// The next run, and those that are ready with it.
+    async fn next_runs(&self, runs: &mut RunStream, selection: &Selection) -> Result<Option<Vec<Run>>> {
+        let (mut next, mut ready, mut rows) = (runs.next().await, Vec::new(), 0);
+        while let Some(run) = next.take().transpose()? {
+            rows += run.rows.len();
+            ready.push(run);
+            if rows < JOB_ROWS {
+                next = runs.next().now_or_never().flatten();
+            }
+        }
+        let counts = ScanCounts::from(&*selection.stats);
+        check_scanned_bytes(&selection.stats, &self.reader.limits)?;
+        if selection.signal == Signal::Line {
+            check_bytes_to_read(&self.reader.limits, counts.head_bytes + counts.block_bytes)?;
+        }
+        Ok((!ready.is_empty()).then_some(ready))
+    }
+}
+
+/// Error for a part that exceeds one of the reader's own bounds.
+pub fn too_many(limit: usize, things: &str) -> Error {
+    Error::limit(format!(
+        "there are more than {limit} {things}; choose a shorter range, an environment or a namespace"
+    ))
+}

@@ -1,0 +1,343 @@
+//! Groups the lines of one level into patterns and exceptions.
+//!
+//! Each service gets an equal share of the lines, and what it leaves goes to the others. A service with more lines gives the same number
+//! from each step, so a quiet baseline is read completely however loud the fault is.
+
+use super::{
+    Counts, LEVELS, MessageGroup, TRACE_IDS_MAX, affordable, level_matcher, note_services, selection,
+};
+use crate::context::{Context, Sink};
+use crate::grid::{self, step_of};
+use crate::identity;
+use crate::inventory::{Inventory, Scope};
+use base::{Lease, Result};
+use diagnosis::observations::{Grid, Level, Message, Name, Series};
+use diagnosis::report::{Language, Query};
+use exceptions::Exception;
+use hashbrown::HashMap;
+use model::filter::TimeSet;
+use model::labels::GoQuoted;
+use model::{DETECTED_LEVEL, Labels, Predicate, Projection, RowRef, Run, Selection, TimeRange};
+use query::logql::patterns::{BUCKET_NS, Miner};
+use query::shared::join::trace_id;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Lines that are read, in the order of [`LEVELS`].
+const LINES_MAX: [f64; 3] = [60_000.0, 30_000.0, 60_000.0];
+/// Lines of all levels among which these are looked for. Pages without errors or warnings are skipped.
+const SEARCHED_LINES_MAX: [f64; 3] = [20e6, 10e6, 2e6];
+/// Fewest lines of a message in a sample. A rare message shows in a sample now and then by chance, and would look new.
+const SAMPLED_LINES_MIN: usize = 10;
+/// Most messages of a service and level. The rarest are left out.
+const MESSAGES_MAX: usize = 100;
+/// Bytes of a line, and of its stack trace, that tell it from others.
+const COMPARED_BYTES: usize = 1_500;
+const TEXT_BYTES_MAX: usize = 300;
+/// Bytes of a [`Variant`] besides its text.
+const VARIANT_BYTES: usize = 200;
+
+/// Lines that differ only in words with digits. Only the first one is parsed.
+struct Variant {
+    text: String,
+    fingerprint: Option<u64>,
+    /// Stages of LogQL that find its exception.
+    filters: Option<String>,
+    /// Step of each line.
+    steps: Vec<u16>,
+    trace_ids: Vec<u128>,
+}
+
+struct ServiceLines {
+    /// Stream selector of its lines.
+    selector: String,
+    /// Number of stored lines in each step.
+    stored: Series,
+    /// Most lines that are read of a step; `None` for all.
+    step_lines: Option<f64>,
+    /// Number of lines in each step that the present scan has met.
+    seen: Series,
+    variants: HashMap<u64, Variant>,
+}
+
+/// Reads the lines, or in a scan before that, chooses the times of a sample.
+struct Lines {
+    grid: Grid,
+    scope: Arc<Scope>,
+    services: BTreeMap<Name, ServiceLines>,
+    scan: Scan,
+    times_ns: Vec<i64>,
+    buffer: Vec<u8>,
+    memory: Lease,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Scan {
+    /// The lines of the services that are read completely.
+    Complete,
+    /// The times of the lines of the others.
+    Times,
+    /// Their lines at the chosen times.
+    Sample,
+}
+
+/// The largest share for which the amounts, each cut to it, are at most `budget` together.
+fn fair_share(mut amounts: Vec<f64>, mut budget: f64) -> f64 {
+    amounts.sort_by(f64::total_cmp);
+    for (position, amount) in amounts.iter().enumerate() {
+        let share = budget / (amounts.len() - position) as f64;
+        if *amount > share {
+            return share;
+        }
+        budget -= amount;
+    }
+    f64::INFINITY
+}
+
+/// Reads the messages of the level at `position` in [`LEVELS`].
+pub async fn read(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    counts: &Counts,
+    position: usize,
+) -> Result<Vec<MessageGroup>> {
+    let level = LEVELS[position];
+    let what = ["The error messages of", "The warnings of", "The other log messages of"][position];
+    let present = counts.iter().filter(|(_, own)| grid::total(&own[position]) > 0.0);
+    let costs =
+        present.map(|(service, own)| (service.clone(), own.iter().map(|series| grid::total(series)).sum()));
+    let (chosen, omitted) = affordable(costs.collect(), SEARCHED_LINES_MAX[position]);
+    note_services(
+        context,
+        what,
+        &omitted,
+        "were only counted, because there are too many lines for this range",
+    );
+    let chosen = || {
+        counts
+            .iter()
+            .filter(|(service, _)| chosen.contains(*service))
+            .map(|(name, own)| (name, &own[position]))
+    };
+    let share = fair_share(chosen().map(|(_, stored)| grid::total(stored)).collect(), LINES_MAX[position]);
+    let service = |(name, stored): (&Name, &Series)| {
+        let step_lines = (grid::total(stored) > share).then(|| fair_share(stored.clone(), share).ceil());
+        let (stored, seen) = (stored.clone(), grid::zeros(context.grid));
+        (
+            name.clone(),
+            ServiceLines { selector: String::new(), stored, step_lines, seen, variants: HashMap::new() },
+        )
+    };
+    let services: BTreeMap<Name, ServiceLines> = chosen().map(service).collect();
+    let names = |is_sampled: bool| -> BTreeSet<Name> {
+        services
+            .iter()
+            .filter(|(_, own)| own.step_lines.is_some() == is_sampled)
+            .map(|(name, _)| name.clone())
+            .collect()
+    };
+    let (complete, sampled) = (names(false), names(true));
+    let (grid, scope, memory) = (context.grid, inventory.scope.clone(), context.lease()?);
+    let mut lines = Lines {
+        grid,
+        scope,
+        services,
+        scan: Scan::Complete,
+        times_ns: Vec::new(),
+        buffer: Vec::new(),
+        memory,
+    };
+    if !complete.is_empty() {
+        lines = context.scan(selection(context, inventory, &complete, Some(level)).await?, lines).await?;
+    }
+    if !sampled.is_empty() {
+        let all = selection(context, inventory, &sampled, Some(level)).await?;
+        let times = Selection { projection: Projection { body: false, metadata: false }, ..all.clone() };
+        lines = context.scan(times, Lines { scan: Scan::Times, ..lines }).await?;
+        lines.services.values_mut().filter(|own| own.step_lines.is_some()).for_each(|own| own.seen.fill(0.0));
+        let mut sample = Selection { stats: Arc::default(), ..all };
+        sample.predicates.push(Predicate::Times(TimeSet::new(std::mem::take(&mut lines.times_ns))));
+        lines = context.scan(sample, Lines { scan: Scan::Sample, ..lines }).await?;
+        note_services(context, what, &sampled, "were counted in a sample, which may lack rare ones");
+    }
+    let condition = level_matcher(level)?;
+    let condition = format!("{DETECTED_LEVEL}{}{}", condition.op.text(), GoQuoted(&condition.value));
+    let (groups, cut) = context.reader.pool.run(move || lines.finish(level, &condition)).await?;
+    note_services(context, what, &cut, &format!("were limited to the {MESSAGES_MAX} most frequent patterns"));
+    context.keep(
+        context
+            .reader
+            .memory
+            .lease((groups.len() * (grid.steps * size_of::<f64>() + 3 * TEXT_BYTES_MAX)) as u64)?,
+    );
+    Ok(groups)
+}
+
+impl Sink for Lines {
+    fn add(&mut self, _tenant: usize, run: &Run) -> Result<()> {
+        let labels = run.stream.labels.as_ref();
+        let service = self.scope.service_of(labels).and_then(|service| self.services.get_mut(service));
+        let Some(service) = service.filter(|own| own.step_lines.is_none() == (self.scan == Scan::Complete))
+        else {
+            return Ok(());
+        };
+        if let Some((label, value)) = identity::service_pair(labels).filter(|_| service.selector.is_empty()) {
+            service.selector = format!("{{{label}={}}}", GoQuoted(value));
+        }
+        let mut bytes = 0;
+        for row in run.rows.rows() {
+            let Some(step) = step_of(self.grid, row.ts_ns) else { continue };
+            let (seen, stored) = (service.seen[step], service.stored[step].max(1.0));
+            let wanted = service.step_lines.unwrap_or(stored);
+            if self.scan == Scan::Times {
+                service.seen[step] += 1.0;
+                // The offset differs between steps, so that lines in a fixed order do not hide each other.
+                let offset = (step as f64 * 0.618_034).fract();
+                let chosen_of = |seen: f64| (seen * wanted / stored + offset).floor();
+                if seen < stored && chosen_of(seen + 1.0) > chosen_of(seen) {
+                    self.times_ns.push(row.ts_ns);
+                    bytes += size_of::<i64>();
+                }
+            // Lines may share their time, or have come since they were counted.
+            } else if seen < 2.0 * wanted + 10.0 {
+                service.seen[step] += 1.0;
+                bytes += service.add(&row, step, &mut self.buffer);
+            }
+        }
+        self.memory.grow(bytes as u64)
+    }
+}
+
+/// Appends the words of `text` that have no digit.
+fn push_words(buffer: &mut Vec<u8>, text: &[u8]) {
+    let words =
+        text[..text.len().min(COMPARED_BYTES)].split(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric());
+    for word in words.filter(|word| !word.is_empty() && !word.iter().any(u8::is_ascii_digit)) {
+        buffer.extend_from_slice(word);
+        buffer.push(b' ');
+    }
+}
+
+impl ServiceLines {
+    /// Adds a line, and returns the bytes that it takes.
+    fn add(&mut self, row: &RowRef<'_>, step: usize, buffer: &mut Vec<u8>) -> usize {
+        buffer.clear();
+        push_words(buffer, row.body);
+        let of_exception = row.metadata.pairs().filter(|(name, _)| name.starts_with(b"exception"));
+        of_exception.for_each(|(_, value)| push_words(buffer, value));
+        let mut bytes = 2 * size_of::<u16>();
+        let variant = self.variants.entry(model::stream::fingerprint(buffer)).or_insert_with(|| {
+            let exception = Exception::of_log(&String::from_utf8_lossy(row.body), row.metadata.iter());
+            let is_exception = !exception.kind.is_empty() || !exception.frames.is_empty();
+            let mut text = exception.title();
+            text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+            bytes += VARIANT_BYTES + text.capacity();
+            let fingerprint = is_exception.then(|| exception.fingerprint());
+            let filters = is_exception.then(|| match row.metadata.get("exception_type") {
+                Some(kind) => format!(" | exception_type={}", GoQuoted(kind)),
+                None => word_filters(&exception.kind),
+            });
+            Variant { text, fingerprint, filters, steps: Vec::new(), trace_ids: Vec::new() }
+        });
+        variant.steps.push(step as u16);
+        if variant.trace_ids.len() < TRACE_IDS_MAX {
+            let labelled =
+                trace_id::LABELS.iter().find_map(|name| trace_id::parse(row.metadata.get(name)?.as_bytes()));
+            variant.trace_ids.extend(labelled.or_else(|| trace_id::find(row.body)).map(u128::from_be_bytes));
+            bytes += size_of::<u128>();
+        }
+        bytes
+    }
+
+    /// The variants by exception or pattern, each group with its most frequent variant first and the text that all have.
+    fn groups(&self) -> Vec<(String, Vec<&Variant>)> {
+        let mut variants: Vec<&Variant> = self.variants.values().filter(|one| !one.text.is_empty()).collect();
+        variants.sort_by(|a, b| (b.steps.len(), &a.text).cmp(&(a.steps.len(), &b.text)));
+        let (mut miner, mut exceptions) = (Miner::default(), BTreeMap::<u64, Vec<&Variant>>::new());
+        for (position, variant) in variants.iter().enumerate() {
+            match variant.fingerprint {
+                Some(fingerprint) => exceptions.entry(fingerprint).or_default().push(variant),
+                // The miner tells only the times of a pattern's lines, so the position of a variant stands for its time.
+                None => miner.observe(
+                    &Labels::default(),
+                    "",
+                    position as i64 * BUCKET_NS,
+                    variant.text.as_bytes(),
+                ),
+            }
+        }
+        let mut ungrouped: Vec<Option<&Variant>> =
+            variants.iter().map(|one| one.fingerprint.is_none().then_some(*one)).collect();
+        let mut groups: Vec<(String, Vec<&Variant>)> =
+            exceptions.into_values().map(|own| (String::new(), own)).collect();
+        for pattern in miner.find(&[], TimeRange::ALL, BUCKET_NS) {
+            let members = pattern
+                .samples
+                .iter()
+                .filter_map(|(ts_ns, _)| ungrouped.get_mut((ts_ns / BUCKET_NS) as usize)?.take());
+            groups.push((pattern.text, members.collect()));
+        }
+        groups.extend(ungrouped.into_iter().flatten().map(|variant| (variant.text.clone(), vec![variant])));
+        groups
+    }
+
+    /// `None` if too few of its lines are in the sample.
+    fn message(
+        &self,
+        members: &[&Variant],
+        query: Query,
+        (service, level): (&Name, Level),
+    ) -> Option<MessageGroup> {
+        let (mut count, mut lines) = (vec![0.0; self.stored.len()], 0);
+        let weight = |step: usize| {
+            if self.step_lines.is_some() { (self.stored[step] / self.seen[step]).max(1.0) } else { 1.0 }
+        };
+        for step in members.iter().flat_map(|variant| &variant.steps) {
+            count[usize::from(*step)] += weight(usize::from(*step));
+            lines += 1;
+        }
+        let first =
+            members.first().filter(|_| lines >= SAMPLED_LINES_MIN || grid::total(&count) <= lines as f64)?;
+        let trace_ids =
+            members.iter().flat_map(|variant| &variant.trace_ids).take(TRACE_IDS_MAX).copied().collect();
+        let (service, text, is_exception) =
+            (service.clone(), first.text.clone(), first.fingerprint.is_some());
+        let message = Message { service, level, is_exception, text, count, trace_ids, query: Some(query) };
+        Some(MessageGroup { fingerprint: first.fingerprint, message })
+    }
+}
+
+/// Line filters for the three longest words of `text`. Whole phrases may be escaped or cut in the stored line.
+fn word_filters(text: &str) -> String {
+    let is_word = |word: &&str| word.len() >= 3 && word.bytes().all(|byte| byte.is_ascii_alphabetic());
+    let mut words: Vec<&str> =
+        text.split(|character: char| !character.is_alphanumeric()).filter(is_word).collect();
+    words.sort_by_key(|word| (std::cmp::Reverse(word.len()), *word));
+    words.dedup();
+    words.iter().take(3).map(|word| format!(" |= \"{word}\"")).collect()
+}
+
+impl Lines {
+    /// The messages, and the services that have more. `condition` selects the level in LogQL.
+    fn finish(self, level: Level, condition: &str) -> (Vec<MessageGroup>, BTreeSet<Name>) {
+        let (mut all, mut cut) = (Vec::new(), BTreeSet::new());
+        for (service, own) in self.services.iter().take_while(|_| !base::pool::is_cancelled()) {
+            let mut groups = own.groups();
+            groups.sort_by_cached_key(|(text, members)| {
+                (std::cmp::Reverse(members.iter().map(|one| one.steps.len()).sum::<usize>()), text.clone())
+            });
+            if groups.len() > MESSAGES_MAX {
+                cut.insert(service.clone());
+            }
+            for (pattern, members) in groups.iter().take(MESSAGES_MAX) {
+                let filters = members
+                    .first()
+                    .and_then(|one| one.filters.clone())
+                    .unwrap_or_else(|| word_filters(pattern));
+                let text = format!("{}{filters} | {condition}", own.selector);
+                all.extend(own.message(members, Query { language: Language::Logql, text }, (service, level)));
+            }
+        }
+        (all, cut)
+    }
+}

@@ -1,0 +1,235 @@
+//! Reduces the samples of a metric to one value for each step, while they are read.
+//!
+//! PromQL would hold all samples at once, and its `increase` needs windows of several samples, which blur the begin of a fault.
+
+use crate::context::{Context, Sink, too_many};
+use crate::grid::{self, spread, step_of};
+use base::unit::{MINUTE_NS, SECOND_NS};
+use base::{Lease, Result};
+use diagnosis::observations::{Grid, Series};
+use hashbrown::HashMap;
+use model::{
+    Labels, MatchOp, Matcher, Projection, ReducedBodies, ReducedRows, Reduction, Run, RunRows, Selection,
+    Signal, TimeRange, decode_float,
+};
+use std::sync::Arc;
+
+/// Most series of one metric, unless `cardinality_limit` is lower.
+pub const SERIES_MAX: usize = 50_000;
+/// Most samples of one metric.
+const SAMPLES_MAX: usize = 100_000_000;
+/// Time around the grid in which the neighbours of its first and last samples are looked for.
+const MARGIN_NS: i64 = 2 * MINUTE_NS;
+/// Interval of a series that has only one sample.
+const INTERVAL_NS: i64 = 15 * SECOND_NS;
+/// Bytes of a series besides its labels and values.
+const SERIES_BYTES: usize = 256;
+
+/// Value that a step gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reading {
+    /// Mean of the samples; NaN without one.
+    Gauge,
+    /// Increase of a counter. That between two samples is spread evenly.
+    Increase,
+    /// Increase for each second; NaN outside the life of the series.
+    Rate,
+    /// Increase of a counter of rare events, in the step of the sample that shows it.
+    Events,
+    /// Number of times that a start time has moved.
+    Starts,
+}
+
+/// Conditions on labels: name, operator and value.
+pub type Conditions = &'static [(&'static str, MatchOp, &'static str)];
+
+/// The series of a metric, sorted by labels, and their memory.
+pub struct Metric {
+    pub series: Vec<(Labels, Series)>,
+    _memory: Lease,
+}
+
+/// Unix nanoseconds and value.
+type Point = (i64, f64);
+
+struct Partial {
+    values: Series,
+    /// Number of samples in each step, of a gauge.
+    counts: Vec<u32>,
+    /// First and last sample of each run. Runs come in any order, so the increases between them are added at the end.
+    ends: Vec<(Point, Point)>,
+    /// The two newest samples.
+    newest: [Option<Point>; 2],
+}
+
+struct Reducer {
+    grid: Grid,
+    reading: Reading,
+    series: HashMap<(usize, Labels), Partial>,
+    series_max: usize,
+    samples: usize,
+    memory: Lease,
+}
+
+/// Reads the series of the metric `name` that meet `conditions`.
+pub async fn read(
+    context: &Context<'_>,
+    (name, conditions): (&str, Conditions),
+    reading: Reading,
+    series_max: usize,
+) -> Result<Metric> {
+    let conditions = conditions.iter().copied().chain([("__name__", MatchOp::Equal, name)]);
+    let margin_ns = if reading == Reading::Gauge { 0 } else { MARGIN_NS };
+    let range =
+        TimeRange::new(context.range.start_ns - margin_ns, context.range.end_ns.saturating_add(margin_ns));
+    let selection = Selection {
+        matchers: conditions.map(|(name, op, value)| Matcher::new(name, op, value)).collect::<Result<_>>()?,
+        projection: Projection { body: true, metadata: false },
+        reduction: Some(Arc::new(Reduction::floats())),
+        ..context.selection(Signal::Sample, range)?
+    };
+    let limit = context.reader.limits.cardinality_limit;
+    let series_max = if limit == 0 { series_max } else { series_max.min(limit) };
+    let (grid, memory, now_ns) = (context.grid, context.lease()?, context.now_ns);
+    let reducer = Reducer { grid, reading, series: HashMap::new(), series_max, samples: 0, memory };
+    let reducer = context.scan(selection, reducer).await?;
+    context.reader.pool.run(move || reducer.finish(now_ns)).await
+}
+
+impl Sink for Reducer {
+    fn add(&mut self, tenant: usize, run: &Run) -> Result<()> {
+        self.samples += run.rows.len();
+        if self.samples > SAMPLES_MAX {
+            return Err(too_many(SAMPLES_MAX, "samples"));
+        }
+        let (grid, reading, key) = (self.grid, self.reading, (tenant, run.stream.labels.clone()));
+        let mut bytes = size_of::<(Point, Point)>();
+        if !self.series.contains_key(&key) {
+            if self.series.len() >= self.series_max {
+                return Err(base::Error::limit(format!("there are more than {} series", self.series_max)));
+            }
+            bytes += SERIES_BYTES + key.1.bytes().len() + grid.steps * (size_of::<f64>() + size_of::<u32>());
+        }
+        self.memory.grow(bytes as u64)?;
+        let partial = self.series.entry(key).or_insert_with(|| Partial {
+            values: grid::zeros(grid),
+            counts: vec![0; if reading == Reading::Gauge { grid.steps } else { 0 }],
+            ends: Vec::new(),
+            newest: [None; 2],
+        });
+        if let RunRows::Reduced(ReducedRows {
+            bodies: ReducedBodies::Floats(values),
+            contents: None,
+            ts_ns,
+            ..
+        }) = &run.rows
+        {
+            partial.add_run(grid, reading, ts_ns, values);
+        } else {
+            let values: Vec<f64> =
+                run.rows.rows().map(|row| decode_float(row.body).unwrap_or(f64::NAN)).collect();
+            partial.add_run(grid, reading, run.rows.ts_ns(), &values);
+        }
+        Ok(())
+    }
+}
+
+impl Reducer {
+    fn finish(self, now_ns: i64) -> Metric {
+        let Self { grid, reading, series, memory, .. } = self;
+        let mut partials: Vec<(Labels, Partial)> =
+            series.into_iter().map(|((_, labels), one)| (labels, one)).collect();
+        partials.sort_by(|a, b| a.0.cmp(&b.0));
+        let target = |labels: &Labels| labels.get("instance").unwrap_or_default().to_owned();
+        let mut target_starts: HashMap<String, i64> = HashMap::new();
+        for (labels, partial) in &mut partials {
+            partial.ends.sort_by_key(|(first, _)| first.0);
+            if let Some(((first_ns, _), _)) = partial.ends.first() {
+                let start_ns = target_starts.entry(target(labels)).or_insert(*first_ns);
+                *start_ns = (*start_ns).min(*first_ns);
+            }
+        }
+        let series = partials.into_iter().map(|(labels, partial)| {
+            let target_start_ns = target_starts.get(&target(&labels)).copied().unwrap_or(i64::MAX);
+            (labels, partial.finish(grid, reading, target_start_ns, now_ns))
+        });
+        Metric { series: series.collect(), _memory: memory }
+    }
+}
+
+impl Partial {
+    fn add_run(&mut self, grid: Grid, reading: Reading, ts_ns: &[i64], values: &[f64]) {
+        // Marks of staleness are NaN.
+        let mut points =
+            ts_ns.iter().copied().zip(values.iter().copied()).filter(|(_, value)| value.is_finite());
+        if reading == Reading::Gauge {
+            for (step, value) in points.filter_map(|(ts_ns, value)| Some((step_of(grid, ts_ns)?, value))) {
+                self.values[step] += value;
+                self.counts[step] += 1;
+            }
+            return;
+        }
+        let Some(first) = points.next() else { return };
+        let (mut before_last, mut last) = (None, first);
+        for point in points {
+            self.add_increase(grid, reading, last, point);
+            (before_last, last) = (Some(last), point);
+        }
+        self.ends.push((first, last));
+        let mut newest = [self.newest[0], self.newest[1], before_last, Some(last)];
+        newest.sort_by_key(|point| point.map(|(ts_ns, _)| ts_ns));
+        self.newest = [newest[2], newest[3]];
+    }
+
+    fn add_increase(&mut self, grid: Grid, reading: Reading, from: Point, to: Point) {
+        let amount = match reading {
+            // A start time that is computed from the time of the boot wavers.
+            Reading::Starts => f64::from(u8::from(to.1 > from.1 + 2.0)),
+            _ => increase(from.1, to.1),
+        };
+        if amount > 0.0 {
+            let from_ns = if matches!(reading, Reading::Events | Reading::Starts) { to.0 } else { from.0 };
+            spread(grid, &mut self.values, (from_ns, to.0), amount);
+        }
+    }
+
+    /// `target_start_ns` is the time of the first sample of all series of the same instance.
+    fn finish(mut self, grid: Grid, reading: Reading, target_start_ns: i64, now_ns: i64) -> Series {
+        let ends = std::mem::take(&mut self.ends);
+        ends.windows(2).for_each(|pair| self.add_increase(grid, reading, pair[0].1, pair[1].0));
+        let life = ends.first().map(|(first, _)| *first).zip(self.newest[1]);
+        match (reading, life) {
+            (Reading::Gauge, _) => {
+                self.values.iter_mut().zip(&self.counts).for_each(|(sum, count)| *sum /= f64::from(*count));
+            }
+            (Reading::Rate, _) => {
+                let mut seconds = grid::zeros(grid);
+                if let Some(((first_ns, _), (last_ns, _))) = life {
+                    spread(grid, &mut seconds, (first_ns, last_ns), (last_ns - first_ns) as f64 / 1e9);
+                }
+                self.values.iter_mut().zip(seconds).for_each(|(value, seconds)| *value /= seconds);
+            }
+            (Reading::Increase, Some((first, last))) => {
+                let interval_ns = self.newest[0].map_or(INTERVAL_NS, |before| last.0 - before.0);
+                // A counter that appears beside older ones began at 0, as that of the first errors does.
+                if first.0.saturating_sub(target_start_ns) > interval_ns / 2 {
+                    spread(grid, &mut self.values, (first.0 - interval_ns, first.0), first.1.max(0.0));
+                }
+                // The next sample is not due yet. Without its share, traffic would seem to fall.
+                let waited_ns = now_ns.saturating_sub(last.0);
+                let is_alive = waited_ns > 0 && waited_ns < interval_ns.min(MARGIN_NS) * 3 / 2;
+                if let Some(before) = self.newest[0].filter(|_| is_alive) {
+                    let amount = increase(before.1, last.1) * waited_ns as f64 / interval_ns as f64;
+                    spread(grid, &mut self.values, (last.0, now_ns), amount);
+                }
+            }
+            _ => {}
+        }
+        self.values
+    }
+}
+
+/// A counter that falls has begun anew.
+fn increase(from: f64, to: f64) -> f64 {
+    if to >= from { to - from } else { to.max(0.0) }
+}

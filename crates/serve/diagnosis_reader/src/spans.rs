@@ -1,0 +1,144 @@
+//! Decides how requests are read: from all spans, or from span metrics and a sample of traces.
+
+mod collector;
+mod sample;
+
+use crate::context::Context;
+use crate::grid;
+use crate::inventory::Inventory;
+use crate::logs::MessageGroup;
+use crate::requests::{self, SERVER_FAMILIES, SPAN_FAMILIES};
+use base::unit::MINUTE_NS;
+use base::{ErrorKind, Result};
+use collector::{Collector, SPAN_BYTES};
+use diagnosis::observations::{Aggregates, Name, Requests, Series, Span};
+use model::{Matcher, Selection, Signal};
+use std::collections::BTreeSet;
+
+/// Most spans that are all read, by the estimate of the index.
+const SPANS_MAX: usize = 300_000;
+/// Spans that are scanned for a sample by trace id, as a multiple of those that are kept.
+const THINNING_MAX: f64 = 10.0;
+/// Share of the spans that may be older than the first span metrics.
+const UNCOUNTED_SHARE_MAX: f64 = 0.2;
+
+#[derive(Default)]
+pub struct Traffic {
+    pub spans: Vec<Span>,
+    pub aggregates: Option<Aggregates>,
+}
+
+/// The streams of spans in the scope.
+struct Streams {
+    matchers: Vec<Matcher>,
+    /// Estimated number of spans in each step.
+    rows: Series,
+    /// Number of spans for which there is memory.
+    spans_max: usize,
+}
+
+/// Reads the requests, and the exceptions in the events of spans if these are read over the whole grid.
+pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<MessageGroup>)> {
+    let streams = streams(context, inventory).await?;
+    let estimate = streams.as_ref().map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
+    let longest = context.reader.limits.max_search_duration;
+    // The baseline comes on top of the range that the limit is about.
+    let may_scan = longest.is_zero() || context.range.length_ns() / 2 <= longest.ns() + context.grid.step_ns;
+    let scannable = streams.as_ref().filter(|_| may_scan);
+    if let Some(streams) = scannable.filter(|streams| estimate <= streams.spans_max as f64) {
+        match Box::pin(scan(context, inventory, streams, 1)).await {
+            Err(error) if error.kind() == ErrorKind::Limit => {}
+            other => return other,
+        }
+    }
+    let mut known = BTreeSet::new();
+    let (requests, calls) = futures_util::future::join(
+        Box::pin(requests::read(context, inventory, &SPAN_FAMILIES, &mut known)),
+        Box::pin(requests::read_calls(context, inventory)),
+    )
+    .await;
+    let (mut requests, calls) = (requests?, context.optional("The calls between services", calls)?);
+    if let Some(streams) = streams.as_ref().filter(|streams| !covers(context, &requests, &streams.rows)) {
+        let thinning = (estimate / streams.spans_max as f64).ceil().max(2.0);
+        if may_scan && thinning <= THINNING_MAX {
+            let thinned = Box::pin(scan(context, inventory, streams, thinning as u64)).await;
+            if let Some(thinned) = context.optional("Spans", thinned)? {
+                context.note(format!(
+                    "Span metrics do not cover the range, so one in {thinning} traces was read. Counts of requests are lower by that factor."
+                ));
+                return Ok(thinned);
+            }
+        }
+        context.note(format!(
+            "About {estimate:.0} spans are too many to read, and span metrics do not cover them, so requests may be missing. \
+             Choose a shorter range, an environment or a namespace, and check metrics_generator_processors."
+        ));
+    }
+    requests.extend(requests::read(context, inventory, &SERVER_FAMILIES, &mut known).await?);
+    let mut spans = Vec::new();
+    if let Some(streams) = &streams {
+        let sample = Box::pin(sample::read(context, inventory, streams)).await;
+        spans = context.optional("Sample traces", sample)?.unwrap_or_default();
+        context.note(format!(
+            "Requests were counted by metrics. A sample of {} of about {estimate:.0} spans was read.",
+            spans.len()
+        ));
+    }
+    let aggregates = Aggregates { requests, calls: calls.unwrap_or_default() };
+    Ok((Traffic { spans, aggregates: Some(aggregates) }, Vec::new()))
+}
+
+async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
+    let Some(streams) = inventory.spans.clone() else { return Ok(None) };
+    let (grid, scope) = (context.grid, inventory.scope.clone());
+    // The diagnosis needs as much again, and the other signals their share.
+    let affordable =
+        usize::try_from(context.reader.memory.limit_bytes() / 3 / SPAN_BYTES).unwrap_or(usize::MAX);
+    let job = move || {
+        let mut rows = grid::zeros(grid);
+        streams.iter().for_each(|stats| grid::add_rows(grid, &mut rows, stats));
+        let matchers = if scope.is_filtered() { scope.matchers(streams.iter())? } else { Vec::new() };
+        Ok(Some(Streams { matchers, rows, spans_max: affordable.clamp(1, SPANS_MAX) }))
+    };
+    context.reader.pool.run(job).await?
+}
+
+/// Whether span metrics began in time to count most spans. They lack those that came late, such as an import.
+fn covers(context: &Context<'_>, requests: &[Requests], rows: &[f64]) -> bool {
+    let first = requests.iter().filter_map(|one| one.count.iter().position(|count| *count > 0.0)).min();
+    let delay = (MINUTE_NS / context.grid.step_ns) as usize;
+    first.is_some_and(|first| {
+        grid::total(&rows[..first.saturating_sub(delay)]) <= UNCOUNTED_SHARE_MAX * grid::total(rows)
+    })
+}
+
+/// Reads one in `thinning` traces of the whole grid, and the requests of the services without spans.
+async fn scan(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    streams: &Streams,
+    thinning: u64,
+) -> Result<(Traffic, Vec<MessageGroup>)> {
+    // The estimate may be too low.
+    let mut collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, thinning)?;
+    if inventory.spans.as_ref().is_some_and(|streams| !streams.is_empty()) {
+        let selection = Selection {
+            matchers: streams.matchers.clone(),
+            ..context.selection(Signal::Span, context.range)?
+        };
+        collector = context.scan(selection, collector).await?;
+    }
+    let mut known: BTreeSet<Name> = collector.services().collect();
+    let (spans, exceptions) = collector.finish(context).await?;
+    let is_traced = !spans.is_empty();
+    let (mut requests, mut calls) = (Vec::new(), Vec::new());
+    if !is_traced {
+        // Span metrics outlive their spans, and may come from a collector.
+        requests = requests::read(context, inventory, &SPAN_FAMILIES, &mut known).await?;
+        let read = Box::pin(requests::read_calls(context, inventory)).await;
+        calls = context.optional("The calls between services", read)?.unwrap_or_default();
+    }
+    requests.extend(requests::read(context, inventory, &SERVER_FAMILIES, &mut known).await?);
+    let aggregates = (!requests.is_empty()).then_some(Aggregates { requests, calls });
+    Ok((Traffic { spans, aggregates }, exceptions))
+}

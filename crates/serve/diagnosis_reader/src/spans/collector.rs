@@ -1,0 +1,316 @@
+//! Turns stored spans into those of a diagnosis.
+
+use crate::context::{Context, Sink, too_many};
+use crate::grid::{self, step_of};
+use crate::identity;
+use crate::inventory::{Inventory, Scope};
+use crate::logs::{MessageGroup, TRACE_IDS_MAX};
+use base::{Lease, Result};
+use diagnosis::observations::{Grid, Level, Message, Name, PeerKind, Source, Span, SpanKind};
+use diagnosis::report::{Language, Query};
+use exceptions::Exception;
+use hashbrown::{HashMap, HashSet};
+use model::attribute::{TextType, Value};
+use model::labels::GoQuoted;
+use model::{Labels, LabelsRef, RowRef, Run};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Bytes of a span with a few attributes, and of the room by which its list grows.
+pub const SPAN_BYTES: u64 = 400;
+/// Bytes of a text besides its characters.
+const TEXT_BYTES: usize = 48;
+const ATTRIBUTES_MAX: usize = 12;
+/// Longest value of an attribute that is kept. Longer ones are statements, addresses and the like, which no group of requests shares.
+const VALUE_BYTES_MAX: usize = 64;
+const NAME_BYTES_MAX: usize = 200;
+/// Most groups of exceptions. Further exceptions are only the errors of their spans.
+const EXCEPTIONS_MAX: usize = 2_000;
+/// `StatusCode` of OTLP.
+const STATUS_UNSET: u8 = 0;
+const STATUS_ERROR: u8 = 2;
+
+/// Attributes of resources that tell instances apart.
+const SOURCE_ATTRIBUTES: [&str; 5] =
+    ["cloud.availability_zone", "cloud.region", "k8s.node.name", "k8s.cluster.name", "host.name"];
+/// Starts of the names of attributes that describe the outcome or the connection, and so cannot explain a failure.
+const IGNORED_ATTRIBUTES: [&str; 18] = [
+    "thread.",
+    "net.",
+    "network.",
+    "client.",
+    "code.",
+    "error",
+    "exception.",
+    "otel.",
+    "url.",
+    "http.url",
+    "http.target",
+    "http.status",
+    "http.response",
+    "http.scheme",
+    "rpc.grpc.status",
+    "db.statement",
+    "db.query",
+    "messaging.message",
+];
+
+pub struct Collector {
+    grid: Grid,
+    scope: Arc<Scope>,
+    spans: Vec<Span>,
+    spans_max: usize,
+    /// One in so many traces is kept.
+    thinning: u64,
+    /// `None` for streams outside the scope.
+    sources: HashMap<Labels, Option<Arc<Source>>>,
+    names: HashSet<Name>,
+    no_attributes: Arc<[(Name, Name)]>,
+    /// By service and fingerprint.
+    exceptions: BTreeMap<(Name, u64), Message>,
+    /// Bytes that are not yet counted in `memory`.
+    new_bytes: usize,
+    memory: Lease,
+}
+
+impl Sink for Collector {
+    fn add(&mut self, _tenant: usize, run: &Run) -> Result<()> {
+        let (scope, labels) = (&self.scope, &run.stream.labels);
+        let source = self.sources.entry(labels.clone()).or_insert_with(|| source(scope, labels.as_ref()));
+        let Some(source) = source.clone() else { return Ok(()) };
+        for row in run.rows.rows() {
+            if model::span::trace_id_of(row.body).is_some_and(|id| mixed(id).is_multiple_of(self.thinning)) {
+                self.add_span(&source, &row);
+            }
+            if self.spans.len() > self.spans_max {
+                return Err(too_many(self.spans_max, "spans"));
+            }
+        }
+        self.memory.grow(std::mem::take(&mut self.new_bytes) as u64)
+    }
+}
+
+/// A number that is evenly distributed, also for trace ids that count up.
+pub fn mixed(id: model::span::TraceId) -> u64 {
+    model::stream::fingerprint(&id)
+}
+
+fn source(scope: &Scope, labels: LabelsRef<'_>) -> Option<Arc<Source>> {
+    let attribute = |name: &&str| Some((Name::from(*name), identity::first(labels, &[name])?.into()));
+    Some(Arc::new(Source {
+        service: scope.service_of(labels)?.into(),
+        instance: identity::instance(labels).unwrap_or_default().into(),
+        version: identity::first(labels, &["service_version"]).unwrap_or_default().into(),
+        attributes: SOURCE_ATTRIBUTES.iter().filter_map(attribute).collect(),
+    }))
+}
+
+impl Collector {
+    pub fn new(
+        context: &Context<'_>,
+        inventory: &Inventory,
+        spans_max: usize,
+        thinning: u64,
+    ) -> Result<Self> {
+        Ok(Self {
+            grid: context.grid,
+            scope: inventory.scope.clone(),
+            spans: Vec::new(),
+            spans_max,
+            thinning,
+            sources: HashMap::new(),
+            names: HashSet::new(),
+            no_attributes: Arc::default(),
+            exceptions: BTreeMap::new(),
+            new_bytes: 0,
+            memory: context.lease()?,
+        })
+    }
+
+    pub fn services(&self) -> impl Iterator<Item = Name> {
+        self.sources.values().flatten().map(|source| source.service.clone())
+    }
+
+    pub fn span_count(&self) -> usize {
+        self.spans.len()
+    }
+
+    /// The spans, each once and in an order that does not depend on the store, and their exceptions.
+    pub async fn finish(self, context: &Context<'_>) -> Result<(Vec<Span>, Vec<MessageGroup>)> {
+        let Self { mut spans, exceptions, memory, .. } = self;
+        context.keep(memory);
+        if exceptions.len() >= EXCEPTIONS_MAX {
+            context.note(format!("Only {EXCEPTIONS_MAX} groups of exceptions in spans were counted."));
+        }
+        let job = move || {
+            // Clients of Zipkin give both sides of a call one id.
+            let key = |span: &Span| (span.start_ns, span.trace_id, span.span_id, span.kind as u8);
+            spans.sort_unstable_by_key(|span| (key(span), std::cmp::Reverse(span.duration_ns)));
+            spans.dedup_by_key(|span| key(span));
+            spans
+        };
+        let group = |((_, fingerprint), message)| MessageGroup { fingerprint: Some(fingerprint), message };
+        Ok((context.reader.pool.run(job).await?, exceptions.into_iter().map(group).collect()))
+    }
+
+    fn name(&mut self, text: &str) -> Name {
+        let text = &text[..text.floor_char_boundary(NAME_BYTES_MAX)];
+        let new = |text: &str| {
+            self.new_bytes += text.len() + TEXT_BYTES;
+            Name::from(text)
+        };
+        self.names.get_or_insert_with(text, new).clone()
+    }
+
+    fn add_span(&mut self, source: &Arc<Source>, row: &RowRef<'_>) {
+        let Some(stored) = model::span::Span::decode_body(row.ts_ns, row.body) else { return };
+        let attributes = Attributes::new(row.metadata);
+        let kind = match stored.kind {
+            2 => SpanKind::Server,
+            3 => SpanKind::Client,
+            4 => SpanKind::Producer,
+            5 => SpanKind::Consumer,
+            _ => SpanKind::Internal,
+        };
+        let link =
+            stored.details.links.first().filter(|_| kind == SpanKind::Consumer && stored.parent_id == [0; 8]);
+        let (trace_id, parent_id) =
+            link.map_or((stored.trace_id, stored.parent_id), |link| (link.trace_id, link.span_id));
+        let http_status = attributes.first(&["http.response.status_code", "http.status_code"]);
+        let is_server_error = http_status.is_some_and(|code| code.len() == 3 && code.starts_with('5'));
+        let is_failed = stored.status == STATUS_ERROR || (stored.status == STATUS_UNSET && is_server_error);
+        let mut error = self.add_exception(source, &stored);
+        if error.is_none() && is_failed {
+            let message = Some(stored.status_message.as_str()).filter(|text| !text.is_empty());
+            let described = message
+                .or_else(|| attributes.first(&["error.type"]).filter(|text| Some(*text) != http_status));
+            error = described.map(str::to_owned).or_else(|| http_status.map(|code| format!("HTTP {code}")));
+        }
+        let span = Span {
+            trace_id: u128::from_be_bytes(trace_id),
+            span_id: u64::from_be_bytes(stored.span_id),
+            parent_id: u64::from_be_bytes(parent_id),
+            source: source.clone(),
+            name: self.name(&stored.name),
+            kind,
+            start_ns: stored.start_ns,
+            duration_ns: stored.duration_ns.max(0),
+            is_failed,
+            error: error.map(|text| self.name(&text)),
+            peer: attributes.peer(kind).map(|(kind, name)| (kind, self.name(&name))),
+            attributes: self.kept_attributes(&attributes),
+        };
+        self.new_bytes += 2 * size_of::<Span>() + size_of_val(&*span.attributes);
+        self.spans.push(span);
+    }
+
+    fn kept_attributes(&mut self, attributes: &Attributes<'_>) -> Arc<[(Name, Name)]> {
+        let is_kept = |(name, value): &&(Cow<'_, str>, &str)| {
+            value.len() <= VALUE_BYTES_MAX && !IGNORED_ATTRIBUTES.iter().any(|start| name.starts_with(start))
+        };
+        let kept = attributes.0.iter().filter(is_kept).take(ATTRIBUTES_MAX);
+        let kept: Vec<(Name, Name)> = kept.map(|(name, value)| (self.name(name), self.name(value))).collect();
+        if kept.is_empty() { self.no_attributes.clone() } else { kept.into() }
+    }
+
+    /// Counts the last exception among the events of a span, and returns its title.
+    fn add_exception(&mut self, source: &Source, span: &model::span::Span) -> Option<String> {
+        let event = span.details.events.iter().rfind(|event| event.name == "exception")?;
+        let exception =
+            Exception::from_attributes(event.attributes.iter().filter_map(|(name, value)| match value {
+                Value::String(text) => Some((name.as_str(), text.as_str())),
+                _ => None,
+            }))?;
+        let (title, key) = (exception.title(), (source.service.clone(), exception.fingerprint()));
+        if self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key) {
+            let message = self.exceptions.entry(key).or_insert_with(|| {
+                self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();
+                let (service, kind) = (GoQuoted(&source.service), GoQuoted(&exception.kind));
+                let text =
+                    format!("{{ resource.service.name = {service} && event.exception.type = {kind} }}");
+                Message {
+                    service: source.service.clone(),
+                    level: if span.status == STATUS_ERROR { Level::Error } else { Level::Warning },
+                    is_exception: true,
+                    text: title.clone(),
+                    count: grid::zeros(self.grid),
+                    trace_ids: Vec::new(),
+                    query: (!exception.kind.is_empty())
+                        .then_some(Query { language: Language::Traceql, text }),
+                }
+            });
+            step_of(self.grid, span.start_ns).into_iter().for_each(|step| message.count[step] += 1.0);
+            if message.trace_ids.len() < TRACE_IDS_MAX {
+                message.trace_ids.push(u128::from_be_bytes(span.trace_id));
+            }
+        }
+        Some(title)
+    }
+}
+
+/// The attributes of a span that have a text.
+struct Attributes<'a>(Vec<(Cow<'a, str>, &'a str)>);
+
+impl<'a> Attributes<'a> {
+    fn new(metadata: LabelsRef<'a>) -> Self {
+        let text = |(label, value)| {
+            let (name, text_type) = TextType::of_label(label);
+            (text_type != TextType::Encoded).then_some((name, value))
+        };
+        Self(metadata.iter().filter_map(text).collect())
+    }
+
+    fn first(&self, names: &[&str]) -> Option<&'a str> {
+        let value = |name: &&str| self.0.iter().find(|(own, value)| own == name && !value.is_empty());
+        names.iter().find_map(value).map(|(_, value)| *value)
+    }
+
+    /// The far end of a call, by the present and the older semantic conventions.
+    fn peer(&self, kind: SpanKind) -> Option<(PeerKind, Cow<'a, str>)> {
+        if self.0.is_empty() || matches!(kind, SpanKind::Server | SpanKind::Internal) {
+            return None;
+        }
+        // A database has the name that the service graph gives it, so that a sample and the graph agree.
+        if let Some(name) = self.first(&["db.namespace", "db.name", "db.system", "db.system.name"]) {
+            let named = self.first(&["peer.service", "server.address"]).map(Cow::from);
+            let address = || self.address(&["network.peer.address"], &["network.peer.port"]);
+            return Some((PeerKind::Database, named.or_else(address).unwrap_or(name.into())));
+        }
+        let queues = [
+            "messaging.destination.name",
+            "messaging.destination",
+            "messaging.source.name",
+            "messaging.system",
+        ];
+        if let Some(queue) = self.first(&queues) {
+            return Some((PeerKind::Queue, queue.into()));
+        }
+        let hosts = [
+            "server.address",
+            "net.peer.name",
+            "http.host",
+            "network.peer.address",
+            "net.sock.peer.addr",
+            "net.peer.ip",
+        ];
+        let named = self.first(&["peer.service", "service.peer.name"]).map(Cow::from);
+        let name =
+            named.or_else(|| self.address(&hosts, &["server.port", "net.peer.port", "network.peer.port"]));
+        let of_url = || {
+            let (_, rest) = self.first(&["url.full", "http.url"])?.split_once("://")?;
+            // The part before `@` may be a password.
+            rest.split(['/', '?', '#']).next()?.rsplit('@').next().map(Cow::from)
+        };
+        let name = name.or_else(of_url).or_else(|| self.first(&["rpc.service"]).map(Cow::from))?;
+        Some((PeerKind::Service, name))
+    }
+
+    fn address(&self, hosts: &[&str], ports: &[&str]) -> Option<Cow<'a, str>> {
+        let host = self.first(hosts)?;
+        Some(match self.first(ports).filter(|port| !matches!(*port, "80" | "443") && !host.contains(':')) {
+            Some(port) => format!("{host}:{port}").into(),
+            None => host.into(),
+        })
+    }
+}

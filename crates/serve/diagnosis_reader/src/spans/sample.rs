@@ -1,0 +1,127 @@
+//! Reads a sample of whole traces from short slices of time.
+//!
+//! A slice is read twice: first for the traces that begin in it, then for all spans of these traces. A single read would cut off
+//! exactly the slow traces.
+
+use super::Streams;
+use super::collector::{Collector, mixed};
+use crate::context::{Context, Sink};
+use crate::grid::{start_of, step_of};
+use crate::inventory::Inventory;
+use base::Result;
+use base::unit::{MS_NS, SECOND_NS};
+use diagnosis::observations::Span;
+use model::span::{SpanHead, TraceId};
+use model::{Predicate, Projection, Run, Selection, Signal, TimeRange};
+use std::collections::BTreeMap;
+
+/// Spans in a sample, about.
+const SAMPLE_SPANS: usize = 60_000;
+const SLICES: (u64, u64) = (3, 24);
+/// Rows in all pages that the slices touch, about. A page is unpacked for a few of its rows, so this is what a sample costs.
+const TOUCHED_ROWS_MAX: u64 = 12_000_000;
+/// Most traces of a slice.
+const TRACES_MAX: usize = 10_000;
+/// Longest time after a slice in which spans of its traces may start.
+const TAIL_NS_MAX: i64 = 30 * SECOND_NS;
+/// Time around a trace for clocks that differ, and for messages that it has sent.
+const MARGIN_NS: i64 = SECOND_NS;
+/// `SpanKind` of OTLP.
+const SERVER: u8 = 2;
+const CONSUMER: u8 = 5;
+
+/// Ends of the traces in a slice. The key begins with a hash, so that the first ones are a random choice.
+type Traces = BTreeMap<(u64, TraceId), i64>;
+
+#[derive(Default)]
+struct Beginnings {
+    roots: Traces,
+    /// Traces with a request in the slice, whose root may be elsewhere or nowhere.
+    requests: Traces,
+}
+
+impl Sink for Beginnings {
+    fn add(&mut self, _tenant: usize, run: &Run) -> Result<()> {
+        for row in run.rows.rows() {
+            let Some(span) = SpanHead::read(row.body) else { continue };
+            let is_root = span.parent_id == [0; 8];
+            let lists =
+                [(&mut self.roots, is_root), (&mut self.requests, matches!(span.kind, SERVER | CONSUMER))];
+            for (traces, _) in lists.into_iter().filter(|(_, belongs)| *belongs) {
+                let end_ns = traces.entry((mixed(span.trace_id), span.trace_id)).or_insert(row.ts_ns);
+                *end_ns = (*end_ns).max(row.ts_ns.saturating_add(span.duration_ns));
+                if traces.len() > TRACES_MAX {
+                    traces.pop_last();
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
+    let selection = |range| {
+        Ok::<_, base::Error>(Selection {
+            matchers: streams.matchers.clone(),
+            ..context.selection(Signal::Span, range)?
+        })
+    };
+    let Some(data) = time_with_spans(context, streams) else { return Ok(Vec::new()) };
+    let middle_ns = data.start_ns + data.length_ns() / 2;
+    let probe = selection(TimeRange::new(middle_ns, middle_ns + SECOND_NS))?;
+    let touched_rows = context.reader.stores.traces.estimate(probe).await?.rows.rows;
+    let count = (TOUCHED_ROWS_MAX / (2 * touched_rows).max(1)).clamp(SLICES.0, SLICES.1);
+    let wanted = SAMPLE_SPANS.min(streams.spans_max / 2).max(1);
+    let mut collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, 1)?;
+    for slice in slices(context, streams, data, count, wanted) {
+        let heads = Selection { projection: Projection { body: true, metadata: false }, ..selection(slice)? };
+        let Beginnings { roots, requests } = context.scan(heads, Beginnings::default()).await?;
+        // A filter may exclude the services with the roots, and a gateway may not send its spans.
+        let mut traces = if roots.len() * 10 >= requests.len() { roots } else { requests };
+        // Traces may be larger than the estimate of the index suggests.
+        let is_ahead = collector.span_count() > wanted * 3 / 2;
+        traces.retain(|(hash, _), _| !is_ahead || hash.is_multiple_of(8));
+        let Some(last_ns) = traces.values().copied().max() else { continue };
+        let end_ns = last_ns.clamp(slice.end_ns, slice.end_ns + TAIL_NS_MAX) + MARGIN_NS;
+        let whole = Selection {
+            predicates: vec![Predicate::Keys(traces.into_keys().map(|(_, id)| id).collect())],
+            ..selection(TimeRange::new(slice.start_ns - MARGIN_NS, end_ns))?
+        };
+        collector = context.scan(whole, collector).await?;
+    }
+    Ok(collector.finish(context).await?.0)
+}
+
+/// The settled part of the grid from the first step with spans to the last one.
+fn time_with_spans(context: &Context<'_>, streams: &Streams) -> Option<TimeRange> {
+    let first = streams.rows.iter().position(|rows| *rows > 0.0)?;
+    let last = streams.rows.iter().rposition(|rows| *rows > 0.0)?;
+    // The first and the last step may be nearly empty.
+    let (first, end) = if last - first >= 4 {
+        (first + 1, last + usize::from(last + 1 == streams.rows.len()))
+    } else {
+        (first, last + 1)
+    };
+    let end_ns = start_of(context.grid, end).min(context.range.end_ns - context.unsettled_ns());
+    Some(TimeRange::new(start_of(context.grid, first), end_ns)).filter(|range| range.length_ns() > 0)
+}
+
+/// Slices with `wanted` spans together, newest first. They are denser towards the end, where a fault that goes on must be.
+fn slices(
+    context: &Context<'_>,
+    streams: &Streams,
+    data: TimeRange,
+    count: u64,
+    wanted: usize,
+) -> Vec<TimeRange> {
+    let end_of =
+        |slice: u64| data.end_ns - (data.length_ns() as f64 * (slice as f64 / count as f64).powi(2)) as i64;
+    let mean_rows = crate::grid::total(&streams.rows) * context.grid.step_ns as f64 / data.length_ns() as f64;
+    let slice = |slice: u64| {
+        let end_ns = end_of(slice);
+        let rows = step_of(context.grid, end_ns - 1).map_or(0.0, |step| streams.rows[step]).max(mean_rows);
+        let width_ns = (context.grid.step_ns as f64 * wanted as f64 / count as f64 / rows) as i64;
+        TimeRange::new(end_ns.saturating_sub(width_ns.max(MS_NS)).max(end_of(slice + 1)), end_ns)
+    };
+    (0..count).map(slice).filter(|slice| slice.length_ns() > 0).collect()
+}

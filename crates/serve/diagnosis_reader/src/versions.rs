@@ -1,0 +1,70 @@
+//! Finds changes of versions in the times at which each version ran.
+
+use std::collections::BTreeMap;
+
+/// Time without rows after which a version has paused. Services with few requests send nothing for some minutes.
+pub const PAUSE_NS: i64 = 10 * base::unit::MINUTE_NS;
+
+/// Times at which the versions of services ran.
+#[derive(Debug, Default)]
+pub struct VersionHistory {
+    /// First and last time of rows, by service and version.
+    services: BTreeMap<String, BTreeMap<String, Vec<(i64, i64)>>>,
+}
+
+/// A service that began to run a version.
+#[derive(Clone, Debug, PartialEq)]
+pub struct VersionChange {
+    pub service: String,
+    pub version: String,
+    /// Version that had begun last before.
+    pub previous: String,
+    pub at_ns: i64,
+}
+
+impl VersionHistory {
+    /// Notes that rows of a version lie between two times.
+    pub fn add(&mut self, service: &str, version: &str, min_ns: i64, max_ns: i64) {
+        let versions = self.services.entry(service.to_owned()).or_default();
+        versions.entry(version.to_owned()).or_default().push((min_ns, max_ns));
+    }
+
+    /// Changes since `start_ns`. The first version of a service is none, and neither is one that goes on after a pause in which no
+    /// other began.
+    pub fn changes(self, start_ns: i64) -> Vec<VersionChange> {
+        let mut changes = Vec::new();
+        for (service, versions) in self.services {
+            let mut begins: Vec<(i64, String)> = Vec::new();
+            for (version, runs) in versions {
+                begins.extend(merged(runs).into_iter().map(|(min_ns, _)| (min_ns, version.clone())));
+            }
+            begins.sort_unstable();
+            // Version that runs, as far as its begin tells.
+            let mut present: Option<String> = None;
+            for (at_ns, version) in begins {
+                let previous = present.replace(version.clone());
+                if let Some(previous) = previous.filter(|previous| *previous != version && at_ns >= start_ns)
+                {
+                    changes.push(VersionChange { service: service.clone(), version, previous, at_ns });
+                }
+            }
+        }
+        changes
+    }
+}
+
+/// Times without pauses.
+fn merged(mut runs: Vec<(i64, i64)>) -> Vec<(i64, i64)> {
+    runs.sort_unstable();
+    let mut merged: Vec<(i64, i64)> = Vec::new();
+    for (min_ns, max_ns) in runs {
+        match merged.last_mut() {
+            Some(last) if min_ns <= last.1.saturating_add(PAUSE_NS) => last.1 = last.1.max(max_ns),
+            _ => merged.push((min_ns, max_ns)),
+        }
+    }
+    merged
+}
+
+#[cfg(test)]
+mod tests;
