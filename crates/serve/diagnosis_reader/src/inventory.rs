@@ -4,7 +4,7 @@ use crate::Request;
 use crate::context::Context;
 use crate::deployments::{EVENT, EVENT_LABEL, add_versions};
 use crate::identity::{self, ENVIRONMENT, NAMESPACE};
-use crate::versions::{VersionChange, VersionHistory};
+use crate::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use base::Result;
 use hashbrown::{HashMap, HashSet};
 use model::{LabelsRef, MatchOp, Matcher, PerSignal, Signal, StreamStats};
@@ -218,7 +218,8 @@ impl Inventory {
             spans: streams.traces.map(Arc::new),
             lines: Arc::new(streams.logs.unwrap_or_default()),
             metrics: names.into_iter().map(|name| (stem(&name), name)).collect(),
-            version_changes: history.changes(start_ns),
+            // Versions that run side by side all seem to begin with the grid.
+            version_changes: history.changes(start_ns + PAUSE_NS),
             environments,
             namespaces,
         }

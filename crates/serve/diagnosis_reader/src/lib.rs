@@ -3,6 +3,7 @@
 
 mod context;
 pub mod deployments;
+mod examples;
 mod grid;
 mod identity;
 mod inventory;

@@ -1,6 +1,7 @@
 //! Counts the lines of each service by level, and chooses the lines whose messages are read.
 
 mod messages;
+mod writer;
 
 use crate::context::{Context, Sink};
 use crate::grid::{self, step_of};
@@ -8,18 +9,19 @@ use crate::identity;
 use crate::inventory::{Inventory, Scope, application_lines};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, LogVolume, Message, Name, Series};
+use model::labels::GoQuoted;
 use model::{
-    DETECTED_LEVEL, LabelsRef, MatchOp, Matcher, Predicate, Projection, Reduction, Run, Selection, Signal,
-    TimeGrid,
+    DETECTED_LEVEL, Direction, LabelsRef, Limits, MatchOp, Matcher, Predicate, Projection, Reduction, Run,
+    Selection, Signal, StreamStats, TimeGrid,
 };
-use query::logql::run::limits::check_matchers;
+use query::logql::plan::Plan;
+use query::logql::run::limits::{check_blocked, check_matchers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use writer::Writer;
 
 /// Most lines that are counted. Only their times and levels are read.
 const COUNTED_LINES_MAX: f64 = 100e6;
-/// Most ids of traces of a message.
-pub const TRACE_IDS_MAX: usize = 20;
 /// Most services that a note names.
 const NAMED_MAX: usize = 5;
 
@@ -31,6 +33,14 @@ const WARNING_LEVEL: &str = "warn";
 pub struct MessageGroup {
     pub fingerprint: Option<u64>,
     pub message: Message,
+    writer: Writer,
+}
+
+impl MessageGroup {
+    /// An exception in the events of spans.
+    pub fn of_spans(fingerprint: u64, message: Message) -> Self {
+        Self { fingerprint: Some(fingerprint), message, writer: Writer::default() }
+    }
 }
 
 /// Lines of each service, in the order of [`LEVELS`].
@@ -94,6 +104,7 @@ pub async fn read(
     for own in futures_util::future::join_all(reads).await {
         groups.extend(context.optional("Some log messages", own)?.unwrap_or_default());
     }
+    writer::name_writers(&mut groups);
     let volume = |(service, [errors, warnings, mut lines]): (Name, [Series; 3])| {
         grid::add(&mut lines, &errors);
         grid::add(&mut lines, &warnings);
@@ -103,23 +114,37 @@ pub async fn read(
     Ok((counter.counts.into_iter().filter_map(volume).collect(), groups))
 }
 
+/// Estimated number of lines of each service that may be read, and the services for which `blocked_queries` forbids it.
+fn estimate(range: Grid, streams: &[StreamStats], limits: &Limits) -> (Vec<(Name, f64)>, BTreeSet<Name>) {
+    let (mut estimates, mut selectors) = (BTreeMap::<&str, [f64; 1]>::new(), BTreeSet::new());
+    for stats in streams {
+        let labels = stats.stream.labels.as_ref();
+        let service = identity::service(labels).unwrap_or_default();
+        grid::add_rows(range, estimates.entry(service).or_default(), stats);
+        if !limits.blocked_queries.is_empty() {
+            selectors.insert((service, selector(labels)));
+        }
+    }
+    let check = |query: &str| check_blocked(limits, query, &Plan::new(query::logql::parse(query)?)?);
+    let blocked = selectors.into_iter().filter(|(_, query)| check(query).is_err());
+    let blocked: BTreeSet<Name> = blocked.map(|(service, _)| service.into()).collect();
+    estimates.retain(|service, _| !blocked.contains(*service));
+    (estimates.into_iter().map(|(service, [rows])| (service.into(), rows)).collect(), blocked)
+}
+
+/// LogQL for the lines of the service of a stream.
+fn selector(labels: LabelsRef<'_>) -> String {
+    let (label, value) = identity::service_pair(labels).unwrap_or_default();
+    format!("{{{label}={}}}", GoQuoted(value))
+}
+
 async fn count(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Counter>> {
     let (grid, scope, streams) = (context.grid, inventory.scope.clone(), inventory.lines.clone());
-    let estimate = move || {
-        let mut estimates: BTreeMap<Name, f64> = BTreeMap::new();
-        for stats in streams.iter() {
-            let mut rows = [0.0];
-            grid::add_rows(
-                Grid { step_ns: grid.step_ns * grid.steps as i64, steps: 1, ..grid },
-                &mut rows,
-                stats,
-            );
-            let service = identity::service(stats.stream.labels.as_ref()).unwrap_or_default();
-            *estimates.entry(service.into()).or_default() += rows[0];
-        }
-        estimates.into_iter().collect()
-    };
-    let (services, omitted) = affordable(context.reader.pool.run(estimate).await?, COUNTED_LINES_MAX);
+    let (range, limits) =
+        (Grid { step_ns: context.range.length_ns(), steps: 1, ..grid }, context.reader.limits.clone());
+    let (estimates, blocked) = context.reader.pool.run(move || estimate(range, &streams, &limits)).await?;
+    note_services(context, "The logs of", &blocked, "were not read, because blocked_queries forbids it");
+    let (services, omitted) = affordable(estimates, COUNTED_LINES_MAX);
     note_services(
         context,
         "The logs of",
@@ -162,7 +187,7 @@ async fn selection(
 ) -> Result<Selection> {
     let (scope, streams, services) = (inventory.scope.clone(), inventory.lines.clone(), services.clone());
     let narrow = move || {
-        let is_chosen = |stats: &&model::StreamStats| {
+        let is_chosen = |stats: &&StreamStats| {
             identity::service(stats.stream.labels.as_ref()).is_some_and(|name| services.contains(name))
         };
         scope.matchers(streams.iter().filter(is_chosen).collect::<Vec<_>>().into_iter())
@@ -170,6 +195,8 @@ async fn selection(
     Ok(Selection {
         matchers: [context.reader.pool.run(narrow).await??, application_lines()?].concat(),
         predicates: level.map(level_matcher).transpose()?.map(Predicate::Metadata).into_iter().collect(),
+        // The newest lines give the examples of traces, so that older ones need not be searched for an id.
+        direction: Direction::Backward,
         ..context.selection(Signal::Line, context.range)?
     })
 }

@@ -140,8 +140,9 @@ impl Reducer {
         let mut partials: Vec<(Labels, Partial)> =
             series.into_iter().map(|((_, labels), one)| (labels, one)).collect();
         partials.sort_by(|a, b| a.0.cmp(&b.0));
-        let target = |labels: &Labels| labels.get("instance").unwrap_or_default().to_owned();
-        let mut target_starts: HashMap<String, i64> = HashMap::new();
+        let target =
+            |labels: &Labels| ["job", "instance"].map(|name| labels.get(name).unwrap_or_default().to_owned());
+        let mut target_starts: HashMap<[String; 2], i64> = HashMap::new();
         for (labels, partial) in &mut partials {
             partial.ends.sort_by_key(|(first, _)| first.0);
             if let Some(((first_ns, _), _)) = partial.ends.first() {
@@ -193,7 +194,7 @@ impl Partial {
         }
     }
 
-    /// `target_start_ns` is the time of the first sample of all series of the same instance.
+    /// `target_start_ns` is the time of the first sample of all series of the same job and instance.
     fn finish(mut self, grid: Grid, reading: Reading, target_start_ns: i64, now_ns: i64) -> Series {
         let ends = std::mem::take(&mut self.ends);
         ends.windows(2).for_each(|pair| self.add_increase(grid, reading, pair[0].1, pair[1].0));

@@ -7,7 +7,7 @@ use crate::inventory::{Inventory, Scope, stem};
 use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Calls, Grid, Name, PeerKind, Requests, Series};
-use model::{LabelsRef, MatchOp};
+use model::{LabelsRef, MatchOp, Matcher, Signal};
 use query::promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -155,20 +155,26 @@ fn is_failure(labels: LabelsRef<'_>) -> bool {
     statuses.any(|status| (status.len() == 3 && status.starts_with('5')) || FAILURES.contains(&status))
 }
 
+/// Requests without a route are told apart by their instance, so that one that fails is named.
+fn operation_of(labels: LabelsRef<'_>) -> Name {
+    let instance = || identity::instance(labels).map(|name| format!("instance = {name}").into());
+    identity::first(labels, &OPERATION_LABELS).map(Name::from).or_else(instance).unwrap_or_default()
+}
+
 fn requests(grid: Grid, scope: &Scope, counts: &Metric, sums: Option<&Metric>, unit: f64) -> Vec<Requests> {
-    let mut services: BTreeMap<&str, BTreeMap<&str, Requests>> = BTreeMap::new();
-    let operation_of = |labels| identity::first(labels, &OPERATION_LABELS).unwrap_or_default();
+    let mut services: BTreeMap<&str, BTreeMap<Name, Requests>> = BTreeMap::new();
     for (labels, values) in &counts.series {
         let Some(service) = scope.service_of(labels.as_ref()) else { continue };
         let operation = operation_of(labels.as_ref());
-        let entry = services.entry(service).or_default().entry(operation).or_insert_with(|| Requests {
-            service: service.into(),
-            operation: operation.into(),
-            count: grid::zeros(grid),
-            failed: grid::zeros(grid),
-            seconds: vec![f64::NAN; grid.steps],
-            p95_seconds: vec![f64::NAN; grid.steps],
-        });
+        let entry =
+            services.entry(service).or_default().entry(operation.clone()).or_insert_with(|| Requests {
+                service: service.into(),
+                operation,
+                count: grid::zeros(grid),
+                failed: grid::zeros(grid),
+                seconds: vec![f64::NAN; grid.steps],
+                p95_seconds: vec![f64::NAN; grid.steps],
+            });
         grid::add(&mut entry.count, values);
         if is_failure(labels.as_ref()) {
             grid::add(&mut entry.failed, values);
@@ -180,8 +186,8 @@ fn requests(grid: Grid, scope: &Scope, counts: &Metric, sums: Option<&Metric>, u
         let Some(service) = scope.service_of(labels.as_ref()) else { continue };
         let Some(operations) = services.get_mut(service) else { continue };
         let operation = operation_of(labels.as_ref());
-        let entry = if operations.contains_key(operation) {
-            operations.get_mut(operation)
+        let entry = if operations.contains_key(&operation) {
+            operations.get_mut(&operation)
         } else {
             undivided.insert(service);
             operations.values_mut().next()
@@ -189,7 +195,7 @@ fn requests(grid: Grid, scope: &Scope, counts: &Metric, sums: Option<&Metric>, u
         let seconds: Series = values.iter().map(|value| value * unit).collect();
         entry.into_iter().for_each(|entry| grid::add(&mut entry.seconds, &seconds));
     }
-    let folded = |(service, operations): (&str, BTreeMap<&str, Requests>)| {
+    let folded = |(service, operations): (&str, BTreeMap<Name, Requests>)| {
         let kept = if undivided.contains(service) { 0 } else { OPERATIONS_MAX };
         fold_operations(operations.into_values().collect(), kept)
     };
@@ -242,16 +248,17 @@ fn set_p95(requests: &mut [Requests], scope: &Scope, buckets: &Metric, unit: f64
 pub async fn read_calls(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Calls>> {
     let reads = GRAPH_METRICS.map(|name| increases(context, inventory, (name, &[]), SERIES_MAX));
     let metrics = futures_util::future::try_join_all(reads).await?;
-    if metrics
-        .iter()
-        .flatten()
-        .flat_map(|one| &one.series)
-        .any(|(labels, _)| labels.get("metric_overflow").is_some())
-    {
-        context.note(
-            "Span metrics lack some calls, because they have reached metrics_generator_max_active_series."
-                .into(),
-        );
+    // The series of the overflow have no other label.
+    let overflow = vec![
+        Matcher::new(
+            "__name__",
+            MatchOp::Regex,
+            &format!("{}|{}", SPAN_FAMILIES[0].counter, GRAPH_METRICS[0]),
+        )?,
+        Matcher::new("metric_overflow", MatchOp::Equal, "true")?,
+    ];
+    if !context.streams(Signal::Sample, overflow).await?.is_empty() {
+        context.note("Span metrics lack some requests and calls. Raise metrics_generator_max_active_series, which they have reached.".into());
     }
     let (grid, scope) = (context.grid, inventory.scope.clone());
     let calls = context.reader.pool.run(move || calls(grid, &scope, &metrics)).await?;

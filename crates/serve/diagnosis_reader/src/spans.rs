@@ -11,7 +11,7 @@ use crate::requests::{self, SERVER_FAMILIES, SPAN_FAMILIES};
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{Aggregates, Name, Requests, Series, Span};
+use diagnosis::observations::{Aggregates, Grid, Name, Requests, Series, Span};
 use model::{Matcher, Selection, Signal};
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 const SPANS_MAX: usize = 300_000;
 /// Spans that are scanned for a sample by trace id, as a multiple of those that are kept.
 const THINNING_MAX: f64 = 10.0;
-/// Share of the spans that may be older than the first span metrics.
+/// Share of the spans that span metrics may lack.
 const UNCOUNTED_SHARE_MAX: f64 = 0.2;
 
 #[derive(Default)]
@@ -58,7 +58,8 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
     )
     .await;
     let (mut requests, calls) = (requests?, context.optional("The calls between services", calls)?);
-    if let Some(streams) = streams.as_ref().filter(|streams| !covers(context, &requests, &streams.rows)) {
+    if let Some(streams) = streams.as_ref().filter(|streams| !covers(context.grid, &requests, &streams.rows))
+    {
         let thinning = (estimate / streams.spans_max as f64).ceil().max(2.0);
         if may_scan && thinning <= THINNING_MAX {
             let thinned = Box::pin(scan(context, inventory, streams, thinning as u64)).await;
@@ -80,7 +81,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
         let sample = Box::pin(sample::read(context, inventory, streams)).await;
         spans = context.optional("Sample traces", sample)?.unwrap_or_default();
         context.note(format!(
-            "Requests were counted by metrics. A sample of {} of about {estimate:.0} spans was read.",
+            "Requests were counted by metrics. A sample of {} of about {estimate:.0} spans was read, so exceptions count only where they are logged.",
             spans.len()
         ));
     }
@@ -103,13 +104,18 @@ async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<
     context.reader.pool.run(job).await?
 }
 
-/// Whether span metrics began in time to count most spans. They lack those that came late, such as an import.
-fn covers(context: &Context<'_>, requests: &[Requests], rows: &[f64]) -> bool {
+/// Whether span metrics count most spans. They lack those that came late, such as an import, and their end must not look like an
+/// outage.
+fn covers(grid: Grid, requests: &[Requests], rows: &[f64]) -> bool {
     let first = requests.iter().filter_map(|one| one.count.iter().position(|count| *count > 0.0)).min();
-    let delay = (MINUTE_NS / context.grid.step_ns) as usize;
-    first.is_some_and(|first| {
-        grid::total(&rows[..first.saturating_sub(delay)]) <= UNCOUNTED_SHARE_MAX * grid::total(rows)
-    })
+    let last = requests.iter().filter_map(|one| one.count.iter().rposition(|count| *count > 0.0)).max();
+    let Some((first, last)) = first.zip(last) else { return false };
+    let delay = (MINUTE_NS / grid.step_ns) as usize;
+    let (before, after) =
+        (&rows[..first.saturating_sub(delay)], rows.get(last + 1 + delay..).unwrap_or_default());
+    let (all, usual_after) = (grid::total(rows), grid::total(rows) * after.len() as f64 / rows.len() as f64);
+    grid::total(before) <= UNCOUNTED_SHARE_MAX * all
+        && grid::total(after) <= UNCOUNTED_SHARE_MAX * usual_after
 }
 
 /// Reads one in `thinning` traces of the whole grid, and the requests of the services without spans.

@@ -1,1 +1,256 @@
+use super::*;
+use base::unit::{HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
+use diagnosis::observations::{Level, MeasureKind};
+use model::memory_store::MemoryStore;
+use model::span::{Link, Span};
+use model::{Append as _, BatchBuilder, Labels, RowRef, Signal};
 
+const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
+const START_NS: i64 = NOW_NS - HOUR_NS;
+
+struct World {
+    stores: PerSignal<Arc<MemoryStore>>,
+    reader: Reader,
+    /// The last half hour, whose grid has 240 steps of 15 seconds from [`START_NS`].
+    request: Request,
+}
+
+type Pairs<'a> = &'a [(&'a str, &'a str)];
+
+fn labels(pairs: Pairs<'_>) -> Labels {
+    Labels::from_pairs(pairs.iter().copied())
+}
+
+impl World {
+    fn new() -> Self {
+        let stores = PerSignal::new(|_| Arc::new(MemoryStore::new()));
+        let reader = Reader {
+            stores: stores.as_ref().map(|store| store.clone() as Arc<dyn Select>),
+            pool: Pool::inline(),
+            clock: Clock::manual(NOW_NS),
+            tenants: vec![Tenant::single()],
+            limits: Arc::default(),
+            memory: ByteBudget::unbounded("test"),
+        };
+        let range = TimeRange::new(NOW_NS - 30 * MINUTE_NS, NOW_NS);
+        let request =
+            Request { range, environment: String::new(), namespace: String::new(), expected: Vec::new() };
+        Self { stores, reader, request }
+    }
+
+    async fn append(&self, signal: Signal, stream: Pairs<'_>, rows: Vec<(i64, Vec<u8>, Labels)>) {
+        let mut batch = BatchBuilder::new(Tenant::single(), signal, NOW_NS);
+        let rows = rows.iter().map(|(ts_ns, body, metadata)| RowRef {
+            ts_ns: *ts_ns,
+            body,
+            metadata: metadata.as_ref(),
+        });
+        batch.add_rows(labels(stream).as_ref(), rows.collect::<Vec<_>>());
+        self.stores[signal].append(batch.build()).await.unwrap();
+    }
+
+    /// A sample at each of the `minutes` after [`START_NS`].
+    async fn samples(&self, stream: Pairs<'_>, minutes: std::ops::Range<i64>, value: fn(i64) -> f64) {
+        let row = |minute| {
+            (
+                START_NS + minute * MINUTE_NS,
+                model::sample::float_body(value(minute)).to_vec(),
+                Labels::default(),
+            )
+        };
+        self.append(Signal::Sample, stream, minutes.map(row).collect()).await;
+    }
+
+    async fn spans(&self, service: &str, spans: impl IntoIterator<Item = Span>) {
+        let row = |span: Span| {
+            let mut body = Vec::new();
+            span.encode_body(&mut body);
+            (span.start_ns, body, span.metadata())
+        };
+        self.append(
+            Signal::Span,
+            &[("resource.service.name", service)],
+            spans.into_iter().map(row).collect(),
+        )
+        .await;
+    }
+
+    /// An error in each minute, whose trace id is the number of the minute, from 1.
+    async fn errors(&self, service: &str, environment: &str) {
+        let row = |minute: i64| {
+            let metadata = labels(&[("detected_level", "error"), ("trace_id", &format!("{minute:032x}"))]);
+            (
+                START_NS + minute * MINUTE_NS - SECOND_NS,
+                format!("order {minute} was refused").into_bytes(),
+                metadata,
+            )
+        };
+        self.append(
+            Signal::Line,
+            &[("service_name", service), ("env", environment)],
+            (1..=60).map(row).collect(),
+        )
+        .await;
+    }
+
+    async fn observe(&self) -> Observations {
+        let context = self.reader.context(self.request.range).unwrap();
+        let inventory = Inventory::read(&context, &self.request).await.unwrap();
+        observe(&context, &inventory, &self.request).await.unwrap()
+    }
+
+    async fn logging_services(&self) -> (Vec<String>, String) {
+        let seen = self.observe().await;
+        assert_eq!(seen.logs.len(), seen.messages.len());
+        (seen.logs.iter().map(|volume| volume.service.to_string()).collect(), seen.notes.concat())
+    }
+}
+
+fn span(trace: u128, (id, parent): (u64, u64), kind: u8, start_ns: i64) -> Span {
+    let (span_id, parent_id) = (id.to_be_bytes(), parent.to_be_bytes());
+    Span {
+        trace_id: trace.to_be_bytes(),
+        span_id,
+        parent_id,
+        kind,
+        start_ns,
+        duration_ns: MS_NS,
+        ..Span::default()
+    }
+}
+
+#[tokio::test]
+async fn a_message_has_its_counts_and_its_newest_traces() {
+    let world = World::new();
+    world.errors("shop", "prod").await;
+    let seen = world.observe().await;
+    let [message] = &seen.messages[..] else { panic!("{:?}", seen.messages) };
+    assert_eq!((message.level, &message.count[..8]), (Level::Error, &[0., 0., 0., 1., 0., 0., 0., 1.][..]));
+    assert_eq!((&seen.logs[0].errors, &seen.logs[0].lines), (&message.count, &message.count));
+    assert_eq!(message.trace_ids, (41..=60).rev().collect::<Vec<_>>());
+    assert_eq!(seen.notes, [""; 0]);
+}
+
+#[tokio::test]
+async fn an_error_of_one_host_names_it() {
+    let world = World::new();
+    let lines = |host: &str, level: &str, text: &str| {
+        let metadata = labels(&[("detected_level", level), ("host_name", host)]);
+        (0..20).map(|minute| (START_NS + minute * MINUTE_NS, text.into(), metadata.clone())).collect()
+    };
+    for (host, level, text, expected) in [
+        ("a", "error", "disk failed", "disk failed"),
+        ("b", "info", "done", "disk failed (on a)"),
+        ("b", "error", "disk failed", "disk failed"),
+    ] {
+        world.append(Signal::Line, &[("service_name", "worker")], lines(host, level, text)).await;
+        assert_eq!(world.observe().await.messages[0].text, expected);
+    }
+}
+
+#[tokio::test]
+async fn filters_and_policies_keep_lines_out() {
+    let mut world = World::new();
+    world.errors("payroll", "prod").await;
+    world.errors("shop", "test").await;
+    world.request.environment = "prod".into();
+    assert_eq!(world.logging_services().await.0, ["payroll"]);
+    world.request.environment.clear();
+
+    let limits = Arc::make_mut(&mut world.reader.limits);
+    limits.blocked_queries = vec![Default::default()];
+    (limits.blocked_queries[0].pattern, limits.blocked_queries[0].regex) = (".*payroll.*".into(), true);
+    let (services, notes) = world.logging_services().await;
+    assert!(
+        services == ["shop"] && notes.contains("payroll were not read, because blocked_queries"),
+        "{notes}"
+    );
+
+    Arc::make_mut(&mut world.reader.limits).required_labels = vec!["cluster".into()];
+    let (services, notes) = world.logging_services().await;
+    assert!(services.is_empty() && notes.contains("required matchers [cluster]"), "{notes}");
+}
+
+#[tokio::test]
+async fn counters_survive_resets_and_late_starts() {
+    let mut world = World::new();
+    let stream =
+        |job, code| [("__name__", "http_requests_total"), ("job", job), ("instance", "a"), ("code", code)];
+    world.samples(&stream("old", "200"), 0..60, |minute| (minute % 30 * 40 + 40) as f64).await;
+    world.samples(&stream("old", "500"), 50..60, |_| 8.0).await;
+    world.samples(&stream("young", "200"), 50..60, |minute| 1e6 + minute as f64 * 4.0).await;
+    world
+        .samples(&[("__name__", "process_cpu_seconds_total"), ("job", "old")], 0..60, |minute| {
+            minute as f64 * 30.0
+        })
+        .await;
+    let seen = world.observe().await;
+    let requests = seen.aggregates.unwrap().requests;
+    let rounded = |series: &[f64]| series.iter().map(|value| value.round()).collect::<Vec<_>>();
+    // The last minute has no sample yet, and goes on at the rate of the one before.
+    assert_eq!(rounded(&requests[0].count), [[10.0; 196].as_slice(), &[12.0; 4], &[10.0; 40]].concat());
+    assert_eq!((&*requests[0].operation, grid::total(&requests[0].failed).round()), ("instance = a", 8.0));
+    assert_eq!(grid::total(&requests[1].count).round(), 40.0);
+    assert_eq!(
+        (seen.measures[0].kind, (seen.measures[0].values[100] * 100.0).round()),
+        (MeasureKind::CpuCores, 50.0)
+    );
+
+    Arc::make_mut(&mut world.reader.limits).cardinality_limit = 2;
+    let seen = world.observe().await;
+    assert!(seen.aggregates.is_none() && seen.notes[0].contains("more than 2 series"), "{:?}", seen.notes);
+}
+
+#[tokio::test]
+async fn the_trace_of_a_consumer_continues_that_of_its_message() {
+    let world = World::new();
+    let mut consumer = span(2, (20, 0), 5, START_NS + 1);
+    consumer.details.links.push(Link {
+        trace_id: 1_u128.to_be_bytes(),
+        span_id: 10_u64.to_be_bytes(),
+        ..Link::default()
+    });
+    world.spans("shop", [span(1, (10, 0), 4, START_NS)]).await;
+    world.spans("mail", [consumer, span(2, (21, 20), 3, START_NS + 2)]).await;
+    let parents: Vec<_> =
+        world.observe().await.spans.iter().map(|span| (span.trace_id, span.parent_id)).collect();
+    assert_eq!(parents, [(1, 0), (1, 10), (1, 20)]);
+}
+
+#[tokio::test]
+async fn too_many_spans_are_sampled_as_whole_traces() {
+    let mut world = World::new();
+    // The memory suffices for 2,500 of the 7,200 spans.
+    world.reader.memory = ByteBudget::new("test", 3_000_000);
+    let starts = || (0..3600).map(|second| (second as u128 + 1, START_NS + second * SECOND_NS));
+    world.spans("web", starts().map(|(trace, ts_ns)| span(trace, (1, 0), 2, ts_ns))).await;
+    world.spans("shop", starts().map(|(trace, ts_ns)| span(trace, (2, 1), 2, ts_ns + 1))).await;
+    let calls = [
+        ("__name__", "traces_spanmetrics_calls_total"),
+        ("service", "web"),
+        ("span_kind", "SPAN_KIND_SERVER"),
+    ];
+    // Span metrics are missing, then they end too early, and then they cover the grid.
+    for (minutes, note) in
+        [(0..1, "one in 3 traces"), (1..50, "one in 3 traces"), (50..60, "counted by metrics")]
+    {
+        world.samples(&calls, minutes, |minute| minute as f64 * 60.0).await;
+        let seen = world.observe().await;
+        assert!(seen.notes.concat().contains(note), "{:?}", seen.notes);
+        assert!((500..3000).contains(&seen.spans.len()), "{}", seen.spans.len());
+        let parts = seen.spans.chunk_by(|a, b| a.trace_id == b.trace_id);
+        assert!(parts.map(<[_]>::len).all(|count| count == 2));
+    }
+}
+
+#[tokio::test]
+async fn odd_ranges_have_a_bounded_grid() {
+    let mut world = World::new();
+    world.errors("shop", "prod").await;
+    Arc::make_mut(&mut world.reader.limits).max_query_length = Default::default();
+    for (start_ns, end_ns) in [(0, 1), (0, NOW_NS), (NOW_NS - 1, NOW_NS), (NOW_NS, i64::MAX)] {
+        world.request.range = TimeRange::new(start_ns, end_ns);
+        assert!((1..=360).contains(&world.observe().await.grid.steps));
+        world.reader.diagnose(&world.request).await.unwrap();
+    }
+}

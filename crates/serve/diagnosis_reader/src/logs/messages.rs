@@ -3,10 +3,10 @@
 //! Each service gets an equal share of the lines, and what it leaves goes to the others. A service with more lines gives the same number
 //! from each step, so a quiet baseline is read completely however loud the fault is.
 
-use super::{
-    Counts, LEVELS, MessageGroup, TRACE_IDS_MAX, affordable, level_matcher, note_services, selection,
-};
+use super::writer::Writer;
+use super::{Counts, LEVELS, MessageGroup, affordable, level_matcher, note_services, selection, selector};
 use crate::context::{Context, Sink};
+use crate::examples::Examples;
 use crate::grid::{self, step_of};
 use crate::identity;
 use crate::inventory::{Inventory, Scope};
@@ -29,13 +29,14 @@ const LINES_MAX: [f64; 3] = [60_000.0, 30_000.0, 60_000.0];
 const SEARCHED_LINES_MAX: [f64; 3] = [20e6, 10e6, 2e6];
 /// Fewest lines of a message in a sample. A rare message shows in a sample now and then by chance, and would look new.
 const SAMPLED_LINES_MIN: usize = 10;
-/// Most messages of a service and level. The rarest are left out.
-const MESSAGES_MAX: usize = 100;
+/// Most messages of a level, which the services share, and most of one service. The rarest are left out.
+const MESSAGES_MAX: f64 = 5_000.0;
+const SERVICE_MESSAGES_MAX: usize = 200;
 /// Bytes of a line, and of its stack trace, that tell it from others.
 const COMPARED_BYTES: usize = 1_500;
 const TEXT_BYTES_MAX: usize = 300;
 /// Bytes of a [`Variant`] besides its text.
-const VARIANT_BYTES: usize = 200;
+const VARIANT_BYTES: usize = 350;
 
 /// Lines that differ only in words with digits. Only the first one is parsed.
 struct Variant {
@@ -45,7 +46,8 @@ struct Variant {
     filters: Option<String>,
     /// Step of each line.
     steps: Vec<u16>,
-    trace_ids: Vec<u128>,
+    traces: Examples,
+    writer: Writer,
 }
 
 struct ServiceLines {
@@ -107,18 +109,10 @@ pub async fn read(
     let costs =
         present.map(|(service, own)| (service.clone(), own.iter().map(|series| grid::total(series)).sum()));
     let (chosen, omitted) = affordable(costs.collect(), SEARCHED_LINES_MAX[position]);
-    note_services(
-        context,
-        what,
-        &omitted,
-        "were only counted, because there are too many lines for this range",
-    );
-    let chosen = || {
-        counts
-            .iter()
-            .filter(|(service, _)| chosen.contains(*service))
-            .map(|(name, own)| (name, &own[position]))
-    };
+    let reason = "were only counted, because there are too many lines for this range";
+    note_services(context, what, &omitted, reason);
+    let own = counts.iter().map(|(name, own)| (name, &own[position]));
+    let chosen = || own.clone().filter(|(service, _)| chosen.contains(*service));
     let share = fair_share(chosen().map(|(_, stored)| grid::total(stored)).collect(), LINES_MAX[position]);
     let service = |(name, stored): (&Name, &Series)| {
         let step_lines = (grid::total(stored) > share).then(|| fair_share(stored.clone(), share).ceil());
@@ -130,11 +124,8 @@ pub async fn read(
     };
     let services: BTreeMap<Name, ServiceLines> = chosen().map(service).collect();
     let names = |is_sampled: bool| -> BTreeSet<Name> {
-        services
-            .iter()
-            .filter(|(_, own)| own.step_lines.is_some() == is_sampled)
-            .map(|(name, _)| name.clone())
-            .collect()
+        let own = services.iter().filter(|(_, own)| own.step_lines.is_some() == is_sampled);
+        own.map(|(name, _)| name.clone()).collect()
     };
     let (complete, sampled) = (names(false), names(true));
     let (grid, scope, memory) = (context.grid, inventory.scope.clone(), context.lease()?);
@@ -163,13 +154,9 @@ pub async fn read(
     let condition = level_matcher(level)?;
     let condition = format!("{DETECTED_LEVEL}{}{}", condition.op.text(), GoQuoted(&condition.value));
     let (groups, cut) = context.reader.pool.run(move || lines.finish(level, &condition)).await?;
-    note_services(context, what, &cut, &format!("were limited to the {MESSAGES_MAX} most frequent patterns"));
-    context.keep(
-        context
-            .reader
-            .memory
-            .lease((groups.len() * (grid.steps * size_of::<f64>() + 3 * TEXT_BYTES_MAX)) as u64)?,
-    );
+    note_services(context, what, &cut, "were limited to the most frequent patterns");
+    let bytes = groups.len() * (grid.steps * size_of::<f64>() + 3 * TEXT_BYTES_MAX);
+    context.keep(context.reader.memory.lease(bytes as u64)?);
     Ok(groups)
 }
 
@@ -181,11 +168,11 @@ impl Sink for Lines {
         else {
             return Ok(());
         };
-        if let Some((label, value)) = identity::service_pair(labels).filter(|_| service.selector.is_empty()) {
-            service.selector = format!("{{{label}={}}}", GoQuoted(value));
+        if service.selector.is_empty() {
+            service.selector = selector(labels);
         }
-        let mut bytes = 0;
-        for row in run.rows.rows() {
+        let (mut bytes, instance) = (0, identity::instance(labels));
+        for row in run.rows.rows().rev() {
             let Some(step) = step_of(self.grid, row.ts_ns) else { continue };
             let (seen, stored) = (service.seen[step], service.stored[step].max(1.0));
             let wanted = service.step_lines.unwrap_or(stored);
@@ -201,7 +188,7 @@ impl Sink for Lines {
             // Lines may share their time, or have come since they were counted.
             } else if seen < 2.0 * wanted + 10.0 {
                 service.seen[step] += 1.0;
-                bytes += service.add(&row, step, &mut self.buffer);
+                bytes += service.add(&row, instance, step, &mut self.buffer);
             }
         }
         self.memory.grow(bytes as u64)
@@ -219,8 +206,8 @@ fn push_words(buffer: &mut Vec<u8>, text: &[u8]) {
 }
 
 impl ServiceLines {
-    /// Adds a line, and returns the bytes that it takes.
-    fn add(&mut self, row: &RowRef<'_>, step: usize, buffer: &mut Vec<u8>) -> usize {
+    /// Adds a line whose stream may name an `instance`, and returns the bytes that it takes.
+    fn add(&mut self, row: &RowRef<'_>, instance: Option<&str>, step: usize, buffer: &mut Vec<u8>) -> usize {
         buffer.clear();
         push_words(buffer, row.body);
         let of_exception = row.metadata.pairs().filter(|(name, _)| name.starts_with(b"exception"));
@@ -237,16 +224,23 @@ impl ServiceLines {
                 Some(kind) => format!(" | exception_type={}", GoQuoted(kind)),
                 None => word_filters(&exception.kind),
             });
-            Variant { text, fingerprint, filters, steps: Vec::new(), trace_ids: Vec::new() }
+            Variant {
+                text,
+                fingerprint,
+                filters,
+                steps: Vec::new(),
+                traces: Examples::default(),
+                writer: Writer::default(),
+            }
         });
         variant.steps.push(step as u16);
-        if variant.trace_ids.len() < TRACE_IDS_MAX {
+        variant.writer.add(instance.or_else(|| identity::instance(row.metadata)).unwrap_or_default());
+        let trace_id = || {
             let labelled =
                 trace_id::LABELS.iter().find_map(|name| trace_id::parse(row.metadata.get(name)?.as_bytes()));
-            variant.trace_ids.extend(labelled.or_else(|| trace_id::find(row.body)).map(u128::from_be_bytes));
-            bytes += size_of::<u128>();
-        }
-        bytes
+            labelled.or_else(|| trace_id::find(row.body)).map(u128::from_be_bytes)
+        };
+        bytes + variant.traces.add(row.ts_ns, trace_id)
     }
 
     /// The variants by exception or pattern, each group with its most frequent variant first and the text that all have.
@@ -298,12 +292,23 @@ impl ServiceLines {
         }
         let first =
             members.first().filter(|_| lines >= SAMPLED_LINES_MIN || grid::total(&count) <= lines as f64)?;
-        let trace_ids =
-            members.iter().flat_map(|variant| &variant.trace_ids).take(TRACE_IDS_MAX).copied().collect();
+        let (mut traces, mut writer) = (Examples::default(), Writer::default());
+        for variant in members {
+            traces.merge(&variant.traces);
+            writer.merge(&variant.writer);
+        }
         let (service, text, is_exception) =
             (service.clone(), first.text.clone(), first.fingerprint.is_some());
-        let message = Message { service, level, is_exception, text, count, trace_ids, query: Some(query) };
-        Some(MessageGroup { fingerprint: first.fingerprint, message })
+        let message = Message {
+            service,
+            level,
+            is_exception,
+            text,
+            count,
+            trace_ids: traces.ids(),
+            query: Some(query),
+        };
+        Some(MessageGroup { fingerprint: first.fingerprint, message, writer })
     }
 }
 
@@ -321,15 +326,19 @@ impl Lines {
     /// The messages, and the services that have more. `condition` selects the level in LogQL.
     fn finish(self, level: Level, condition: &str) -> (Vec<MessageGroup>, BTreeSet<Name>) {
         let (mut all, mut cut) = (Vec::new(), BTreeSet::new());
-        for (service, own) in self.services.iter().take_while(|_| !base::pool::is_cancelled()) {
-            let mut groups = own.groups();
+        let services = self.services.iter().take_while(|_| !base::pool::is_cancelled());
+        let services: Vec<_> = services.map(|(service, own)| (service, own, own.groups())).collect();
+        let share =
+            fair_share(services.iter().map(|(.., groups)| groups.len() as f64).collect(), MESSAGES_MAX);
+        let kept = (share as usize).clamp(1, SERVICE_MESSAGES_MAX);
+        for (service, own, mut groups) in services {
             groups.sort_by_cached_key(|(text, members)| {
                 (std::cmp::Reverse(members.iter().map(|one| one.steps.len()).sum::<usize>()), text.clone())
             });
-            if groups.len() > MESSAGES_MAX {
+            if groups.len() > kept {
                 cut.insert(service.clone());
             }
-            for (pattern, members) in groups.iter().take(MESSAGES_MAX) {
+            for (pattern, members) in groups.iter().take(kept) {
                 let filters = members
                     .first()
                     .and_then(|one| one.filters.clone())

@@ -1,10 +1,11 @@
 //! Turns stored spans into those of a diagnosis.
 
 use crate::context::{Context, Sink, too_many};
+use crate::examples::Examples;
 use crate::grid::{self, step_of};
 use crate::identity;
 use crate::inventory::{Inventory, Scope};
-use crate::logs::{MessageGroup, TRACE_IDS_MAX};
+use crate::logs::MessageGroup;
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, Message, Name, PeerKind, Source, Span, SpanKind};
 use diagnosis::report::{Language, Query};
@@ -27,6 +28,8 @@ const VALUE_BYTES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 200;
 /// Most groups of exceptions. Further exceptions are only the errors of their spans.
 const EXCEPTIONS_MAX: usize = 2_000;
+/// Most links from consumers to senders that are followed. Links may form a circle.
+const LINKS_MAX: usize = 8;
 /// `StatusCode` of OTLP.
 const STATUS_UNSET: u8 = 0;
 const STATUS_ERROR: u8 = 2;
@@ -68,7 +71,9 @@ pub struct Collector {
     names: HashSet<Name>,
     no_attributes: Arc<[(Name, Name)]>,
     /// By service and fingerprint.
-    exceptions: BTreeMap<(Name, u64), Message>,
+    exceptions: BTreeMap<(Name, u64), (Message, Examples)>,
+    /// For each trace that a consumer begins, the trace that has sent its message.
+    senders: HashMap<u128, u128>,
     /// Bytes that are not yet counted in `memory`.
     new_bytes: usize,
     memory: Lease,
@@ -123,6 +128,7 @@ impl Collector {
             names: HashSet::new(),
             no_attributes: Arc::default(),
             exceptions: BTreeMap::new(),
+            senders: HashMap::new(),
             new_bytes: 0,
             memory: context.lease()?,
         })
@@ -138,19 +144,25 @@ impl Collector {
 
     /// The spans, each once and in an order that does not depend on the store, and their exceptions.
     pub async fn finish(self, context: &Context<'_>) -> Result<(Vec<Span>, Vec<MessageGroup>)> {
-        let Self { mut spans, exceptions, memory, .. } = self;
+        let Self { mut spans, exceptions, senders, memory, .. } = self;
         context.keep(memory);
         if exceptions.len() >= EXCEPTIONS_MAX {
             context.note(format!("Only {EXCEPTIONS_MAX} groups of exceptions in spans were counted."));
         }
         let job = move || {
+            for span in spans.iter_mut().filter(|_| !senders.is_empty()) {
+                let chain = std::iter::successors(Some(span.trace_id), |id| senders.get(id).copied());
+                span.trace_id = chain.take(LINKS_MAX + 1).last().unwrap_or(span.trace_id);
+            }
             // Clients of Zipkin give both sides of a call one id.
             let key = |span: &Span| (span.start_ns, span.trace_id, span.span_id, span.kind as u8);
             spans.sort_unstable_by_key(|span| (key(span), std::cmp::Reverse(span.duration_ns)));
             spans.dedup_by_key(|span| key(span));
             spans
         };
-        let group = |((_, fingerprint), message)| MessageGroup { fingerprint: Some(fingerprint), message };
+        let group = |((_, fingerprint), (message, traces)): (_, (Message, Examples))| {
+            MessageGroup::of_spans(fingerprint, Message { trace_ids: traces.ids(), ..message })
+        };
         Ok((context.reader.pool.run(job).await?, exceptions.into_iter().map(group).collect()))
     }
 
@@ -175,8 +187,11 @@ impl Collector {
         };
         let link =
             stored.details.links.first().filter(|_| kind == SpanKind::Consumer && stored.parent_id == [0; 8]);
-        let (trace_id, parent_id) =
-            link.map_or((stored.trace_id, stored.parent_id), |link| (link.trace_id, link.span_id));
+        let trace_id = u128::from_be_bytes(stored.trace_id);
+        if let Some(link) = link {
+            self.senders.insert(trace_id, u128::from_be_bytes(link.trace_id));
+            self.new_bytes += 4 * size_of::<u128>();
+        }
         let http_status = attributes.first(&["http.response.status_code", "http.status_code"]);
         let is_server_error = http_status.is_some_and(|code| code.len() == 3 && code.starts_with('5'));
         let is_failed = stored.status == STATUS_ERROR || (stored.status == STATUS_UNSET && is_server_error);
@@ -188,9 +203,9 @@ impl Collector {
             error = described.map(str::to_owned).or_else(|| http_status.map(|code| format!("HTTP {code}")));
         }
         let span = Span {
-            trace_id: u128::from_be_bytes(trace_id),
+            trace_id,
             span_id: u64::from_be_bytes(stored.span_id),
-            parent_id: u64::from_be_bytes(parent_id),
+            parent_id: u64::from_be_bytes(link.map_or(stored.parent_id, |link| link.span_id)),
             source: source.clone(),
             name: self.name(&stored.name),
             kind,
@@ -224,12 +239,12 @@ impl Collector {
             }))?;
         let (title, key) = (exception.title(), (source.service.clone(), exception.fingerprint()));
         if self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key) {
-            let message = self.exceptions.entry(key).or_insert_with(|| {
+            let (message, traces) = self.exceptions.entry(key).or_insert_with(|| {
                 self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();
                 let (service, kind) = (GoQuoted(&source.service), GoQuoted(&exception.kind));
                 let text =
                     format!("{{ resource.service.name = {service} && event.exception.type = {kind} }}");
-                Message {
+                let message = Message {
                     service: source.service.clone(),
                     level: if span.status == STATUS_ERROR { Level::Error } else { Level::Warning },
                     is_exception: true,
@@ -238,12 +253,11 @@ impl Collector {
                     trace_ids: Vec::new(),
                     query: (!exception.kind.is_empty())
                         .then_some(Query { language: Language::Traceql, text }),
-                }
+                };
+                (message, Examples::default())
             });
             step_of(self.grid, span.start_ns).into_iter().for_each(|step| message.count[step] += 1.0);
-            if message.trace_ids.len() < TRACE_IDS_MAX {
-                message.trace_ids.push(u128::from_be_bytes(span.trace_id));
-            }
+            self.new_bytes += traces.add(span.start_ns, || Some(u128::from_be_bytes(span.trace_id)));
         }
         Some(title)
     }
