@@ -32,6 +32,8 @@ const TYPES: Record<string, string> = { js: 'text/javascript', css: 'text/css', 
 
 /** Answers with the files of the last `npm run build`, so that the program need not be compiled for each change of them. */
 async function serveBuiltFiles(context: BrowserContext): Promise<void> {
+  // Chromium takes a page that a test answers for a public one, which may not open a WebSocket to this host by itself.
+  await context.grantPermissions(['local-network-access'])
   await context.route('**/ui/**', async (route) => {
     // The server is asked, too: while it is away, its files are.
     const isThere = await route.fetch().then(
