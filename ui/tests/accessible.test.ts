@@ -73,7 +73,7 @@ test.each(['light', 'dark'] as const)('every place is accessible in %s', async (
 test('the keyboard alone leads from the first page to a line and its trace', async () => {
   const { url, startMs, endMs } = openShop()
   const page = await openPage(`${url}/ui/home?from=${startMs}&to=${endMs}`)
-  const link = page.getByRole('link', { name: 'Its errors' })
+  const link = page.getByRole('link', { name: 'Errors of payment' }).first()
   await link.waitFor()
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')

@@ -6,7 +6,7 @@
   import { notice } from '../state/notice.svelte'
   import Chart from './Chart.svelte'
   import { momentText } from './figures'
-  import { CHART_FORMATS, evidenceLinks, findingLinks, KIND_TITLES, timesText } from './findingView'
+  import { CHART_FORMATS, chartPoints, evidenceLinks, findingLinks, KIND_TITLES, timesText } from './findingView'
   import { serviceUrl } from './serviceLinks'
 
   interface Props {
@@ -25,12 +25,15 @@
 
   const { chart, service } = $derived(finding)
   const { range } = $derived(report.scope)
-  const summary = $derived(report.services.find(({ name }) => name === service))
+  // A fact that repeats the summary adds only its links.
+  const headline = $derived(finding.evidence.find(({ text, timeMs }) => text === finding.summary && !timeMs))
+  const facts = $derived(finding.evidence.filter((fact) => fact !== headline))
+  const links = $derived([...findingLinks(finding, report), ...(headline ? evidenceLinks(headline) : [])])
   const format = $derived(CHART_FORMATS[chart.unit])
   const colour = $derived({ now: '--bar-error', earlier: '--dim', worth_a_look: '--bar-info' }[finding.section])
-  const times = $derived(chart.values.map((_, at) => (chart.startMs + (at + 0.5) * chart.stepMs) / 1000))
+  const { times, values } = $derived(chartPoints(chart))
   // The chart may begin before the range, where it shows the baseline.
-  const chartRange = $derived({ startMs: Math.min(chart.startMs, range.startMs), endMs: range.endMs })
+  const chartRange = $derived({ startMs: Math.min(1000 * (times[0] ?? Infinity), range.startMs), endMs: range.endMs })
 
   async function toggleExpected(): Promise<void> {
     const isExpected = !finding.isExpected
@@ -73,7 +76,7 @@
     </p>
     <h3>{finding.summary}</h3>
     <p class="row wrap actions">
-      {#each findingLinks(finding, summary, range) as { text, url } (text)}
+      {#each links as { text, url } (text)}
         <a class="button small" href={url}>{text}</a>
       {/each}
       {#if !server.start?.incident}
@@ -83,9 +86,9 @@
       {/if}
     </p>
     {#if failure}<p class="level-error" role="alert">{failure}</p>{/if}
-    {#if finding.evidence.length > 0}
+    {#if facts.length > 0}
       <ul aria-label="Evidence">
-        {#each finding.evidence as fact, at (at)}
+        {#each facts as fact, at (at)}
           <li>
             {#if fact.timeMs}<span class="dim">{momentText(fact.timeMs)}</span>{/if}
             {fact.text}
@@ -97,7 +100,7 @@
     {@render names('Other possible causes:', finding.candidates)}
     {@render names('Affected:', finding.affected)}
   </div>
-  {#if chart.values.some((value) => value !== null)}
+  {#if values.length > 0}
     <figure>
       <figcaption class="row dim">
         <span class="cut gap" title={chart.title}>{chart.title}</span>
@@ -109,7 +112,7 @@
           range={chartRange}
           {service}
           {times}
-          series={[{ name: chart.title, colour, values: chart.values, fill: 0.12 }]}
+          series={[{ name: chart.title, colour, values, fill: 0.12 }]}
           {format}
           min={0}
           thresholds={chart.baseline === null ? [] : [{ value: chart.baseline, colour: '--edge' }]}

@@ -6,6 +6,7 @@ import {
   type FindingChart,
   type FindingEvidence,
   type FindingKind,
+  type Report,
   type ServiceSummary,
 } from '../api/findings'
 import { server } from '../api/info.svelte'
@@ -39,6 +40,14 @@ export const CHART_FORMATS: Record<FindingChart['unit'], (value: number) => stri
   bytes: bytesText,
   cores: threeDigits,
   number: shortCount,
+}
+
+/** The steps that have a value, with Unix seconds. Rare requests leave most steps empty, and lone points are invisible. */
+export function chartPoints({ startMs, stepMs, values }: FindingChart): { times: number[]; values: number[] } {
+  return {
+    times: values.flatMap((value, at) => (value === null ? [] : (startMs + (at + 0.5) * stepMs) / 1000)),
+    values: values.filter((value) => value !== null),
+  }
 }
 
 /** `Ongoing since 12:23 (14 min)`, or `Ended: from 12:23 to 12:28 (5 min)`. */
@@ -82,15 +91,26 @@ function slowLimitS({ chart, startMs }: Finding, { p95Seconds: { values } }: Ser
   return Number(Math.max(0.001, 2 * usual).toPrecision(2))
 }
 
-/** The ways from a finding to the logs and traces of its cause. `summary` is missing for a database or a host. */
-export function findingLinks(finding: Finding, summary: ServiceSummary | undefined, range: TimeRange): FindingLink[] {
+/** A database or an outside host has no logs, so the links lead to those of the client that the summary names. */
+function peerLinks({ service, summary, affected }: Finding, services: ServiceSummary[]): FindingLink[] {
+  const links = [{ text: 'Calls to it', url: peerUrl(service) }]
+  const words = summary.split(' ')
+  const client = services.find(({ name }) => affected.includes(name) && words.includes(name))
+  if (!client || !hasData(client.errorLineShare)) return links
+  return [
+    ...links,
+    { text: `Errors of ${client.name}`, url: href('logs', { q: errorLogsQuery(client.name) }) },
+    { text: 'What differs when it fails?', url: href('logs', { q: logsQuery(client.name), view: 'differs' }) },
+  ]
+}
+
+/** The ways from a finding to the logs and traces of its cause. */
+export function findingLinks(finding: Finding, { services, scope: { range } }: Report): FindingLink[] {
   const { service, kind } = finding
   const hasTraces = Boolean(server.start?.newestNs.traces)
   if (!service) return []
-  if (!summary) {
-    const isCalled = hasTraces && finding.affected.length > 0
-    return isCalled ? [{ text: 'Calls to it', url: peerUrl(service) }] : []
-  }
+  const summary = services.find(({ name }) => name === service)
+  if (!summary) return hasTraces && finding.affected.length > 0 ? peerLinks(finding, services) : []
   const links: FindingLink[] = []
   const add = (isUseful: boolean, text: string, url: string) => isUseful && links.push({ text, url })
   const hasSpans = hasTraces && hasData(summary.requestsPerSecond)

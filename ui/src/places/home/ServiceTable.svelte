@@ -79,7 +79,8 @@
   )
   const hasRequests = $derived(columns.some(({ key }) => key === REQUESTS))
   const matching = $derived.by(() => {
-    const named = [...new Set([...roles.keys(), ...report.findings.map(({ service }) => service)])]
+    const involved = report.findings.flatMap(({ service, affected }) => [service, ...affected])
+    const named = [...new Set([...roles.keys(), ...involved])]
     const ranks = new Map(named.map((name, at) => [name, at]))
     const rank = ({ name }: ServiceSummary) => (order ? 0 : (ranks.get(name) ?? ranks.size))
     const value = (one: ServiceSummary) => one[order ?? REQUESTS].recent ?? -1
