@@ -4,7 +4,6 @@ import { Random } from './random.ts'
 import { System, type Attributes, type Operation, type SystemData } from './system.ts'
 
 const MINUTE_MS = 60_000
-const DAY_MS = 1440 * MINUTE_MS
 const LENGTH_MS = 60 * MINUTE_MS
 const REQUESTS_PER_MINUTE = 60
 
@@ -13,6 +12,8 @@ export interface Incident {
   /** Minutes before the end at which it began, unless it came slowly, and at which it was over. */
   begins?: number
   ends?: number
+  /** Length of the range that the engineer looks at; an hour by default. */
+  rangeMinutes?: number
   /** What the first finding must say about it. */
   says: RegExp[]
   make: (endMs: number) => SystemData
@@ -119,29 +120,19 @@ export const slowDatabase: Incident = {
   says: [
     /^(inventory|postgresql) Latency/,
     /inventory/,
-    /(8\.\d|9|9\.\d) s\b.*up from 2\d ms/,
+    /\b(9|9\.\d|10) s\b.*up from 2\d ms/,
     /SELECT stock/,
     /Ongoing/,
   ],
   make: (endMs) => market(endMs, (ms) => (ms >= before(endMs, 22) ? { stockMs: 9000 } : {})),
 }
 
-/** It began hours ago, so only the day before tells what is usual. */
+/** It began before the range, so only the time before that tells what is usual. */
 const longSlowDatabase: Incident = {
-  name: 'a database that is slow for hours',
-  says: [
-    /^(inventory|postgresql) Latency/,
-    /inventory/,
-    /(8\.\d|9|9\.\d) s\b.*up from 2\d ms/,
-    /since before/,
-    /SELECT stock/,
-    /Ongoing/,
-  ],
-  make: (endMs) =>
-    joined(
-      market(endMs - DAY_MS),
-      market(endMs, () => ({ stockMs: 9000 })),
-    ),
+  name: 'a database that is slow for the whole range',
+  rangeMinutes: 15,
+  says: [...slowDatabase.says, /since before/],
+  make: slowDatabase.make,
 }
 
 const newVersion: Incident = {
@@ -313,17 +304,14 @@ const deadProgram: Incident = {
 /** Nothing is wrong, though 0.8 % of the requests for prices fail, and a tenth of the lines of the catalogue are errors, as always. */
 export function quietHour(endMs: number): SystemData {
   const priceError: Operation = { ...pricing, error: 'no price', log: ['error', 'no price for the item'] }
-  const hour = (lastMs: number) => {
-    const data = market(lastMs, (_ms, random) => (random.chance(0.008) ? { pricing: priceError } : {}))
-    const listed = data.lines.filter((line) => line.text.startsWith('listed'))
-    const wrong = listed.filter((_, at) => at % 10 === 0)
-    return joined(data, {
-      spans: [],
-      samples: [],
-      lines: wrong.map((line) => ({ ...line, level: 'error', text: 'no image' })),
-    })
-  }
-  return joined(hour(endMs - DAY_MS), hour(endMs))
+  const data = market(endMs, (_ms, random) => (random.chance(0.008) ? { pricing: priceError } : {}))
+  const listed = data.lines.filter((line) => line.text.startsWith('listed'))
+  const wrong = listed.filter((_, at) => at % 10 === 0)
+  return joined(data, {
+    spans: [],
+    samples: [],
+    lines: wrong.map((line) => ({ ...line, level: 'error', text: 'no image' })),
+  })
 }
 
 export const INCIDENTS: Incident[] = [

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest'
 import { brokenPod } from '../shop/incidents.ts'
 import { pushSystem } from '../shop/otlp.ts'
-import { expectNoErrors, hourBefore, openPage, pushText, startServer } from './harness.ts'
+import { expectNoErrors, openPage, pushText, rangeBefore, startServer, thisMinute } from './harness.ts'
 
 test('a finding leads to its traces, is filtered and marked as expected, and a failed diagnosis is not calm', async () => {
   const { url } = await startServer()
-  const endMs = Date.now()
+  const endMs = thisMinute()
   const data = brokenPod.make(endMs)
   for (const { resource } of data.spans) resource['deployment.environment.name'] = 'production'
   await pushSystem(url, data)
   await pushText(url, { service_name: 'sandbox', deployment_environment_name: 'test' }, [[endMs - 1000, 'started']])
-  const page = await openPage(`${url}/ui/home?${hourBefore(endMs)}`)
+  const page = await openPage(`${url}/ui/home?${rangeBefore(endMs)}`)
   const section = (name: string) => page.getByRole('region', { name, exact: true })
   const calm = page.getByText('No ongoing incident was found')
 

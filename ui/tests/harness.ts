@@ -100,8 +100,11 @@ export function openShop(): Shop {
   }
 }
 
-/** Parameters for the hour before `endMs`. With them a diagnosis is the same however long a scene takes. */
-export const hourBefore = (endMs: number): string => `from=${endMs - 3_600_000}&to=${endMs}`
+/** Parameters for the minutes before `endMs`. With them a diagnosis is the same however long a scene takes. */
+export const rangeBefore = (endMs: number, minutes = 60): string => `from=${endMs - minutes * 60_000}&to=${endMs}`
+
+/** Start of the present minute, so that made data has the same place in minutes and steps in each run. */
+export const thisMinute = (): number => Math.floor(Date.now() / 60_000) * 60_000
 
 /** Id of an error group in this range. */
 export async function firstErrorId(url: string, startMs: number, endMs: number): Promise<string> {

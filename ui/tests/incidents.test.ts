@@ -4,14 +4,14 @@ import { expect, test } from 'vitest'
 import { INCIDENTS, quietHour } from '../shop/incidents.ts'
 import { pushSystem } from '../shop/otlp.ts'
 import type { SystemData } from '../shop/system.ts'
-import { expectNoErrors, hourBefore, openPage, startServer } from './harness.ts'
+import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
 
 /** Opens the page of a server that has the hour before now. */
-async function openAfter(make: (endMs: number) => SystemData) {
+async function openAfter(make: (endMs: number) => SystemData, rangeMinutes?: number) {
   const server = await startServer()
-  const endMs = Date.now()
+  const endMs = thisMinute()
   await pushSystem(server.url, make(endMs))
-  const page = await openPage(`${server.url}/ui/home?tz=utc&${hourBefore(endMs)}`)
+  const page = await openPage(`${server.url}/ui/home?tz=utc&${rangeBefore(endMs, rangeMinutes)}`)
   const findings = page.locator('.finding')
   return {
     page,
@@ -24,8 +24,8 @@ const clock = (ms: number) => new Date(ms).toISOString().slice(11, 16)
 /** Times that are right within a minute. */
 const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shift))
 
-test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends }) => {
-  const { page, endMs, texts } = await openAfter(make)
+test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends, rangeMinutes }) => {
+  const { page, endMs, texts } = await openAfter(make, rangeMinutes)
   await page.getByRole('region', { name: 'Now' }).waitFor()
   const [named = ''] = await texts()
   for (const pattern of says) expect.soft(named).toMatch(pattern)

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { slowDatabase } from '../shop/incidents.ts'
 import { pushSystem } from '../shop/otlp.ts'
-import { expectNoErrors, hourBefore, openPage, startServer } from './harness.ts'
+import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
 
 test('the page of a service has its routes, calls and statements, also for spans that arrived late', async () => {
   const { url } = await startServer(['limits_config.metrics_generator_ingestion_time_range_slack=30s'])
-  const endMs = Date.now()
+  const endMs = thisMinute()
   await pushSystem(url, slowDatabase.make(endMs))
-  const page = await openPage(`${url}/ui/service?name=inventory&${hourBefore(endMs)}`)
+  const page = await openPage(`${url}/ui/service?name=inventory&${rangeBefore(endMs)}`)
   const section = (name: string) => page.getByRole('region', { name, exact: true })
   const text = (name: string) => expect.poll(async () => (await section(name).innerText()).replace(/\s+/g, ' '))
 
@@ -20,7 +20,7 @@ test('the page of a service has its routes, calls and statements, also for spans
   await section('Routes').getByRole('link', { name: 'reserve' }).click()
   await page.getByRole('heading', { name: 'Route reserve' }).waitFor()
 
-  await page.goto(`${url}/ui/service?name=payment&${hourBefore(endMs)}`)
+  await page.goto(`${url}/ui/service?name=payment&${rangeBefore(endMs)}`)
   await section('Dependencies').getByRole('link', { name: 'api.bank.example' }).click()
   await page.getByRole('heading', { name: 'api.bank.example' }).waitFor()
   await text('Callers').toContain('payment')
