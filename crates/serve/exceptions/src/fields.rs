@@ -4,8 +4,21 @@ use crate::message;
 use serde_json::Value;
 
 // Names are in lower case, with `_` between their parts. Earlier names take precedence.
-pub const MESSAGES: [&str; 8] =
-    ["message", "msg", "@m", "@message", "renderedmessage", "event", "log", "body"];
+pub const MESSAGES: [&str; 13] = [
+    "message",
+    "msg",
+    "@m",
+    "@message",
+    "renderedmessage",
+    "@mt",
+    "messagetemplate",
+    "short_message",
+    "record_message",
+    "event",
+    "log",
+    "body",
+    "text",
+];
 pub const ERRORS: [&str; 7] =
     ["exception_message", "error_message", "err_message", "error", "err", "exception", "fields_error"];
 pub const TYPES: [&str; 7] =
@@ -30,20 +43,44 @@ pub const STACKS: [&str; 15] = [
 
 const FIELDS_MAX: usize = 256;
 const DEPTH_MAX: usize = 3;
+/// Places in a sentence at which pairs are tried.
+const PAIR_STARTS_MAX: usize = 4;
 
 /// Names and values. Nested objects are flattened.
 #[derive(Default)]
 pub struct Fields(Vec<(String, String)>);
 
 impl Fields {
-    /// `None` unless the whole line is a JSON object or begins as logfmt.
+    /// `None` unless the whole line is a JSON object, logfmt, or a sentence followed by pairs that name an error.
     pub fn parse(line: &str) -> Option<Self> {
-        let (line, mut fields) = (line.trim(), Self::default());
+        let line = line.trim();
         if line.starts_with('{') {
+            let mut fields = Self::default();
             fields.add_json("", serde_json::from_str(line).ok()?, 0);
             return Some(fields);
         }
-        let mut rest = line;
+        Self::parse_pairs(line).or_else(|| Self::parse_sentence_with_pairs(line))
+    }
+
+    /// Reads the text layout of Go's `slog`, klog and Rust's `tracing`: `ERROR no charge order=17 err="timeout"`.
+    fn parse_sentence_with_pairs(line: &str) -> Option<Self> {
+        let text = Some(line).filter(|line| !line.contains('\n')).map(message::of_text)?;
+        let starts = text.match_indices('=').filter_map(|(at, _)| text[..at].rfind(' '));
+        let (start, mut fields) = starts
+            .take(PAIR_STARTS_MAX)
+            .find_map(|start| Some((start, Self::parse_pairs(&text[start + 1..])?)))?;
+        fields.all(&ERRORS).chain(fields.all(&STACKS)).next()?;
+        let sentence = text[..start].trim_end();
+        let quoted = take_quoted(sentence).filter(|(_, rest)| rest.is_empty());
+        fields.0.insert(
+            0,
+            ("message".to_owned(), quoted.map_or_else(|| sentence.to_owned(), |(inner, _)| inner)),
+        );
+        Some(fields)
+    }
+
+    fn parse_pairs(line: &str) -> Option<Self> {
+        let (mut rest, mut fields) = (line, Self::default());
         while let Some((name, value, after)) = take_pair(rest) {
             fields.add(name, value);
             rest = after.trim_start_matches(' ');

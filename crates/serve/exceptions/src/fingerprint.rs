@@ -13,7 +13,7 @@ pub fn group_number(service: &str, fingerprint: u64) -> u64 {
 
 /// Uses the root cause, because frameworks wrap it in some places and not in others.
 pub(crate) fn of(exception: &Exception) -> u64 {
-    let root = exception.causes.last();
+    let root = exception.true_causes().last();
     let (kind, message) =
         root.map_or((&exception.kind, &exception.message), |root| (&root.kind, &root.message));
     let own = exception.stacks().find(|frames| frames.iter().any(|frame| !frame.is_library));

@@ -10,7 +10,7 @@ mod pattern;
 mod stack;
 
 pub use fingerprint::group_number;
-pub use message::message_of;
+pub use message::{has_error_level, message_of};
 pub use pattern::{PLACEHOLDER, pattern_of};
 
 use fields::Fields;
@@ -55,6 +55,9 @@ pub struct Cause {
     pub message: String,
     /// The innermost call first.
     pub frames: Vec<Frame>,
+    /// Whether it was only being handled when the exception before it in the chain was raised. It then decides no group.
+    #[serde(skip)]
+    pub is_context: bool,
 }
 
 /// An exception, or an error that has only a message.
@@ -124,9 +127,8 @@ impl Exception {
         };
         let mut exception = found.unwrap_or_default();
         if exception.message.is_empty() && exception.kind.is_empty() {
-            // Bridges of structured loggers send the error value as an attribute.
-            let error = metadata.iter().find(|(name, _)| fields::ERRORS.contains(name));
-            exception.message = message::join(&message_of(line), error.map_or("", |(_, value)| value));
+            let error = error_attribute(&mut metadata.iter().copied()).map_or("", |(_, value)| value);
+            exception.message = message::join(&message_of(line), error);
         }
         exception
     }
@@ -203,8 +205,21 @@ impl Exception {
 
     /// The frames of the root cause, and then those of each exception around it.
     fn stacks(&self) -> impl Iterator<Item = &[Frame]> {
-        self.causes.iter().rev().map(|cause| &cause.frames[..]).chain([&self.frames[..]])
+        self.true_causes().iter().rev().map(|cause| &cause.frames[..]).chain([&self.frames[..]])
     }
+
+    /// The causes before the first that is only a context. One handler can fail in many ways.
+    fn true_causes(&self) -> &[Cause] {
+        &self.causes[..self.causes.iter().take_while(|cause| !cause.is_context).count()]
+    }
+}
+
+/// Name and value of the attribute in which the bridge of a structured logger sends the error.
+pub fn error_attribute<'a>(
+    attributes: &mut dyn Iterator<Item = (&'a str, &'a str)>,
+) -> Option<(&'a str, &'a str)> {
+    let rank = |name| fields::ERRORS.iter().position(|known| *known == name);
+    attributes.filter_map(|pair| Some((rank(pair.0)?, pair))).min().map(|(_, pair)| pair)
 }
 
 /// Type, message and stack trace.

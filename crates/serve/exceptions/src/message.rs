@@ -37,6 +37,17 @@ pub fn message_of(line: &str) -> String {
     }
 }
 
+/// Whether `line` has an error level that the detection of levels does not know: that of pino, of `java.util.logging`, or of
+/// the console logger of .NET.
+pub fn has_error_level(line: &str) -> bool {
+    let is_numbered = |level| line.starts_with('{') && line.contains(level);
+    ["\"level\":50,", "\"level\":60,"].into_iter().any(is_numbered)
+        || line.starts_with("fail: ")
+        || line.starts_with("crit: ")
+        || line.lines().take(2).any(|line| line.starts_with("SEVERE: "))
+        || line.split_whitespace().take(3).skip(1).any(|word| word == "SEVERE")
+}
+
 /// `first: second`, or the one of them that says all.
 pub(crate) fn join(first: &str, second: &str) -> String {
     let (first, second) = (cut(first, MESSAGE_BYTES_MAX), cut(second, MESSAGE_BYTES_MAX));
@@ -67,6 +78,10 @@ pub(crate) fn of_text(text: &str) -> &str {
     // The console logger of .NET has only level and category in its first line.
     if (line.starts_with("fail: ") || line.starts_with("crit: ")) && line.ends_with(']') {
         return lines.next().unwrap_or(line).trim();
+    }
+    // `java.util.logging` has time and method in its first line.
+    if let Some(message) = lines.next().and_then(|second| second.strip_prefix("SEVERE: ")) {
+        return message.trim();
     }
     // Python's default layout is `LEVEL:logger:message`.
     if let Some((level, rest)) = line.split_once(':')
@@ -147,7 +162,9 @@ fn is_time(word: &str) -> bool {
             .is_some_and(|date| date.bytes().all(|b| b.is_ascii_digit()));
     let digits = word.bytes().filter(u8::is_ascii_digit).count();
     let is_stamp = word.bytes().all(|b| b.is_ascii_digit() || b"-/:.,+TZ ".contains(&b));
-    is_klog || (digits >= 6 && is_stamp && word.starts_with(|c: char| c.is_ascii_digit()))
+    // Tomcat writes `02-Jan-2026`.
+    let has_month = word.split('-').nth(1).is_some_and(|month| DATE_WORDS.contains(&month));
+    is_klog || (digits >= 6 && (is_stamp || has_month) && word.starts_with(|c: char| c.is_ascii_digit()))
 }
 
 /// Whether `token` is a label such as `TraceID:`, whose value is the next word.

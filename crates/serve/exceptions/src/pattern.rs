@@ -15,7 +15,10 @@ pub fn pattern_of(message: &str) -> String {
     let mut value_end = None;
     while let Some(first) = rest.chars().next() {
         let (length, is_value) = if first.is_alphanumeric() {
-            let end = rest.find(|c: char| !c.is_alphanumeric() && !"_-.@+%".contains(c));
+            let is_end = |c: char| {
+                (!c.is_alphanumeric() && !"_-.@+%".contains(c)) || is_unspaced(c) != is_unspaced(first)
+            };
+            let end = rest.find(is_end);
             let word = rest[..end.unwrap_or(rest.len())].trim_end_matches('.');
             let is_value = pattern.ends_with('=')
                 || DATE_WORDS.contains(&word)
@@ -42,4 +45,10 @@ pub fn pattern_of(message: &str) -> String {
         rest = &rest[length..];
     }
     pattern
+}
+
+/// Whether `c` belongs to a script without spaces between words: Thai and Lao, or Chinese, Japanese and Korean with its
+/// particles. A number there must not turn the whole sentence into a value.
+fn is_unspaced(c: char) -> bool {
+    matches!(c, '\u{e00}'..='\u{eff}' | '\u{2e80}'..='\u{d7af}')
 }

@@ -20,7 +20,7 @@ pub fn parse(text: &str) -> Option<Exception> {
     let parsers: [Parser; 4] = [python::parse, rust::parse, go::parse, at_lines::parse];
     let (language, chain) = parsers.iter().find_map(|parse| parse(text))?;
     let mut chain = chain.into_iter();
-    let Cause { kind, message, frames } = chain.next()?;
+    let Cause { kind, message, frames, .. } = chain.next()?;
     let (language, causes) = (Some(language), chain.collect());
     Some(Exception { kind, message, language, stack_trace: String::new(), frames, causes })
 }
@@ -66,9 +66,31 @@ fn split_header(line: &str) -> Option<(&str, &str)> {
     is_type_name(kind).then_some((kind, message))
 }
 
+/// Finds `Type: message` after a prefix, for a type such as `com.shop.OutOfStock` or `CardDeclined`. Only a line that stands
+/// directly before frames may be read so.
+fn find_custom_header(line: &str) -> Option<(&str, &str)> {
+    let mut rest = line.trim();
+    loop {
+        let (word, after) = rest.split_once(' ').unwrap_or((rest, ""));
+        let kind = word.trim_end_matches(':');
+        let name = kind.rsplit('.').next().unwrap_or(kind);
+        let is_qualified = name.len() < kind.len();
+        let is_camel_case = name.contains(char::is_lowercase) && name.matches(char::is_uppercase).count() > 1;
+        let is_header = if kind.len() < word.len() {
+            is_qualified || is_camel_case
+        } else {
+            is_qualified && after.is_empty()
+        };
+        if is_header && is_type_name(kind) && name.starts_with(char::is_uppercase) {
+            return Some((kind, after));
+        }
+        rest = Some(after).filter(|after| !after.is_empty())?;
+    }
+}
+
 fn new_cause(kind: &str, message: &str) -> Cause {
     let (kind, message) = (cut(kind, NAME_BYTES_MAX), cut(message.trim(), MESSAGE_BYTES_MAX));
-    Cause { kind: kind.to_owned(), message: message.to_owned(), frames: Vec::new() }
+    Cause { kind: kind.to_owned(), message: message.to_owned(), ..Cause::default() }
 }
 
 fn new_frame(language: Language, function: &str, file: &str, line: Option<u32>) -> Frame {

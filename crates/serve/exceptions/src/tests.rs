@@ -1,4 +1,4 @@
-//! The files in `tests/` are the output of Java 17, Python 3.11, Node 20, Go and Rust.
+//! The files in `tests/` are the output of Java 17, Python 3.11 and 3.13, Node 20, Go and Rust.
 
 use super::*;
 use proptest::prelude::*;
@@ -10,6 +10,8 @@ const NODE_CRASH: &str = include_str!("tests/node_crash.txt");
 const GO: &str = include_str!("tests/go.txt");
 const RUST: &str = include_str!("tests/rust.txt");
 const RUST_FULL: &str = include_str!("tests/rust_full.txt");
+const PYTHON_GROUP: &str = include_str!("tests/python_group.txt");
+const PYTHON_CONTEXT: &str = include_str!("tests/python_context.txt");
 const DOTNET: &str = "Unhandled exception. System.ApplicationException: order 4711 failed
  ---> System.NullReferenceException: Object reference not set to an instance of an object.
    at System.Linq.Enumerable.Sum[TSource](IEnumerable`1 source)
@@ -106,6 +108,72 @@ fn ids_stay_as_they_are_because_states_are_stored_under_them() {
 }
 
 #[test]
+fn the_first_member_of_an_exception_group_is_its_cause() {
+    assert_eq!(
+        summary(&of(PYTHON_GROUP)),
+        "Python | ExceptionGroup: unhandled errors in a TaskGroup (2 sub-exceptions) | KeyError | a1 /app/shop.py:7"
+    );
+    assert_ne!(
+        of(&PYTHON_GROUP.replace("KeyError", "OSError")).fingerprint(),
+        of(PYTHON_GROUP).fingerprint()
+    );
+    assert_eq!(
+        of(&PYTHON_GROUP.replace("ValueError", "OSError")).fingerprint(),
+        of(PYTHON_GROUP).fingerprint()
+    );
+    assert_eq!(of(include_str!("tests/node_aggregate.txt")).frames.len(), 7);
+}
+
+#[test]
+fn an_exception_that_was_being_handled_decides_no_group() {
+    let (context, last) = PYTHON_CONTEXT.split_at(PYTHON_CONTEXT.rfind("Traceback").unwrap());
+    assert_eq!(of(PYTHON_CONTEXT).causes[0].kind, "KeyError");
+    assert_eq!(of(PYTHON_CONTEXT).fingerprint(), of(last).fingerprint());
+    assert_eq!(of(PYTHON_CONTEXT).top_frame(), of(last).top_frame());
+    let after_group = PYTHON_GROUP.to_owned() + &PYTHON_CONTEXT[context.find("\nDuring").unwrap()..];
+    assert_eq!(of(&after_group).fingerprint(), of(last).fingerprint());
+    assert_eq!(of(&(context.repeat(40) + last)).causes.len(), 15);
+}
+
+#[test]
+fn types_of_any_name_are_found_after_a_prefix() {
+    for (prefix, stack) in [
+        (
+            "Exception in thread \"main\" ",
+            "com.shop.Shop$OutOfStock: no apples\n\tat com.shop.Shop.take(Shop.java:5)",
+        ),
+        ("Exception in thread \"main\" ", "com.shop.Closed\n\tat com.shop.Shop.take(Shop.java:5)"),
+        ("checkout failed: ", "CardDeclined: card 42\n    at pay (/app/shop.js:2:22)"),
+        ("Unhandled exception. ", "Shop.Declined: card 42\n   at Shop.Pay.Run() in /src/Pay.cs:line 2"),
+    ] {
+        let (found, bare) = (of(&format!("{prefix}{stack}")), of(stack));
+        assert_eq!(Some(&*found.kind), stack.split([':', '\n']).next());
+        assert_eq!(found.fingerprint(), bare.fingerprint());
+    }
+}
+
+#[test]
+fn an_inner_exception_of_dotnet_may_lack_frames() {
+    let found = of(
+        "System.Exception: outer\n ---> System.IO.IOException: disk\n   --- End of inner exception stack trace ---\n   at Shop.Pay.Run()",
+    );
+    assert_eq!((found.frames.len(), &*found.causes[0].message, found.causes[0].frames.len()), (1, "disk", 0));
+}
+
+#[test]
+fn pairs_after_a_sentence_give_the_error_and_its_stack() {
+    assert_eq!(
+        summary(&of(include_str!("tests/go_slog.txt"))),
+        "Go | panic recovered: runtime error: invalid memory address or nil pointer dereference |  | main.(*Cart).Get /app/main.go:4"
+    );
+    assert_eq!(
+        message_of(r#"2026/01/02 03:04:05 ERROR no charge order=17 err="i/o timeout""#),
+        "no charge: i/o timeout"
+    );
+    assert_eq!(message_of("ERROR no charge order=17"), "no charge order=17");
+}
+
+#[test]
 fn messages_lose_their_prefix() {
     for line in [
         "card declined",
@@ -122,6 +190,8 @@ fn messages_lose_their_prefix() {
         "[Fri Jan 02 03:04:05 2026] [error] [client 10.0.0.1] card declined",
         "Jan  2 03:04:05 host1 shop[123]: error: card declined",
         "fail: Shop.Payments[0]\n      card declined",
+        "Jan 02, 2026 3:04:05 AM com.shop.Payments charge\nSEVERE: card declined",
+        r#"{"@t":"2026-01-02T03:04:05Z","@mt":"card declined","@l":"Error"}"#,
         r#"ts=2026-01-02T03:04:05Z level=error msg="card declined" order=17"#,
         r#"{"level":"error","msg":"card declined","order":17}"#,
     ] {
@@ -140,6 +210,7 @@ fn messages_lose_their_prefix() {
 
 #[test]
 fn patterns_hide_values() {
+    assert_eq!(pattern_of("订单17支付失败"), "订单<_>支付失败");
     assert_eq!(pattern_of("expired at Sun Jul 10 07:24:24 UTC 2005"), "expired at <_>");
     assert_eq!(
         pattern_of("order 17 of a@b.org can't reach 10.0.0.1:80."),
@@ -177,9 +248,10 @@ fn huge_stack_traces_are_bounded() {
 
 proptest! {
     #[test]
-    fn no_text_panics(pieces in prop::collection::vec((0..ALL.len(), 0..900usize, 0..200usize, r#"[é\u{2003}\n\t "'=:\[\]{}()\\\x1b-]{0,3}"#), 0..8)) {
+    fn no_text_panics(pieces in prop::collection::vec((0..ALL.len() + 2, 0..900usize, 0..200usize, r#"[é\u{2003}\n\t "'=:\[\]{}()\\\x1b-]{0,3}"#), 0..8)) {
         let piece = |(text, start, length, noise): &(usize, usize, usize, String)| {
-            ALL[*text].chars().cycle().skip(*start).take(*length).chain(noise.chars()).collect::<String>()
+            let mut texts = ALL.iter().chain(&[PYTHON_GROUP, PYTHON_CONTEXT]);
+            texts.nth(*text).unwrap().chars().cycle().skip(*start).take(*length).chain(noise.chars()).collect::<String>()
         };
         let text: String = pieces.iter().map(piece).collect();
         for exception in [of(&text), Exception::from_parts("", "", &text).unwrap_or_default()] {

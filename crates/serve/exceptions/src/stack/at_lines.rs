@@ -1,6 +1,9 @@
 //! Stack traces of Java, Node and .NET, whose frames are lines that begin with `at`.
 
-use super::{CHAIN_MAX, find_header, new_cause, new_frame, push_frame, split_header, split_location};
+use super::{
+    CHAIN_MAX, find_custom_header, find_header, new_cause, new_frame, push_frame, split_header,
+    split_location,
+};
 use crate::message;
 use crate::{Cause, Frame, Language};
 
@@ -14,7 +17,8 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     let head = &lines[first.saturating_sub(HEADER_LINES_MAX)..first];
     let mut chain = if language == Language::Dotnet { dotnet_headers(head) } else { vec![header(head)] };
     // .NET prints all headers first, and then the frames from the root cause outwards.
-    let mut current = chain.len().saturating_sub(1);
+    let ended = head.iter().filter(|line| ends_inner_exception(line)).count();
+    let mut current = chain.len().saturating_sub(1 + ended);
     let mut suppressed_indent = None;
     for line in &lines[first..] {
         let trimmed = line.trim_start();
@@ -22,7 +26,8 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
         if suppressed_indent.is_some_and(|suppressed| indent >= suppressed) {
             continue;
         }
-        suppressed_indent = trimmed.starts_with("Suppressed: ").then_some(indent.max(1));
+        let is_aside = trimmed.starts_with("Suppressed: ") || trimmed.starts_with("[errors]: ");
+        suppressed_indent = is_aside.then_some(indent.max(1));
         let markers = ["Caused by: ", "[cause]: ", "caused by: "];
         if let Some(rest) = markers.iter().find_map(|marker| trimmed.strip_prefix(marker)) {
             if chain.len() == CHAIN_MAX {
@@ -31,7 +36,7 @@ pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
             let (kind, message) = split_header(rest).or_else(|| find_header(rest)).unwrap_or(("", rest));
             current = chain.len();
             chain.push(new_cause(kind, message));
-        } else if trimmed.starts_with("--- End of inner exception") {
+        } else if ends_inner_exception(line) {
             current = current.saturating_sub(1);
         } else if trimmed.starts_with("---> (Inner Exception #") {
             break;
@@ -54,8 +59,8 @@ fn header(head: &[&str]) -> Cause {
     let Some(position) = position else {
         let last =
             head.iter().rfind(|line| !line.trim().is_empty()).map_or("", |line| message::of_text(line));
-        let (kind, message) =
-            split_header(last).filter(|(_, message)| !message.is_empty()).unwrap_or(("", last));
+        let at_start = split_header(last).filter(|(_, message)| !message.is_empty());
+        let (kind, message) = find_custom_header(last).or(at_start).unwrap_or(("", last));
         return new_cause(kind, message);
     };
     let line = head[position];
@@ -68,7 +73,12 @@ fn header(head: &[&str]) -> Cause {
 fn dotnet_headers(head: &[&str]) -> Vec<Cause> {
     let text = head.join("\n");
     let parts = text.splitn(CHAIN_MAX, " ---> ");
-    parts.map(|part| header(&part.lines().collect::<Vec<_>>())).collect()
+    let lines = |part| str::lines(part).filter(|line| !ends_inner_exception(line)).collect::<Vec<_>>();
+    parts.map(|part| header(&lines(part))).collect()
+}
+
+fn ends_inner_exception(line: &str) -> bool {
+    line.trim_start().starts_with("--- End of inner exception")
 }
 
 fn parse_frame(line: &str) -> Option<(Language, Frame)> {

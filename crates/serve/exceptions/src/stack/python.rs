@@ -5,31 +5,50 @@ use crate::{Cause, Frame, Language};
 use std::collections::VecDeque;
 
 const START: &str = "Traceback (most recent call last):";
+const CONTEXT: &str = "During handling of the above exception";
 
 pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     let text = &text[text.find(START)?..];
-    let (mut chain, mut frames) = (Vec::new(), VecDeque::new());
+    let (mut chain, mut frames) = (Vec::<Cause>::new(), VecDeque::new());
     let mut frame_indent = 0;
+    // Exception groups whose first member is being read. They follow it in the chain, because they wrap it.
+    let mut groups = Vec::new();
+    let mut is_in_later_member = false;
     for line in text.lines() {
-        // Exception groups draw a margin.
-        let line = line.trim_start().strip_prefix("| ").unwrap_or(line);
+        // Exception groups draw a margin, and a rule before each member.
+        let margin = line.trim_start();
+        if margin.starts_with("+-+-") && !is_in_later_member && groups.len() < CHAIN_MAX {
+            groups.extend(chain.pop());
+        } else if margin.starts_with("+--") {
+            is_in_later_member = true;
+        } else if !margin.starts_with(['|', '+']) {
+            is_in_later_member = false;
+            chain.extend(groups.drain(..).rev());
+        }
+        if is_in_later_member {
+            continue;
+        }
+        let line = margin.strip_prefix("| ").unwrap_or(line);
         let indent = line.len() - line.trim_start().len();
         if let Some(frame) = parse_frame(line.trim()) {
             frames.truncate(FRAMES_MAX - 1);
             frames.push_front(frame);
             frame_indent = indent;
+        } else if line.trim_start().starts_with(CONTEXT) {
+            chain.last_mut().into_iter().for_each(|handled| handled.is_context = true);
         } else if !frames.is_empty()
             && indent < frame_indent.max(1)
             && let Some((kind, message)) = split_header(line)
         {
-            if chain.len() == CHAIN_MAX {
-                chain.pop();
-            }
             chain.push(Cause { frames: std::mem::take(&mut frames).into(), ..new_cause(kind, message) });
         }
     }
     if !frames.is_empty() {
         chain.push(Cause { frames: frames.into(), ..Cause::default() });
+    }
+    chain.extend(groups.into_iter().rev());
+    if chain.len() > CHAIN_MAX {
+        chain.drain(CHAIN_MAX - 1..chain.len() - 1);
     }
     chain.reverse();
     (!chain.is_empty()).then_some((Language::Python, chain))
