@@ -8,11 +8,11 @@ use crate::group::{GroupStats, USERS_MAX};
 use crate::marks::Marks;
 use crate::pairing::Pairing;
 use crate::{Request, search_query};
-use base::{Lease, Result, hex};
+use base::{Error, Lease, Result, hex};
 use exceptions::{Exception, group_number};
 use model::attribute::Value;
 use model::span::Event;
-use model::{RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
+use model::{DETECTED_LEVEL, RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -31,7 +31,6 @@ const EXACT_PARSES: usize = 200;
 const SERVICES_MAX: usize = 2000;
 /// Users of all groups together.
 const ALL_USERS_MAX: usize = 1_000_000;
-const SEARCH_WORDS_MAX: usize = 16;
 /// Approximate memory of a group, and of an entry in a hash table.
 const GROUP_BYTES: usize = 4096;
 const ENTRY_BYTES: usize = 32;
@@ -70,8 +69,14 @@ pub struct Collector {
     pub incomplete: BTreeSet<String>,
     /// Services of which some occurrences before the range were left out.
     pub incomplete_before: BTreeSet<String>,
+    /// Whether the limits of the tenant allow to read its log lines.
+    pub has_logs: bool,
     /// Whether a scan has stopped before its end.
     pub is_cut_short: bool,
+    /// The reason why the time before the range could not be read.
+    pub look_back_failure: Option<Error>,
+    /// Services that send each line of a stack trace as a log line.
+    fragmented: BTreeSet<String>,
     marks: Marks,
     detailed: Option<u64>,
     words: Vec<String>,
@@ -93,10 +98,13 @@ impl Collector {
             is_looking_back: false,
             incomplete: BTreeSet::new(),
             incomplete_before: BTreeSet::new(),
+            has_logs: true,
             is_cut_short: false,
+            look_back_failure: None,
+            fragmented: BTreeSet::new(),
             marks: marks.clone(),
             detailed,
-            words: request.search.split_whitespace().take(SEARCH_WORDS_MAX).map(str::to_lowercase).collect(),
+            words: request.search.split_whitespace().map(str::to_lowercase).collect(),
             usage: HashMap::new(),
             total: Usage::default(),
             users: 0,
@@ -117,6 +125,18 @@ impl Collector {
         self.usage.clear();
     }
 
+    /// Ends a look-back because of `error`.
+    ///
+    /// # Errors
+    /// `error`, if the range itself is being read.
+    pub fn fail(mut self, error: Error) -> Result<Self> {
+        if !self.is_looking_back {
+            return Err(error);
+        }
+        (self.is_cut_short, self.look_back_failure) = (true, Some(error));
+        Ok(self)
+    }
+
     pub fn note(&mut self, note: String) {
         self.notes.insert(note);
     }
@@ -135,6 +155,16 @@ impl Collector {
                 "The errors of {names} may be older than shown: there are too many before the range."
             ));
         }
+        if let Some(error) = &self.look_back_failure {
+            notes
+                .push(format!("Errors may be older than shown, because older data cannot be read: {error}."));
+        }
+        if !self.fragmented.is_empty() {
+            notes.push(format!(
+                "Stack traces of {} arrive as separate lines, and are left out. Join them with the stage multiline of your collector.",
+                names(&self.fragmented)
+            ));
+        }
         if self.pairing.has_overflowed && self.groups.values().any(|group| group.has_events) {
             notes.push(
                 "There are so many occurrences that some may count twice, as a log line and as a span event."
@@ -149,11 +179,11 @@ impl Collector {
         notes
     }
 
-    /// Adds the rows of `run`. With `needs_stack`, only lines with a stack trace are errors.
+    /// Adds the rows of `run`. With `has_no_level`, the text of a line must show that it is an error.
     ///
     /// # Errors
     /// The refusal of the memory budget.
-    pub fn add_run(&mut self, signal: Signal, run: Run, needs_stack: bool) -> Result<()> {
+    pub fn add_run(&mut self, signal: Signal, run: Run, has_no_level: bool) -> Result<()> {
         let labels = &run.stream.labels;
         if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
             return Ok(());
@@ -166,23 +196,36 @@ impl Collector {
             }
             rows if signal == Signal::Span => {
                 let columns = SpanColumns::from_rows(&rows.into_plain());
-                let columns = columns.ok_or_else(|| base::Error::corrupt("a stored span is damaged"))?;
+                let columns = columns.ok_or_else(|| Error::corrupt("a stored span is damaged"))?;
                 columns.spans().rev().for_each(|span| self.add_span(service, stream, span));
             }
             rows => rows
                 .with_texts()
                 .rows()
                 .rev()
-                .for_each(|row| self.add_line(service, stream, row, needs_stack)),
+                .for_each(|row| self.add_line(service, stream, row, has_no_level)),
         }
         let entries = (self.shapes.len() + self.users) * ENTRY_BYTES;
         self.memory.resize((self.groups.len() * GROUP_BYTES + entries + self.pairing.held_bytes()) as u64)
     }
 
-    fn add_line(&mut self, service: &str, stream: Context<'_>, row: RowRef<'_>, needs_stack: bool) {
+    fn add_line(&mut self, service: &str, stream: Context<'_>, row: RowRef<'_>, has_no_level: bool) {
         let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
         let get = |name| metadata.get(name).unwrap_or("");
-        let error = metadata.get("error").unwrap_or_else(|| get("err"));
+        if is_fragment(&line) {
+            if !self.is_looking_back
+                && self.fragmented.len() < SERVICES_MAX
+                && !self.fragmented.contains(service)
+            {
+                self.fragmented.insert(service.to_owned());
+            }
+            return;
+        }
+        let needs_stack = has_no_level && !exceptions::has_error_level(&line);
+        if needs_stack && is_level_stated(&line, get(DETECTED_LEVEL)) {
+            return;
+        }
+        let error = exceptions::error_attribute(&mut metadata.iter()).map_or("", |(_, value)| value);
         let report = Report {
             service,
             signal: Signal::Line,
@@ -220,8 +263,8 @@ impl Collector {
             let report = Report {
                 service,
                 signal: Signal::Span,
-                // An event without a time has one far before its span.
-                ts_ns: span.start_ns().saturating_add(event.ts_ns.max(0)),
+                // An event without a time has one far before its span. One in the future would regress its error for ever.
+                ts_ns: span.start_ns().saturating_add(event.ts_ns.max(0)).min(self.range().end_ns),
                 texts: [kind, message, stack, "", ""],
                 parse: &|| Exception::from_parts(kind, message, stack),
                 query: &|exception| search_query::of_event(service, exception, kind, message),
@@ -338,6 +381,21 @@ impl Collector {
         }
         None
     }
+}
+
+/// Whether `line` is a single line from within a stack trace.
+fn is_fragment(line: &str) -> bool {
+    let text = line.trim();
+    let is_frame = line.starts_with(['\t', ' ']) && text.starts_with("at ") && text.contains(['(', ':']);
+    (is_frame || text == "Traceback (most recent call last):") && !text.contains('\n')
+}
+
+/// Whether the logger has given `line` its `level`. Otherwise the level is unknown, or was taken from a word in the stack trace, as
+/// from .NET's "End of stack trace".
+fn is_level_stated(line: &str, level: &str) -> bool {
+    let has_level = |text: &str| text.to_ascii_lowercase().contains(level);
+    let (first, rest) = line.trim_start().split_once('\n').unwrap_or((line, ""));
+    !matches!(level, "" | "unknown") && (has_level(first) || !has_level(rest))
 }
 
 /// A hash of the texts without their words that have digits: times, ids and line numbers.

@@ -11,7 +11,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Hours before the range at which the steps end. The first step is always taken.
+/// Hours before the range at which the steps end. The first step has no deadline.
 const STEP_HOURS: [i64; 9] = [1, 3, 6, 12, 24, 48, 72, 120, 168];
 /// Scanned bytes after which no further step begins.
 const SCANNED_BYTES_MAX: u64 = 2 << 30;
@@ -67,10 +67,12 @@ impl Reader {
         }
         let services: BTreeSet<String> =
             collector.groups.values().map(|group| group.service.clone()).collect();
-        let scope = Scope {
+        let has_spans = collector.groups.values().any(|group| group.signal == Signal::Span);
+        let mut scope = Scope {
             services: services.into_iter().collect(),
-            has_logs: true,
-            has_spans: collector.groups.values().any(|group| group.signal == Signal::Span),
+            has_logs: collector.has_logs,
+            spans_since_ns: if has_spans { i64::MIN } else { i64::MAX },
+            deadline_ns: i64::MAX,
             stats: Arc::default(),
         };
         let (range, began_ns) = (collector.range(), self.clock.now_ns());
@@ -88,8 +90,8 @@ impl Reader {
             history.covered_ns = range.start_ns - start_ns;
             let bytes = scope.stats.head_bytes.load(Ordering::Relaxed)
                 + scope.stats.block_bytes.load(Ordering::Relaxed);
-            let is_late = self.clock.now_ns().saturating_sub(began_ns) > patience_ns;
-            if is_late || bytes > SCANNED_BYTES_MAX.min(bytes_max / 2) {
+            scope.deadline_ns = began_ns.saturating_add(patience_ns);
+            if bytes > SCANNED_BYTES_MAX.min(bytes_max / 2) {
                 break;
             }
         }
@@ -103,7 +105,9 @@ impl Reader {
             if !services.is_empty() {
                 let scope =
                     Scope { services: services.into_iter().collect(), stats: Arc::default(), ..scope };
-                self.find_oldest_data(&mut history, signal, day, &scope).await?;
+                if let Err(error) = self.find_oldest_data(&mut history, signal, day, &scope).await {
+                    return Ok((collector.fail(error)?, History::default()));
+                }
             }
         }
         Ok((collector, history))

@@ -20,7 +20,9 @@ pub use watch::{News, Reason, Watch};
 use base::unit::{Period, SECOND_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use collector::Collector;
-use model::{BoxFuture, Limits, PerSignal, Select, Tenant, TimeRange};
+use model::labels::GoQuoted;
+use model::{BoxFuture, Limits, PerSignal, Select, Signal, Tenant, TimeRange};
+use query::shared::engine::Engine;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
@@ -151,8 +153,38 @@ impl Reader {
         }
         let services: Vec<String> =
             Some(request.service.clone()).into_iter().filter(|name| !name.is_empty()).collect();
-        let scope = scan::Scope { services, has_logs: true, has_spans: true, stats: Arc::default() };
+        if let Some(note) = self.refusal_of_logs(&request.service, allowed).await? {
+            collector.has_logs = false;
+            collector.note(note);
+        }
+        let search_max = self.limits.max_search_duration;
+        let spans_since_ns =
+            if search_max.is_zero() { i64::MIN } else { allowed.end_ns.saturating_sub(search_max.ns()) };
+        if spans_since_ns > allowed.start_ns {
+            collector.note(format!(
+                "Spans were read only for the last {} of the range, because of the limit max_search_duration.",
+                search_max.prometheus_text()
+            ));
+        }
+        let has_logs = collector.has_logs;
+        let scope =
+            scan::Scope { services, has_logs, spans_since_ns, deadline_ns: i64::MAX, stats: Arc::default() };
         self.scan(collector, allowed, &scope).await
+    }
+
+    /// A note if limits such as `required_labels` or `blocked_queries` refuse the selector of the lines as a query.
+    async fn refusal_of_logs(&self, service: &str, range: TimeRange) -> Result<Option<String>> {
+        let selector = match service {
+            "" => r#"{service_name=~".+"}"#.to_owned(),
+            service => format!("{{service_name={}}}", GoQuoted(service)),
+        };
+        let engine = Engine::new(self.stores[Signal::Line].clone(), self.pool.clone());
+        match engine.check(&selector, range, &self.tenants, &self.limits).await {
+            Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
+                Ok(Some(format!("Log lines were not read, because {selector} is refused: {error}.")))
+            }
+            checked => checked.map(|()| None),
+        }
     }
 
     fn oldest_allowed_ns(&self) -> i64 {

@@ -59,7 +59,7 @@ pub struct MarkStore {
     documents: Documents,
     quotas: Quotas,
     clock: Clock,
-    /// The newest known version of each document that exists.
+    /// The version of each document that was read or written last.
     cache: Arc<Mutex<HashMap<String, Cached>>>,
 }
 
@@ -78,17 +78,13 @@ impl MarkStore {
             let name = document_name(tenant, subject);
             let listed =
                 self.documents.watched_versions(tenant.as_str()).await?.get(&name).copied().unwrap_or(0);
-            let cached = self
-                .cache
-                .lock()
-                .get(&name)
-                .filter(|cached| cached.version >= listed)
-                .map(|cached| cached.marks.clone());
-            match cached {
-                Some(marks) => Ok(marks),
-                None if listed == 0 => Ok(Marks::new()),
-                None => Ok(self.read(tenant, &name).await?.1),
+            // A restore can lower the version, so only an equal one is current.
+            match self.cache.lock().get(&name) {
+                Some(cached) if cached.version == listed => return Ok(cached.marks.clone()),
+                None if listed == 0 => return Ok(Marks::new()),
+                _ => {}
             }
+            Ok(self.read(tenant, &name).await?.1)
         })
     }
 
@@ -183,10 +179,8 @@ impl MarkStore {
             charge: self.quotas.charge(tenant, ObjectKind::Mark),
         };
         let cached = cache.entry(name.to_owned()).or_insert_with(empty);
-        if version >= cached.version {
-            cached.charge.set(held_bytes(&marks));
-            (cached.version, cached.marks) = (version, marks);
-        }
+        cached.charge.set(held_bytes(&marks));
+        (cached.version, cached.marks) = (version, marks);
     }
 }
 

@@ -3,21 +3,35 @@
 use crate::Reader;
 use crate::collector::Collector;
 use crate::context::USER_ATTRIBUTES;
-use base::Result;
+use base::{Lease, Result};
 use futures_util::TryStreamExt as _;
 use model::time::rfc3339;
 use model::{
-    DETECTED_LEVEL, Direction, LineFilter, MatchOp, Matcher, Needle, Predicate, Reduction, Run, ScanStats,
-    Selection, Signal, SpanFields, TimeRange,
+    DETECTED_LEVEL, Direction, LineFilter, MatchOp, Matcher, Needle, Predicate, Reduction, Run, RunStream,
+    ScanStats, Selection, Signal, SpanFields, TimeRange,
 };
 use query::shared::engine::check_scanned_bytes;
 use std::sync::Arc;
 
 const ERROR_LEVELS: &str = "(?i)error|fatal|critical|crit|severe|panic|dpanic|alert|emerg|emergency";
 
-/// Texts of which a crash has one. Runtimes print crashes without a level.
-const CRASH_TEXTS: [&str; 6] =
-    ["Traceback (most recent", "panic: ", "panicked at ", "\tat ", "   at ", "\ngoroutine "];
+/// Levels that an error may get although its logger states none or another. `info` is missing because it would double the scan.
+const DOUBTFUL_LEVELS: &str = "unknown|trace|debug|warn|";
+
+/// Texts of which an error without a known level has one: those of crashes, and those of [`exceptions::has_error_level`].
+const ERROR_TEXTS: [&str; 11] = [
+    "Traceback (most recent",
+    "panic: ",
+    "panicked at ",
+    "\tat ",
+    "   at ",
+    "\ngoroutine ",
+    "\"level\":50,",
+    "\"level\":60,",
+    "SEVERE",
+    "fail: ",
+    "crit: ",
+];
 
 /// Rows after which a selection stops. Spans come in columns, and most are skipped at a glance.
 const LINES_MAX: usize = 5_000_000;
@@ -31,7 +45,10 @@ pub struct Scope {
     /// Empty for all services.
     pub services: Vec<String>,
     pub has_logs: bool,
-    pub has_spans: bool,
+    /// Spans that began earlier are not read.
+    pub spans_since_ns: i64,
+    /// Time at which a look-back stops.
+    pub deadline_ns: i64,
     pub stats: Arc<ScanStats>,
 }
 
@@ -54,19 +71,19 @@ pub fn service_label(signal: Signal) -> &'static str {
     if signal == Signal::Span { "resource.service.name" } else { "service_name" }
 }
 
-/// Predicates of selections that share no line, each with whether its lines are errors only if they have a stack trace.
+/// Predicates of selections that share no line, each with whether its lines lack a sign of an error in their metadata.
 fn line_selections() -> Result<[(Vec<Predicate>, bool); 4]> {
     let test = |name, op, value| Matcher::new(name, op, value).map(Predicate::Metadata);
     let other_level = test(DETECTED_LEVEL, MatchOp::NotRegex, ERROR_LEVELS)?;
     let (no_type, no_message) =
         (test("exception_type", MatchOp::Equal, "")?, test("exception_message", MatchOp::Equal, "")?);
-    let any = CRASH_TEXTS.iter().map(|text| Needle::text(text.as_bytes())).collect();
+    let any = ERROR_TEXTS.iter().map(|text| Needle::text(text.as_bytes())).collect();
     let crash = Predicate::Line(LineFilter { negated: false, any });
     Ok([
         (vec![test(DETECTED_LEVEL, MatchOp::Regex, ERROR_LEVELS)?], false),
         (vec![test("exception_type", MatchOp::NotEqual, "")?, other_level.clone()], false),
         (vec![test("exception_message", MatchOp::NotEqual, "")?, no_type.clone(), other_level], false),
-        (vec![test(DETECTED_LEVEL, MatchOp::Regex, "unknown|")?, crash, no_type, no_message], true),
+        (vec![test(DETECTED_LEVEL, MatchOp::Regex, DOUBTFUL_LEVELS)?, crash, no_type, no_message], true),
     ])
 }
 
@@ -87,62 +104,88 @@ impl Reader {
                     ..Selection::new(tenant.clone(), signal, range, self.memory.clone())
                 })
             };
-            for (predicates, needs_stack) in line_selections()?.into_iter().filter(|_| scope.has_logs) {
+            for (predicates, has_no_level) in line_selections()?.into_iter().filter(|_| scope.has_logs) {
                 let lines = Selection { predicates, ..selection(Signal::Line)? };
-                collector = self.read(collector, lines, needs_stack).await?;
+                collector = self.read(collector, lines, scope, has_no_level).await?;
             }
-            if scope.has_spans {
+            if scope.spans_since_ns < range.end_ns {
+                let range = TimeRange::new(range.start_ns.max(scope.spans_since_ns), range.end_ns);
                 let reduction = Reduction {
                     names: Some(USER_ATTRIBUTES.map(str::to_owned).into()),
                     spans: Some(SpanFields { details: true, ..SpanFields::default() }),
                     ..Reduction::default()
                 };
-                let spans = Selection { reduction: Some(Arc::new(reduction)), ..selection(Signal::Span)? };
-                collector = self.read(collector, spans, false).await?;
+                let spans =
+                    Selection { range, reduction: Some(Arc::new(reduction)), ..selection(Signal::Span)? };
+                collector = self.read(collector, spans, scope, false).await?;
             }
         }
         Ok(collector)
     }
 
+    /// Reads one selection. A failure before the range only ends the look-back: the range itself is still worth an answer.
     async fn read(
         &self,
         mut collector: Collector,
         selection: Selection,
-        needs_stack: bool,
+        scope: &Scope,
+        has_no_level: bool,
     ) -> Result<Collector> {
-        let (signal, stats) = (selection.signal, selection.stats.clone());
+        let signal = selection.signal;
         let (rows_max, noun) =
             if signal == Signal::Span { (SPANS_MAX, "Spans") } else { (LINES_MAX, "Log lines") };
         let mut runs = self.stores[signal].select(selection);
-        let (mut rows, mut is_done) = (0, false);
-        while !is_done {
-            let (mut batch, batch_end): (Vec<Run>, _) = (Vec::new(), rows + BATCH_ROWS);
-            let mut held = self.memory.lease(0)?;
-            while !is_done && rows < batch_end {
-                let run = runs.try_next().await?;
-                is_done = run.is_none();
-                let Some(run) = run else { break };
-                held.grow(run.rows.held_bytes())?;
-                rows += run.rows.len();
-                if rows >= rows_max {
-                    (is_done, collector.is_cut_short) = (true, true);
-                    if !collector.is_looking_back {
-                        let time = rfc3339(run.bound_ns);
-                        collector.note(format!("{noun} before {time} were not read: there are more than {rows_max}. Choose a service or a shorter range."));
-                    }
-                }
-                batch.push(run);
+        let mut rows = 0;
+        loop {
+            if collector.is_looking_back && (collector.is_cut_short || self.is_exhausted(scope)) {
+                collector.is_cut_short = true;
+                return Ok(collector);
             }
-            // The look-back has a smaller limit of its own, at which it ends without an error.
+            let (batch, _held) = match self.next_batch(&mut runs).await {
+                Ok(batch) => batch,
+                Err(error) => return collector.fail(error),
+            };
             if !collector.is_looking_back {
-                check_scanned_bytes(&stats, &self.limits)?;
+                check_scanned_bytes(&scope.stats, &self.limits)?;
             }
-            let add = move || {
-                batch.into_iter().try_for_each(|run| collector.add_run(signal, run, needs_stack))?;
-                Ok::<_, base::Error>(collector)
+            let Some(bound_ns) = batch.last().map(|run| run.bound_ns) else { return Ok(collector) };
+            let batch_rows: usize = batch.iter().map(|run| run.rows.len()).sum();
+            let add = move || match batch
+                .into_iter()
+                .try_for_each(|run| collector.add_run(signal, run, has_no_level))
+            {
+                Ok(()) => Ok(collector),
+                Err(error) => collector.fail(error),
             };
             collector = self.pool.run(add).await??;
+            rows += batch_rows;
+            if rows >= rows_max {
+                collector.is_cut_short = true;
+                if !collector.is_looking_back {
+                    let time = rfc3339(bound_ns);
+                    collector.note(format!("{noun} before {time} were not read: there are more than {rows_max}. Choose a service or a shorter range."));
+                }
+            }
+            if rows >= rows_max || batch_rows < BATCH_ROWS {
+                return Ok(collector);
+            }
         }
-        Ok(collector)
+    }
+
+    /// The next runs with their memory. They have fewer than [`BATCH_ROWS`] rows only at the end.
+    async fn next_batch(&self, runs: &mut RunStream) -> Result<(Vec<Run>, Lease)> {
+        let (mut batch, mut held, mut rows) = (Vec::new(), self.memory.lease(0)?, 0);
+        while rows < BATCH_ROWS
+            && let Some(run) = runs.try_next().await?
+        {
+            held.grow(run.rows.held_bytes())?;
+            rows += run.rows.len();
+            batch.push(run);
+        }
+        Ok((batch, held))
+    }
+
+    fn is_exhausted(&self, scope: &Scope) -> bool {
+        self.clock.now_ns() > scope.deadline_ns || check_scanned_bytes(&scope.stats, &self.limits).is_err()
     }
 }

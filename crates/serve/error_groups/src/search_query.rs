@@ -14,8 +14,9 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
     let kind = exception.kind.as_str();
     let parts = if function.is_empty() || kind.is_empty() { [kind, &literal] } else { [kind, function] };
     let mut filters = String::new();
+    let error = exceptions::error_attribute(&mut metadata.iter()).map_or("", |(name, _)| name);
     for part in parts.into_iter().filter(|part| !part.is_empty()) {
-        let names = ["exception_type", "exception_message", "exception_stacktrace", "error", "err"];
+        let names = ["exception_type", "exception_message", "exception_stacktrace", error];
         match names
             .iter()
             .find_map(|name| Some((name, metadata.get(name).filter(|value| value.contains(part))?)))
@@ -25,8 +26,13 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
             None if line.contains(part) => text += &format!(" |= {}", GoQuoted(part)),
             // The message was put together from several fields.
             None => {
-                let pieces = part.split(": ").filter(|piece| !piece.is_empty() && line.contains(piece));
-                text.extend(pieces.map(|piece| format!(" |= {}", GoQuoted(piece))));
+                for piece in part.split(": ").filter(|piece| !piece.is_empty()) {
+                    if line.contains(piece) {
+                        text += &format!(" |= {}", GoQuoted(piece));
+                    } else if metadata.get(error).is_some_and(|value| value.contains(piece)) {
+                        filters += &format!(" | {error}=~{}", GoQuoted(&containing(piece)));
+                    }
+                }
             }
         }
     }

@@ -3,7 +3,7 @@ use base::unit::{HOUR_NS, MINUTE_NS, MS_NS};
 use model::attribute::Value;
 use model::memory_store::MemoryStore;
 use model::span::{Event, Span};
-use model::{Append as _, BatchBuilder, Labels, RowRef, Signal};
+use model::{Append as _, BatchBuilder, Labels, RowRef};
 
 const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
 const STACK: &str = "java.lang.IllegalStateException: no stock\n\tat com.shop.Stock.take(Stock.java:12)";
@@ -172,6 +172,116 @@ async fn levels_filters_and_words_choose_the_errors() {
     for range in [TimeRange::ALL, TimeRange::new(5, 5)] {
         assert!(world.reader.list(&Request::new(range), &Marks::new()).await.is_err());
     }
+}
+
+#[tokio::test]
+async fn errors_are_found_whose_level_was_not_detected() {
+    let world = World::new();
+    let dotnet =
+        "System.IO.IOException: disk\n   at Shop.A.B()\n--- End of stack trace from previous location ---";
+    for (level, line) in [
+        ("trace", dotnet),
+        ("unknown", r#"{"level":50,"msg":"pino"}"#),
+        ("unknown", "02-Jan-2026 03:04:05.678 SEVERE [main] org.Tomcat.run tomcat"),
+        ("unknown", "a SEVEREd cable will fail: soon"),
+        ("warn", &format!("WARN retrying\n{STACK}")),
+        ("debug", STACK),
+    ] {
+        world.line("shop", ago(5), line, &[("detected_level", level)]).await;
+    }
+    let mut found: Vec<String> = world.counts(&last_hour()).await.into_iter().map(|(text, _)| text).collect();
+    found.sort();
+    assert_eq!(found, ["disk", "pino", "tomcat"]);
+}
+
+#[tokio::test]
+async fn single_frames_are_no_errors_and_are_named() {
+    let world = World::new();
+    for line in STACK.lines() {
+        world.line("shop", ago(5), line, &[("detected_level", "unknown")]).await;
+    }
+    let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    assert!(list.errors.is_empty() && list.notes[0].starts_with("Stack traces of shop arrive"), "{list:?}");
+}
+
+#[tokio::test]
+async fn an_error_in_an_attribute_splits_a_flood_and_its_query() {
+    let world = World::new();
+    let flood: Vec<_> = (0..300).map(|at| (ago(5) + at, "failed".to_owned())).collect();
+    world.lines("shop", &flood, &[("error_message", "timeout")]).await;
+    world.line("shop", ago(6), "failed", &[("error_message", "refused")]).await;
+    let errors = world.reader.list(&last_hour(), &Marks::new()).await.unwrap().errors;
+    assert_eq!(errors.iter().map(|group| group.count).collect::<Vec<_>>(), [300, 1]);
+    assert!(errors[1].query.text.contains(r#"error_message=~"(?s).*refused.*""#), "{errors:?}");
+}
+
+#[tokio::test]
+async fn limits_on_selectors_and_searches_apply() {
+    let mut world = World::new();
+    world.line("shop", ago(5), "secret", &[]).await;
+    world.event(ago(5), 1, "exception.message", "recent").await;
+    world.event(ago(50), 2, "exception.message", "old").await;
+    let blocked = vec![Default::default()];
+    for (limits, note) in [
+        (Limits { required_labels: vec!["team".into()], ..Limits::default() }, "required matchers [team]"),
+        (Limits { blocked_queries: blocked, ..Limits::default() }, "blocked by policy"),
+        (Limits { max_search_duration: Period(30 * MINUTE_NS), ..Limits::default() }, "max_search_duration"),
+    ] {
+        let hidden = if note == "max_search_duration" { "old" } else { "secret" };
+        world.reader.limits = Arc::new(limits);
+        let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+        assert!(list.notes[0].contains(note), "{list:?}");
+        assert_eq!(list.errors.len(), 2);
+        assert!(list.errors.iter().all(|group| group.message != hidden));
+    }
+}
+
+/// A store whose rows before the last hour cannot be read.
+struct RecentOnly(Arc<dyn Select>);
+
+impl Select for RecentOnly {
+    fn select(&self, selection: model::Selection) -> model::RunStream {
+        if selection.range.start_ns >= ago(60) {
+            return self.0.select(selection);
+        }
+        Box::pin(futures_util::stream::iter([Err(Error::new(ErrorKind::Unavailable, "the bucket is down"))]))
+    }
+
+    fn streams(&self, query: model::StreamQuery) -> BoxFuture<'_, Result<Vec<model::StreamStats>>> {
+        self.0.streams(query)
+    }
+}
+
+#[tokio::test]
+async fn a_failed_look_back_keeps_the_list_and_postpones_the_alert() {
+    let (mut world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
+    world.line("shop", ago(5), "fresh", &[]).await;
+    let healthy = world.reader.stores.clone();
+    world.reader.stores = healthy.clone().map(|store| Arc::new(RecentOnly(store)) as Arc<dyn Select>);
+    let list = world.reader.list(&last_hour(), &none).await.unwrap();
+    assert!(!list.errors[0].is_new && list.notes[0].contains("the bucket is down"), "{list:?}");
+    assert!(world.reader.news(&mut watch, &none, NOW_NS).await.is_err());
+    world.reader.stores = healthy;
+    assert_eq!(world.news(&mut watch, &none, NOW_NS).await, ["new fresh"]);
+}
+
+#[tokio::test]
+async fn marks_follow_a_bucket_that_goes_back_to_an_older_version() {
+    let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
+    let open = || MarkStore::new(bucket.clone(), quota::Quotas::default(), Clock::manual(NOW_NS));
+    let store = open();
+    for id in ["a", "b"] {
+        store.set(&tenant, Subject::Finding, id, MarkState::Expected, "").await.unwrap();
+    }
+    for object in bucket.list(tenant.as_str()).await.unwrap() {
+        bucket.delete(&object.name).await.unwrap();
+    }
+    open().set(&tenant, Subject::Finding, "c", MarkState::Expected, "").await.unwrap();
+    assert_eq!(
+        store.list(&tenant, Subject::Finding).await.unwrap(),
+        marked("c", MarkState::Expected, NOW_NS)
+    );
 }
 
 #[tokio::test]

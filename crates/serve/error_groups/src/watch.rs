@@ -155,7 +155,11 @@ impl Reader {
                     .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
                 group.count > 0 && (has_returned || (known.is_none() && group.mark.is_none()))
             });
-            let (collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
+            let (mut collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
+            // Going on would make the groups known, and lose their alerts.
+            if let Some(error) = collector.look_back_failure.take_if(|_| history.covered_ns == 0) {
+                return Err(error);
+            }
             watch.notes = collector.notes();
             watch.forget(marks, now_ns);
             let read_since_ns = read.map_or(start_ns, |read| read.start_ns);
