@@ -77,6 +77,10 @@ pub struct Collector {
     pub look_back_failure: Option<Error>,
     /// Services that send each line of a stack trace as a log line.
     fragmented: BTreeSet<String>,
+    /// Length to which attributes of spans are cut at ingest; 0 is no limit.
+    pub attribute_bytes_max: u64,
+    /// Services with an error of which only a cut stack trace is known.
+    truncated: BTreeSet<String>,
     marks: Marks,
     detailed: Option<u64>,
     words: Vec<String>,
@@ -102,6 +106,8 @@ impl Collector {
             is_cut_short: false,
             look_back_failure: None,
             fragmented: BTreeSet::new(),
+            attribute_bytes_max: 0,
+            truncated: BTreeSet::new(),
             marks: marks.clone(),
             detailed,
             words: request.search.split_whitespace().map(str::to_lowercase).collect(),
@@ -165,6 +171,13 @@ impl Collector {
                 names(&self.fragmented)
             ));
         }
+        if !self.truncated.is_empty() {
+            notes.push(format!(
+                "Stack traces in the spans of {} were cut at {} bytes, and may lack their root cause. Raise ingestion_max_attribute_bytes.",
+                names(&self.truncated),
+                self.attribute_bytes_max
+            ));
+        }
         if self.pairing.has_overflowed && self.groups.values().any(|group| group.has_events) {
             notes.push(
                 "There are so many occurrences that some may count twice, as a log line and as a span event."
@@ -213,11 +226,8 @@ impl Collector {
         let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
         let get = |name| metadata.get(name).unwrap_or("");
         if is_fragment(&line) {
-            if !self.is_looking_back
-                && self.fragmented.len() < SERVICES_MAX
-                && !self.fragmented.contains(service)
-            {
-                self.fragmented.insert(service.to_owned());
+            if !self.is_looking_back {
+                remember(&mut self.fragmented, service);
             }
             return;
         }
@@ -279,6 +289,12 @@ impl Collector {
             } else {
                 let (number, is_counted) = self.pair(span, number, report.ts_ns);
                 self.record(number, &report, &context, is_counted);
+                // A cut may fall into a character of four bytes.
+                let is_cut =
+                    self.attribute_bytes_max.checked_sub(stack.len() as u64).is_some_and(|gap| gap < 4);
+                if is_counted && is_cut && !stack.is_empty() {
+                    remember(&mut self.truncated, service);
+                }
             }
         }
     }
@@ -376,9 +392,7 @@ impl Collector {
 
     fn leave_out(&mut self, service: &str) -> Option<u64> {
         let services = if self.is_looking_back { &mut self.incomplete_before } else { &mut self.incomplete };
-        if !services.contains(service) {
-            services.insert(service.to_owned());
-        }
+        remember(services, service);
         None
     }
 }
@@ -420,6 +434,12 @@ fn shape(report: &Report<'_>) -> u64 {
     [report.service.as_bytes(), kind.as_bytes(), &kept]
         .iter()
         .fold(0, |seed, part| xxh3_64_with_seed(part, seed))
+}
+
+fn remember(services: &mut BTreeSet<String>, service: &str) {
+    if services.len() < SERVICES_MAX && !services.contains(service) {
+        services.insert(service.to_owned());
+    }
 }
 
 fn text_of<'a>(event: &'a Event, name: &str) -> &'a str {

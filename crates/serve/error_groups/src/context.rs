@@ -25,7 +25,7 @@ const ENVIRONMENTS: &[&str] = &["deploymentenvironmentname", "deploymentenvironm
 const NAMESPACES: &[&str] = &["k8snamespacename", "namespace", "servicenamespace"];
 
 const VALUE_BYTES_MAX: usize = 128;
-/// Start of a line in which ids are searched.
+/// Start and end of a line in which ids are searched. A long stack trace may stand between them.
 const LINE_BYTES_MAX: usize = 16 << 10;
 const NAME_BYTES_MAX: usize = 32;
 
@@ -63,7 +63,9 @@ impl<'a> Context<'a> {
         if !self.user.is_empty() && !self.trace.is_empty() {
             return self;
         }
-        let Self { user, trace, .. } = self.or_pairs(&mut pairs_in(cut(line, LINE_BYTES_MAX)));
+        let head = cut(line, LINE_BYTES_MAX);
+        let tail = &line[cut(line, line.len().saturating_sub(LINE_BYTES_MAX)).len().max(head.len())..];
+        let Self { user, trace, .. } = self.or_pairs(&mut pairs_in(head).chain(pairs_in(tail)));
         Self { user, trace, ..self }
     }
 

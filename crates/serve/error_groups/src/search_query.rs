@@ -53,6 +53,8 @@ pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str)
         text += &format!(" && event.exception.stacktrace=~{}", GoQuoted(&containing(function)));
     } else if !literal.is_empty() {
         text += &format!(" && event.exception.message=~{}", GoQuoted(&containing(&literal)));
+    } else if kind.is_empty() {
+        text += r#" && event:name="exception""#;
     }
     Query { language: "traceql", text: text + "}" }
 }

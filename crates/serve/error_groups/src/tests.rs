@@ -236,6 +236,19 @@ async fn limits_on_selectors_and_searches_apply() {
     }
 }
 
+#[tokio::test]
+async fn long_stack_traces_keep_their_user_and_cut_ones_are_named() {
+    let world = World::new();
+    let long = STACK.to_owned() + &"\n\tat com.shop.Stock.take(Stock.java:12)".repeat(1000);
+    world.line("shop", ago(9), &format!(r#"{{"stack":{long:?},"user_id":"ann"}}"#), &[]).await;
+    world.event(ago(5), 1, "exception.stacktrace", STACK).await;
+    let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    assert_eq!((list.errors[0].users, list.notes.len()), (2, 1));
+    world.event(ago(4), 2, "exception.stacktrace", &long[..2048]).await;
+    let notes = world.reader.list(&last_hour(), &Marks::new()).await.unwrap().notes;
+    assert!(notes[0].contains("spans of shop were cut at 2048 bytes"), "{notes:?}");
+}
+
 /// A store whose rows before the last hour cannot be read.
 struct RecentOnly(Arc<dyn Select>);
 
