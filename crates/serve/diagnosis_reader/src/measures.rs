@@ -172,20 +172,14 @@ impl Plan {
 
     fn key<'a>(&self, scope: &'a Scope, labels: LabelsRef<'a>) -> Option<Key<'a>> {
         let detail = first(labels, self.recipe.details).unwrap_or_default();
-        let own = || {
-            Some((
-                identity::service(labels).unwrap_or_default(),
-                identity::instance(labels).unwrap_or_default(),
-            ))
-        };
+        let process = identity::instance(labels).or_else(|| first(labels, &HOST)).unwrap_or_default();
+        let own = (identity::service(labels).unwrap_or_default(), process);
         let container = first(labels, &CONTAINER).unwrap_or_default();
         let (service, instance) = match self.recipe.subject {
             Subject::Host => ("", first(labels, &HOST).or_else(|| identity::service(labels))?),
             Subject::Process => {
-                match (first(labels, &POD).and_then(|pod| scope.known_service_of_pod(pod)), own()?) {
-                    (Some(service), (_, instance)) => (service, instance),
-                    (None, own) => own,
-                }
+                let of_pod = first(labels, &POD).and_then(|pod| scope.known_service_of_pod(pod));
+                (of_pod.unwrap_or(own.0), process)
             }
             Subject::Consumer => {
                 (first(labels, &["consumergroup", "group"])?, first(labels, &["topic"]).unwrap_or_default())
@@ -200,7 +194,7 @@ impl Plan {
                     let name = first(labels, &["name"])?;
                     (first(labels, &["container_label_com_docker_compose_service"]).unwrap_or(name), name)
                 }
-                None => own()?,
+                None => own,
             },
         };
         let container = if self.recipe.subject == Subject::Container { container } else { "" };
@@ -241,6 +235,9 @@ impl Plan {
             Subject::Host => &[&HOST],
             Subject::Pod | Subject::Container if first(labels, &POD).is_some() => &[&POD, &CONTAINER],
             Subject::Consumer => &[&["consumergroup", "group"], &["topic"]],
+            _ if identity::instance(labels).is_none() => {
+                &[&["job"], &["service_name", "service"], &HOST, &["name"]]
+            }
             _ => &[&["job"], &["service_name", "service"], &identity::INSTANCE, &["name"]],
         };
         let pairs = identifying.iter().chain([&self.recipe.details]);

@@ -202,6 +202,16 @@ async fn counters_survive_resets_and_late_starts() {
 }
 
 #[tokio::test]
+async fn an_unknown_gauge_belongs_to_its_host() {
+    let world = World::new();
+    world.samples(&[("__name__", "host_cpu_percent"), ("host", "h1")], 0..60, |_| 95.0).await;
+    let seen = world.observe().await;
+    let [measure] = &seen.measures[..] else { panic!("{:?}", seen.measures) };
+    assert_eq!((&*measure.instance, measure.values[0]), ("h1", 95.0));
+    assert_eq!(measure.query.as_ref().unwrap().text, r#"sum(host_cpu_percent{host="h1"})"#);
+}
+
+#[tokio::test]
 async fn the_trace_of_a_consumer_continues_that_of_its_message() {
     let world = World::new();
     let mut consumer = span(2, (20, 0), 5, START_NS + 1);
