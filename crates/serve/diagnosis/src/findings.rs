@@ -144,8 +144,10 @@ impl<'a> Group<'a> {
             distinct.zip([1.0, 0.3, 0.2, 0.1]).map(|(symptom, weight)| symptom.strength() * weight).sum();
         let age = 1.0 - self.latest().start as f64 / system.timeline.steps as f64;
         let is_paused =
-            self.latest().end + system.timeline.steps_in(PAUSE_SECONDS_MIN / 2.0) < system.timeline.settled;
-        strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed) - 0.25 * f64::from(is_paused))
+            |seconds| self.latest().end + system.timeline.steps_in(seconds) < system.timeline.settled;
+        let pause = 0.25 * f64::from(is_paused(PAUSE_SECONDS_MIN / 2.0))
+            + 0.3 * f64::from(is_paused(PAUSE_SECONDS_MIN * 0.75));
+        strength * (1.0 + 0.1 * age + 0.1 * f64::from(is_deployed) - pause)
     }
 
     fn latest(&self) -> Range<usize> {
