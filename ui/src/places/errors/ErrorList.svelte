@@ -89,7 +89,7 @@
 </div>
 <Waiting query={answer} />
 {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
-{#each answer.data?.notes ?? [] as note, at (at)}<p class="level-warn" role="note">⚠ {note}</p>{/each}
+{#each answer.data?.notes ?? [] as note, at (at)}<p class="dim" role="note"><b>Note:</b> {note}</p>{/each}
 {#if groups.length > 0}
   <table class="data card" aria-label="Errors">
     <thead>

@@ -66,7 +66,7 @@
 <Waiting query={answer} />
 {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
 {#if error}
-  {#each error.notes ?? [] as note, at (at)}<p class="level-warn" role="note">⚠ {note}</p>{/each}
+  {#each error.notes ?? [] as note, at (at)}<p class="dim" role="note"><b>Note:</b> {note}</p>{/each}
   {#if error.type && error.message}<p class="message">{error.message}</p>{/if}
   <div class="card figures">
     <dl>

@@ -327,6 +327,10 @@
     background: color-mix(in srgb, var(--leaf) 14%, transparent);
     box-shadow: inset 3px 0 var(--leaf);
   }
+  /* The tint of the row would leave too little contrast for plain red. */
+  .chosen .level-error {
+    color: color-mix(in srgb, var(--error) 85%, var(--ink));
+  }
   .name {
     display: flex;
     align-items: center;
