@@ -14,6 +14,8 @@ export interface Incident {
   ends?: number
   /** Length of the range that the engineer looks at; an hour by default. */
   rangeMinutes?: number
+  /** Whether nothing is harmed yet, so that the finding may stand under *Worth a look*. */
+  isHarmless?: boolean
   /** What the first finding must say about it. */
   says: RegExp[]
   make: (endMs: number) => SystemData
@@ -266,6 +268,7 @@ const failingProgram: Incident = {
 
 const fullDisk: Incident = {
   name: 'a disk that fills, in metrics alone',
+  isHarmless: true,
   says: [/db-2/, /disk/i, /9\d(\.\d)? ?%/],
   make(endMs) {
     const { data } = new System(new Random(16), () => ({}))

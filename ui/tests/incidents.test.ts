@@ -24,18 +24,21 @@ const clock = (ms: number) => new Date(ms).toISOString().slice(11, 16)
 /** Times that are right within a minute. */
 const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shift))
 
-test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends, rangeMinutes }) => {
-  const { page, endMs, texts } = await openAfter(make, rangeMinutes)
-  await page.getByRole('region', { name: 'Now' }).waitFor()
-  const [named = ''] = await texts()
-  for (const pattern of says) expect.soft(named).toMatch(pattern)
-  const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
-  if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)
-  if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(until)
-  const section = page.getByRole('region', { name: ends === undefined ? 'Now' : 'Earlier' })
-  expect(await section.locator('.finding').count()).toBe(1)
-  expectNoErrors(page)
-})
+test.each(INCIDENTS)(
+  'the page names the cause: $name',
+  async ({ make, says, begins, ends, rangeMinutes, isHarmless }) => {
+    const { page, endMs, texts } = await openAfter(make, rangeMinutes)
+    await page.getByRole('region', { name: 'Now' }).waitFor()
+    const [named = ''] = await texts()
+    for (const pattern of says) expect.soft(named).toMatch(pattern)
+    const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
+    if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)
+    if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(until)
+    const section = page.getByRole('region', { name: ends === undefined ? 'Now' : 'Earlier' })
+    expect(await (isHarmless ? page : section).locator('.finding').count()).toBe(1)
+    expectNoErrors(page)
+  },
+)
 
 test('a small rate of errors that was always there is no headline', async () => {
   const { page, texts } = await openAfter(quietHour)
