@@ -1,7 +1,9 @@
 //! Sources of `trefoil demo`: a small shop with lines, metrics and traces, this machine's log files, and Trefoil's own log and
 //! metrics. They are pushed over HTTP like the data of any other client.
 
+mod bodies;
 mod past_metrics;
+mod receiver;
 mod scrape;
 mod sender;
 mod shop;
@@ -9,7 +11,7 @@ mod shop;
 use agent::source::file::Targets;
 use agent::{Agent, AgentOptions};
 use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, StaticLogsConfig, TextMap};
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use base::unit::Period;
@@ -31,13 +33,16 @@ const LOG_DIRECTORIES: &[&str] = &["/var/log"];
 const PUSH_WAIT: Period = Period(300_000_000);
 /// Maximum number of lines of the server's own log in one batch.
 const OWN_LINES_MAX: usize = 200;
+/// Part of the lines about queries. They are left out, because each page of the web application would add dozens.
+const QUERY_LINE: &str = " component=querier ";
 
 /// Listens on this machine only unless the configuration names an address, because anybody who reaches the server reads
 /// this machine's logs. Enables patterns, and accepts existing log files, which are old and come as fast as they can be read.
-/// Does without the ports of OTLP if another server has them.
+/// Does without the ports of OTLP if another server has them. Adds people on call unless the configuration has receivers.
 ///
 /// # Errors
-/// The server answers only clients with a certificate. The demo has none for its own pushes.
+/// The server answers only clients with a certificate. The demo has none for its own pushes. The data directory
+/// cannot be written.
 pub fn adjust(config: &mut Config) -> Result<()> {
     if config.server.http_tls_config.client_auth_type == "RequireAndVerifyClientCert" {
         bail!(
@@ -62,6 +67,19 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     limits.ingestion_burst_size_mb = limits.ingestion_burst_size_mb.max(128.0);
     limits.per_stream_rate_limit.0 = limits.per_stream_rate_limit.0.max(64 << 20);
     limits.per_stream_rate_limit_burst.0 = limits.per_stream_rate_limit_burst.0.max(128 << 20);
+    add_receiver(config)
+}
+
+fn add_receiver(config: &mut Config) -> Result<()> {
+    let settings = &mut config.alertmanager;
+    if settings.webhook_url.reveal().is_empty() && settings.fallback_config_file.is_empty() {
+        let data = Path::new(&config.common.path_prefix);
+        let (file, text) = (data.join("demo-alertmanager.yaml"), receiver::start()?);
+        std::fs::create_dir_all(data)
+            .and_then(|()| std::fs::write(&file, text))
+            .with_context(|| format!("cannot write {} in the data directory", file.display()))?;
+        settings.fallback_config_file = file.to_string_lossy().into_owned();
+    }
     Ok(())
 }
 
@@ -126,7 +144,10 @@ async fn push_own_log(mut log: LogCopy, agent: Arc<Agent>) {
     let mut lines = Vec::new();
     while log.recv_many(&mut lines, OWN_LINES_MAX).await > 0 {
         let texts = lines.drain(..).map(|(ts_ns, text)| (ts_ns, String::from_utf8_lossy(&text).into_owned()));
-        agent.send_lines(&labels, texts.collect()).await;
+        let texts: Vec<_> = texts.filter(|(_, text)| !text.contains(QUERY_LINE)).collect();
+        if !texts.is_empty() {
+            agent.send_lines(&labels, texts).await;
+        }
     }
 }
 

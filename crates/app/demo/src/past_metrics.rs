@@ -79,19 +79,21 @@ impl PastMetrics {
 
 fn add_span(batch: &mut BatchBuilder, span: &ShopSpan) {
     let id = |text: &str| hex::decode(text.as_bytes()).unwrap_or_default();
+    let text = |(name, value): (&str, &str)| (name.to_owned(), Value::String(value.to_owned()));
     let stored = Span {
         trace_id: id(&span.trace_id).try_into().unwrap_or_default(),
         span_id: id(&span.span_id).try_into().unwrap_or_default(),
         parent_id: id(&span.parent_id).try_into().unwrap_or_default(),
         name: span.name.into(),
-        kind: span.kind,
+        kind: span.kind as u8,
         status: if span.error.is_some() { 2 } else { 0 },
         duration_ns: span.duration_ns,
+        attributes: span.attributes.iter().copied().map(text).collect(),
         ..Span::default()
     };
     let (mut body, mut origin) = (Vec::new(), Origin::default());
     stored.encode_body(&mut body);
-    origin.resource.attributes = vec![("service.name".to_owned(), Value::String(span.service.to_owned()))];
+    origin.resource.attributes = span.moment.pod(span.service).attributes().map(text).into();
     batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: stored.metadata().as_ref() });
     batch.end_stream(origin.labels().as_ref());
 }

@@ -11,7 +11,7 @@ rules:
       summary: '{{ $labels.service }} fails in {{ $value | humanizePercentage }} of its requests in the last 2 minutes'
       trefoil_wait_for_cause: 'true'
   - alert: ErrorsInLogs
-    expr: sum by (service_name) (rate({namespace="shop"} | detected_level="error" [2m])) > 0
+    expr: sum by (service_name) (rate({namespace="shop"} | detected_level="error" [2m])) > 0.1
     for: 1m
     labels: {severity: warning}
     annotations:

@@ -1,20 +1,19 @@
 //! Sends the rows of the shop and Trefoil's own metrics, over HTTP like any other client.
 
+use super::bodies::{lines_body, traces_body};
 use super::past_metrics::{PastMetrics, SLACK_S};
 use super::scrape::{self, ScrapedSample};
-use super::shop::{Activity, SERVICES, Shop, ShopSpan};
+use super::shop::{Activity, ORIGIN_METRIC, PAST_S, Shop};
 use anyhow::Result;
 use base::unit::SECOND_NS;
 use base::{Backoff, Clock};
 use config::client::{ClientOptions, TlsClientConfig};
-use model::{Labels, LabelsRef, RowRef};
 use outbox::{Answer, Attempt, Verdict, retry};
-use serde_json::{Value, json};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::series::Series;
 
-/// Past that the shop has when the demo starts, so that every query has an answer at once.
-const PAST_S: i64 = 3600;
 /// Seconds of the past that are sent at once.
 const PAST_STEP_S: i64 = 120;
 /// Seconds between two samples of a metric.
@@ -25,8 +24,13 @@ const ATTEMPTS_MAX: u32 = 20;
 
 /// Group of rules about the shop.
 pub const RULES: &str = include_str!("rules.yaml");
-/// Where the rules of the demo are, as if somebody had made them in the web application.
-const RULES_PATH: &str = "/prometheus/config/v1/rules/demo";
+/// Namespace, name and text of all groups. They are stored as if somebody had made them in the web application.
+const RULE_GROUPS: [(&str, &str, &str); 3] = [
+    ("demo", "shop", RULES),
+    ("demo", "slos", include_str!("slos.yaml")),
+    ("errors", "new-errors", include_str!("errors.yaml")),
+];
+const DASHBOARD: &str = include_str!("dashboard.json");
 
 /// Sends to the server at one URL.
 pub struct DemoSender {
@@ -59,16 +63,20 @@ impl DemoSender {
     /// Lets the shop run. Never returns.
     pub async fn run(self) {
         let mut second = Clock::System.now_ns() / SECOND_NS - PAST_S;
-        let mut shop = Shop::at(second);
-        let (past, counted_until) = (PastMetrics::new(second), self.span_metrics_end().await);
-        let mut has_rules = false;
+        let origin = self.ask(&format!("max(last_over_time({ORIGIN_METRIC}{{namespace='shop'}}[1h]))")).await;
+        let mut shop = Shop::at(origin.unwrap_or(second + PAST_S), second);
+        // An earlier start may have left span metrics. Two counters in one series would look like resets.
+        let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
+        let (past, counted_until) = (PastMetrics::new(second), self.ask(query).await.unwrap_or(0));
+        let (mut has_caught_up, mut series) = (false, BTreeSet::new());
         loop {
             let now = Clock::System.now_ns() / SECOND_NS;
             // A second is sent when it is over, and its requests have ended.
             let until = (now - 3).min(second + PAST_STEP_S);
             if second >= until {
-                if !std::mem::replace(&mut has_rules, true) {
-                    self.add_rules().await;
+                if !std::mem::replace(&mut has_caught_up, true) {
+                    self.send_first_own_samples().await;
+                    self.add_objects().await;
                 }
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 continue;
@@ -77,7 +85,7 @@ impl DemoSender {
             while second < until {
                 let known = activity.spans.len();
                 shop.run_second(second, &mut activity);
-                if !has_rules && (counted_until..now - SLACK_S).contains(&second) {
+                if !has_caught_up && (counted_until..now - SLACK_S).contains(&second) {
                     past.observe(second, &activity.spans[known..]);
                     if (second + 1) % SAMPLE_INTERVAL_S == 0 || second + 1 == now - SLACK_S {
                         let collected = past.collect().await;
@@ -88,8 +96,8 @@ impl DemoSender {
                 }
                 second += 1;
                 if second % SAMPLE_INTERVAL_S == 0 {
-                    samples.extend(shop_samples(&shop, second));
-                    if second + SAMPLE_INTERVAL_S > now {
+                    samples.extend(with_stale_markers(shop_samples(&shop, second), &mut series, second));
+                    if has_caught_up && second + SAMPLE_INTERVAL_S > now {
                         samples.extend(self.own_samples().await);
                     }
                 }
@@ -98,9 +106,8 @@ impl DemoSender {
         }
     }
 
-    /// Unix time until which an earlier start has left span metrics, or 0. Two counters in one series would look like resets.
-    async fn span_metrics_end(&self) -> i64 {
-        let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
+    /// The whole number that a PromQL query answers, if any.
+    async fn ask(&self, query: &str) -> Option<i64> {
         let time = Clock::System.now_ns() / SECOND_NS + 60;
         let url = format!("{}/prometheus/api/v1/query?query={query}&time={time}", self.url);
         for _ in 0..ATTEMPTS_MAX {
@@ -108,23 +115,38 @@ impl DemoSender {
             if let Ok(response) = response.and_then(reqwest::Response::error_for_status) {
                 let answer: Value =
                     serde_json::from_str(&response.text().await.unwrap_or_default()).unwrap_or_default();
-                return answer["data"]["result"][0]["value"][1]
-                    .as_str()
-                    .and_then(|text| text.parse().ok())
-                    .unwrap_or(0);
+                return answer["data"]["result"][0]["value"][1].as_str().and_then(|text| text.parse().ok());
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
-        0
+        None
     }
 
-    /// Adds the rules, unless an earlier start has done so: somebody may have changed them.
-    async fn add_rules(&self) {
-        let group = self.http.get(format!("{}{RULES_PATH}/shop", self.url));
-        let known = self.with_credentials(group).send().await;
-        if known.is_ok_and(|answer| answer.status() == reqwest::StatusCode::NOT_FOUND) {
-            self.post(RULES_PATH, "application/yaml", RULES.as_bytes().to_vec()).await;
+    /// Adds the rules and the dashboard, unless an earlier start has done so: somebody may have changed them.
+    async fn add_objects(&self) {
+        for (namespace, name, text) in RULE_GROUPS {
+            let path = format!("/prometheus/config/v1/rules/{namespace}");
+            if self.is_missing(&format!("{path}/{name}")).await {
+                self.post(&path, "application/yaml", text.into()).await;
+            }
         }
+        if self.is_missing("/api/dashboards/uid/shop").await {
+            self.post("/api/dashboards/db", "application/json", DASHBOARD.into()).await;
+        }
+    }
+
+    async fn is_missing(&self, path: &str) -> bool {
+        let answer = self.with_credentials(self.http.get(format!("{}{path}", self.url))).send().await;
+        answer.is_ok_and(|answer| answer.status() == reqwest::StatusCode::NOT_FOUND)
+    }
+
+    /// Lets the first scrape stand for the minute before it, too, because a chart of a rate needs two samples before its last step.
+    async fn send_first_own_samples(&self) {
+        let scraped = self.own_samples().await;
+        let earlier = [60_000, 30_000, 0].into_iter().flat_map(|age_ms| {
+            scraped.iter().map(move |timed| TimedSample { ts_ms: timed.ts_ms - age_ms, ..timed.clone() })
+        });
+        self.post("/api/v1/push", "application/x-protobuf", samples_body(&earlier.collect::<Vec<_>>())).await;
     }
 
     /// Sends rows and samples.
@@ -181,6 +203,7 @@ impl DemoSender {
 }
 
 /// A sample with its time in Unix milliseconds.
+#[derive(Clone)]
 pub struct TimedSample {
     sample: ScrapedSample,
     ts_ms: i64,
@@ -191,10 +214,25 @@ pub fn shop_samples(shop: &Shop, second: i64) -> Vec<TimedSample> {
     let samples = shop.samples().into_iter().map(|(name, labels, value)| {
         let name = ("__name__".to_owned(), name.to_owned());
         let labels = labels.into_iter().map(|(name, value)| (name.to_owned(), value));
-        let sample = ([name].into_iter().chain(labels).collect(), value);
-        TimedSample { sample: with_target(sample, "shop", "shop:8080"), ts_ms: second * 1000 }
+        let mut labels: Vec<_> = [name].into_iter().chain(labels).collect();
+        labels.sort();
+        TimedSample { sample: (labels, value), ts_ms: second * 1000 }
     });
     samples.collect()
+}
+
+/// Ends those of the `previous` series that `samples` lack, such as those of a replaced pod, and notes the present ones there.
+fn with_stale_markers(
+    mut samples: Vec<TimedSample>,
+    previous: &mut BTreeSet<Vec<(String, String)>>,
+    second: i64,
+) -> Vec<TimedSample> {
+    let present: BTreeSet<_> = samples.iter().map(|timed| timed.sample.0.clone()).collect();
+    let stale = f64::from_bits(model::sample::STALE_BITS);
+    let ended = previous.difference(&present);
+    samples.extend(ended.map(|labels| TimedSample { sample: (labels.clone(), stale), ts_ms: second * 1000 }));
+    *previous = present;
+    samples
 }
 
 /// Adds `job` and, unless there is one, `instance`, as Prometheus does.
@@ -216,58 +254,4 @@ fn samples_body(samples: &[TimedSample]) -> Vec<u8> {
     let request = wire::prometheus::encode::write_request(&series.collect::<Vec<_>>(), &[]);
     // Compression fails only for bodies over 4 GiB.
     snap::raw::Encoder::new().compress_vec(&request).unwrap_or_default()
-}
-
-fn lines_body(activity: &Activity) -> Vec<u8> {
-    let streams = SERVICES.map(|service| {
-        let labels = Labels::from_pairs([("service_name", service), ("namespace", "shop")]);
-        let lines = activity.lines.iter().filter(|line| line.service == service);
-        let lines: Vec<_> =
-            lines.map(|line| (line, Labels::from_pairs([("trace_id", line.trace_id.as_str())]))).collect();
-        (labels, lines)
-    });
-    let streams: Vec<(LabelsRef<'_>, Vec<RowRef<'_>>)> = streams
-        .iter()
-        .filter(|(_, lines)| !lines.is_empty())
-        .map(|(labels, lines)| {
-            let rows = lines.iter().map(|(line, metadata)| RowRef {
-                ts_ns: line.ts_ns,
-                body: line.text.as_bytes(),
-                metadata: metadata.as_ref(),
-            });
-            (labels.as_ref(), rows.collect())
-        })
-        .collect();
-    wire::loki::encode::push_body(&streams)
-}
-
-fn traces_body(activity: &Activity) -> Vec<u8> {
-    let text = |name: &str, value: &str| json!({"key": name, "value": {"stringValue": value}});
-    let resources = SERVICES.map(|service| {
-        let spans: Vec<Value> =
-            activity.spans.iter().filter(|span| span.service == service).map(span_json).collect();
-        json!({
-            "resource": {"attributes": [text("service.name", service), text("service.namespace", "shop")]},
-            "scopeSpans": [{"scope": {"name": "shop"}, "spans": spans}],
-        })
-    });
-    json!({ "resourceSpans": resources }).to_string().into_bytes()
-}
-
-fn span_json(span: &ShopSpan) -> Value {
-    let status = match span.error {
-        Some(message) => json!({"code": 2, "message": message}),
-        None => json!({}),
-    };
-    json!({
-        "traceId": span.trace_id,
-        "spanId": span.span_id,
-        "parentSpanId": span.parent_id,
-        "name": span.name,
-        "kind": span.kind,
-        "startTimeUnixNano": span.start_ns.to_string(),
-        "endTimeUnixNano": (span.start_ns + span.duration_ns).to_string(),
-        "attributes": [{"key": "http.response.status_code", "value": {"intValue": span.status_code.to_string()}}],
-        "status": status,
-    })
 }

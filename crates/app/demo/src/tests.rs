@@ -28,9 +28,9 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 
-/// A deployment of the shop, in Unix seconds. Its payments fail from 400 to 580 seconds later, and again from 1120.
-const DEPLOYED_S: i64 = 7200 * 236_111;
-const RUN_S: std::ops::Range<i64> = 240..1110;
+/// First start of the demo, in Unix seconds. Payments fail from 420 seconds before it to 240 seconds after it.
+const ORIGIN_S: i64 = 7200 * 236_111;
+const RUN_S: std::ops::Range<i64> = -720..690;
 const STEP_S: i64 = 15;
 
 /// Gives the alerts of rules to the Alertmanager.
@@ -68,7 +68,7 @@ async fn webhook() -> (String, mpsc::UnboundedReceiver<Value>) {
 /// The notifications about new alerts while the payments of the shop fail once.
 async fn first_messages(rules: &str) -> Vec<Value> {
     let (store, pool) = (Arc::new(MemoryStore::new()), Pool::new(2).unwrap());
-    let clock = Clock::manual((DEPLOYED_S + RUN_S.start) * SECOND_NS);
+    let clock = Clock::manual((ORIGIN_S + RUN_S.start) * SECOND_NS);
     let (url, mut bodies) = webhook().await;
     let alertmanager = AlertmanagerEnvironment {
         append: store.clone(),
@@ -122,8 +122,8 @@ async fn first_messages(rules: &str) -> Vec<Value> {
     let group = Arc::new(Group::new(key, parse_group(rules).unwrap(), defaults).unwrap());
     let mut evaluator = GroupEvaluator::new(Arc::new(environment), group.clone(), None);
 
-    let mut shop = Shop::at(DEPLOYED_S + RUN_S.start);
-    for second in RUN_S.step_by(STEP_S as usize).map(|second| DEPLOYED_S + second) {
+    let mut shop = Shop::new(ORIGIN_S);
+    for second in RUN_S.step_by(STEP_S as usize).map(|second| ORIGIN_S + second) {
         let mut activity = Activity::default();
         (second..second + STEP_S).for_each(|second| shop.run_second(second, &mut activity));
         clock.advance(STEP_S * SECOND_NS);
@@ -151,7 +151,7 @@ async fn the_failure_rings_once_and_names_its_cause() {
     assert_eq!(alerts.len(), 1, "{alerts:#?}");
     let text = |name: &str| alerts[0]["annotations"][name].as_str().unwrap_or_default();
     assert!(text("summary").starts_with("payment fails in "), "{alerts:#?}");
-    assert!(text("evidence").contains("\"connection pool exhausted\" is in "), "{alerts:#?}");
+    assert!(text("evidence").contains("\"PoolTimeout: connection pool exhausted\" is in "), "{alerts:#?}");
     assert!(text("evidence").contains("a failed trace of "), "{alerts:#?}");
     assert!(text("evidence_url").contains("connection+pool+exhausted"), "{alerts:#?}");
 

@@ -1,0 +1,85 @@
+//! The rows of the shop as bodies of pushes.
+
+use super::shop::{Activity, ShopLine, ShopSpan, SpanKind};
+use model::{Labels, LabelsRef, RowRef};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The lines in Loki's protobuf.
+pub fn lines_body(activity: &Activity) -> Vec<u8> {
+    let mut by_pod: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for line in &activity.lines {
+        by_pod.entry(line.moment.pod(line.service)).or_default().push((line, metadata(line)));
+    }
+    let labels = by_pod.keys().map(|pod| {
+        Labels::from_pairs([
+            ("deployment_environment_name", "production"),
+            ("namespace", "shop"),
+            ("pod", &pod.name),
+            ("service_name", pod.service),
+            ("service_version", &pod.version),
+        ])
+    });
+    let labels: Vec<_> = labels.collect();
+    let streams = labels.iter().zip(by_pod.values()).map(|(labels, lines)| {
+        let rows = lines.iter().map(|(line, metadata)| RowRef {
+            ts_ns: line.ts_ns,
+            body: line.text.as_bytes(),
+            metadata: metadata.as_ref(),
+        });
+        (labels.as_ref(), rows.collect())
+    });
+    wire::loki::encode::push_body(&streams.collect::<Vec<(LabelsRef<'_>, Vec<RowRef<'_>>)>>())
+}
+
+fn metadata(line: &ShopLine) -> Labels {
+    let trace = ("trace_id", line.trace_id.as_str());
+    let Some((exception, user)) = &line.exception else { return Labels::from_pairs([trace]) };
+    let attributes = exception.attributes().map(|(name, value)| (name.replace('.', "_"), value));
+    let attributes = attributes.iter().map(|(name, value)| (name.as_str(), *value));
+    Labels::from_pairs(attributes.chain([trace, ("user_id", user)]))
+}
+
+/// The spans in OTLP's JSON.
+pub fn traces_body(activity: &Activity) -> Vec<u8> {
+    let mut by_pod: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for span in &activity.spans {
+        by_pod.entry(span.moment.pod(span.service)).or_default().push(span_json(span));
+    }
+    let resources = by_pod.iter().map(|(pod, spans)| {
+        let (attributes, spans) = (json!(pod.attributes().map(attribute)), spans.join(","));
+        let scope = format!(r#"{{"scope":{{"name":"shop"}},"spans":[{spans}]}}"#);
+        format!(r#"{{"resource":{{"attributes":{attributes}}},"scopeSpans":[{scope}]}}"#)
+    });
+    format!(r#"{{"resourceSpans":[{}]}}"#, resources.collect::<Vec<_>>().join(",")).into_bytes()
+}
+
+fn attribute((name, value): (&str, &str)) -> Value {
+    json!({"key": name, "value": {"stringValue": value}})
+}
+
+/// Formats the text directly, which is several times as fast as a tree of values. Only exceptions have characters to escape.
+fn span_json(span: &ShopSpan) -> String {
+    let ShopSpan { trace_id, span_id, parent_id, name, start_ns, .. } = span;
+    let (kind, end_ns) = (span.kind as u8, start_ns + span.duration_ns);
+    let route = name.split_once(" /").filter(|_| span.kind == SpanKind::Server);
+    let route =
+        route.map(|(method, _)| [("http.request.method", method), ("http.route", &name[method.len() + 1..])]);
+    let texts = span.attributes.iter().copied().chain(route.into_iter().flatten());
+    let texts = texts.chain(span.user.as_deref().map(|user| ("user.id", user)));
+    let texts = texts.map(|(key, text)| format!(r#"{{"key":"{key}","value":{{"stringValue":"{text}"}}}}"#));
+    let code = span.status_code.iter();
+    let code =
+        code.map(|code| format!(r#"{{"key":"http.response.status_code","value":{{"intValue":"{code}"}}}}"#));
+    let attributes = texts.chain(code).collect::<Vec<_>>().join(",");
+    let status = span.error.map_or(String::new(), |message| format!(r#""code":2,"message":"{message}""#));
+    let event = span.exception.map_or(String::new(), |exception| {
+        let attributes = exception.attributes().map(attribute);
+        json!({"name": "exception", "timeUnixNano": end_ns.to_string(), "attributes": attributes}).to_string()
+    });
+    format!(
+        r#"{{"traceId":"{trace_id}","spanId":"{span_id}","parentSpanId":"{parent_id}","name":"{name}","kind":{kind},
+        "startTimeUnixNano":"{start_ns}","endTimeUnixNano":"{end_ns}","attributes":[{attributes}],"events":[{event}],
+        "status":{{{status}}}}}"#
+    )
+}

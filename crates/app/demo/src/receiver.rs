@@ -1,0 +1,46 @@
+//! The people on call for the shop. Their notifications go to a port of this process, which drops them.
+
+use anyhow::Result;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+
+const CONFIG: &str = include_str!("alertmanager.yaml");
+const REQUEST_BYTES_MAX: u64 = 16 << 20;
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Starts to accept webhooks on the loopback interface, and returns a configuration of the Alertmanager that sends them there.
+///
+/// # Errors
+/// No port is free.
+pub fn start() -> Result<String> {
+    let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    listener.set_nonblocking(true)?;
+    let listener = TcpListener::from_std(listener)?;
+    let config = CONFIG.replace("ADDRESS", &listener.local_addr()?.to_string());
+    task::spawn("demo_receiver", async move {
+        loop {
+            match listener.accept().await {
+                // The Alertmanager reports a failure, and tries again.
+                Ok((stream, _)) => drop(tokio::time::timeout(TIMEOUT, answer(stream)).await),
+                Err(_) => tokio::time::sleep(TIMEOUT).await,
+            }
+        }
+    });
+    Ok(config)
+}
+
+/// Reads the whole request first, because closing a socket with unread bytes resets the connection.
+async fn answer(mut stream: TcpStream) -> std::io::Result<()> {
+    let mut request = BufReader::new((&mut stream).take(REQUEST_BYTES_MAX));
+    let (mut line, mut body_bytes) = (String::new(), 0);
+    while request.read_line(&mut line).await? > "\r\n".len() {
+        if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length:") {
+            body_bytes = value.trim().parse().unwrap_or(0);
+        }
+        line.clear();
+    }
+    tokio::io::copy(&mut request.take(body_bytes), &mut tokio::io::sink()).await?;
+    stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n").await
+}
