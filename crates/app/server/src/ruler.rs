@@ -64,6 +64,8 @@ pub struct RulerParts<'a> {
     pub objects: Option<&'a ClusterObjects>,
     /// Requests to agents, which firing alerts add to.
     pub detail: &'a Arc<fleet::detail::DetailRequests>,
+    /// States of errors, for the alerts about new ones.
+    pub marks: &'a error_groups::MarkStore,
     /// Places of rule files, which change when the configuration is reloaded.
     pub files: watch::Receiver<RuleFiles>,
 }
@@ -141,6 +143,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
     Ok(Environment {
         engines: engines
             .with_memory(parts.query_memory.clone())
+            .with_marks(parts.marks.clone())
             .with_lookback(parts.config.querier.lookback_delta.ns()),
         append,
         logs: Some(parts.by_signal.logs.append.clone()),

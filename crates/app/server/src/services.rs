@@ -111,7 +111,7 @@ pub async fn start(
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
     let (alertmanager, rules) =
-        start_alerting(foundation, &core, &detail, objects.as_ref(), watched_rule_files)?;
+        start_alerting(foundation, &core, &detail, &marks, objects.as_ref(), watched_rule_files)?;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let access = open_access(foundation, &core)?;
@@ -158,6 +158,7 @@ fn start_alerting(
     foundation: &Foundation,
     core: &Core,
     detail: &Arc<DetailRequests>,
+    marks: &MarkStore,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
@@ -180,6 +181,7 @@ fn start_alerting(
         owners: &owners,
         objects,
         detail,
+        marks,
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);

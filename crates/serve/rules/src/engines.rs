@@ -1,5 +1,6 @@
 //! Query engines of the three languages, behind one interface for rules.
 
+mod readers;
 mod rows;
 
 use crate::expand::ResultSample;
@@ -44,7 +45,10 @@ pub struct Engines {
     traces: TraceEngine,
     stores: PerSignal<Arc<dyn Select>>,
     limits: TenantLimits,
+    pool: Pool,
     clock: Clock,
+    /// States of errors; `None` if all are unresolved.
+    marks: Option<error_groups::MarkStore>,
     /// Age up to which a sample is the value of its series.
     lookback_ns: i64,
     /// Memory for all queries of the server; `None` if each has `max_query_memory` for itself.
@@ -78,14 +82,16 @@ impl Times {
 impl Engines {
     /// Creates the engines over `stores`, with the limits of the tenants that they read.
     pub fn new(stores: PerSignal<Arc<dyn Select>>, limits: TenantLimits, pool: Pool, clock: Clock) -> Self {
-        let joined = query::join::Stores::new(stores.clone(), pool, clock.clone());
+        let joined = query::join::Stores::new(stores.clone(), pool.clone(), clock.clone());
         Self {
             logs: joined.logs(),
             metrics: joined.metrics(),
             traces: joined.traces(),
             stores,
             limits,
+            pool,
             clock,
+            marks: None,
             lookback_ns: LOOKBACK_NS,
             memory: None,
         }
@@ -103,14 +109,19 @@ impl Engines {
         Self { memory: Some(memory), ..self }
     }
 
-    /// The engines for one evaluation, which may take a part of the memory.
-    fn for_evaluation(&self, limits: &Limits) -> Self {
-        let Some(all) = &self.memory else { return self.clone() };
+    /// The part of the server's memory that one evaluation may take.
+    fn memory_part(&self, limits: &Limits) -> Option<ByteBudget> {
+        let all = self.memory.as_ref()?;
         let (bytes, refusal) = match limits.max_query_memory.0 {
             bytes if bytes > 0 && bytes <= all.limit_bytes() => (bytes, TOO_LARGE),
             _ => (all.limit_bytes(), TOO_LARGE_FOR_SERVER),
         };
-        let memory = all.part("rule's query", bytes, refusal);
+        Some(all.part("rule's query", bytes, refusal))
+    }
+
+    /// The engines for one evaluation.
+    fn for_evaluation(&self, limits: &Limits) -> Self {
+        let Some(memory) = self.memory_part(limits) else { return self.clone() };
         Self {
             logs: self.logs.clone().with_memory(memory.clone()),
             metrics: self.metrics.clone().with_memory(memory.clone()),

@@ -8,6 +8,7 @@ mod freeze;
 mod history;
 mod inputs;
 mod missed;
+mod new_errors;
 mod restore;
 mod sending;
 
@@ -33,6 +34,7 @@ use freeze::{Freeze, WriteOutage};
 use inputs::FrozenRule;
 use missed::{Gap, MissedSteps};
 use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
+use new_errors::NewErrors;
 use query::promql::run::sample::Value;
 use quota::{Charge, Limit, ObjectKind, Quotas, limit};
 use restore::Arrival;
@@ -136,6 +138,8 @@ struct RuleState {
     result_count: Option<usize>,
     /// Time until which receivers may know firing alerts of the rule that this process does not.
     unsure_until_ns: i64,
+    /// `Some` for a rule about new errors, after its first evaluation.
+    new_errors: Option<Box<NewErrors>>,
 }
 
 impl RuleState {
@@ -194,6 +198,7 @@ impl GroupEvaluator {
             first_ns: None,
             result_count: None,
             unsure_until_ns: i64::MAX,
+            new_errors: None,
         };
         self.group.rules.iter().map(new).collect()
     }
@@ -415,10 +420,11 @@ impl GroupEvaluator {
     async fn evaluate_rule(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) -> Result<Option<String>> {
         let data_ns = self.data_ns(ts_ns);
         let engines = self.environment.engines.clone();
-        let samples = match rule.is_paused || !self.is_enabled(rule) {
+        let samples = match rule.expression.new_error_matchers() {
             // So its series end, and its alerts are resolved.
-            true => Vec::new(),
-            false => {
+            _ if rule.is_paused || !self.is_enabled(rule) => Vec::new(),
+            Some(matchers) => Box::pin(self.new_errors(at, matchers, data_ns)).await?,
+            None => {
                 let samples = engines.instant(&self.scope, &rule.expression, data_ns).await?;
                 self.check_arrival(at, rule, samples.len(), ts_ns).await?;
                 samples
@@ -460,7 +466,8 @@ impl GroupEvaluator {
             state.first_ns = Some(ts_ns);
         }
         state.settle(rule);
-        Ok(warning)
+        let about_errors = || state.new_errors.as_ref().and_then(|errors| errors.warning());
+        Ok(warning.or_else(about_errors).or_else(|| new_errors::misuse(&rule.expression)))
     }
 
     fn swap_charge(&mut self, at: usize, charge: &mut Charge) {
@@ -524,7 +531,7 @@ impl GroupEvaluator {
             self.check(limit!(limits.ruler_max_alerts_count), count, "the number of the tenant's alerts")?;
         }
         let values: Vec<f64> = samples.iter().map(|sample| sample.value.float().unwrap_or(0.0)).collect();
-        let expanded = self.expand(rule, samples, ts_ns, memory).await?;
+        let mut expanded = self.expand(rule, samples, ts_ns, memory).await?;
         let warning = expanded.truncated.map(|(count, reason)| {
             self.metrics.count_truncated(count);
             format!("the annotations of {count} alerts are truncated: {reason}")
@@ -533,6 +540,12 @@ impl GroupEvaluator {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
         if let Some(freeze) = state.freeze {
             state.alerts.skip(freeze.since_ns, ts_ns, confirm_until_ns);
+        }
+        if let Some(errors) = &state.new_errors {
+            expanded
+                .texts
+                .iter_mut()
+                .for_each(|alert| errors.annotate(alert, &self.environment.external.url));
         }
         let found = expanded.texts.into_iter().zip(values).collect();
         let count = state.alerts.update(ts_ns, rule.timing, found)?;

@@ -4,7 +4,7 @@ use base::{Error, Result};
 use model::Matcher;
 use query::join::Language;
 use query::logql::parse::ast::Expr as LogExpr;
-use query::promql::parse::ast::{Expr as PromExpr, METRIC_NAME, Selector, ValueType};
+use query::promql::parse::ast::{Expr as PromExpr, METRIC_NAME, Modifiers, Selector, ValueType};
 use query::traceql::parse::ast::{Expr as TraceExpr, MetricsExpr};
 use query::{logql, promql, traceql};
 use std::fmt;
@@ -47,7 +47,23 @@ impl Ambiguous {
     }
 }
 
+/// Name of the selector whose series are the errors that are new or have returned.
+pub const NEW_ERRORS: &str = "trefoil_new_errors";
+
 impl Expression {
+    /// The matchers of the selector [`NEW_ERRORS`], if that is the whole expression.
+    pub fn new_error_matchers(&self) -> Option<&[Matcher]> {
+        let Syntax::PromQl(expr) = &self.syntax else { return None };
+        match expr.as_ref() {
+            PromExpr::Selector(selector)
+                if selector.name == NEW_ERRORS && selector.modifiers == Modifiers::default() =>
+            {
+                Some(&selector.matchers)
+            }
+            _ => None,
+        }
+    }
+
     /// Parses an expression.
     ///
     /// # Errors

@@ -44,6 +44,10 @@ pub enum Statement {
 impl Statement {
     /// Finds it for the alerts of `expression`. A wrong `Other` only means that more people are told.
     pub fn of(expression: &Expression) -> Self {
+        // Its name has the word "error", but it does not say that requests fail.
+        if expression.new_error_matchers().is_some() {
+            return Self::Other;
+        }
         let text = expression.text.to_lowercase();
         let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
         let is_promql = matches!(expression.syntax, Syntax::PromQl(_));
@@ -74,6 +78,7 @@ mod tests {
             ("rate(http_requests_total{status=~\"5..\"}[5m]) > 1", Statement::Fails),
             ("sum by (app) (rate({app=~\".+\"} |= \"error\" [5m])) > 1", Statement::Fails),
             ("{ status = error } | rate() by (resource.service.name) > 1", Statement::Fails),
+            ("trefoil_new_errors{service=\"http-gateway\"}", Statement::Other),
             ("up == 0", Statement::IsAway),
             ("rate(http_requests_total[5m]) < 1", Statement::Other),
             ("node_disk_errors_total > 1", Statement::Other),

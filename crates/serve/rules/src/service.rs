@@ -1,6 +1,7 @@
-//! Findings about a service that fails: how much, because of whom, what its lines say, its worst trace, and whether it runs a new
-//! version. Alerts carry it, and the first page of the web application shows it.
+//! Facts about a service that fails: how much, what the diagnosis and its errors say, its worst trace, and whether it runs a new
+//! version. Alerts carry them.
 
+pub mod cause;
 pub mod deployments;
 pub mod graph;
 pub mod message;
@@ -9,6 +10,8 @@ pub mod versions;
 use crate::engines::{Engines, Scope};
 use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
+use cause::OngoingFindings;
+use exceptions::Exception;
 use graph::ServiceGraph;
 use message::Message;
 use model::labels::GoQuoted;
@@ -117,7 +120,11 @@ pub struct Findings {
     pub failed_share: Option<f64>,
     /// Services that it calls, and that make it fail.
     pub because_of: Vec<String>,
+    /// What the diagnosis says about it.
+    pub diagnosis: Option<String>,
     pub message: Option<Message>,
+    /// Its most frequent exception, unless `message` quotes it. Many services report exceptions only in span events.
+    pub exception: Option<String>,
     /// The version that it runs since shortly before.
     pub deployment: Option<VersionChange>,
     /// Its slowest failed trace, or its slowest one.
@@ -125,32 +132,48 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Looks for everything at the same time, until `deadline`.
+    /// Looks for the rows of the service at the same time, until `deadline`.
     pub fn find<'a>(
         engines: &'a Engines,
         scope: &'a Scope,
         service: &'a Service,
         times: FailureTimes,
-        graph: &'a ServiceGraph,
         deadline: Instant,
     ) -> BoxFuture<'a, Self> {
         Box::pin(async move {
-            let (message, deployment, trace) = tokio::join!(
+            let (message, exception, deployment, trace) = tokio::join!(
                 timeout_at(
                     deadline,
                     message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
                 ),
+                timeout_at(deadline, most_frequent_exception(engines, scope, &service.name, times.during())),
                 timeout_at(deadline, deployments::near(engines, scope, &service.name, times)),
                 timeout_at(deadline, worst_trace(engines, scope, &service.name, times.during())),
             );
+            let message = found(message);
+            let is_quoted =
+                |kind: &str| message.as_ref().is_some_and(|message| message.text.starts_with(kind));
+            let exception = found(exception).filter(|exception| !is_quoted(exception.short_kind()));
             Self {
-                failed_share: graph.failed_share(&service.name),
-                because_of: graph.causes_of(&service.name),
-                message: found(message),
+                exception: exception.map(|exception| exception.title()),
+                message,
                 deployment: found(deployment),
                 trace: found(trace),
+                ..Self::default()
             }
         })
+    }
+
+    /// Adds what `diagnosis` and `graph` say about the service `name`.
+    #[must_use]
+    pub fn with_causes(self, name: &str, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Self {
+        Self {
+            // The diagnosis has its figure for another time, and two of them would contradict each other.
+            failed_share: graph.failed_share(name).filter(|_| !diagnosis.has_failed_share(name)),
+            because_of: diagnosis.causes_of(name, graph),
+            diagnosis: diagnosis.sentence(name),
+            ..self
+        }
     }
 
     /// Sentences about the service for people, one in each line.
@@ -163,6 +186,7 @@ impl Findings {
             };
             lines.push(format!("{name} fails in {} of its requests{because}", percent(share)));
         }
+        lines.extend(self.diagnosis.clone());
         if let Some(Message { text, share, before, .. }) = &self.message {
             let before = match before {
                 None => String::new(),
@@ -170,6 +194,9 @@ impl Findings {
                 Some(before) => format!(", before in {}", percent(*before)),
             };
             lines.push(format!("\"{text}\" is in {} of the lines of {name}{before}", percent(*share)));
+        }
+        if let Some(exception) = &self.exception {
+            lines.push(format!("the most frequent exception of {name} is \"{exception}\""));
         }
         if let Some(VersionChange { version, previous, at_ns, .. }) = &self.deployment {
             let time = model::time::rfc3339(at_ns / MINUTE_NS * MINUTE_NS);
@@ -212,6 +239,18 @@ fn percent(share: f64) -> String {
 
 fn failed_requests(service: &str) -> String {
     format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service))
+}
+
+async fn most_frequent_exception(
+    engines: &Engines,
+    scope: &Scope,
+    service: &str,
+    range: TimeRange,
+) -> Result<Option<Exception>> {
+    let groups = engines.errors(scope, service, range).await?.errors;
+    let most_frequent =
+        groups.into_iter().filter(|group| !group.kind.is_empty()).max_by_key(|group| group.count);
+    Ok(most_frequent.and_then(|group| Exception::from_parts(&group.kind, &group.message, "")))
 }
 
 async fn worst_trace(

@@ -3,7 +3,7 @@
 //!
 //! | text | in HTML | in other markups |
 //! |---|---|---|
-//! | the annotations `evidence` and `affected` | escaped | escaped |
+//! | the annotations `evidence`, `affected` and `error_title` | escaped | escaped |
 //! | labels | escaped | escaped by `plainText`, which the built-in templates call |
 //! | other annotations | escaped | as their author has written them, but label values with mentions or links in them are escaped |
 

@@ -6,7 +6,10 @@ use model::Labels;
 use template::{Function, TEXT_BYTES_MAX, Value, function, text, time_value};
 
 /// Annotations that Trefoil writes from log lines, spans and the names of services. No user has written their markup.
-const DATA_ANNOTATIONS: [&str; 2] = ["evidence", "affected"];
+const DATA_ANNOTATIONS: [&str; 3] = ["evidence", "affected", ERROR_TITLE];
+
+/// Annotation with the title of a new error. The summary quotes it, as it may quote a label.
+const ERROR_TITLE: &str = "error_title";
 
 /// The dot of templates.
 pub fn data(message: &Message, markup: Markup) -> Value<'static> {
@@ -60,7 +63,8 @@ fn pairs(labels: &Labels, markup: Markup) -> Value<'static> {
 }
 
 fn annotations(annotations: &Labels, labels: &Labels, markup: Markup) -> Value<'static> {
-    let values: Vec<&str> = labels.iter().map(|(_, value)| value).collect();
+    let values: Vec<&str> =
+        labels.iter().map(|(_, value)| value).chain(annotations.get(ERROR_TITLE)).collect();
     key_values(annotations.iter().map(|(name, value)| match DATA_ANNOTATIONS.contains(&name) {
         true => (name.to_owned(), markup.escape(value)),
         false => (markup.of_field(name), markup.of_annotation(value, &values)),

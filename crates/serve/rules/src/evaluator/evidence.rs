@@ -3,6 +3,7 @@
 use super::GroupEvaluator;
 use crate::evidence::{EVIDENCE, EVIDENCE_URL, Question};
 use crate::failure::{ServiceFailure, Statement};
+use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
 use crate::service::{FailureTimes, Findings, Service};
 use base::unit::MINUTE_NS;
@@ -33,6 +34,14 @@ struct NewAlert {
     service: Option<Service>,
 }
 
+/// What was found about an alert, apart from the diagnosis.
+struct Evidence {
+    times: FailureTimes,
+    about_service: Findings,
+    /// The rows that its expression has counted, with a link to them.
+    rows: Option<(String, String)>,
+}
+
 impl GroupEvaluator {
     /// Searches what is known about the alerts that begin to fire at `ts_ns`. Returns whether there are any.
     pub(super) async fn add_evidence(&mut self, ts_ns: i64) -> bool {
@@ -48,13 +57,17 @@ impl GroupEvaluator {
         );
         let graph = graph.ok().and_then(Result::ok).unwrap_or_default();
         let wanted = if self.environment.evidence > 0 { ALERTS_MAX } else { 0 };
-        let searches = alerts.iter().take(wanted).map(|alert| self.evidence(alert, ts_ns, &graph, deadline));
-        let mut evidence = join_all(searches).await.into_iter();
+        let searches = alerts.iter().take(wanted).map(|alert| self.evidence(alert, ts_ns, deadline));
+        let (evidence, diagnosis) =
+            tokio::join!(join_all(searches), self.diagnosis(&alerts, data_ns, deadline));
+        let mut evidence = evidence.into_iter();
         for alert in alerts {
-            let failure = self.failure(&alert, &graph);
+            let failure = self.failure(&alert, &diagnosis, &graph);
+            let annotations =
+                evidence.next().map(|evidence| self.annotations(&alert, evidence, &diagnosis, &graph));
             let found = self.rules.get_mut(alert.rule).and_then(|state| state.alerts.get_mut(&alert.labels));
             if let Some(state) = found {
-                (state.failure, state.evidence) = (failure, evidence.next().unwrap_or_default());
+                (state.failure, state.evidence) = (failure, annotations.unwrap_or_default());
             }
         }
         true
@@ -86,36 +99,63 @@ impl GroupEvaluator {
         }
     }
 
+    /// The diagnosis, if one of `alerts` has a use for it.
+    async fn diagnosis(&self, alerts: &[NewAlert], data_ns: i64, deadline: Instant) -> OngoingFindings {
+        let may_have_cause = |alert: &NewAlert| {
+            self.group.rules.get(alert.rule).is_some_and(|rule| rule.statement == Statement::Fails)
+        };
+        let mut with_service = alerts.iter().filter(|alert| alert.service.is_some());
+        match with_service.any(|alert| self.environment.evidence > 0 || may_have_cause(alert)) {
+            true => {
+                self.share.diagnosis.findings(&self.environment.engines, &self.scope, data_ns, deadline).await
+            }
+            false => OngoingFindings::default(),
+        }
+    }
+
     /// The failure of the service that `alert` is about, if it says so.
-    fn failure(&self, alert: &NewAlert, graph: &ServiceGraph) -> Option<ServiceFailure> {
+    fn failure(
+        &self,
+        alert: &NewAlert,
+        diagnosis: &OngoingFindings,
+        graph: &ServiceGraph,
+    ) -> Option<ServiceFailure> {
         let (rule, service) = (self.group.rules.get(alert.rule)?, alert.service.as_ref()?);
         let (because_of, waits_for_cause) = match rule.statement {
-            Statement::Fails => (graph.causes_of(&service.name), rule.waits_for_cause),
+            Statement::Fails => (diagnosis.causes_of(&service.name, graph), rule.waits_for_cause),
             Statement::IsAway => (Vec::new(), false),
             Statement::Other => return None,
         };
         Some(ServiceFailure { service: service.name.clone(), because_of, waits_for_cause })
     }
 
-    /// Annotations with what was found about `alert` until `deadline`.
-    async fn evidence(
-        &self,
-        alert: &NewAlert,
-        ts_ns: i64,
-        graph: &ServiceGraph,
-        deadline: Instant,
-    ) -> Vec<(String, String)> {
-        let (data_ns, url) = (self.data_ns(ts_ns), &self.environment.external.url);
+    /// Searches what is known about `alert` until `deadline`.
+    async fn evidence(&self, alert: &NewAlert, ts_ns: i64, deadline: Instant) -> Evidence {
+        let data_ns = self.data_ns(ts_ns);
         let active_ns = alert.active_ns - (ts_ns - data_ns);
         let times = FailureTimes { since_ns: active_ns - LEAD_NS, until_ns: data_ns };
         let about_service = async {
             let service = alert.service.as_ref()?;
             let engines = &self.environment.engines;
-            let found = Findings::find(engines, &self.scope, service, times, graph, deadline).await;
-            Some((found.text(service, url), found.url(service, times, url)))
+            Some(Findings::find(engines, &self.scope, service, times, deadline).await)
         };
         let (rows, about_service) =
             tokio::join!(self.rows(alert, active_ns, data_ns, deadline), about_service);
+        Evidence { times, about_service: about_service.unwrap_or_default(), rows }
+    }
+
+    fn annotations(
+        &self,
+        alert: &NewAlert,
+        evidence: Evidence,
+        diagnosis: &OngoingFindings,
+        graph: &ServiceGraph,
+    ) -> Vec<(String, String)> {
+        let (Evidence { times, about_service, rows }, url) = (evidence, &self.environment.external.url);
+        let about_service = alert.service.as_ref().map(|service| {
+            let found = about_service.with_causes(&service.name, diagnosis, graph);
+            (found.text(service, url), found.url(service, times, url))
+        });
         let (sentences, service_url) = about_service.unwrap_or_default();
         let (rows, rows_url) = rows.unwrap_or_default();
         let texts: Vec<_> = [sentences, rows].into_iter().filter(|text| !text.is_empty()).collect();

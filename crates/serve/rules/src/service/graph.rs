@@ -82,9 +82,9 @@ impl ServiceGraph {
         (all > 0.0).then(|| failed / all)
     }
 
-    /// Services because of which `service` fails: at least half as many requests to them fail as requests to itself. It goes on with
-    /// those because of which they fail. The nearest comes first.
-    pub fn causes_of(&self, service: &str) -> Vec<String> {
+    /// Services whose failures can explain those of `service`: at least half as many of its requests to them fail as requests to
+    /// itself. It goes on with their callees. The nearest comes first.
+    pub fn failing_callees(&self, service: &str) -> Vec<String> {
         let (mut causes, mut waiting) = (Vec::new(), VecDeque::from([service]));
         while let Some(client) = waiting.pop_front() {
             let own = self.answered(client).failed;
@@ -105,10 +105,10 @@ impl ServiceGraph {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn graph(calls: &[(&str, &str, f64, f64)]) -> ServiceGraph {
+    pub fn graph(calls: &[(&str, &str, f64, f64)]) -> ServiceGraph {
         let mut graph = ServiceGraph::default();
         for (client, server, all, failed) in calls {
             graph.add(client, server, *all, false);
@@ -126,10 +126,10 @@ mod tests {
             ("checkout", "payment", 40.0, 19.0),
             ("payment", "", 40.0, 0.0),
         ]);
-        assert_eq!(graph.causes_of("frontend"), ["checkout", "payment"]);
-        assert_eq!(graph.causes_of("checkout"), ["payment"]);
-        assert!(graph.causes_of("payment").is_empty());
-        assert!(graph.causes_of("unknown").is_empty());
+        assert_eq!(graph.failing_callees("frontend"), ["checkout", "payment"]);
+        assert_eq!(graph.failing_callees("checkout"), ["payment"]);
+        assert!(graph.failing_callees("payment").is_empty());
+        assert!(graph.failing_callees("unknown").is_empty());
         assert_eq!(graph.failed_share("frontend"), Some(0.2));
         assert_eq!(graph.failed_share("unknown"), None);
     }
@@ -137,8 +137,8 @@ mod tests {
     #[test]
     fn circles_end_and_single_failures_mean_nothing() {
         let circle = graph(&[("a", "b", 10.0, 10.0), ("b", "a", 10.0, 10.0), ("user", "a", 5.0, 5.0)]);
-        assert_eq!(circle.causes_of("a"), ["b"]);
-        assert_eq!(circle.causes_of("b"), ["a"]);
-        assert!(graph(&[("user", "a", 2.0, 2.0), ("a", "b", 2.0, 2.0)]).causes_of("a").is_empty());
+        assert_eq!(circle.failing_callees("a"), ["b"]);
+        assert_eq!(circle.failing_callees("b"), ["a"]);
+        assert!(graph(&[("user", "a", 2.0, 2.0), ("a", "b", 2.0, 2.0)]).failing_callees("a").is_empty());
     }
 }

@@ -4,26 +4,26 @@ use crate::engines::{Engines, Scope};
 use crate::expression::{Expression, Syntax};
 use base::Result;
 use base::unit::SECOND_NS;
+use exceptions::{Exception, PLACEHOLDER, pattern_of};
 use model::labels::GoQuoted;
 use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::patterns::Miner;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// Lines among which the most frequent message is searched.
 const LINES: usize = 200;
 
-/// Longest text that is shown.
-const TEXT_CHARS_MAX: usize = 160;
-
 /// Shorter texts stand in many lines that say something else.
 const CONSTANT_CHARS_MIN: usize = 6;
 
-/// Fields of lines in JSON and logfmt with the message.
-const FIELDS: [&str; 4] = ["msg", "message", "error", "err"];
+/// Structured metadata by which lines with an exception are found, the surest first.
+const EXCEPTION_LABELS: [&str; 2] = ["exception_type", "exception_message"];
 
 /// A message that many lines have.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Message {
-    /// One of the texts.
+    /// One of the texts, without time, level and logger. An exception begins with its type.
     pub text: String,
     /// LogQL query for the lines that say so.
     pub query: String,
@@ -47,8 +47,8 @@ pub fn most_frequent<'a>(
     Box::pin(async move {
         let errors = format!("{lines} | detected_level=~\"error|critical|fatal\"");
         let streams = engines.newest_lines(scope, &errors, during, LINES).await?;
-        let Some((text, constant)) = most_frequent_text(&streams) else { return Ok(None) };
-        let query = format!("{lines} |= {}", GoQuoted(&constant));
+        let Some((text, filter)) = most_frequent_error(&streams) else { return Ok(None) };
+        let query = format!("{lines} {filter}");
         let share = async |range| {
             let (part, all) =
                 tokio::try_join!(count(engines, scope, &query, range), count(engines, scope, lines, range))?;
@@ -67,55 +67,78 @@ async fn count(engines: &Engines, scope: &Scope, query: &str, range: TimeRange) 
     Ok(samples.first().and_then(|sample| sample.value.float()).unwrap_or(0.0))
 }
 
-/// The most frequent message, and the longest part that all lines with it have.
-fn most_frequent_text(streams: &[ResultStream]) -> Option<(String, String)> {
-    let lines = streams.iter().flat_map(|stream| &stream.lines);
-    let texts: Vec<_> = lines.map(|line| String::from_utf8_lossy(&line.text).into_owned()).collect();
-    let (stream, mut miner) = (Labels::default(), Miner::default());
-    texts.iter().for_each(|text| miner.observe(&stream, "", 0, message_in(text).as_bytes()));
-    let patterns = miner.find(&[], TimeRange::new(i64::MIN, i64::MAX), 0);
-    let parts = patterns.first()?.text.split("<_>").map(str::trim);
-    let constant = parts.max_by_key(|part| part.len()).filter(|part| part.len() >= CONSTANT_CHARS_MIN)?;
-    let text = texts.iter().map(|text| message_in(text)).find(|text| text.contains(constant))?;
-    Some((text.chars().take(TEXT_CHARS_MAX).collect(), constant.to_owned()))
+/// A line with its error.
+struct ErrorLine<'a> {
+    text: Cow<'a, str>,
+    /// Labels and structured metadata.
+    labels: &'a Labels,
+    error: Exception,
 }
 
-/// The message in a line of JSON or logfmt, or else the line.
-fn message_in(line: &str) -> &str {
-    let quotes = line.match_indices('"').map(|(at, _)| at);
-    let mut messages = quotes.filter_map(|at| {
-        let (before, value) = (&line[..at], &line[at + 1..]);
-        let name = match before.strip_suffix('=') {
-            Some(name) => name,
-            None => before.trim_end().strip_suffix(':')?.trim_end().strip_suffix('"')?,
+/// Lines with the same error.
+struct Cluster<'a> {
+    count: usize,
+    example: &'a ErrorLine<'a>,
+    /// The message, with [`PLACEHOLDER`] for the parts that differ.
+    pattern: String,
+}
+
+/// The title of the most frequent error, and a stage of LogQL that finds the lines with it.
+fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
+    let mut lines = Vec::new();
+    for stream in streams {
+        for line in &stream.lines {
+            let text = String::from_utf8_lossy(&line.text);
+            let error = Exception::of_log(&text, stream.labels.iter());
+            lines.push(ErrorLine { text, labels: &stream.labels, error });
+        }
+    }
+    let (plain, exceptions): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.error.kind.is_empty());
+    // Of two clusters of one size the last wins, and an exception says more than a message.
+    let clusters = [largest_by_pattern(&plain), largest_by_fingerprint(&exceptions)];
+    let cluster = clusters.into_iter().flatten().max_by_key(|cluster| cluster.count)?;
+    Some((cluster.example.error.title(), cluster.filter()?))
+}
+
+fn largest_by_fingerprint<'a>(lines: &[&'a ErrorLine<'a>]) -> Option<Cluster<'a>> {
+    let mut counts = BTreeMap::new();
+    for line in lines {
+        counts.entry(line.error.fingerprint()).or_insert((0, *line)).0 += 1;
+    }
+    let (count, example) = counts.into_values().max_by_key(|(count, _)| *count)?;
+    Some(Cluster { count, example, pattern: pattern_of(&example.error.message) })
+}
+
+/// Unlike a fingerprint, the miner also joins messages that differ in a word, such as the name of a user.
+fn largest_by_pattern<'a>(lines: &[&'a ErrorLine<'a>]) -> Option<Cluster<'a>> {
+    let (stream, mut miner) = (Labels::default(), Miner::default());
+    lines.iter().for_each(|line| miner.observe(&stream, "", 0, line.error.message.as_bytes()));
+    let pattern = miner.find(&[], TimeRange::new(i64::MIN, i64::MAX), 0).into_iter().next()?;
+    let constant = pattern.text.split(PLACEHOLDER).map(str::trim).max_by_key(|part| part.len())?;
+    let example = *lines.iter().find(|line| line.error.message.contains(constant))?;
+    let count = pattern.samples.iter().map(|(_, count)| *count as usize).sum();
+    Some(Cluster { count, example, pattern: pattern.text })
+}
+
+impl Cluster<'_> {
+    /// Filters by the longest constant text that the line has, or else by the attribute that names the exception.
+    fn filter(&self) -> Option<String> {
+        let ErrorLine { text: line, labels, error } = self.example;
+        let parts = self.pattern.split(PLACEHOLDER).map(str::trim);
+        let by_text = |texts: &mut dyn Iterator<Item = &str>| {
+            let found = texts.filter(|text| text.len() >= CONSTANT_CHARS_MIN && line.contains(text));
+            found.max_by_key(|text| text.len()).map(|text| format!("|= {}", GoQuoted(text)))
         };
-        let name = name.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next()?;
-        let mut is_escaped = false;
-        let end = value.find(|c| {
-            let is_end = c == '"' && !is_escaped;
-            is_escaped = c == '\\' && !is_escaped;
-            is_end
-        })?;
-        (FIELDS.contains(&name) && end > 0).then(|| &value[..end])
-    });
-    messages.next().unwrap_or(line)
+        let by_label = |name: &&str| Some(format!("| {name}={}", GoQuoted(labels.get(name)?)));
+        by_text(&mut parts.clone().chain([error.kind.as_str()]))
+            .or_else(|| EXCEPTION_LABELS.iter().find_map(by_label))
+            // The message may join two fields or an attribute with a colon, and the line may have escapes.
+            .or_else(|| {
+                by_text(&mut parts.clone().flat_map(|part| part.split([':', '"', '\\'])).map(str::trim))
+            })
+            .or_else(|| by_text(&mut parts.flat_map(str::split_whitespace)))
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn messages_are_found_in_lines_of_all_forms() {
-        for (line, message) in [
-            (r#"level=error msg="connection pool exhausted" pool=bank"#, "connection pool exhausted"),
-            (r#"{"level":"error","msg":"order \"7\" failed"}"#, r#"order \"7\" failed"#),
-            (r#"{"kind": "x", "message" : "late"}"#, "late"),
-            (r#"GET "/" 500"#, r#"GET "/" 500"#),
-            (r#"msg="" err="no disk""#, "no disk"),
-            (r#"msg="cut"#, r#"msg="cut"#),
-        ] {
-            assert_eq!(message_in(line), message);
-        }
-    }
-}
+mod tests;

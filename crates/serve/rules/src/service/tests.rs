@@ -48,9 +48,9 @@ async fn alerts_name_services_that_the_stores_know() {
 async fn what_is_not_found_in_time_is_missing() {
     let (engines, scope) = engines(&[(Signal::Line, &[("service_name", "cart")])]).await;
     let times = FailureTimes { since_ns: NOW_NS - 60 * S, until_ns: NOW_NS };
-    let (service, graph) = (Service::named("cart"), ServiceGraph::default());
+    let service = Service::named("cart");
     let over = Instant::now() - Duration::from_secs(1);
-    let findings = Findings::find(&engines, &scope, &service, times, &graph, over).await;
+    let findings = Findings::find(&engines, &scope, &service, times, over).await;
     assert_eq!(findings.text(&service, "http://trefoil"), "");
     let url = findings.url(&service, times, "http://trefoil");
     assert!(
@@ -65,6 +65,8 @@ fn findings_are_sentences() {
     let findings = Findings {
         failed_share: Some(0.683),
         because_of: vec!["bank".to_owned()],
+        diagnosis: Some("payment is affected by bank: bank is down.".to_owned()),
+        exception: Some("Timeout: no answer".to_owned()),
         message: Some(Message {
             text: "pool exhausted".to_owned(),
             query: String::new(),
@@ -88,7 +90,9 @@ fn findings_are_sentences() {
         }),
     };
     let expected = "payment fails in 68 % of its requests, because of bank\n\
+        payment is affected by bank: bank is down.\n\
         \"pool exhausted\" is in 2.1 % of the lines of payment, before in none\n\
+        the most frequent exception of payment is \"Timeout: no answer\"\n\
         payment runs version 1.9 after 1.8 since 2023-11-14T22:13:00Z\n\
         a slow trace of 2.4 s: http://trefoil/ui/traces?id=01010101010101010101010101010101";
     assert_eq!(findings.text(&service, "http://trefoil"), expected);

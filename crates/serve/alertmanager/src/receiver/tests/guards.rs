@@ -51,6 +51,17 @@ fn text_from_data_is_no_markup_but_that_of_users_is() {
 }
 
 #[test]
+fn the_title_of_a_new_error_is_no_markup_in_the_summary() {
+    let (mut message, summary) = (with_line(), format!("*New* error: {LINE}"));
+    message.alerts[0].labels = Labels::from_pairs([("alertname", "A")]);
+    message.alerts[0].annotations =
+        Labels::from_pairs([("error_title", LINE), ("error_url", "http://t/errors"), ("summary", &summary)]);
+    let body = String::from_utf8(requests("slack_configs: [{api_url: u}]", &message).remove(0).body).unwrap();
+    assert!(body.contains("*New* error") && body.contains("http://t/errors"), "{body}");
+    assert!(!body.contains("<!channel>") && !body.contains("@all"), "{body}");
+}
+
+#[test]
 fn each_markup_has_its_escapes() {
     let text = |template: &str, markup| {
         Templates::parse(&BTreeMap::new())

@@ -1,0 +1,85 @@
+//! Rules whose expression is the selector [`NEW_ERRORS`]. No store has that metric: its series are the errors that are new or have
+//! returned. As an ordinary rule it runs once in a cluster, is restored after a restart, and takes labels and routes.
+
+use super::GroupEvaluator;
+use crate::expand::{AlertTexts, METRIC_NAME, ResultSample};
+use crate::expression::{Expression, NEW_ERRORS};
+use crate::sources::sources;
+use base::Result;
+use error_groups::{News, Reason, Watch};
+use model::{Labels, Matcher};
+use std::collections::BTreeMap;
+use template::strings::url_encode;
+
+/// Label with the id of the group of errors.
+const ERROR_ID: &str = "error_id";
+
+/// State of such a rule.
+#[derive(Debug, Default)]
+pub(super) struct NewErrors {
+    watch: Watch,
+    /// Results of the newest evaluation.
+    news: Vec<News>,
+}
+
+/// Says so if [`NEW_ERRORS`] is only a part of `expression`, where it never has results.
+pub(super) fn misuse(expression: &Expression) -> Option<String> {
+    let is_name = |matcher: &Matcher| matcher.name == METRIC_NAME && matcher.value == NEW_ERRORS;
+    let is_part = expression.text.contains(NEW_ERRORS)
+        && expression.new_error_matchers().is_none()
+        && sources(expression).iter().flat_map(|source| &source.matchers).any(is_name);
+    is_part.then(|| format!("{NEW_ERRORS} has results only as the whole expression; remove the rest"))
+}
+
+impl GroupEvaluator {
+    /// One sample for each new error that `matchers` of the rule at the position `at` select.
+    pub(super) async fn new_errors(
+        &mut self,
+        at: usize,
+        matchers: &[Matcher],
+        data_ns: i64,
+    ) -> Result<Vec<ResultSample>> {
+        let Some(state) = self.rules.get_mut(at) else { return Ok(Vec::new()) };
+        let (state, engines) = (state.new_errors.get_or_insert_default(), &self.environment.engines);
+        state.news =
+            engines.new_errors(&self.group.key.tenant, &self.scope, &mut state.watch, data_ns).await?;
+        let labels = state.news.iter().map(|news| {
+            Labels::from_pairs([
+                (METRIC_NAME, NEW_ERRORS),
+                (ERROR_ID, &news.id),
+                ("reason", news.reason.name()),
+                ("service", &news.service),
+            ])
+        });
+        let is_selected = |labels: &Labels| {
+            matchers.iter().all(|one| one.matches(labels.get(&one.name).unwrap_or_default()))
+        };
+        Ok(labels.filter(is_selected).map(|labels| ResultSample { labels, value: 1.0.into() }).collect())
+    }
+}
+
+impl NewErrors {
+    /// Says what the newest evaluation has left out.
+    pub(super) fn warning(&self) -> Option<String> {
+        Some(self.watch.notes().join(" ")).filter(|notes| !notes.is_empty())
+    }
+
+    /// Adds the title of its error and a link to an alert, and a summary unless the rule has one. The title is no label,
+    /// because another occurrence has other words and would begin another alert.
+    pub(super) fn annotate(&self, alert: &mut AlertTexts, external_url: &str) {
+        let id = alert.labels.get(ERROR_ID).unwrap_or_default();
+        let Some(News { service, title, reason, .. }) = self.news.iter().find(|news| news.id == id) else {
+            return;
+        };
+        let summary = match reason {
+            Reason::New => format!("New error in {service}: {title}"),
+            Reason::Regressed => format!("A resolved error has returned in {service}: {title}"),
+        };
+        let url = format!("{external_url}/ui/errors?id={id}&service={}", url_encode(service));
+        let mut all: BTreeMap<_, _> = alert.annotations.iter().cloned().collect();
+        all.entry("summary".to_owned()).or_insert(summary);
+        // The Alertmanager escapes the text of `error_title`, also in the summary.
+        all.extend([("error_title".to_owned(), title.clone()), ("error_url".to_owned(), url)]);
+        alert.annotations = all.into_iter().collect();
+    }
+}

@@ -1,0 +1,121 @@
+//! What the diagnosis says about the service of an alert.
+
+use super::graph::ServiceGraph;
+use crate::engines::{Engines, Scope};
+use base::unit::{MINUTE_NS, SECOND_NS};
+use diagnosis::report::{Confidence, Finding, Kind, Section, State};
+use model::{Tenant, TimeRange};
+use std::sync::Arc;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout_at};
+
+/// Time before an alert that is diagnosed. The reader adds a baseline before it.
+const RANGE_NS: i64 = 15 * MINUTE_NS;
+
+/// Longest time between two evaluations that share a diagnosis.
+const SHARED_NS: i64 = 5 * SECOND_NS;
+
+/// Kinds of findings that say that a service fails by its own fault.
+const OWN_FAILURES: [Kind; 3] = [Kind::Errors, Kind::OomKills, Kind::Restarts];
+
+/// The ongoing findings of a diagnosis, the most important first.
+#[derive(Clone, Debug, Default)]
+pub struct OngoingFindings(Arc<[Finding]>);
+
+/// The newest diagnosis of a tenant's rules. Its lock lets only one run at a time.
+#[derive(Debug, Default)]
+pub(crate) struct DiagnosisCache(Mutex<Option<CachedDiagnosis>>);
+
+#[derive(Debug)]
+struct CachedDiagnosis {
+    tenants: Vec<Tenant>,
+    time_ns: i64,
+    findings: OngoingFindings,
+}
+
+impl DiagnosisCache {
+    /// The findings at `time_ns`. There are none if the diagnosis fails, or does not end before `deadline`.
+    pub async fn findings(
+        &self,
+        engines: &Engines,
+        scope: &Scope,
+        time_ns: i64,
+        deadline: Instant,
+    ) -> OngoingFindings {
+        let Ok(mut cached) = timeout_at(deadline, self.0.lock()).await else {
+            return OngoingFindings::default();
+        };
+        if let Some(known) = &*cached
+            && known.tenants == scope.tenants
+            && (known.time_ns - time_ns).abs() <= SHARED_NS
+        {
+            return known.findings.clone();
+        }
+        let range = TimeRange::new(time_ns - RANGE_NS, time_ns);
+        let findings = match timeout_at(deadline, engines.diagnose(scope, range)).await {
+            Ok(Ok(report)) => report.findings,
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "cannot diagnose for new alerts");
+                Vec::new()
+            }
+            Err(_) => {
+                tracing::warn!("the diagnosis for new alerts takes too long");
+                Vec::new()
+            }
+        };
+        let findings = OngoingFindings::new(findings);
+        *cached =
+            Some(CachedDiagnosis { tenants: scope.tenants.clone(), time_ns, findings: findings.clone() });
+        findings
+    }
+}
+
+impl OngoingFindings {
+    fn new(findings: Vec<Finding>) -> Self {
+        Self(findings.into_iter().filter(|finding| finding.state == State::Ongoing).collect())
+    }
+
+    /// The summary of the first finding in which `service` is the cause or affected.
+    pub fn sentence(&self, service: &str) -> Option<String> {
+        let finding = self.0.iter().find(|finding| involves(finding, service))?;
+        let (cause, summary) = (&finding.service, &finding.summary);
+        let doubt = if finding.confidence == Confidence::Weak { "may be" } else { "is" };
+        Some(match cause == service || cause.is_empty() {
+            true => summary.clone(),
+            false => format!("{service} {doubt} affected by {cause}: {summary}"),
+        })
+    }
+
+    /// Whether [`Self::sentence`] is about the failed requests of `service` itself.
+    pub fn has_failed_share(&self, service: &str) -> bool {
+        let finding = self.0.iter().find(|finding| involves(finding, service));
+        finding.is_some_and(|finding| finding.service == service && finding.kind == Kind::Errors)
+    }
+
+    /// Services because of which `service` fails, the nearest first: the cause of the findings that affect it, and the services on
+    /// the way there. Each must also explain its failed requests in `graph`, or other failures would be lost.
+    ///
+    /// The failed requests alone decide if the diagnosis names none of these services. It needs a baseline and some minutes of
+    /// failures, whereas an alert may fire at once.
+    pub fn causes_of(&self, service: &str, graph: &ServiceGraph) -> Vec<String> {
+        let incidents = || self.0.iter().filter(|finding| finding.section == Section::Now);
+        if incidents().any(|finding| finding.service == service && OWN_FAILURES.contains(&finding.kind)) {
+            return Vec::new();
+        }
+        let mut callees = graph.failing_callees(service);
+        let is_blamed = |callee: &String| {
+            incidents().any(|one| one.service != service && involves(one, service) && involves(one, callee))
+        };
+        if callees.iter().any(is_blamed) {
+            callees.retain(is_blamed);
+        }
+        callees
+    }
+}
+
+fn involves(finding: &Finding, service: &str) -> bool {
+    finding.service == service || finding.affected.iter().any(|affected| affected == service)
+}
+
+#[cfg(test)]
+mod tests;

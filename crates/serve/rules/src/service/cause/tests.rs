@@ -1,0 +1,64 @@
+use super::*;
+use crate::service::graph::tests::graph;
+
+fn finding(service: &str, affected: &[&str]) -> Finding {
+    Finding {
+        id: String::new(),
+        service: service.to_owned(),
+        kind: Kind::Errors,
+        state: State::Ongoing,
+        section: Section::Now,
+        summary: format!("{service} fails."),
+        confidence: Confidence::Strong,
+        score: 1.0,
+        start_ms: 0,
+        end_ms: None,
+        occurrences: 1,
+        is_expected: false,
+        affected: affected.iter().map(|name| (*name).to_owned()).collect(),
+        candidates: Vec::new(),
+        evidence: Vec::new(),
+        chart: diagnosis::report::Chart::default(),
+    }
+}
+
+/// Causes of `a` in a chain from `a` to `c`, if `failed` of its 20 failures are failed calls.
+fn causes(findings: &[Finding], failed: f64) -> Vec<String> {
+    let chain = graph(&[("user", "a", 50.0, 20.0), ("a", "b", 50.0, failed), ("b", "c", 50.0, failed)]);
+    OngoingFindings::new(findings.to_vec()).causes_of("a", &chain)
+}
+
+#[test]
+fn the_diagnosis_names_the_cause_and_the_failed_calls_must_confirm_it() {
+    assert_eq!(causes(&[finding("c", &["a", "b"])], 20.0), ["b", "c"]);
+    assert_eq!(causes(&[finding("database", &["a", "b", "c"])], 20.0), ["b", "c"]);
+    assert_eq!(causes(&[finding("b", &["a"])], 20.0), ["b"], "c has always failed");
+    assert!(causes(&[finding("c", &["a", "b"])], 9.0).is_empty(), "most failures have another cause");
+    for kind in OWN_FAILURES {
+        assert!(causes(&[finding("c", &["a", "b"]), Finding { kind, ..finding("a", &[]) }], 20.0).is_empty());
+    }
+}
+
+#[test]
+fn failed_calls_decide_while_the_diagnosis_does_not_know_the_failure() {
+    for findings in [
+        vec![],
+        vec![Finding { state: State::Ended, ..finding("a", &[]) }],
+        vec![Finding { kind: Kind::Latency, ..finding("database", &["a"]) }],
+    ] {
+        assert_eq!(causes(&findings, 20.0), ["b", "c"], "{findings:?}");
+        assert!(causes(&findings, 9.0).is_empty(), "{findings:?}");
+    }
+}
+
+#[test]
+fn the_sentence_of_an_affected_service_names_the_cause() {
+    let weak = Finding { confidence: Confidence::Weak, ..finding("d", &["c"]) };
+    let findings = OngoingFindings::new(vec![finding("b", &["a"]), weak]);
+    let sentences = ["a", "b", "c", "e"].map(|service| findings.sentence(service).unwrap_or_default());
+    assert_eq!(
+        sentences,
+        ["a is affected by b: b fails.", "b fails.", "c may be affected by d: d fails.", ""]
+    );
+    assert_eq!(["a", "b"].map(|service| findings.has_failed_share(service)), [false, true]);
+}

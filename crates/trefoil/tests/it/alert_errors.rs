@@ -1,0 +1,110 @@
+//! Alerts about errors: the rule for new and returning ones, and exceptions in the evidence.
+
+use crate::alerts::{wait_for, webhook};
+use crate::server::Server;
+use crate::shop_incident::send;
+use base::unit::{MS_NS, SECOND_NS};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+const RULES: &str = r#"
+groups:
+- name: g
+  interval: 1s
+  rules:
+  - {alert: NewError, expr: 'trefoil_new_errors{service="cart"}'}
+  - {alert: Misused, expr: trefoil_new_errors > 0}
+  - {alert: Broken, expr: 'sum by (service_name) (count_over_time({service_name="stock"} |= "broken" [10m])) > 0'}
+"#;
+
+async fn start(more: &str) -> Server {
+    let mut server = Server::new("");
+    let rules = server.dir().join("rules.yaml");
+    std::fs::write(&rules, RULES).unwrap();
+    server.add_config(&format!("rule_files: ['{}']\n{more}", rules.display()));
+    server.start().await;
+    server
+}
+
+fn ago_ns(seconds: i64) -> i64 {
+    base::Clock::System.now_ns() - seconds * SECOND_NS
+}
+
+/// A line from `seconds` ago with an exception of the type `kind` in its attributes.
+fn exception(seconds: i64, kind: &str) -> Value {
+    let metadata = json!({"exception_type": kind, "exception_message": "certificate expired"});
+    json!([ago_ns(seconds).to_string(), "level=error msg=\"request failed\"", metadata])
+}
+
+async fn push(server: &Server, service: &str, lines: &[Value]) {
+    server.push(&json!({"streams": [{"stream": {"service_name": service}, "values": lines}]})).await;
+}
+
+/// Waits until `count` alerts called `name` fire and have their evidence.
+async fn firing(server: &Server, name: &str, count: usize) -> Vec<Value> {
+    wait_for(&format!("{count} alerts {name}"), async || {
+        let mut alerts = server.get("/prometheus/api/v1/alerts", &[]).await["alerts"].as_array()?.clone();
+        alerts.retain(|alert| alert["labels"]["alertname"] == name);
+        let has_evidence = |alert: &Value| alert["annotations"]["evidence"].is_string();
+        (alerts.len() == count && alerts.iter().all(has_evidence)).then_some(alerts)
+    })
+    .await
+}
+
+async fn set_state(server: &Server, id: &str, state: &str) {
+    let url = format!("{}/trefoil/api/v1/errors/{id}/state", server.url());
+    assert_eq!(send(Method::PUT, &url, "", &json!({"state": state})).await.0, 204);
+}
+
+#[tokio::test]
+async fn an_error_rings_when_it_is_new_and_when_it_returns() {
+    let (url, mut messages) = webhook().await;
+    let server = start(&format!("alertmanager: {{webhook_url: '{url}'}}\n")).await;
+    for service in ["other", "cart"] {
+        let lines = [exception(1800, "OldError"), exception(60, "OldError"), exception(50, "TlsError")];
+        push(&server, service, &lines).await;
+    }
+    let alert = firing(&server, "NewError", 1).await.remove(0);
+    let (labels, annotations) = (&alert["labels"], &alert["annotations"]);
+    let id = labels["error_id"].as_str().unwrap();
+    assert_eq!([&labels["service"], &labels["reason"]], ["cart", "new"]);
+    assert_eq!(annotations["summary"], "New error in cart: TlsError: certificate expired");
+    assert!(
+        annotations["error_url"].as_str().unwrap().ends_with(&format!("/ui/errors?id={id}&service=cart"))
+    );
+    let message = wait_for("notification", async || messages.try_recv().ok()).await;
+    assert_eq!(message["commonAnnotations"]["error_title"], "TlsError: certificate expired", "{message}");
+    let rules = server.get("/prometheus/api/v1/rules", &[]).await.to_string();
+    assert_eq!(rules.matches("only as the whole expression").count(), 1, "{rules}");
+
+    set_state(&server, id, "resolved").await;
+    firing(&server, "NewError", 0).await;
+    push(&server, "cart", &[exception(-1, "TlsError")]).await;
+    let labels = firing(&server, "NewError", 1).await.remove(0)["labels"].take();
+    assert_eq!([&labels["error_id"], &labels["reason"]], [id, "regressed"]);
+
+    set_state(&server, id, "ignored").await;
+    firing(&server, "NewError", 0).await;
+}
+
+#[tokio::test]
+async fn evidence_quotes_the_exceptions_of_span_events() {
+    let server = start("").await;
+    let attribute = |key: &str, text: &str| json!({"key": key, "value": {"stringValue": text}});
+    let (start_ns, end_ns) = (ago_ns(5).to_string(), (ago_ns(5) + MS_NS).to_string());
+    let attributes = [attribute("exception.type", "KeyError"), attribute("exception.message", "no shelf")];
+    let span = json!({
+        "traceId": "1".repeat(32), "spanId": "2".repeat(16), "name": "list", "kind": 2, "status": {"code": 2},
+        "startTimeUnixNano": start_ns, "endTimeUnixNano": end_ns,
+        "events": [{"name": "exception", "timeUnixNano": end_ns, "attributes": attributes}],
+    });
+    let resource = json!({"attributes": [attribute("service.name", "stock")]});
+    let body = json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]});
+    assert_eq!(send(Method::POST, &format!("{}/otlp/v1/traces", server.url()), "", &body).await.0, 200);
+    push(&server, "stock", &[json!([end_ns, "broken"])]).await;
+    let evidence = firing(&server, "Broken", 1).await[0]["annotations"]["evidence"].to_string();
+    assert!(
+        evidence.contains("the most frequent exception of stock is \\\"KeyError: no shelf"),
+        "{evidence}"
+    );
+}
