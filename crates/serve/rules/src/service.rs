@@ -5,7 +5,8 @@ pub mod cause;
 pub mod deployments;
 pub mod graph;
 pub mod message;
-pub mod versions;
+
+pub use diagnosis_reader::versions;
 
 use crate::engines::{Engines, Scope};
 use base::Result;
