@@ -28,7 +28,7 @@ fn messages_are_found_in_lines_of_all_forms() {
         (r#"GET "/" 500"#, r#"GET "/" 500"#, r#"GET "/""#),
         (r#"msg="" err="no disk""#, "no disk", "no disk"),
         (r#"msg="cannot save" err="no disk""#, "cannot save: no disk", "cannot save"),
-        (r#"msg="cut"#, r#"msg="cut"#, r#"msg="cut"#),
+        (r#"msg="cut off here"#, "cut off here", "cut off here"),
         ("2026-01-05 13:01:00,123 ERROR [http-7] org.shop.Stock - no disk", "no disk", "no disk"),
     ] {
         assert_eq!(found(&[], &[line, line]), [text.to_owned(), format!("|= {}", GoQuoted(constant))]);
