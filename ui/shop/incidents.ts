@@ -4,6 +4,7 @@ import { Random } from './random.ts'
 import { System, type Attributes, type Operation, type SystemData } from './system.ts'
 
 const MINUTE_MS = 60_000
+const DAY_MS = 1440 * MINUTE_MS
 const LENGTH_MS = 60 * MINUTE_MS
 const REQUESTS_PER_MINUTE = 60
 
@@ -12,10 +13,6 @@ export interface Incident {
   /** Minutes before the end at which it began, unless it came slowly, and at which it was over. */
   begins?: number
   ends?: number
-  /** Length of the range that the engineer looks at; an hour by default. */
-  rangeMinutes?: number
-  /** Whether nothing is harmed yet, so that the finding may stand under *Worth a look*. */
-  isHarmless?: boolean
   /** What the first finding must say about it. */
   says: RegExp[]
   make: (endMs: number) => SystemData
@@ -129,12 +126,15 @@ export const slowDatabase: Incident = {
   make: (endMs) => market(endMs, (ms) => (ms >= before(endMs, 22) ? { stockMs: 9000 } : {})),
 }
 
-/** It began before the range, so only the time before that tells what is usual. */
+/** It began hours ago, so only the day before tells what is usual. */
 const longSlowDatabase: Incident = {
-  name: 'a database that is slow for the whole range',
-  rangeMinutes: 15,
+  name: 'a database that is slow for hours',
   says: [...slowDatabase.says, /since before/],
-  make: slowDatabase.make,
+  make: (endMs) =>
+    joined(
+      market(endMs - DAY_MS),
+      market(endMs, () => ({ stockMs: 9000 })),
+    ),
 }
 
 const newVersion: Incident = {
@@ -268,7 +268,6 @@ const failingProgram: Incident = {
 
 const fullDisk: Incident = {
   name: 'a disk that fills, in metrics alone',
-  isHarmless: true,
   says: [/db-2/, /disk/i, /9\d(\.\d)? ?%/],
   make(endMs) {
     const { data } = new System(new Random(16), () => ({}))
@@ -307,14 +306,17 @@ const deadProgram: Incident = {
 /** Nothing is wrong, though 0.8 % of the requests for prices fail, and a tenth of the lines of the catalogue are errors, as always. */
 export function quietHour(endMs: number): SystemData {
   const priceError: Operation = { ...pricing, error: 'no price', log: ['error', 'no price for the item'] }
-  const data = market(endMs, (_ms, random) => (random.chance(0.008) ? { pricing: priceError } : {}))
-  const listed = data.lines.filter((line) => line.text.startsWith('listed'))
-  const wrong = listed.filter((_, at) => at % 10 === 0)
-  return joined(data, {
-    spans: [],
-    samples: [],
-    lines: wrong.map((line) => ({ ...line, level: 'error', text: 'no image' })),
-  })
+  const hour = (lastMs: number) => {
+    const data = market(lastMs, (_ms, random) => (random.chance(0.008) ? { pricing: priceError } : {}))
+    const listed = data.lines.filter((line) => line.text.startsWith('listed'))
+    const wrong = listed.filter((_, at) => at % 10 === 0)
+    return joined(data, {
+      spans: [],
+      samples: [],
+      lines: wrong.map((line) => ({ ...line, level: 'error', text: 'no image' })),
+    })
+  }
+  return joined(hour(endMs - DAY_MS), hour(endMs))
 }
 
 export const INCIDENTS: Incident[] = [

@@ -6,16 +6,20 @@ import { pushSystem } from '../shop/otlp.ts'
 import type { SystemData } from '../shop/system.ts'
 import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
 
+const NAMED_WITHIN_MS = 10_000
+
 /** Opens the page of a server that has the hour before now. */
-async function openAfter(make: (endMs: number) => SystemData, rangeMinutes?: number) {
+async function openAfter(make: (endMs: number) => SystemData) {
   const server = await startServer()
   const endMs = thisMinute()
   await pushSystem(server.url, make(endMs))
-  const page = await openPage(`${server.url}/ui/home?tz=utc&${rangeBefore(endMs, rangeMinutes)}`)
+  const openedMs = performance.now()
+  const page = await openPage(`${server.url}/ui/home?tz=utc&${rangeBefore(endMs)}`)
   const findings = page.locator('.finding')
   return {
     page,
     endMs,
+    openedMs,
     texts: async () => (await findings.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
   }
 }
@@ -24,21 +28,19 @@ const clock = (ms: number) => new Date(ms).toISOString().slice(11, 16)
 /** Times that are right within a minute. */
 const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shift))
 
-test.each(INCIDENTS)(
-  'the page names the cause: $name',
-  async ({ make, says, begins, ends, rangeMinutes, isHarmless }) => {
-    const { page, endMs, texts } = await openAfter(make, rangeMinutes)
-    await page.getByRole('region', { name: 'Now' }).waitFor()
-    const [named = ''] = await texts()
-    for (const pattern of says) expect.soft(named).toMatch(pattern)
-    const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
-    if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)
-    if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(until)
-    const section = page.getByRole('region', { name: ends === undefined ? 'Now' : 'Earlier' })
-    expect(await (isHarmless ? page : section).locator('.finding').count()).toBe(1)
-    expectNoErrors(page)
-  },
-)
+test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends }) => {
+  const { page, endMs, openedMs, texts } = await openAfter(make)
+  await page.getByRole('region', { name: 'Now' }).waitFor()
+  const [named = ''] = await texts()
+  expect.soft(performance.now() - openedMs).toBeLessThan(NAMED_WITHIN_MS)
+  for (const pattern of says) expect.soft(named).toMatch(pattern)
+  const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
+  if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)
+  if (ends !== undefined) expect(near(endMs - ends * 60_000)).toContain(until)
+  const section = page.getByRole('region', { name: ends === undefined ? 'Now' : 'Earlier' })
+  expect(await section.locator('.finding').count()).toBe(1)
+  expectNoErrors(page)
+})
 
 test('a small rate of errors that was always there is no headline', async () => {
   const { page, texts } = await openAfter(quietHour)
