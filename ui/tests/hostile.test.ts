@@ -44,7 +44,8 @@ test('texts of senders stay text, and everything can be read and reached', async
   const error = `errors?id=${await firstErrorId(server.url, now - 60_000, Date.now())}`
   for (const address of ['home', service, 'errors', error, 'traces', `traces?id=${span.traceId}&span=${span.id}`]) {
     await page.goto(`${server.url}/ui/${address}`)
-    await page.getByText('onerror').first().waitFor()
+    // The options of a closed list have the text, too, but are hidden.
+    await page.getByText('onerror').filter({ visible: true }).first().waitFor()
     expect(await page.locator('a[href^="javascript"]').count()).toBe(0)
     expect(await ran()).toBeUndefined()
   }

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Icon from '../../components/Icon.svelte'
   import { copyText } from '../../state/notice.svelte'
-  import { serverPath } from '../../state/route.svelte'
+  import { route, serverPath } from '../../state/route.svelte'
   import { server } from '../../api/info.svelte'
 
   const ASKED_EVERY_MS = 2000
@@ -26,8 +26,14 @@
     },
   ]
 
+  async function check(): Promise<void> {
+    await server.load()
+    // The range ends when the page was opened, which is before the first data.
+    if (!server.isEmpty) route.refresh()
+  }
+
   $effect(() => {
-    const timer = setInterval(() => void server.load(), ASKED_EVERY_MS)
+    const timer = setInterval(() => void check(), ASKED_EVERY_MS)
     return () => clearInterval(timer)
   })
 </script>
