@@ -70,7 +70,7 @@
   }
   dl {
     display: grid;
-    grid-template-columns: fit-content(50%) minmax(0, 1fr);
+    grid-template-columns: fit-content(58%) minmax(0, 1fr);
     font: var(--mono);
   }
   .field {

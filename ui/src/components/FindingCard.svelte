@@ -18,16 +18,22 @@
   let { finding, report, changed }: Props = $props()
 
   const NAMES_MAX = 8
+  /** Facts that are shown at first, unless the incident is ongoing. */
+  const FACTS_MAX = 2
 
   let showsAllNames = $state(false)
+  let showsAllFacts = $state(false)
   let isSaving = $state(false)
   let failure = $state('')
 
   const { chart, service } = $derived(finding)
   const { range } = $derived(report.scope)
   // A fact that repeats the summary adds only its links.
-  const headline = $derived(finding.evidence.find(({ text, timeMs }) => text === finding.summary && !timeMs))
+  const headline = $derived(
+    finding.evidence.find(({ text, timeMs }) => !timeMs && finding.summary.startsWith(text.replace(/\.$/, ''))),
+  )
   const facts = $derived(finding.evidence.filter((fact) => fact !== headline))
+  const shownFacts = $derived(showsAllFacts || finding.section === 'now' ? facts : facts.slice(0, FACTS_MAX))
   const links = $derived([...findingLinks(finding, report), ...(headline ? evidenceLinks(headline) : [])])
   const format = $derived(CHART_FORMATS[chart.unit])
   const colour = $derived({ now: '--bar-error', earlier: '--dim', worth_a_look: '--bar-info' }[finding.section])
@@ -88,7 +94,7 @@
     {#if failure}<p class="level-error" role="alert">{failure}</p>{/if}
     {#if facts.length > 0}
       <ul aria-label="Evidence">
-        {#each facts as fact, at (at)}
+        {#each shownFacts as fact, at (at)}
           <li>
             {#if fact.timeMs}<span class="dim">{momentText(fact.timeMs)}</span>{/if}
             {fact.text}
@@ -96,6 +102,13 @@
           </li>
         {/each}
       </ul>
+    {/if}
+    {#if shownFacts.length < facts.length}
+      <p>
+        <button class="button small quiet" onclick={() => (showsAllFacts = true)}>
+          Show all evidence ({facts.length - shownFacts.length} more)
+        </button>
+      </p>
     {/if}
     {@render names('Other possible causes:', finding.candidates)}
     {@render names('Affected:', finding.affected)}
@@ -133,7 +146,7 @@
   }
   .text {
     display: grid;
-    flex: 3 1 380px;
+    flex: 4 1 420px;
     grid-template-columns: minmax(0, 1fr);
     align-content: start;
     gap: 6px;

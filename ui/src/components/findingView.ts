@@ -105,10 +105,11 @@ function peerLinks({ service, summary, affected }: Finding, services: ServiceSum
 }
 
 /** The ways from a finding to the logs and traces of its cause. */
-export function findingLinks(finding: Finding, { services, scope: { range } }: Report): FindingLink[] {
+export function findingLinks(finding: Finding, { services, scope }: Report): FindingLink[] {
   const { service, kind } = finding
   const hasTraces = Boolean(server.start?.newestNs.traces)
-  if (!service) return []
+  // The report of one service cannot tell whether another cause is a service or a database.
+  if (!service || (scope.service && scope.service !== service)) return []
   const summary = services.find(({ name }) => name === service)
   if (!summary) return hasTraces && finding.affected.length > 0 ? peerLinks(finding, services) : []
   const links: FindingLink[] = []
@@ -126,8 +127,9 @@ export function findingLinks(finding: Finding, { services, scope: { range } }: R
     add(hasErrorLogs || hasFailures, 'What differs when it fails?', differs)
     add(hasErrorLogs || hasFailures, 'Error groups', href('errors', { service, ...filters() }))
   } else if (kind === 'latency') {
-    const limitS = slowLimitS(finding, summary, range)
-    const box = [Math.max(range.startMs, finding.startMs), Math.round(finding.endMs ?? range.endMs), limitS, 0]
+    const limitS = slowLimitS(finding, summary, scope.range)
+    const { startMs, endMs } = scope.range
+    const box = [Math.max(startMs, finding.startMs), Math.round(finding.endMs ?? endMs), limitS, 0]
     const differs = href('traces', { q: spansQuery(service, REQUESTS), view: 'differs', box: box.join('_') })
     add(hasSpans, 'Slow traces', requestsUrl(service, `duration > ${limitS}s`))
     add(hasSpans, 'What differs when it is slow?', differs)

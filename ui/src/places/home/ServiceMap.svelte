@@ -1,5 +1,6 @@
 <!-- Services, databases and their calls. A line is as wide as its rate, and red and dashed if many of its calls fail. -->
 <script lang="ts">
+  import { tick } from 'svelte'
   import { rolesOf, type Report } from '../../api/findings'
   import type { Query } from '../../api/query.svelte'
   import { PEER_TITLES, type Call } from '../../components/callSample'
@@ -30,6 +31,7 @@
   let isUnfolded = $state(false)
   let chosenZoom = $state<number>()
   let roomW = $state(0)
+  let room = $state<HTMLElement>()
 
   const all = $derived(calls.data ?? [])
   const roles = $derived(rolesOf(report.findings))
@@ -70,8 +72,26 @@
   }
 
   function showConnections(name: string): void {
-    setUnfolded(wanted === name)
+    setUnfolded(true)
     wanted = name
+  }
+
+  function showAllServices(): void {
+    setUnfolded(false)
+    wanted = ''
+  }
+
+  /** Zooms about the middle of the visible part. */
+  async function zoomTo(next: number): Promise<void> {
+    if (!room) return
+    const middleX = (room.scrollLeft + room.clientWidth / 2) / room.scrollWidth
+    const middleY = (room.scrollTop + room.clientHeight / 2) / room.scrollHeight
+    chosenZoom = Math.min(1, next)
+    await tick()
+    room?.scrollTo(
+      middleX * room.scrollWidth - room.clientWidth / 2,
+      middleY * room.scrollHeight - room.clientHeight / 2,
+    )
   }
 
   function setUnfolded(value: boolean): void {
@@ -83,28 +103,24 @@
 <section aria-label="Service map">
   <div class="row wrap heading">
     <h2>Service map</h2>
-    {#if wanted}<button class="button small" onclick={() => (wanted = '')}>All services</button>{/if}
+    {#if wanted}<button class="button small" onclick={showAllServices}>All services</button>{/if}
     {#if folded.length < matching.length}
       <span class="dim">{shown.length} of {matching.length} connections</span>
       <button class="button small" onclick={() => setUnfolded(!isUnfolded)}>{isUnfolded ? 'Fold' : 'Unfold'}</button>
     {/if}
     <span class="gap"></span>
     {#if shown.length > 0}
-      <button class="button small" disabled={zoom <= ZOOM_MIN} onclick={() => (chosenZoom = zoom / ZOOM_STEP)}>
+      <button class="button small" disabled={zoom <= ZOOM_MIN} onclick={() => zoomTo(zoom / ZOOM_STEP)}>
         Zoom out
       </button>
-      <button class="button small" disabled={zoom >= 1} onclick={() => (chosenZoom = Math.min(1, zoom * ZOOM_STEP))}>
-        Zoom in
-      </button>
-      <button class="button small" onclick={() => (chosenZoom = Math.min(1, roomW / width, HEIGHT_MAX / height))}>
-        Fit
-      </button>
+      <button class="button small" disabled={zoom >= 1} onclick={() => zoomTo(zoom * ZOOM_STEP)}> Zoom in </button>
+      <button class="button small" onclick={() => zoomTo(Math.min(roomW / width, HEIGHT_MAX / height))}> Fit </button>
     {/if}
   </div>
   <Waiting query={calls} />
   {#if calls.error}<ErrorBox error={calls.error} retry={() => calls.again()} />{/if}
   {#if map.services.size > 0}
-    <div class="map card" bind:clientWidth={roomW} style:max-height="{HEIGHT_MAX + 2}px">
+    <div class="map card" bind:this={room} bind:clientWidth={roomW} style:max-height="{HEIGHT_MAX + 2}px">
       <svg viewBox="0 0 {width} {height}" width={width * zoom} height={height * zoom} role="group" aria-label="Calls">
         {#each lines as { call, path }, at (at)}
           <a href={callUrl(call, call.failedShare > NOTICEABLE_SHARE)} class:failing={call.failedShare > FAILING_SHARE}>

@@ -29,6 +29,8 @@
   const ROWS_MAX = 15
   /** The least top of the scale of shares, so that rare errors stay small. */
   const SHARE_SCALE_MIN = 0.1
+  /** The least share that is red in the row of a cause or an affected service. */
+  const BAD_SHARE_MIN = 0.01
 
   const spansUrl = (name: string, condition = '') =>
     server.start?.newestNs.traces ? requestsUrl(name, condition) : serviceUrl(name)
@@ -125,7 +127,11 @@
         {#each columns as { key, title, signal, format, url, isShare, max } (key)}
           {@const { recent, values } = one[key]}
           {@const isSent = hasData(one[signal])}
-          <td class="number" class:optional={hasRequests && signal === LOGS} class:bad={role && isShare && recent}>
+          <td
+            class="number"
+            class:optional={hasRequests && signal === LOGS}
+            class:bad={role && isShare && (recent ?? 0) >= BAD_SHARE_MIN}
+          >
             {#if isSent}<a href={url(one)}>{orDash(recent, format)}</a>{/if}
           </td>
           <td class="spark">

@@ -48,7 +48,7 @@
   <div class="row wrap">
     {#each views as one (one)}
       <a class="button" href={hrefHere({ view: one })} aria-current={one === view ? 'true' : undefined}>
-        {capital(one)}
+        {one === 'machines' ? 'Nodes' : capital(one)}
       </a>
     {/each}
     <span class="gap"></span>

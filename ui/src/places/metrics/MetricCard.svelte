@@ -62,6 +62,7 @@
           fill: answer.data?.series.length === 1 ? 0.12 : undefined,
         }))}
         format={unitFormat(unitOf(query))}
+        binary={unitOf(query) === 'bytes'}
       />
     {:else if answer.error}
       <p class="dim">{answer.error.message}</p>

@@ -126,7 +126,8 @@
     return { times, series }
   })
   /** Queries with different units share a plain axis. */
-  const format = $derived(unitFormat(new Set(queries.map(unitOf)).size === 1 ? unitOf(queries[0] ?? '') : undefined))
+  const unit = $derived(new Set(queries.map(unitOf)).size === 1 ? unitOf(queries[0] ?? '') : undefined)
+  const format = $derived(unitFormat(unit))
   const marks = $derived(unitOf(queries[0] ?? '') === 's' ? (exemplars.data ?? []) : [])
 
   $effect(() => {
@@ -279,6 +280,7 @@
             times={shown.times}
             series={shown.series}
             {format}
+            binary={unit === 'bytes'}
             {stacked}
             {marks}
             onmark={(mark) => open(href('traces', { id: mark.id }))}

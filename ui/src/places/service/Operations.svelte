@@ -55,7 +55,7 @@
     <thead>
       <tr>
         <th>Pod</th>
-        <th class="number optional">CPU cores</th>
+        <th class="number optional">Cores</th>
         <th class="number">Memory</th>
         <th class="number">Restarts</th>
       </tr>
@@ -63,8 +63,10 @@
     <tbody>
       {#each pods.data?.slice(0, SHOWN_MAX) ?? [] as { name, namespace, cores, bytes, restarts }, at (at)}
         <tr>
-          <td class="long cut" title={name}>
-            {#if namespace}<a href={href('kubernetes', { namespace, pod: name })}>{name}</a>{:else}{name}{/if}
+          <td class="long">
+            <div class="pod">
+              {#if namespace}<a href={href('kubernetes', { namespace, pod: name })}>{name}</a>{:else}{name}{/if}
+            </div>
           </td>
           <td class="number optional">{orDash(cores, (value) => value.toFixed(2))}</td>
           <td class="number">{orDash(bytes, bytesText)}</td>
@@ -96,3 +98,11 @@
     </table>
   </DataSection>
 {/if}
+
+<style>
+  /* Pods of a workload differ only at the end of their names. */
+  .pod {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+</style>

@@ -91,7 +91,7 @@
         <th>SLO</th>
         <th>Target</th>
         <th>Error budget left</th>
-        <th>Now</th>
+        <th>Alerts</th>
         <th><span class="hidden">Change</span></th>
       </tr>
     </thead>
@@ -106,14 +106,18 @@
             {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
             {:else}
               <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
-              <a href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}>
+              <a
+                class:level-error={now.budgetLeft < 0}
+                href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}
+              >
                 {budgetText(now.budgetLeft, now.ageS !== undefined)}
               </a>
               {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
             {/if}
           </td>
           <td>
-            <span class="level-error">{burnText(slo)}</span> <span class="level-warn">{dataWarning(slo, now)}</span>
+            <span class={burnText(slo) ? 'level-error' : 'dim'}>{burnText(slo) || 'None fires.'}</span>
+            <span class="level-warn">{dataWarning(slo, now)}</span>
           </td>
           <td>
             {#if group.file === NAMESPACE}
@@ -143,6 +147,10 @@
 
   form {
     margin-bottom: 8px;
+  }
+
+  [type='number'] {
+    width: 88px;
   }
 
   @media (width <= 600px) {

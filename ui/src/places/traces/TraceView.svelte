@@ -138,8 +138,8 @@
     <div class="spent" role="img" aria-label="Time by service">
       {#each tree.spent.filter((one) => one.ms / total > 0.005) as { service, ms } (service)}
         <span style:flex-grow={ms} title="{service}: {percentText(ms / total)} of the time">
-          <i style:background="var({seriesColour(services.indexOf(service))})"></i>{service}
-          {percentText(ms / total)}
+          <i style:background="var({seriesColour(services.indexOf(service))})"></i>
+          {#if ms / total > 0.04}{service} {percentText(ms / total)}{/if}
         </span>
       {/each}
     </div>

@@ -6,6 +6,7 @@
   import VirtualList from '../../components/VirtualList.svelte'
   import { addShortcuts } from '../../state/keys.svelte'
   import { secondsText } from '../../state/units'
+  import { roundTicks } from './ticks'
   import { foldsAbove, rowsOf, targetOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
 
   interface Props {
@@ -20,7 +21,6 @@
   let { tree, chosen, services, showCritical, onlyErrors, linesBySpan, choose }: Props = $props()
 
   const ROW_PX = 24
-  const TICKS = 5
   /** Least length of a drag that zooms, as a share of the width. */
   const DRAG_MIN = 0.005
 
@@ -42,7 +42,7 @@
     return rowsOf(tree, toggled, kept)
   })
   const colourOf = (service: string) => `var(${seriesColour(services.indexOf(service))})`
-  const ticks = $derived(Array.from({ length: TICKS + 1 }, (_, at) => shown[0] + ((shown[1] - shown[0]) * at) / TICKS))
+  const ticks = $derived(roundTicks(shown[0] - tree.startMs, shown[1] - tree.startMs))
 
   // A span that the address names must be visible, also inside a fold.
   $effect(() => {
@@ -155,8 +155,8 @@
   <div class="head">
     <span>{rows.length === tree.nodes.length ? '' : `${rows.length} rows of `}{tree.nodes.length} spans</span>
     <div class="ticks">
-      {#each ticks.slice(0, -1) as tick, index (index)}<span style:left="{(100 * index) / TICKS}%">
-          {secondsText((tick - tree.startMs) / 1000)}
+      {#each ticks as { value, share }, index (index)}<span style:left="{100 * share}%">
+          {secondsText(value / 1000)}
         </span>{/each}
     </div>
   </div>
