@@ -12,6 +12,7 @@ use crate::engines::{Engines, Scope};
 use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use cause::OngoingFindings;
+use error_groups::State;
 use exceptions::Exception;
 use graph::ServiceGraph;
 use message::Message;
@@ -39,6 +40,9 @@ const KNOWN_NS: i64 = HOUR_NS;
 
 /// Longest time since the beginning of a failure that is looked at, and time before it for comparison.
 const WINDOW_NS: i64 = 15 * MINUTE_NS;
+
+/// Factor by which an error must have become more frequent to be taken for a part of a failure.
+const GROWTH_MIN: f64 = 2.0;
 
 /// A service by the names that the stores have for it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -124,7 +128,8 @@ pub struct Findings {
     /// What the diagnosis says about it.
     pub diagnosis: Option<String>,
     pub message: Option<Message>,
-    /// Its most frequent exception, unless `message` quotes it. Many services report exceptions only in span events.
+    /// Its most frequent exception of those that are new or have grown, unless `message` quotes it. Many services report
+    /// exceptions only in span events.
     pub exception: Option<String>,
     /// The version that it runs since shortly before.
     pub deployment: Option<VersionChange>,
@@ -147,7 +152,7 @@ impl Findings {
                     deadline,
                     message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
                 ),
-                timeout_at(deadline, most_frequent_exception(engines, scope, &service.name, times.during())),
+                timeout_at(deadline, grown_exception(engines, scope, &service.name, times)),
                 timeout_at(deadline, deployments::near(engines, scope, &service.name, times)),
                 timeout_at(deadline, worst_trace(engines, scope, &service.name, times.during())),
             );
@@ -165,13 +170,30 @@ impl Findings {
         })
     }
 
+    /// Looks only for the deployment, until `deadline`.
+    pub async fn find_deployment(
+        engines: &Engines,
+        scope: &Scope,
+        service: &Service,
+        times: FailureTimes,
+        deadline: Instant,
+    ) -> Self {
+        let deployment = timeout_at(deadline, deployments::near(engines, scope, &service.name, times)).await;
+        Self { deployment: found(deployment), ..Self::default() }
+    }
+
     /// Adds what `diagnosis` and `graph` say about the service `name`.
     #[must_use]
     pub fn with_causes(self, name: &str, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Self {
+        let because_of = diagnosis.causes_of(name, graph);
+        let is_usual =
+            |message: &Message| message.before.is_some_and(|before| message.share < GROWTH_MIN * before);
         Self {
+            // A usual error would lead away from the service that is the cause.
+            message: self.message.filter(|message| because_of.is_empty() || !is_usual(message)),
             // The diagnosis has its figure for another time, and two of them would contradict each other.
             failed_share: graph.failed_share(name).filter(|_| !diagnosis.has_failed_share(name)),
-            because_of: diagnosis.causes_of(name, graph),
+            because_of,
             diagnosis: diagnosis.sentence(name),
             ..self
         }
@@ -197,7 +219,7 @@ impl Findings {
             lines.push(format!("\"{text}\" is in {} of the lines of {name}{before}", percent(*share)));
         }
         if let Some(exception) = &self.exception {
-            lines.push(format!("the most frequent exception of {name} is \"{exception}\""));
+            lines.push(format!("{name} throws \"{exception}\" more often than before"));
         }
         if let Some(VersionChange { version, previous, at_ns, .. }) = &self.deployment {
             let time = model::time::rfc3339(at_ns / MINUTE_NS * MINUTE_NS);
@@ -242,15 +264,27 @@ fn failed_requests(service: &str) -> String {
     format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service))
 }
 
-async fn most_frequent_exception(
+/// The most frequent exception of those that are more frequent than before the failure, and that users do not ignore.
+async fn grown_exception(
     engines: &Engines,
     scope: &Scope,
     service: &str,
-    range: TimeRange,
+    times: FailureTimes,
 ) -> Result<Option<Exception>> {
-    let groups = engines.errors(scope, service, range).await?.errors;
-    let most_frequent =
-        groups.into_iter().filter(|group| !group.kind.is_empty()).max_by_key(|group| group.count);
+    let mut groups = engines.errors(scope, service, times.during()).await?.errors;
+    groups.retain(|group| !group.kind.is_empty() && group.state != State::Ignored);
+    if groups.is_empty() {
+        return Ok(None);
+    }
+    let earlier = engines.errors(scope, service, times.before()).await?.errors;
+    let length_ratio = times.during().length_ns() as f64 / times.before().length_ns() as f64;
+    groups.retain(|group| {
+        let before = earlier.iter().find(|one| one.id == group.id).map_or(0, |one| one.count);
+        let expected = before as f64 * length_ratio;
+        // The root is the standard deviation of a count, by which a rare exception varies by chance.
+        group.count as f64 > GROWTH_MIN * (expected + expected.sqrt())
+    });
+    let most_frequent = groups.into_iter().max_by_key(|group| group.count);
     Ok(most_frequent.and_then(|group| Exception::from_parts(&group.kind, &group.message, "")))
 }
 

@@ -72,6 +72,9 @@ async fn an_error_rings_when_it_is_new_and_when_it_returns() {
     assert!(
         annotations["error_url"].as_str().unwrap().ends_with(&format!("/ui/errors?id={id}&service=cart"))
     );
+    let evidence = annotations["evidence"].as_str().unwrap();
+    assert!(evidence.contains("\"TlsError: certificate expired\" began at "), "{evidence}");
+    assert_eq!(annotations["evidence_url"], annotations["error_url"]);
     let message = wait_for("notification", async || messages.try_recv().ok()).await;
     assert_eq!(message["commonAnnotations"]["error_title"], "TlsError: certificate expired", "{message}");
     let rules = server.get("/prometheus/api/v1/rules", &[]).await.to_string();
@@ -88,8 +91,10 @@ async fn an_error_rings_when_it_is_new_and_when_it_returns() {
 }
 
 #[tokio::test]
-async fn evidence_quotes_the_exceptions_of_span_events() {
+async fn evidence_quotes_a_new_exception_of_span_events_and_no_usual_one() {
     let server = start("").await;
+    let usual: Vec<_> = (1..40).map(|step| exception(30 * step, "UsualError")).collect();
+    push(&server, "stock", &usual).await;
     let attribute = |key: &str, text: &str| json!({"key": key, "value": {"stringValue": text}});
     let (start_ns, end_ns) = (ago_ns(5).to_string(), (ago_ns(5) + MS_NS).to_string());
     let attributes = [attribute("exception.type", "KeyError"), attribute("exception.message", "no shelf")];
@@ -103,8 +108,5 @@ async fn evidence_quotes_the_exceptions_of_span_events() {
     assert_eq!(send(Method::POST, &format!("{}/otlp/v1/traces", server.url()), "", &body).await.0, 200);
     push(&server, "stock", &[json!([end_ns, "broken"])]).await;
     let evidence = firing(&server, "Broken", 1).await[0]["annotations"]["evidence"].to_string();
-    assert!(
-        evidence.contains("the most frequent exception of stock is \\\"KeyError: no shelf"),
-        "{evidence}"
-    );
+    assert!(evidence.contains("stock throws \\\"KeyError: no shelf\\\" more often"), "{evidence}");
 }

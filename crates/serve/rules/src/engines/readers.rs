@@ -7,6 +7,10 @@ use diagnosis::Report;
 use error_groups::{ErrorList, MarkStore, Marks, News, Subject, Watch};
 use model::{Limits, Tenant, TimeRange};
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Time that evidence waits for marks. It is needed most while something is down, which may be the bucket.
+const MARKS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Engines {
     /// Sets the store that knows which errors are resolved or ignored.
@@ -23,7 +27,7 @@ impl Engines {
             range,
             environment: String::new(),
             namespace: String::new(),
-            expected: Vec::new(),
+            expected: self.marks_in_time(scope, Subject::Finding).await.into_keys().collect(),
         };
         Ok(reader.diagnose(&request).await?.report)
     }
@@ -32,13 +36,21 @@ impl Engines {
     pub(crate) async fn errors(&self, scope: &Scope, service: &str, range: TimeRange) -> Result<ErrorList> {
         let request =
             error_groups::Request { service: service.to_owned(), ..error_groups::Request::new(range) };
+        let marks = self.marks_in_time(scope, Subject::Error).await;
         let mut reader = self.error_reader(scope);
         // The reader would search a week for the first occurrences, for which an alert has neither use nor time.
         let age = Period((self.clock.now_ns() - range.start_ns).max(0) + SECOND_NS);
         if reader.limits.max_query_lookback.is_zero() || reader.limits.max_query_lookback.ns() > age.ns() {
             reader.limits = Arc::new(Limits { max_query_lookback: age, ..Limits::clone(&reader.limits) });
         }
-        reader.list(&request, &Marks::new()).await
+        reader.list(&request, &marks).await
+    }
+
+    /// The marks that apply to `scope`. There are none if it has several tenants, or if they cannot be read at once.
+    async fn marks_in_time(&self, scope: &Scope, subject: Subject) -> Marks {
+        let (Some(store), [tenant]) = (&self.marks, scope.tenants.as_slice()) else { return Marks::new() };
+        let marks = tokio::time::timeout(MARKS_TIMEOUT, store.list(tenant, subject)).await;
+        marks.ok().and_then(Result::ok).unwrap_or_default()
     }
 
     /// The errors that are new at `time_ns`, or have returned after `tenant` resolved them.

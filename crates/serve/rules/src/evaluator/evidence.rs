@@ -1,6 +1,6 @@
 //! Adds evidence to alerts that begin to fire, and the services that make theirs fail.
 
-use super::GroupEvaluator;
+use super::{GroupEvaluator, new_errors};
 use crate::evidence::{EVIDENCE, EVIDENCE_URL, Question};
 use crate::failure::{ServiceFailure, Statement};
 use crate::service::cause::OngoingFindings;
@@ -38,7 +38,7 @@ struct NewAlert {
 struct Evidence {
     times: FailureTimes,
     about_service: Findings,
-    /// The rows that its expression has counted, with a link to them.
+    /// The rows that its expression has counted, or its new error, with a link.
     rows: Option<(String, String)>,
 }
 
@@ -134,13 +134,20 @@ impl GroupEvaluator {
         let data_ns = self.data_ns(ts_ns);
         let active_ns = alert.active_ns - (ts_ns - data_ns);
         let times = FailureTimes { since_ns: active_ns - LEAD_NS, until_ns: data_ns };
+        let news =
+            self.rules.get(alert.rule).and_then(|rule| rule.new_errors.as_ref()?.news_of(&alert.labels));
         let about_service = async {
             let service = alert.service.as_ref()?;
             let engines = &self.environment.engines;
-            Some(Findings::find(engines, &self.scope, service, times, deadline).await)
+            Some(match news {
+                // The service's most frequent errors and its worst trace may belong to other errors.
+                Some(_) => Findings::find_deployment(engines, &self.scope, service, times, deadline).await,
+                None => Findings::find(engines, &self.scope, service, times, deadline).await,
+            })
         };
         let (rows, about_service) =
             tokio::join!(self.rows(alert, active_ns, data_ns, deadline), about_service);
+        let rows = news.map(|news| new_errors::evidence(news, &self.environment.external.url)).or(rows);
         Evidence { times, about_service: about_service.unwrap_or_default(), rows }
     }
 

@@ -6,6 +6,7 @@ use crate::expand::{AlertTexts, METRIC_NAME, ResultSample};
 use crate::expression::{Expression, NEW_ERRORS};
 use crate::sources::sources;
 use base::Result;
+use base::unit::SECOND_NS;
 use error_groups::{News, Reason, Watch};
 use model::{Labels, Matcher};
 use std::collections::BTreeMap;
@@ -29,6 +30,24 @@ pub(super) fn misuse(expression: &Expression) -> Option<String> {
         && expression.new_error_matchers().is_none()
         && sources(expression).iter().flat_map(|source| &source.matchers).any(is_name);
     is_part.then(|| format!("{NEW_ERRORS} has results only as the whole expression; remove the rest"))
+}
+
+/// Sentences about the error itself, and a link to it.
+pub(super) fn evidence(news: &News, external_url: &str) -> (String, String) {
+    let News { title, version, trace_id, .. } = news;
+    let event = if news.reason == Reason::New { "began" } else { "returned" };
+    let time = model::time::rfc3339((news.since_ms / 1000).saturating_mul(SECOND_NS));
+    let version =
+        if version.is_empty() { String::new() } else { format!(", and occurs in version {version}") };
+    let trace = match trace_id.is_empty() {
+        true => String::new(),
+        false => format!("\na trace with it: {external_url}/ui/traces?id={}", url_encode(trace_id)),
+    };
+    (format!("\"{title}\" {event} at {time}{version}{trace}"), error_url(news, external_url))
+}
+
+fn error_url(news: &News, external_url: &str) -> String {
+    format!("{external_url}/ui/errors?id={}&service={}", news.id, url_encode(&news.service))
 }
 
 impl GroupEvaluator {
@@ -64,18 +83,20 @@ impl NewErrors {
         Some(self.watch.notes().join(" ")).filter(|notes| !notes.is_empty())
     }
 
+    /// The error that the alert with `labels` is about.
+    pub(super) fn news_of(&self, labels: &Labels) -> Option<&News> {
+        self.news.iter().find(|news| Some(news.id.as_str()) == labels.get(ERROR_ID))
+    }
+
     /// Adds the title of its error and a link to an alert, and a summary unless the rule has one. The title is no label,
     /// because another occurrence has other words and would begin another alert.
     pub(super) fn annotate(&self, alert: &mut AlertTexts, external_url: &str) {
-        let id = alert.labels.get(ERROR_ID).unwrap_or_default();
-        let Some(News { service, title, reason, .. }) = self.news.iter().find(|news| news.id == id) else {
-            return;
-        };
+        let Some(news @ News { service, title, reason, .. }) = self.news_of(&alert.labels) else { return };
         let summary = match reason {
             Reason::New => format!("New error in {service}: {title}"),
             Reason::Regressed => format!("A resolved error has returned in {service}: {title}"),
         };
-        let url = format!("{external_url}/ui/errors?id={id}&service={}", url_encode(service));
+        let url = error_url(news, external_url);
         let mut all: BTreeMap<_, _> = alert.annotations.iter().cloned().collect();
         all.entry("summary".to_owned()).or_insert(summary);
         // The Alertmanager escapes the text of `error_title`, also in the summary.

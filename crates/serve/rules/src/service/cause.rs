@@ -80,9 +80,10 @@ impl OngoingFindings {
         let finding = self.0.iter().find(|finding| involves(finding, service))?;
         let (cause, summary) = (&finding.service, &finding.summary);
         let doubt = if finding.confidence == Confidence::Weak { "may be" } else { "is" };
+        let mark = if finding.is_expected { " This is marked as expected." } else { "" };
         Some(match cause == service || cause.is_empty() {
-            true => summary.clone(),
-            false => format!("{service} {doubt} affected by {cause}: {summary}"),
+            true => format!("{summary}{mark}"),
+            false => format!("{service} {doubt} affected by {cause}: {summary}{mark}"),
         })
     }
 
@@ -98,7 +99,9 @@ impl OngoingFindings {
     /// The failed requests alone decide if the diagnosis names none of these services. It needs a baseline and some minutes of
     /// failures, whereas an alert may fire at once.
     pub fn causes_of(&self, service: &str, graph: &ServiceGraph) -> Vec<String> {
-        let incidents = || self.0.iter().filter(|finding| finding.section == Section::Now);
+        // A mark hides a finding from people, but does not change what causes what.
+        let incidents =
+            || self.0.iter().filter(|finding| finding.section == Section::Now || finding.is_expected);
         if incidents().any(|finding| finding.service == service && OWN_FAILURES.contains(&finding.kind)) {
             return Vec::new();
         }

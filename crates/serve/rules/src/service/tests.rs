@@ -60,6 +60,17 @@ async fn what_is_not_found_in_time_is_missing() {
 }
 
 #[test]
+fn a_usual_message_is_left_out_if_another_service_is_the_cause() {
+    let graph = graph::tests::graph(&[("user", "a", 50.0, 20.0), ("a", "b", 50.0, 20.0)]);
+    let is_kept = |service: &str, before: f64| {
+        let message = Message { text: String::new(), query: String::new(), share: 0.3, before: Some(before) };
+        let findings = Findings { message: Some(message), ..Findings::default() };
+        findings.with_causes(service, &OngoingFindings::default(), &graph).message.is_some()
+    };
+    assert_eq!([is_kept("a", 0.2), is_kept("a", 0.1), is_kept("b", 0.2)], [false, true, true]);
+}
+
+#[test]
 fn findings_are_sentences() {
     let service = Service::named("payment");
     let findings = Findings {
@@ -92,7 +103,7 @@ fn findings_are_sentences() {
     let expected = "payment fails in 68 % of its requests, because of bank\n\
         payment is affected by bank: bank is down.\n\
         \"pool exhausted\" is in 2.1 % of the lines of payment, before in none\n\
-        the most frequent exception of payment is \"Timeout: no answer\"\n\
+        payment throws \"Timeout: no answer\" more often than before\n\
         payment runs version 1.9 after 1.8 since 2023-11-14T22:13:00Z\n\
         a slow trace of 2.4 s: http://trefoil/ui/traces?id=01010101010101010101010101010101";
     assert_eq!(findings.text(&service, "http://trefoil"), expected);

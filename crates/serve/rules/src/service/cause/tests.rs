@@ -52,6 +52,14 @@ fn failed_calls_decide_while_the_diagnosis_does_not_know_the_failure() {
 }
 
 #[test]
+fn an_expected_finding_is_called_so_and_remains_a_cause() {
+    let expected = Finding { is_expected: true, section: Section::WorthALook, ..finding("a", &[]) };
+    assert!(causes(std::slice::from_ref(&expected), 20.0).is_empty());
+    let sentence = OngoingFindings::new(vec![expected]).sentence("a");
+    assert_eq!(sentence.as_deref(), Some("a fails. This is marked as expected."));
+}
+
+#[test]
 fn the_sentence_of_an_affected_service_names_the_cause() {
     let weak = Finding { confidence: Confidence::Weak, ..finding("d", &["c"]) };
     let findings = OngoingFindings::new(vec![finding("b", &["a"]), weak]);
