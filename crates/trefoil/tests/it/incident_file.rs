@@ -67,6 +67,8 @@ async fn has_only_the_service(opened: &Viewer) {
     let evidence = opened.tool("evidence", json!({"alert": "CartFails"})).await;
     assert_eq!(evidence["errors"][0]["count"], 30, "{evidence}");
     assert_eq!(evidence["alerts"][0]["summary"], "orders wait");
+    let errors = opened.tool("errors", json!({})).await;
+    assert!(errors["notes"].to_string().contains("only its own range"), "{errors}");
 }
 
 /// The texts that a file has where the password was.

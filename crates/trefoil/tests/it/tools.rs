@@ -53,6 +53,14 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
         ("overview", json!({}), "/services", json!(["cart", "payroll", "trefoil", "web"])),
         ("overview", json!({}), "/alerts/0/summary", json!("orders wait")),
         ("findings", json!({"service": "payroll", "end": "2020-01-01T00:00:00Z"}), "/findings", json!([])),
+        (
+            "findings",
+            json!({"environment": "unknown"}),
+            "/notes/0",
+            json!(
+                "no service has data for this range and these filters; the tool overview lists the services"
+            ),
+        ),
         ("errors", json!({"service": "cart"}), "/errors/0/count", json!(30)),
         ("labels", json!({"name": "service_name", "contains": "PAY"}), "/items", json!(["payroll"])),
         ("labels", json!({"signal": "metrics", "name": "job", "selector": "waiting"}), "/total", json!(2)),

@@ -129,6 +129,11 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let answer = call.get_in("/trefoil/api/v1/findings", call.range()?, &params).await?;
     let mut findings: Vec<_> = items(&answer["findings"]).iter().collect();
     call.keep(&mut findings, call.limit(), "findings");
+    if findings.is_empty() && items(&answer["services"]).is_empty() {
+        call.note(
+            "no service has data for this range and these filters; the tool overview lists the services",
+        );
+    }
     call.pass_on_notes(&answer);
     let findings: Vec<_> = findings.into_iter().map(|finding| with_evidence(call, finding)).collect();
     Ok(json!({"findings": findings}))

@@ -98,6 +98,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
     call.keep(&mut findings, FINDINGS_MAX, "findings");
     call.keep(&mut alerts, ALERTS_MAX, "alerts");
     call.keep(&mut deployments, DEPLOYMENTS_MAX, "deployments");
+    call.pass_on_notes(&diagnosis);
     Ok(
         json!({"now": second_text(call.now_ns), "services": services, "findings": findings, "alerts": alerts, "deployments": deployments}),
     )

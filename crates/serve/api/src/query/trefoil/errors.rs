@@ -24,14 +24,14 @@ pub async fn detail(Path(id): Path<String>, request: QueryRequest) -> HttpResult
     let subject = subject(&request, request.params.forward_range(request.now_ns)?)?;
     let (states, note) = marks::of_query(&request, Subject::Error).await;
     let detail = reader(&request).detail(&id, &subject, &states).await?;
-    request.json_with_warnings(json_text(&with_note(&detail, note)?)?)
+    request.json_with_warnings(json_text(&with_notes(&request, &detail, note)?)?)
 }
 
 /// The body of [`list`] for `range`, and the filters that the request names.
 pub(super) async fn groups(request: &QueryRequest, range: TimeRange) -> HttpResult<Value> {
     let subject = subject(request, range)?;
     let (states, note) = marks::of_query(request, Subject::Error).await;
-    with_note(&reader(request).list(&subject, &states).await?, note)
+    with_notes(request, &reader(request).list(&subject, &states).await?, note)
 }
 
 fn subject(request: &QueryRequest, range: TimeRange) -> HttpResult<Request> {
@@ -58,14 +58,17 @@ fn reader(request: &QueryRequest) -> Reader {
     }
 }
 
-/// The object `answer` as JSON, with `note` at the end of its field `notes`.
-fn with_note(answer: &impl Serialize, note: Option<String>) -> HttpResult<Value> {
+/// The object `answer` as JSON, with `note` and what an incident file lacks at the end of its field `notes`.
+fn with_notes(request: &QueryRequest, answer: &impl Serialize, note: Option<String>) -> HttpResult<Value> {
     let mut answer = serde_json::to_value(answer)
         .map_err(|e| Error::bug("errors cannot be written as JSON").with_source(e))?;
     let notes =
         answer.as_object_mut().map(|fields| fields.entry("notes").or_insert(Value::Array(Vec::new())));
     if let Some(Value::Array(notes)) = notes {
         notes.extend(note.map(Value::from));
+        if request.context.services().incidents.opened.is_some() {
+            notes.push("This file has only its own range, so errors may be older than shown.".into());
+        }
     }
     Ok(answer)
 }
