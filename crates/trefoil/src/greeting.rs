@@ -21,8 +21,9 @@ pub struct Greeting {
 
 /// Maximum number of followed files that are listed.
 const LISTED_FILES_MAX: usize = 3;
-/// First queries of the demo, one in each language.
+/// First commands of the demo: the diagnosis, and a query in each language.
 const DEMO_QUERIES: &[&str] = &[
+    "diagnose",
     r#"query '{service_name="payment"} |= "error"'"#,
     r#"query 'sum by (service) (rate(http_requests_total{status=~"5.."}[1m]))'"#,
     "query '{ status = error }'",
@@ -87,7 +88,7 @@ impl Greeting {
             Some(files) => {
                 lines.push(format!("  logs        {}", files_text(files)));
                 lines.push(String::new());
-                lines.push("A small shop runs here, and its payments fail now and then. Find out why in the browser, or from".to_owned());
+                lines.push("A small shop runs here, and has four incidents each hour. Find their causes in the browser, or from".to_owned());
                 lines.push("another terminal:".to_owned());
                 DEMO_QUERIES
             }
