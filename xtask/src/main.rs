@@ -22,7 +22,7 @@ use std::process::ExitCode;
 
 const USAGE: &str = "\
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
-cargo x ci                    run all checks of continuous integration
+cargo x ci [STEPS...]         check format, lints, fuzz-targets and code-size, and run the tests; or only the named steps
 cargo x code-size             compare the machine code of the test build with its budget
 cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
 cargo x conformance [ARGS...] compare responses with recorded ones of Loki, if they are available; --cluster: of five processes
@@ -48,7 +48,7 @@ fn main() -> ExitCode {
     };
     let result = match command {
         "tidy" => tidy::run(),
-        "ci" => ci::run(),
+        "ci" => ci::run(rest),
         "code-size" => code_size::run(),
         "ignored" => ignored::run(rest),
         "conformance" => conformance::run(rest),
