@@ -47,7 +47,7 @@ impl History {
         Some(match self.covered_ns {
             0 => "The time before the range was not read, so errors may be older than shown.".to_owned(),
             covered_ns => format!(
-                "First seen and new refer to the range and the {} before it.",
+                "An error is new if it did not occur in the {} before the range. First seen goes back as far.",
                 Period(covered_ns).prometheus_text()
             ),
         })

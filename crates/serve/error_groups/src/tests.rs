@@ -115,7 +115,10 @@ async fn a_group_has_its_history_users_and_examples() {
     assert_eq!((&*group.first_version, &*group.last_version), ("1", "3"));
     assert_eq!(group.top_frame, "com.shop.Stock.take (Stock.java:12)");
     assert_eq!((group.histogram.values.len(), group.histogram.values[30]), (60, 1));
-    assert_eq!(list.notes, ["First seen and new refer to the range and the 1w before it."]);
+    assert_eq!(
+        list.notes,
+        ["An error is new if it did not occur in the 1w before the range. First seen goes back as far."]
+    );
     let detail = world.reader.detail(&group.id, &request, &marks).await.unwrap();
     assert_eq!(
         (&*detail.stack_trace, &detail.versions[0]),
