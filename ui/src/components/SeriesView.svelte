@@ -22,6 +22,8 @@
     times: number[]
     series: ShownSeries[]
     format: (value: number) => string
+    /** Whether the axis counts in powers of two. */
+    binary?: boolean
     label: string
     stacked?: boolean
     thresholds?: { value: number; colour: string }[] | undefined
@@ -30,7 +32,7 @@
     /** Called with the labels of a series that shall be kept in the query. */
     onkeep?: ((labels: Labels) => void) | undefined
   }
-  let { times, series, format, label, stacked = false, thresholds, marks, onmark, onkeep }: Props = $props()
+  let { times, series, format, binary, label, stacked = false, thresholds, marks, onmark, onkeep }: Props = $props()
 
   /** Series beyond this number are in the table only: those with the highest peaks are drawn. */
   const DRAWN_MAX = 100
@@ -105,7 +107,9 @@
 </script>
 
 <div class="view">
-  <div class="plot"><Chart {label} {times} series={drawn} {stacked} {format} {thresholds} {marks} {onmark} /></div>
+  <div class="plot">
+    <Chart {label} {times} series={drawn} {stacked} {format} {binary} {thresholds} {marks} {onmark} />
+  </div>
   <div class="table">
     {#if series.length > DRAWN_MAX}<p class="dim">
         The chart shows the {DRAWN_MAX} series with the highest peaks, of {fullCount(series.length)}.
