@@ -77,7 +77,7 @@ pub struct Collector {
     pub look_back_failure: Option<Error>,
     /// Services that send each line of a stack trace as a log line.
     fragmented: BTreeSet<String>,
-    /// Length to which attributes of spans are cut at ingest; 0 is no limit.
+    /// Length to which stack traces in spans are cut at ingest; 0 is no limit.
     pub attribute_bytes_max: u64,
     /// Services with an error of which only a cut stack trace is known.
     truncated: BTreeSet<String>,
@@ -173,7 +173,7 @@ impl Collector {
         }
         if !self.truncated.is_empty() {
             notes.push(format!(
-                "Stack traces in the spans of {} were cut at {} bytes, and may lack their root cause. Raise ingestion_max_attribute_bytes.",
+                "Stack traces in the spans of {} were cut at {} bytes, and may lack their root cause. Set ingestion_max_attribute_bytes to more than that.",
                 names(&self.truncated),
                 self.attribute_bytes_max
             ));

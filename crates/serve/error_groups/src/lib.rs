@@ -139,7 +139,8 @@ impl Reader {
             )));
         }
         let mut collector = Collector::new(request, marks, detailed, self.memory.lease(0)?);
-        collector.attribute_bytes_max = self.limits.ingestion_max_attribute_bytes.0;
+        collector.attribute_bytes_max =
+            exceptions::stack_trace_bytes_max(self.limits.ingestion_max_attribute_bytes.0);
         let allowed = TimeRange::new(range.start_ns.max(self.oldest_allowed_ns()), range.end_ns);
         if allowed != range {
             collector.note(

@@ -247,9 +247,9 @@ async fn long_stack_traces_keep_their_user_and_cut_ones_are_named() {
     world.event(ago(5), 1, "exception.stacktrace", STACK).await;
     let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
     assert_eq!((list.errors[0].users, list.notes.len()), (2, 1));
-    world.event(ago(4), 2, "exception.stacktrace", &long[..2048]).await;
+    world.event(ago(4), 2, "exception.stacktrace", &long[..32_768]).await;
     let notes = world.reader.list(&last_hour(), &Marks::new()).await.unwrap().notes;
-    assert!(notes[0].contains("spans of shop were cut at 2048 bytes"), "{notes:?}");
+    assert!(notes[0].contains("spans of shop were cut at 32768 bytes"), "{notes:?}");
 }
 
 /// A store whose rows before the last hour cannot be read.

@@ -109,6 +109,7 @@ impl SpanAdmission<'_> {
 /// Truncates names and texts of attributes.
 struct AttributeTruncater {
     bytes_max: usize,
+    stack_trace_bytes_max: usize,
     /// Number of truncated names and texts.
     count: u64,
 }
@@ -116,33 +117,39 @@ struct AttributeTruncater {
 impl AttributeTruncater {
     /// Truncates to `bytes_max`; 0 means no limit.
     fn new(bytes_max: ByteSize) -> Self {
-        let bytes_max = match bytes_max.0 {
-            0 => usize::MAX,
-            bytes => usize::try_from(bytes).unwrap_or(usize::MAX),
-        };
-        Self { bytes_max, count: 0 }
+        let [bytes_max, stack_trace_bytes_max] =
+            [bytes_max.0, exceptions::stack_trace_bytes_max(bytes_max.0)].map(|bytes| match bytes {
+                0 => usize::MAX,
+                bytes => usize::try_from(bytes).unwrap_or(usize::MAX),
+            });
+        Self { bytes_max, stack_trace_bytes_max, count: 0 }
     }
 
     fn attributes(&mut self, attributes: &mut Attributes) {
         for (name, value) in attributes {
-            self.text(name);
-            self.value(value);
+            self.text(name, self.bytes_max);
+            match value {
+                Value::String(text) if name == "exception.stacktrace" => {
+                    self.text(text, self.stack_trace_bytes_max)
+                }
+                _ => self.value(value),
+            }
         }
     }
 
     /// Recursion is bounded: the decoder limits the depth of values.
     fn value(&mut self, value: &mut Value) {
         match value {
-            Value::String(text) => self.text(text),
+            Value::String(text) => self.text(text, self.bytes_max),
             Value::Array(values) => values.iter_mut().for_each(|value| self.value(value)),
             Value::Map(pairs) => self.attributes(pairs),
             _ => {}
         }
     }
 
-    fn text(&mut self, text: &mut String) {
-        if text.len() > self.bytes_max {
-            text.truncate(text.floor_char_boundary(self.bytes_max));
+    fn text(&mut self, text: &mut String, bytes_max: usize) {
+        if text.len() > bytes_max {
+            text.truncate(text.floor_char_boundary(bytes_max));
             self.count += 1;
         }
     }

@@ -69,6 +69,25 @@ fn long_attributes_are_truncated() {
 }
 
 #[test]
+fn a_stack_trace_is_longer_only_at_the_default_limit() {
+    let lengths = |ingestion_max_attribute_bytes| {
+        let mut failed = span(1, "a");
+        let attributes = ["exception.message", "exception.stacktrace"]
+            .map(|name| (name.into(), text(&"x".repeat(40_000))));
+        failed.details.events = vec![Event { attributes: attributes.into(), ..Event::default() }];
+        let out =
+            admitted(export(vec![failed]), &Limits { ingestion_max_attribute_bytes, ..Limits::default() });
+        let length =
+            |(_, value): &(String, Value)| if let Value::String(text) = value { text.len() } else { 0 };
+        stored(&out.batch)[0].details.events[0].attributes.iter().map(length).collect::<Vec<_>>()
+    };
+    assert_eq!(lengths(Limits::default().ingestion_max_attribute_bytes), [2048, 32_768]);
+    assert_eq!(lengths(ByteSize(2047)), [2047, 2047]);
+    assert_eq!(lengths(ByteSize(4096)), [4096, 4096]);
+    assert_eq!(lengths(ByteSize(0)), [40_000, 40_000]);
+}
+
+#[test]
 fn spans_of_too_large_traces_are_rejected() {
     let limits = Limits { max_bytes_per_trace: ByteSize(150), ..Limits::default() };
     let long = "x".repeat(60);
