@@ -54,7 +54,7 @@ pub struct Test<'a> {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Episode {
     pub steps: Range<usize>,
-    /// The healthy steps before it. It is empty for a problem that is as old as the data.
+    /// The healthy steps before it. It is empty for a problem that is as old as the data, unless the day before stands in.
     pub baseline: Vec<Range<usize>>,
     /// Log-likelihood ratio against "no change", divided by the overdispersion of the baseline.
     pub significance: f64,
@@ -63,6 +63,11 @@ pub struct Episode {
 }
 
 impl Episode {
+    /// Whether the baseline is the day before, whose totals follow the last step of the grid.
+    pub fn is_against_day_before(&self) -> bool {
+        self.baseline.first().is_some_and(|steps| steps.start >= self.steps.end)
+    }
+
     pub fn during(&self, series: &[f64]) -> f64 {
         total(series, &self.steps)
     }
@@ -202,9 +207,11 @@ impl<'a> Test<'a> {
             let before = prefixes[start];
             let usual = before.level();
             // A window gains nothing from a first step that is not bad enough itself, so a steady series takes linear time.
-            let is_worse = self.is_large(usual, masses[start].level());
+            if before.weight <= 0.0 || !self.is_large(usual, masses[start].level()) {
+                continue;
+            }
             let mut length = self.episode_steps.max(1);
-            while is_worse && before.weight > 0.0 {
+            loop {
                 let end = (start + length).min(masses.len());
                 let within = prefixes[end].minus(before);
                 if self.is_large(usual, within.level()) {
@@ -298,6 +305,12 @@ pub fn logarithms(values: &[f64], floor: f64, weight: &dyn Fn(usize) -> f64) -> 
         if *value >= 0.0 { ((value + floor).ln() * weight(step), weight(step)) } else { (0.0, 0.0) }
     };
     values.iter().enumerate().map(pair).unzip()
+}
+
+/// Log-likelihood ratio of two shares against a common one. Each is given as hits and trials.
+pub fn contrast_of_shares(a: (f64, f64), b: (f64, f64)) -> f64 {
+    let mass = |(sum, weight): (f64, f64)| Mass { sum: sum.min(weight), weight };
+    Noise::Binomial.contrast(mass(a), mass(b))
 }
 
 fn sum_of(masses: &[Mass]) -> Mass {

@@ -50,11 +50,14 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     let (usual, level) = episode.levels(sums, &weights);
     let timeline = &system.timeline;
     let when = window(timeline, &episode.steps);
-    let comparison = match usual {
+    let mut comparison = match usual {
         _ if episode.baseline.is_empty() => ", for as long as there is data".to_owned(),
         0.0 if unit == Unit::Share => ", up from none".to_owned(),
         _ => format!(", {} from {}", if level >= usual { "up" } else { "down" }, amount(usual, unit)),
     };
+    if episode.is_against_day_before() {
+        comparison += " at the same time a day before";
+    }
     let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
         let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
         let what = match subject {

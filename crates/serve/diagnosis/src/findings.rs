@@ -1,6 +1,7 @@
 //! Groups symptoms by their cause and time, and ranks the groups.
 
 use crate::change::SIGNIFICANCE_STRONG;
+use crate::day_before::is_daily;
 use crate::describe::split;
 use crate::distinction::distinction;
 use crate::explain::can_overload;
@@ -16,6 +17,8 @@ use std::ops::Range;
 const EVIDENCE_MAX: usize = 8;
 const AFFECTED_MAX: usize = 50;
 const CANDIDATES_MAX: usize = 3;
+/// Symptoms whose spans are searched for the onset.
+const ONSET_SYMPTOMS_MAX: usize = 3;
 /// A deployment is named if a problem began at most this long after it.
 const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
 /// Episodes that are closer are one occurrence.
@@ -50,8 +53,13 @@ struct Group<'a> {
     occurrences: Vec<Range<usize>>,
 }
 
-/// The findings, ranked. Symptoms are sorted by strength.
-pub fn rank(system: &System<'_>, observations: &Observations, symptoms: &[Symptom]) -> Vec<Finding> {
+/// The findings, ranked. Symptoms are sorted by strength, and `earlier` is the system a day before.
+pub fn rank(
+    system: &System<'_>,
+    earlier: Option<&System<'_>>,
+    observations: &Observations,
+    symptoms: &[Symptom],
+) -> Vec<Finding> {
     let mut by_id: BTreeMap<(usize, Kind), Group<'_>> = BTreeMap::new();
     for group in groups(system, symptoms) {
         let key = (group.lead.cause, group.lead.kind);
@@ -65,7 +73,7 @@ pub fn rank(system: &System<'_>, observations: &Observations, symptoms: &[Sympto
         by_id.insert(key, merged);
     }
     let mut findings: Vec<Finding> =
-        by_id.values().map(|group| group.finding(system, observations)).collect();
+        by_id.values().map(|group| group.finding(system, earlier, observations)).collect();
     findings
         .sort_by(|a, b| a.section.cmp(&b.section).then(b.score.total_cmp(&a.score)).then(a.id.cmp(&b.id)));
     findings
@@ -160,15 +168,46 @@ impl<'a> Group<'a> {
         let earliest = timeline.start_ms(start) - (DEPLOYMENT_SECONDS_MAX * 1e3) as i64;
         let times = earliest..timeline.start_ms(start + timeline.steps_in(PAUSE_SECONDS_MIN) + 1);
         let own = observations.deployments.iter().filter(|one| *one.service == *system.name(self.lead.cause));
-        own.filter(|one| times.contains(&(one.at_ns / 1_000_000))).max_by_key(|one| one.at_ns)
+        let has_onset = !self.lead.episode.is_against_day_before();
+        own.filter(|one| has_onset && times.contains(&(one.at_ns / 1_000_000))).max_by_key(|one| one.at_ns)
     }
 
-    fn finding(&self, system: &System<'_>, observations: &Observations) -> Finding {
+    /// Whether its only harm is slowness, which came at the same time a day before.
+    fn is_daily(&self, system: &System<'_>, earlier: &System<'_>) -> bool {
+        let is_slowness = |one: &Symptom| matches!(one.sign, Kind::Latency | Kind::Network);
+        let harm = || self.symptoms.iter().filter(|one| one.is_incident());
+        let mut slow = harm().filter(|one| is_slowness(one) && one.episode.steps.end >= self.latest().end);
+        harm().all(|one| is_slowness(one) || one.chart.unit == Unit::Cores)
+            && slow.next().is_some_and(|one| is_daily(system, earlier, one))
+    }
+
+    /// The start of the first failed or slow span in the first step, or else the start of that step.
+    fn onset_ms(&self, system: &System<'_>) -> i64 {
+        let (start, traces) = (self.latest().start, &system.traces);
+        let is_first = |one: &&&Symptom| {
+            matches!(one.sign, Kind::Errors | Kind::Unreachable | Kind::Latency | Kind::Network)
+                && one.episode.steps.start == start
+                && one.episode.baseline.first().is_some_and(|steps| steps.start < start)
+        };
+        let first = self.symptoms.iter().filter(is_first).take(ONSET_SYMPTOMS_MAX);
+        let spans = first.flat_map(|one| split(system, one.subject, one.sign, &one.episode).0);
+        let times = spans.filter(|span| traces.steps[*span] == start).map(|span| traces.spans[span].start_ns);
+        times.min().map_or(system.timeline.start_ms(start), |time_ns| time_ns / 1_000_000)
+    }
+
+    fn finding(
+        &self,
+        system: &System<'_>,
+        earlier: Option<&System<'_>>,
+        observations: &Observations,
+    ) -> Finding {
         let (lead, timeline, latest) = (self.lead, &system.timeline, self.latest());
         let id = id_of(lead.kind, system.name(lead.cause));
         let (is_ongoing, is_expected) = (timeline.is_ongoing(&latest), observations.expected.contains(&id));
         let deployment = self.deployment(system, observations);
-        let (summary, evidence) = self.account(system, deployment);
+        let (mut summary, evidence) = self.account(system, deployment);
+        let is_daily = deployment.is_none() && earlier.is_some_and(|earlier| self.is_daily(system, earlier));
+        summary += if is_daily { "; it was as slow from the same time a day before." } else { "." };
         let names = |nodes: &mut dyn Iterator<Item = usize>, most: usize| -> Vec<String> {
             let mut seen = BTreeSet::from([lead.cause, WHOLE]);
             nodes
@@ -189,7 +228,7 @@ impl<'a> Group<'a> {
             service: system.name(lead.cause).to_owned(),
             kind: lead.kind,
             state: if is_ongoing { State::Ongoing } else { State::Ended },
-            section: match (self.is_incident && !is_expected, is_ongoing) {
+            section: match (self.is_incident && !is_expected && !is_daily, is_ongoing) {
                 (true, true) => Section::Now,
                 (true, false) => Section::Earlier,
                 (false, _) => Section::WorthALook,
@@ -198,7 +237,7 @@ impl<'a> Group<'a> {
             confidence: if is_clear && doubts.is_empty() { Confidence::Strong } else { Confidence::Weak },
             score: self.score(system, deployment.is_some())
                 * if is_ongoing || self.is_incident { 1.0 } else { 0.5 },
-            start_ms: timeline.start_ms(latest.start),
+            start_ms: self.onset_ms(system),
             end_ms: (!is_ongoing).then(|| timeline.start_ms(latest.end)),
             occurrences: self.occurrences.len() as u32,
             is_expected,
@@ -209,7 +248,7 @@ impl<'a> Group<'a> {
         }
     }
 
-    /// The summary and the evidence.
+    /// The summary without its full stop, and the evidence.
     fn account(&self, system: &System<'_>, deployment: Option<&Deployment>) -> (String, Vec<Evidence>) {
         let (lead, timeline) = (self.lead, &system.timeline);
         let mut summary = lead.text.clone();
@@ -260,7 +299,7 @@ impl<'a> Group<'a> {
                 evidence.push(evidence_of(symptom));
             }
         }
-        (summary + ".", evidence)
+        (summary, evidence)
     }
 }
 
@@ -350,7 +389,7 @@ fn slow_statement(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
     for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
         *counts.entry(&system.traces.spans[span].name).or_insert(0.0) += 1.0;
     }
-    let text = format!("The most frequent slow call of {} is {}.", server.name, quote(largest(counts)?.0));
+    let text = format!("The most frequent slow call to {} is {}.", server.name, quote(largest(counts)?.0));
     Some(Evidence { text, ..evidence_of(symptom) })
 }
 

@@ -6,6 +6,7 @@
 
 mod blame;
 mod change;
+mod day_before;
 mod describe;
 mod detect;
 mod distinction;
@@ -38,7 +39,7 @@ const WORTH_A_LOOK_MAX: usize = 10;
 pub fn diagnose(observations: &Observations) -> Report {
     let mut notes = observations.notes.clone();
     let Some(timeline) = Timeline::new(observations) else { return Report { notes, ..Report::default() } };
-    let system = System::new(observations, timeline);
+    let mut system = System::new(observations, timeline);
     if system.is_truncated {
         notes.push("There are too many services or calls between them, so some were left out.".to_owned());
     }
@@ -50,6 +51,12 @@ pub fn diagnose(observations: &Observations) -> Report {
         ));
     }
     let mut symptoms = detect::symptoms(&system, observations);
+    let services = services::summaries(&system);
+    let earlier =
+        observations.day_before.as_deref().and_then(|one| Some(System::new(one, Timeline::new(one)?)));
+    if let Some(earlier) = &earlier {
+        day_before::detect(&mut system, earlier, &mut symptoms);
+    }
     let order = |a: &Symptom, b: &Symptom| {
         b.is_incident().cmp(&a.is_incident()).then(b.strength().total_cmp(&a.strength()))
     };
@@ -63,7 +70,7 @@ pub fn diagnose(observations: &Observations) -> Report {
         symptoms.iter_mut().filter_map(|symptom| blame::follow(&system, symptom)).collect();
     symptoms.extend(at_causes);
     explain::reassign(&system, &mut symptoms);
-    let mut findings = findings::rank(&system, observations, &symptoms);
+    let mut findings = findings::rank(&system, earlier.as_ref(), observations, &symptoms);
     let (count, mut shown) = (findings.len(), [0, 0]);
     findings.retain(|finding| {
         let is_minor = finding.section == Section::WorthALook && !finding.is_expected;
@@ -73,5 +80,5 @@ pub fn diagnose(observations: &Observations) -> Report {
     if findings.len() < count {
         notes.push(format!("Only the {} strongest of {count} findings are listed.", findings.len()));
     }
-    Report { findings, services: services::summaries(&system), notes }
+    Report { findings, services, notes }
 }

@@ -31,6 +31,8 @@ pub struct Observations {
     pub spans: Vec<Span>,
     /// Counts of all requests, if there are too many spans to read or only metrics tell of requests.
     pub aggregates: Option<Aggregates>,
+    /// Grid, spans and aggregates of some time around a day before the end. The spans may be those of one in so many traces.
+    pub day_before: Option<Box<Observations>>,
     pub logs: Vec<LogVolume>,
     pub messages: Vec<Message>,
     pub measures: Vec<Measure>,
@@ -101,6 +103,9 @@ pub struct Aggregates {
     pub requests: Vec<Requests>,
     pub calls: Vec<Calls>,
 }
+
+/// Name under which the less busy operations of a service count together.
+pub const OTHER_OPERATIONS: &str = "other operations";
 
 /// The requests and messages that a service has handled.
 #[derive(Clone, Debug, Default)]

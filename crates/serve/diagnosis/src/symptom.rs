@@ -101,7 +101,14 @@ impl Symptom {
 }
 
 /// A chart over the whole grid.
-pub fn chart(timeline: &Timeline, title: String, unit: Unit, values: Series, baseline: Option<f64>) -> Chart {
+pub fn chart(
+    timeline: &Timeline,
+    title: String,
+    unit: Unit,
+    mut values: Series,
+    baseline: Option<f64>,
+) -> Chart {
+    values.truncate(timeline.steps);
     let step_ms = (timeline.step_seconds * 1e3).round() as i64;
     Chart { title, unit, start_ms: timeline.start_ms(0), step_ms, values, baseline }
 }

@@ -15,7 +15,7 @@ const NODES_MAX: usize = 3_000;
 /// Edges beyond this number are left out.
 const EDGES_MAX: usize = 10_000;
 
-/// Requests or calls. A series that is unknown is empty.
+/// Requests or calls. A series that is unknown is empty. After detection, `day_before` may append one step to the others.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub count: Series,

@@ -30,6 +30,8 @@ pub struct Context<'a> {
     /// Time that the grid covers.
     pub range: TimeRange,
     pub now_ns: i64,
+    /// Whether the grid is that of the day before, of which only counts and means are compared.
+    pub is_day_before: bool,
     /// Oldest time that the tenant may read.
     oldest_ns: i64,
     notes: Mutex<BTreeSet<String>>,
@@ -40,7 +42,29 @@ pub struct Context<'a> {
 impl<'a> Context<'a> {
     pub fn new(reader: &'a Reader, grid: Grid, oldest_ns: i64, now_ns: i64) -> Self {
         let range = TimeRange::new(grid.start_ns, crate::grid::start_of(grid, grid.steps));
-        Self { reader, grid, range, now_ns, oldest_ns, notes: Mutex::default(), leases: Mutex::default() }
+        let (notes, leases) = Default::default();
+        Self { reader, grid, range, now_ns, is_day_before: false, oldest_ns, notes, leases }
+    }
+
+    /// A context for `grid`, if that lies before this one's and may be read.
+    pub fn of_day_before(&self, grid: Grid) -> Option<Self> {
+        let context =
+            Self { is_day_before: true, ..Self::new(self.reader, grid, self.oldest_ns, self.now_ns) };
+        (grid.start_ns >= self.oldest_ns.max(0) && context.range.end_ns <= self.range.start_ns)
+            .then_some(context)
+    }
+
+    /// Takes the memory of the day before, and those of its notes that say something new.
+    pub fn take_over(&self, day_before: Self) {
+        self.leases.lock().extend(day_before.leases.into_inner());
+        let mut notes = self.notes.lock();
+        let new: Vec<String> = day_before
+            .notes
+            .into_inner()
+            .difference(&notes)
+            .map(|note| format!("For the day before: {note}"))
+            .collect();
+        notes.extend(new);
     }
 
     pub fn unsettled_ns(&self) -> i64 {

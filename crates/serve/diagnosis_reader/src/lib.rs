@@ -114,6 +114,7 @@ async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request
         unsettled_ns: context.unsettled_ns(),
         spans: traffic.spans,
         aggregates: traffic.aggregates,
+        day_before: traffic.day_before,
         logs,
         messages: messages.into_iter().map(|group| group.message).collect(),
         measures,

@@ -6,14 +6,13 @@ use crate::identity;
 use crate::inventory::{Inventory, Scope, stem};
 use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX};
 use base::{ErrorKind, Result};
-use diagnosis::observations::{Calls, Grid, Name, PeerKind, Requests, Series};
+use diagnosis::observations::{Calls, Grid, Name, OTHER_OPERATIONS, PeerKind, Requests, Series};
 use model::{LabelsRef, MatchOp, Matcher, Signal};
 use query::promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most operations of a service. The less busy ones count together as [`OTHER_OPERATIONS`].
 const OPERATIONS_MAX: usize = 20;
-const OTHER_OPERATIONS: &str = "other operations";
 /// Most series of counts whose buckets are read, and most series of buckets.
 const COUNTERS_WITH_BUCKETS_MAX: usize = 200;
 const BUCKETS_MAX: usize = 5_000;
@@ -125,7 +124,7 @@ async fn read_family(
     let [sum, bucket] = ["sum", "bucket"].map(|suffix| format!("{}_{suffix}", family.histogram));
     let sums = increases(context, inventory, (&sum, family.conditions), SERIES_MAX).await?;
     let mut buckets = None;
-    if counts.series.len() <= COUNTERS_WITH_BUCKETS_MAX {
+    if counts.series.len() <= COUNTERS_WITH_BUCKETS_MAX && !context.is_day_before {
         buckets = match increases(context, inventory, (&bucket, family.conditions), BUCKETS_MAX).await {
             // Means tell of latency without them.
             Err(error) if error.kind() == ErrorKind::Limit => None,

@@ -1,6 +1,7 @@
 //! Decides how requests are read: from all spans, or from span metrics and a sample of traces.
 
 mod collector;
+mod day_before;
 mod sample;
 
 use crate::context::Context;
@@ -11,7 +12,7 @@ use crate::requests::{self, SERVER_FAMILIES, SPAN_FAMILIES};
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{Aggregates, Grid, Name, Requests, Series, Span};
+use diagnosis::observations::{Aggregates, Grid, Name, Observations, Requests, Series, Span};
 use model::{Matcher, Selection, Signal};
 use std::collections::BTreeSet;
 
@@ -25,7 +26,10 @@ const UNCOUNTED_SHARE_MAX: f64 = 0.2;
 #[derive(Default)]
 pub struct Traffic {
     pub spans: Vec<Span>,
+    /// Whether the spans are only examples of what `aggregates` count.
+    is_sample: bool,
     pub aggregates: Option<Aggregates>,
+    pub day_before: Option<Box<Observations>>,
 }
 
 /// The streams of spans in the scope.
@@ -40,11 +44,21 @@ struct Streams {
 /// Reads the requests, and the exceptions in the events of spans if these are read over the whole grid.
 pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<MessageGroup>)> {
     let streams = streams(context, inventory).await?;
-    let estimate = streams.as_ref().map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
+    let (mut traffic, exceptions) = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
+    traffic.day_before = Box::pin(day_before::read(context, inventory, streams.as_ref(), &traffic)).await;
+    Ok((traffic, exceptions))
+}
+
+async fn read_grid(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    streams: Option<&Streams>,
+) -> Result<(Traffic, Vec<MessageGroup>)> {
+    let estimate = streams.map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
     let longest = context.reader.limits.max_search_duration;
     // The baseline comes on top of the range that the limit is about.
     let may_scan = longest.is_zero() || context.range.length_ns() / 2 <= longest.ns() + context.grid.step_ns;
-    let scannable = streams.as_ref().filter(|_| may_scan);
+    let scannable = streams.filter(|_| may_scan);
     if let Some(streams) = scannable.filter(|streams| estimate <= streams.spans_max as f64) {
         match Box::pin(scan(context, inventory, streams, 1)).await {
             Err(error) if error.kind() == ErrorKind::Limit => {}
@@ -58,8 +72,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
     )
     .await;
     let (mut requests, calls) = (requests?, context.optional("The calls between services", calls)?);
-    if let Some(streams) = streams.as_ref().filter(|streams| !covers(context.grid, &requests, &streams.rows))
-    {
+    if let Some(streams) = streams.filter(|streams| !covers(context.grid, &requests, &streams.rows)) {
         let thinning = (estimate / streams.spans_max as f64).ceil().max(2.0);
         if may_scan && thinning <= THINNING_MAX {
             let thinned = Box::pin(scan(context, inventory, streams, thinning as u64)).await;
@@ -77,7 +90,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
     }
     requests.extend(requests::read(context, inventory, &SERVER_FAMILIES, &mut known).await?);
     let mut spans = Vec::new();
-    if let Some(streams) = &streams {
+    if let Some(streams) = streams {
         let sample = Box::pin(sample::read(context, inventory, streams)).await;
         spans = context.optional("Sample traces", sample)?.unwrap_or_default();
         context.note(format!(
@@ -86,7 +99,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
         ));
     }
     let aggregates = Aggregates { requests, calls: calls.unwrap_or_default() };
-    Ok((Traffic { spans, aggregates: Some(aggregates) }, Vec::new()))
+    Ok((Traffic { spans, is_sample: true, aggregates: Some(aggregates), day_before: None }, Vec::new()))
 }
 
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
@@ -146,5 +159,5 @@ async fn scan(
     }
     requests.extend(requests::read(context, inventory, &SERVER_FAMILIES, &mut known).await?);
     let aggregates = (!requests.is_empty()).then_some(Aggregates { requests, calls });
-    Ok((Traffic { spans, aggregates }, exceptions))
+    Ok((Traffic { spans, aggregates, ..Traffic::default() }, exceptions))
 }

@@ -1,5 +1,5 @@
 use super::*;
-use base::unit::{HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
 use diagnosis::observations::{Level, MeasureKind};
 use model::memory_store::MemoryStore;
 use model::span::{Link, Span};
@@ -149,6 +149,17 @@ async fn an_error_of_one_host_names_it() {
 }
 
 #[tokio::test]
+async fn a_stack_trace_without_a_level_is_an_error() {
+    let stack = "TypeError: no items\n    at Cart.total (/app/cart.js:1:40)";
+    for (detected, expected) in [("unknown", Level::Error), ("info", Level::Info)] {
+        let world = World::new();
+        let line = (START_NS, stack.into(), labels(&[("detected_level", detected)]));
+        world.append(Signal::Line, &[("service_name", "shop")], vec![line]).await;
+        assert_eq!(world.observe().await.messages[0].level, expected);
+    }
+}
+
+#[tokio::test]
 async fn filters_and_policies_keep_lines_out() {
     let mut world = World::new();
     world.errors("payroll", "prod").await;
@@ -251,6 +262,36 @@ async fn too_many_spans_are_sampled_as_whole_traces() {
         let parts = seen.spans.chunk_by(|a, b| a.trace_id == b.trace_id);
         assert!(parts.map(<[_]>::len).all(|count| count == 2));
     }
+}
+
+#[tokio::test]
+async fn an_old_fault_is_found_in_the_spans_or_metrics_of_the_day_before() {
+    let mut world = World::new();
+    for (start_ns, duration_ns) in [(START_NS - DAY_NS, 20 * MS_NS), (START_NS, 9 * SECOND_NS)] {
+        let one = |at: i64| {
+            let start_ns = start_ns + at * 10 * SECOND_NS;
+            Span { duration_ns, ..span(start_ns as u128, (1, 0), 2, start_ns) }
+        };
+        world.spans("shop", (0..360).map(one)).await;
+    }
+    let stream = |code| [("__name__", "http_requests_total"), ("job", "api"), ("code", code)];
+    for minutes in [-1440..-1380, -5..60] {
+        world.samples(&stream("200"), minutes.clone(), |minute| (minute + 1440) as f64 * 92.0).await;
+        world.samples(&stream("500"), minutes, |minute| (minute + 10).max(0) as f64 * 8.0).await;
+    }
+    let findings = world.reader.diagnose(&world.request).await.unwrap().report.findings;
+    let mut summaries: Vec<&str> = findings.iter().map(|one| one.summary.as_str()).collect();
+    summaries.sort_unstable();
+    assert_eq!(
+        summaries,
+        [
+            "api failed in 8% of its requests in the last 60 minutes, up from none at the same time a day before.",
+            "shop was slow: requests took 9 s on average in the last 60 minutes, up from 20 ms at the same time a day before."
+        ]
+    );
+
+    Arc::make_mut(&mut world.reader.limits).max_query_lookback = base::unit::Period(DAY_NS);
+    assert!(world.observe().await.day_before.is_none());
 }
 
 #[tokio::test]

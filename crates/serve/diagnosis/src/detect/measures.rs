@@ -18,6 +18,12 @@ const LOOP_SECONDS_MAX: f64 = 1_800.0;
 const LASTING_SECONDS_MIN: f64 = 120.0;
 /// Time for which a resource must have filled or been full before that is an incident. Batch jobs fill it for a while.
 const FULL_SECONDS_MIN: f64 = 600.0;
+/// Rise of a share that is more than noise, and the least rise of one that fills.
+const RISE_SHARES: (f64, f64) = (0.005, 0.05);
+/// Largest fall of a share that rises steadily.
+const SETBACK_SHARE_MAX: f64 = 0.03;
+/// A steady rise is an incident if it reaches the limit within this time.
+const UNTIL_FULL_SECONDS_MAX: f64 = 86_400.0;
 /// A sample of CPU usage tells of about this time before it.
 const SAMPLE_DELAY_SECONDS: f64 = 60.0;
 /// Share of the CPU usage that must be new for it to count as contention.
@@ -90,6 +96,34 @@ fn scale_of(kind: MeasureKind) -> (Unit, f64, f64) {
 fn median(values: &[f64], steps: &[Range<usize>]) -> f64 {
     let present = steps.iter().flat_map(|steps| &values[steps.clone()]).filter(|value| !value.is_nan());
     quantile(&mut present.copied().collect::<Vec<f64>>(), 0.5)
+}
+
+/// The time in which a share has risen steadily towards its limit. A test for a change takes the start of such a ramp for noise.
+fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
+    let first = values.iter().position(|value| !value.is_nan())?;
+    let level = median(values, &[timeline.present()]);
+    let (mut lowest, mut start) = (f64::INFINITY, timeline.steps);
+    for (step, value) in values.iter().enumerate().skip(first + 1).rev() {
+        // A share that has fallen before is freed now and then, as memory is by garbage collection.
+        if *value > lowest + SETBACK_SHARE_MAX {
+            return None;
+        }
+        if *value < lowest - RISE_SHARES.0 {
+            (lowest, start) = (*value, step);
+        }
+    }
+    let (steps, rise) = (start..timeline.steps, level - lowest);
+    let seconds = timeline.seconds_of(&steps);
+    let is_filling = rise >= RISE_SHARES.1.max(1.0 - level)
+        && seconds >= FULL_SECONDS_MIN
+        && (1.0 - level) / rise * seconds <= UNTIL_FULL_SECONDS_MAX;
+    let baseline = std::iter::once(first..start).collect();
+    is_filling.then_some(Episode {
+        steps,
+        baseline,
+        significance: 2.0 * SIGNIFICANCE_STRONG,
+        is_recurring: false,
+    })
 }
 
 impl Workload<'_> {
@@ -195,7 +229,17 @@ impl Workload<'_> {
                 let steps = start.min(timeline.present().start)..timeline.steps;
                 episodes.push(Episode { steps, significance: SIGNIFICANCE_STRONG, ..Episode::default() });
             }
-            symptoms.extend(episodes.into_iter().map(|episode| self.describe(measure, &values, episode)));
+            let mut own: Vec<Symptom> =
+                episodes.into_iter().map(|episode| self.describe(measure, &values, episode)).collect();
+            let is_ongoing = |one: &Symptom| timeline.is_ongoing(&one.episode.steps);
+            if is_full
+                && !own.iter().any(|one| is_ongoing(one) && one.is_incident())
+                && let Some(episode) = steady_rise(timeline, &values)
+            {
+                own.retain(|one| one.episode.steps.end <= episode.steps.start);
+                own.push(self.describe(measure, &values, episode));
+            }
+            symptoms.extend(own);
         }
     }
 

@@ -92,6 +92,9 @@ fn odd_observations_cause_no_panic() {
             for seed in 0..rounds {
                 let mut observations = sample.clone();
                 spoil(&mut observations, &mut Random::new(seed));
+                let mut earlier = Observations { spans: observations.spans.clone(), ..sample.clone() };
+                spoil(&mut earlier, &mut Random::new(!seed));
+                observations.day_before = Some(Box::new(earlier));
                 diagnose(&observations);
             }
         }

@@ -133,6 +133,82 @@ fn the_slow_statement_is_named() {
 }
 
 #[test]
+fn the_onset_is_that_of_the_first_slow_span() {
+    let mut observations = nothing();
+    trace(&mut observations, "web", |step, _| vec![("SELECT stock", if step < ONSET { 20 } else { 9_000 })]);
+    observations.spans.iter_mut().for_each(|span| span.start_ns += 11_000_000_000);
+    assert_eq!(diagnose(&observations).findings[0].start_ms, ONSET as i64 * 15_000 + 11_000);
+}
+
+/// Makes `earlier` the day before. Its grid ends five minutes after the time of day at which that of `today` does.
+fn after(mut earlier: Observations, today: Observations) -> Vec<Finding> {
+    earlier.grid.start_ns = 20 * STEP_NS - 86_400_000_000_000;
+    earlier.spans.iter_mut().for_each(|span| span.start_ns += earlier.grid.start_ns);
+    diagnose(&Observations { day_before: Some(Box::new(earlier)), ..today }).findings
+}
+
+/// A service whose statement takes `ms` from the step `at`, and 20 ms before.
+fn querying(at: usize, ms: i64) -> Observations {
+    let mut observations = nothing();
+    trace(&mut observations, "web", |step, _| vec![("SELECT stock", if step < at { 20 } else { ms })]);
+    observations
+}
+
+#[test]
+fn slowness_that_is_older_than_the_data_is_compared_with_the_day_before() {
+    let findings = after(querying(0, 20), querying(0, 9_000));
+    assert_eq!(heads(&findings), [("postgresql", Kind::Latency, Section::Now)]);
+    let Finding { summary, evidence, chart, start_ms, .. } = &findings[0];
+    assert!(summary.ends_with("up from 20 ms at the same time a day before."), "{summary}");
+    assert!(evidence.iter().any(|it| it.text.ends_with("postgresql is “SELECT stock”.")));
+    assert_eq!((chart.values.len(), *start_ms), (STEPS, 0));
+
+    assert!(after(nothing(), querying(0, 9_000)).is_empty());
+    assert!(after(querying(0, 8_000), querying(0, 9_000)).is_empty());
+    assert!(after(querying(STEPS - 20, 9_000), querying(0, 3_000)).is_empty(), "a daily peak");
+    assert!(after(querying(0, 20), querying(0, 150)).is_empty());
+    for onset in [15, 25, 35, 45, 80] {
+        let findings = after(querying(0, 20), querying(onset, 9_000));
+        assert_eq!((findings.len(), findings[0].start_ms), (1, onset as i64 * 15_000));
+    }
+}
+
+#[test]
+fn operations_are_compared_with_themselves_a_day_before() {
+    let day = |operations: [(&str, f64, f64, f64); 2]| {
+        let one = |(name, count, failed, mean): (&str, f64, f64, f64)| Requests {
+            operation: name.into(),
+            failed: vec![failed; STEPS],
+            seconds: vec![count * mean; STEPS],
+            ..requests("shop", vec![count; STEPS])
+        };
+        let aggregates = Aggregates { requests: operations.map(one).into(), calls: Vec::new() };
+        Observations { aggregates: Some(aggregates), ..nothing() }
+    };
+    let (list, export) = (("list", 100.0, 0.0, 0.02), ("export", 2.0, 0.0, 3.0));
+    let findings = |today| after(day([list, export]), day(today));
+    assert!(findings([list, ("export", 100.0, 0.0, 3.0)]).is_empty(), "another mix");
+    assert!(findings([list, ("import", 100.0, 9.0, 30.0)]).is_empty(), "a new operation");
+    assert_eq!(
+        heads(&findings([("list", 100.0, 0.0, 2.0), export])),
+        [("shop", Kind::Latency, Section::Now)]
+    );
+    let failing = findings([("list", 100.0, 15.0, 0.02), export]);
+    assert_eq!(heads(&failing), [("shop", Kind::Errors, Section::Now)]);
+    assert!(failing[0].summary.ends_with("up from none at the same time a day before."), "{failing:?}");
+}
+
+#[test]
+fn slowness_that_began_at_the_same_time_a_day_before_is_no_incident() {
+    let section = |earlier| after(earlier, querying(80, 900))[0].section;
+    assert_eq!(section(querying(60, 900)), Section::WorthALook);
+    assert_eq!(section(querying(68, 800)), Section::WorthALook);
+    assert_eq!(section(querying(60, 200)), Section::Now);
+    assert_eq!(section(querying(0, 900)), Section::Now);
+    assert_eq!(section(nothing()), Section::Now);
+}
+
+#[test]
 fn a_burst_of_a_few_requests_is_not_listed() {
     let findings = |at| {
         let aggregates =
@@ -153,6 +229,12 @@ fn a_resource_that_became_full_and_stays_so_is_an_incident() {
     assert_eq!(section(MeasureKind::Saturation, "disk", jump(0.5, 60, 0.97)), Section::Now);
     assert_eq!(section(MeasureKind::Saturation, "disk", jump(0.5, 100, 0.97)), Section::WorthALook);
     assert_eq!(section(MeasureKind::Saturation, "disk", vec![0.97; STEPS]), Section::WorthALook);
+    let ramp = |from: f64, to: f64, period: usize| -> Series {
+        (0..STEPS).map(|step| from + (to - from) * (step % period) as f64 / period as f64).collect()
+    };
+    assert_eq!(section(MeasureKind::Saturation, "disk", ramp(0.65, 0.96, STEPS)), Section::Now);
+    assert_eq!(section(MeasureKind::Saturation, "disk", ramp(0.95, 0.96, STEPS)), Section::WorthALook);
+    assert_eq!(section(MeasureKind::Saturation, "memory", ramp(0.8, 0.96, STEPS / 2)), Section::WorthALook);
     assert_eq!(section(MeasureKind::Other, "cpu_percent", jump(22.0, 60, 95.0)), Section::Now);
     assert_eq!(section(MeasureKind::Other, "connections", jump(22.0, 60, 95.0)), Section::WorthALook);
 }

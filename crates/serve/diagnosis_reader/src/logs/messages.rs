@@ -42,6 +42,8 @@ const VARIANT_BYTES: usize = 350;
 struct Variant {
     text: String,
     fingerprint: Option<u64>,
+    /// Whether it is an error though its detected level does not say so, as a crash is.
+    is_unmarked_error: bool,
     /// Stages of LogQL that find its exception.
     filters: Option<String>,
     /// Step of each line.
@@ -214,7 +216,11 @@ impl ServiceLines {
         of_exception.for_each(|(_, value)| push_words(buffer, value));
         let mut bytes = 2 * size_of::<u16>();
         let variant = self.variants.entry(model::stream::fingerprint(buffer)).or_insert_with(|| {
-            let exception = Exception::of_log(&String::from_utf8_lossy(row.body), row.metadata.iter());
+            let line = String::from_utf8_lossy(row.body);
+            let exception = Exception::of_log(&line, row.metadata.iter());
+            let has_level = matches!(row.metadata.get(DETECTED_LEVEL), Some("warn" | "info" | "debug"));
+            let is_unmarked_error =
+                !has_level && (exception.language.is_some() || exceptions::has_error_level(&line));
             let is_exception = !exception.kind.is_empty() || !exception.frames.is_empty();
             let mut text = exception.title();
             text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
@@ -227,6 +233,7 @@ impl ServiceLines {
             Variant {
                 text,
                 fingerprint,
+                is_unmarked_error,
                 filters,
                 steps: Vec::new(),
                 traces: Examples::default(),
@@ -301,7 +308,7 @@ impl ServiceLines {
             (service.clone(), first.text.clone(), first.fingerprint.is_some());
         let message = Message {
             service,
-            level,
+            level: if first.is_unmarked_error { Level::Error } else { level },
             is_exception,
             text,
             count,

@@ -78,7 +78,7 @@ impl Recipe {
 
 const CPU: &str = "CPU usage";
 const MEMORY: &str = "memory usage";
-const MEMORY_LIMIT: &str = "memory limit";
+const MEMORY_LIMIT: &str = "usage of the memory limit";
 const POOL: &str = "connection pool";
 const RESTARTS: &str = "restarts";
 const OOM_KILLS: &str = "OOM kills";
@@ -122,7 +122,7 @@ pub const RECIPES: &[Recipe] = &[
     sum(MemoryBytes, MEMORY, Process, "go_memory_used", Gauge),
     sum(Saturation, "CPU throttling", Container, "container_cpu_cfs_throttled_periods", Rate)
         .by(Formula::Share("container_cpu_cfs_periods", &[])),
-    sum(Saturation, "CPU limit", Pod, "k8s_pod_cpu_limit_utilization", Gauge),
+    sum(Saturation, "usage of the CPU limit", Pod, "k8s_pod_cpu_limit_utilization", Gauge),
     sum(Saturation, MEMORY_LIMIT, Container, WORKING_SET, Gauge)
         .by(Formula::Share("kube_pod_container_resource_limits", &[("resource", Equal, "memory")])),
     share(MEMORY_LIMIT, Container, WORKING_SET, "container_spec_memory_limit"),

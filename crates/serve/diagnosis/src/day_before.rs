@@ -1,0 +1,230 @@
+//! Compares requests with the same time a day before. That finds a problem which is older than the grid, and tells a daily job from a
+//! new problem.
+//!
+//! The totals of the day before become one more step of each series, after the end of the grid. An episode with that step as its baseline
+//! is followed to its cause like any other.
+
+use crate::change::{Episode, SIGNIFICANCE_STRONG, contrast_of_shares};
+use crate::describe::{describe, load_of};
+use crate::observations::{OTHER_OPERATIONS, PeerKind, Series};
+use crate::report::Kind;
+use crate::symptom::{Subject, Symptom};
+use crate::system::{Edge, Load, Node, System};
+use crate::timeline::{ratio, total};
+use std::ops::Range;
+
+const DAY_MS: i64 = 86_400_000;
+/// Least ratio and least rise of the mean duration, and of the failed share. Days differ more than minutes do, so both are high.
+const SLOWER: (f64, f64) = (4.0, 0.25);
+const MORE_FAILURES: (f64, f64) = (5.0, 0.05);
+/// Time for which there must be data today.
+const LASTING_SECONDS_MIN: f64 = 600.0;
+/// Parts of today's data, and the number of the last ones that must each show the problem. The first third may be healthy, because
+/// that third decides which spans are slow, and so hides an onset in it from the other detectors.
+const PARTS: (usize, usize) = (6, 4);
+/// Healthy requests at the start of the data that show an onset.
+const HEALTHY_REQUESTS_MIN: f64 = 20.0;
+/// Requests that a part needs for a level.
+const PART_REQUESTS_MIN: f64 = 3.0;
+/// Requests that the day before needs if only their mean is known. Fewer may lack the rare slow ones by chance.
+const MEAN_REQUESTS_MIN: f64 = 200.0;
+/// Significance is capped, so that a problem that has just begun ranks before an old one.
+const SIGNIFICANCE_MAX: f64 = 2.0 * SIGNIFICANCE_STRONG;
+/// Time by which the start of a daily job may differ between days.
+const JITTER_SECONDS: f64 = 300.0;
+/// Ratio by which the added time of a daily job may differ between days.
+const JOB_FACTOR_MAX: f64 = 2.0;
+
+/// Adds the symptoms of requests that have been much worse than a day before for most of the data.
+pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<Symptom>) {
+    let (timeline, mut found) = (system.timeline, Vec::new());
+    let steps = system.first_step()..timeline.steps;
+    if timeline.seconds_of(&steps) < LASTING_SECONDS_MIN {
+        return;
+    }
+    for (id, node) in system.services().filter(|(_, node)| node.is_instrumented()) {
+        let Some(old) = same_node(system, id, earlier) else { continue };
+        for sign in [Kind::Errors, Kind::Latency] {
+            let has_onset = |one: &Symptom| {
+                (one.node, one.sign) == (id, sign)
+                    && one.is_incident()
+                    && !one.episode.baseline.is_empty()
+                    && timeline.is_ongoing(&one.episode.steps)
+            };
+            let judge = |operation| {
+                let subject = Subject::Requests(id, operation);
+                Some((subject, sign, episode(system, earlier, subject, sign, &steps)?))
+            };
+            let mut own: Vec<_> = (0..node.operations.len()).filter_map(|index| judge(Some(index))).collect();
+            // The mix of operations differs between days, so a whole service counts only beside one of them.
+            if !own.is_empty() || node.operations.is_empty() && old.operations.is_empty() {
+                own.extend(judge(None));
+            }
+            if !own.is_empty() && !symptoms.iter().any(has_onset) {
+                found.extend(own);
+            }
+        }
+    }
+    if !found.is_empty() {
+        append_totals(system, earlier);
+    }
+    for (subject, sign, episode) in found {
+        symptoms.retain(|one| (one.subject, one.sign) != (subject, sign) || !one.episode.baseline.is_empty());
+        symptoms.push(Symptom {
+            is_harmful: true,
+            severity: 0.5,
+            ..describe(system, subject, sign, episode)
+        });
+    }
+}
+
+/// Whether slowness that goes on began at the same time a day before, and was about as strong.
+pub fn is_daily(system: &System<'_>, earlier: &System<'_>, symptom: &Symptom) -> bool {
+    let (subject, episode, timeline) = (symptom.subject, &symptom.episode, &earlier.timeline);
+    let Some((load, old)) = load_of(system, subject).zip(same_load(system, subject, earlier)) else {
+        return false;
+    };
+    let step_of =
+        |step| timeline.step_at(system.timeline.start_ms(step).checked_sub(DAY_MS)?.checked_mul(1_000_000)?);
+    let Some((start, end)) = step_of(episode.steps.start).zip(step_of(episode.steps.end)) else {
+        return false;
+    };
+    let jitter = timeline.steps_in(JITTER_SECONDS);
+    let (usual, mean) = episode.levels(&load.seconds, &load.count);
+    let added = |steps: Range<usize>| Some((level(old, Kind::Latency, &steps)? - usual) / (mean - usual));
+    let is_alike = |shift: usize| {
+        added(start + shift..(end + shift + 1).min(timeline.steps))
+            .is_some_and(|added| (1.0 / JOB_FACTOR_MAX..JOB_FACTOR_MAX).contains(&added))
+    };
+    // Without an onset, the day before may have had a long incident.
+    added(0..start.saturating_sub(jitter)).is_some_and(|added| added < 0.2)
+        && [0, jitter].into_iter().any(is_alike)
+}
+
+fn same_node<'a>(system: &System<'_>, node: usize, earlier: &'a System<'_>) -> Option<&'a Node> {
+    Some(&earlier.nodes[earlier.node_id(system.name(node))?]).filter(|node| node.is_instrumented())
+}
+
+fn same_edge<'a>(system: &System<'_>, edge: &Edge, earlier: &'a System<'_>) -> Option<&'a Edge> {
+    let mut edges = earlier.outgoing(earlier.node_id(system.name(edge.client))?).map(|(_, old)| old);
+    edges.find(|old| {
+        earlier.name(old.server) == system.name(edge.server)
+            && (old.kind == PeerKind::Queue) == (edge.kind == PeerKind::Queue)
+    })
+}
+
+fn same_load<'a>(system: &System<'_>, subject: Subject, earlier: &'a System<'_>) -> Option<&'a Load> {
+    match subject {
+        Subject::Requests(node, None) => Some(&same_node(system, node, earlier)?.requests),
+        Subject::Requests(node, Some(index)) => {
+            let name = &system.nodes[node].operations[index].0;
+            let mut operations = same_node(system, node, earlier)?.operations.iter();
+            operations.find(|(old, _)| old == name && **name != *OTHER_OPERATIONS).map(|(_, load)| load)
+        }
+        Subject::Calls(edge) => Some(&same_edge(system, &system.edges[edge], earlier)?.calls),
+        Subject::Statement | Subject::Other => None,
+    }
+}
+
+/// The failed share or the mean duration; `None` if there are too few requests or no durations.
+fn level(load: &Load, sign: Kind, steps: &Range<usize>) -> Option<f64> {
+    let (sums, count) =
+        (if sign == Kind::Errors { &load.failed } else { &load.seconds }, total(&load.count, steps));
+    (count >= PART_REQUESTS_MIN && !sums.is_empty()).then(|| total(sums, steps) / count)
+}
+
+/// The first step of a problem that fills the last parts of `data`.
+fn onset(load: &Load, data: &Range<usize>, is_worse: &dyn Fn(&Range<usize>) -> bool) -> Option<usize> {
+    let bound = |part: usize| data.start + data.len() * part / PARTS.0;
+    let healthy = (0..PARTS.0).rfind(|part| !is_worse(&(bound(*part)..bound(part + 1))));
+    if healthy.is_some_and(|part| part >= PARTS.0 - PARTS.1) {
+        return None;
+    }
+    let first = bound(healthy.unwrap_or(0));
+    // A window grows until it has enough requests to be judged.
+    let window = |start: usize| {
+        let end = (start + 1..data.end).find(|end| total(&load.count, &(start..*end)) >= PART_REQUESTS_MIN);
+        start..end.unwrap_or(data.end)
+    };
+    let start = (first..data.end).find(|start| is_worse(&window(*start)))?;
+    Some(if total(&load.count, &(first..start)) >= HEALTHY_REQUESTS_MIN { start } else { first })
+}
+
+/// The time in which a subject was so much worse than a day before that it is an incident. It ends with `data`.
+fn episode(
+    system: &System<'_>,
+    earlier: &System<'_>,
+    subject: Subject,
+    sign: Kind,
+    data: &Range<usize>,
+) -> Option<Episode> {
+    let (load, old) = (load_of(system, subject)?, same_load(system, subject, earlier)?);
+    let all = 0..earlier.timeline.steps;
+    // The last third is nearest to the present time of day, at which a daily peak may have begun.
+    let usual = level(old, sign, &all)?.max(level(old, sign, &(all.end * 2 / 3..all.end)).unwrap_or(0.0));
+    let (factor, rise) = if sign == Kind::Errors { MORE_FAILURES } else { SLOWER };
+    let is_worse = |steps: &Range<usize>, share: f64| {
+        level(load, sign, steps)
+            .is_some_and(|level| level >= share * factor * usual && level - usual >= share * rise)
+    };
+    let steps = &(onset(load, data, &|steps| is_worse(steps, 0.5))?..data.end);
+    if !is_worse(steps, 1.0) || !is_worse(&system.timeline.present(), 0.5) {
+        return None;
+    }
+    let (count, old_count) = (total(&load.count, steps), total(&old.count, &all));
+    let significance = if sign == Kind::Errors {
+        contrast_of_shares((usual * old_count, old_count), (total(&load.failed, steps), count))
+    } else if load.slow.is_empty() || old.slow.is_empty() {
+        SIGNIFICANCE_STRONG * old_count / MEAN_REQUESTS_MIN
+    } else {
+        let limit = (usual * level(load, sign, steps)?).sqrt();
+        let slow = |system: &System<'_>, load: &Load, steps: &Range<usize>| {
+            let spans = load.spans.iter().filter(|span| steps.contains(&system.traces.steps[**span]));
+            spans.filter(|span| system.traces.seconds(**span) > limit).count() as f64
+        };
+        contrast_of_shares((slow(earlier, old, &all), old_count), (slow(system, load, steps), count))
+    };
+    (significance >= SIGNIFICANCE_STRONG).then(|| Episode {
+        steps: steps.clone(),
+        baseline: std::iter::once(data.end..data.end + 1).collect(),
+        significance: significance.min(SIGNIFICANCE_MAX),
+        is_recurring: false,
+    })
+}
+
+/// Appends the total of `old`. Without it, the total of the series itself times `scale` stands in, so that it seems unchanged.
+fn append(series: &mut Series, old: Option<&Series>, scale: f64) {
+    if !series.is_empty() {
+        series.push(old.map_or_else(|| scale * series.iter().sum::<f64>(), |old| old.iter().sum()));
+    }
+}
+
+fn append_load(load: &mut Load, old: Option<&Load>, scale: f64) {
+    append(&mut load.count, old.map(|old| &old.count), scale);
+    append(&mut load.failed, old.map(|old| &old.failed), scale);
+    append(&mut load.seconds, old.map(|old| &old.seconds), scale);
+}
+
+fn append_totals(system: &mut System<'_>, earlier: &System<'_>) {
+    let count = |node: &Node| node.requests.count.iter().sum::<f64>();
+    for id in 0..system.nodes.len() {
+        let old = same_node(system, id, earlier);
+        let scale = old.map_or(1.0, |old| ratio(count(old), count(&system.nodes[id])));
+        for index in 0..system.nodes[id].operations.len() {
+            let old = same_load(system, Subject::Requests(id, Some(index)), earlier);
+            append_load(&mut system.nodes[id].operations[index].1, old, scale);
+        }
+        for edge in system.nodes[id].outgoing.clone() {
+            let old = same_edge(system, &system.edges[edge], earlier);
+            let edge = &mut system.edges[edge];
+            append_load(&mut edge.calls, old.map(|old| &old.calls), scale);
+            append_load(&mut edge.gaps, old.map(|old| &old.gaps), scale);
+            append(&mut edge.lost, old.map(|old| &old.lost), scale);
+            append(&mut edge.callers, old.map(|old| &old.callers), scale);
+        }
+        let node = &mut system.nodes[id];
+        append_load(&mut node.requests, old.map(|old| &old.requests), scale);
+        append(&mut node.own_seconds, old.map(|old| &old.own_seconds), scale);
+        append(&mut node.own_failed, old.map(|old| &old.own_failed), scale);
+    }
+}
