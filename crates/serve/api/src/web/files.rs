@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-b728113cf846";
+pub const VERSION: &str = "v-513618d70ddf";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
