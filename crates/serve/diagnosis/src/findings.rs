@@ -21,6 +21,8 @@ const CANDIDATES_MAX: usize = 3;
 const ONSET_SYMPTOMS_MAX: usize = 3;
 /// A deployment is named if a problem began at most this long after it.
 const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
+/// The same for a delay of the network. New pods have it at once or not at all, whereas a leak or a rare path takes its time.
+const NETWORK_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
 /// Episodes that are closer are one occurrence.
 const PAUSE_SECONDS_MIN: f64 = 60.0;
 /// Significance that a finding needs while it goes on, and after it has ended.
@@ -165,7 +167,9 @@ impl<'a> Group<'a> {
     fn deployment<'o>(&self, system: &System<'_>, observations: &'o Observations) -> Option<&'o Deployment> {
         let timeline = &system.timeline;
         let start = self.latest().start.min(self.lead.episode.steps.start);
-        let earliest = timeline.start_ms(start) - (DEPLOYMENT_SECONDS_MAX * 1e3) as i64;
+        let is_network = self.lead.kind == Kind::Network;
+        let seconds = if is_network { NETWORK_DEPLOYMENT_SECONDS_MAX } else { DEPLOYMENT_SECONDS_MAX };
+        let earliest = timeline.start_ms(start) - (seconds * 1e3) as i64;
         let times = earliest..timeline.start_ms(start + timeline.steps_in(PAUSE_SECONDS_MIN) + 1);
         let own = observations.deployments.iter().filter(|one| *one.service == *system.name(self.lead.cause));
         let has_onset = !self.lead.episode.is_against_day_before();

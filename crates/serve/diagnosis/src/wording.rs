@@ -6,6 +6,8 @@ use std::ops::Range;
 
 /// Characters of a message that are quoted.
 const QUOTE_CHARS_MAX: usize = 160;
+/// Hexadecimal digits of a span id, which is the shortest id that is replaced.
+const ID_DIGITS_MIN: usize = 16;
 
 /// A number with two or three significant digits.
 pub fn number(value: f64) -> String {
@@ -61,4 +63,16 @@ pub fn quote(text: &str) -> String {
         Some((end, _)) => format!("“{}…”", &line[..end]),
         None => format!("“{line}”"),
     }
+}
+
+/// Quotes a log line that stands for many. Its leading time and its ids belong to one of them, and would push the message out.
+pub fn quote_line(text: &str) -> String {
+    let is_time = |word: &&str| {
+        word.matches([':', '-', '/']).count() >= 2
+            && word.chars().all(|c| c.is_ascii_digit() || "-:/.,+TZ[]".contains(c))
+    };
+    let is_id = |word: &str| word.len() >= ID_DIGITS_MIN && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let words = text.trim().lines().next().unwrap_or_default().split_whitespace().skip_while(is_time);
+    let words: Vec<&str> = words.map(|word| if is_id(word) { "<id>" } else { word }).collect();
+    if words.is_empty() { quote(text) } else { quote(&words.join(" ")) }
 }

@@ -7,7 +7,7 @@ use crate::report::{Kind, Unit};
 use crate::symptom::{Symptom, chart};
 use crate::system::System;
 use crate::timeline::{first_step, ratio};
-use crate::wording::{counted, quote, window};
+use crate::wording::{counted, quote_line, window};
 
 /// Least ratio of rates that is reported, and the least for an incident: known errors come and go with their clients.
 const FACTOR: f64 = 3.0;
@@ -25,9 +25,9 @@ pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symp
         for episode in episodes(system, node, &counts) {
             let verb = if message.is_exception { "threw" } else { "logged" };
             let what =
-                format!("{verb} {} {}", quote(&message.text), counted(episode.during(&counts), "time"));
+                format!("{verb} {} {}", quote_line(&message.text), counted(episode.during(&counts), "time"));
             let mut symptom = describe(system, node, &what, &counts, episode);
-            symptom.chart.title = format!("{} in {}", quote(&message.text), message.service);
+            symptom.chart.title = format!("{} in {}", quote_line(&message.text), message.service);
             symptom.query = message.query.clone().or(symptom.query);
             symptom.trace_ids.clone_from(&message.trace_ids);
             if message.level != Level::Error {

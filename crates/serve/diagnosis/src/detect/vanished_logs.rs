@@ -8,7 +8,7 @@ use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom, chart};
 use crate::system::System;
 use crate::timeline::{Timeline, first_step, largest, ratio, ratios, total};
-use crate::wording::{amount, quote, window};
+use crate::wording::{amount, quote_line, window};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -185,7 +185,7 @@ impl<'a> Logger<'a> {
         let deficit =
             |index: usize| (self.patterns[index], -episode.excess(&self.lines(&(index..index + 1)), due));
         let (message, _) = largest(family.clone().map(deficit))?;
-        let quoted = quote(&message.text);
+        let quoted = quote_line(&message.text);
         let text = format!(
             "{} skipped the log line {quoted} in {} of cases {}, though its requests went on",
             message.service,

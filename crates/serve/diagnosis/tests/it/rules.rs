@@ -59,6 +59,13 @@ fn a_skipped_statement_is_found_though_its_arguments_vary() {
 }
 
 #[test]
+fn a_quoted_line_has_neither_its_time_nor_its_ids() {
+    let line = "2026-01-05 17:43:34.034 INFO  trace: 39989b32d9a3b7ec09f10055c1eb1b59 paid at 10:00:00";
+    let summary = &logging(&[("cache read", 50.0, 50.0), (line, 20.0, 8.0)])[0].summary;
+    assert!(summary.contains("“INFO trace: <id> paid at 10:00:00”"), "{summary}");
+}
+
+#[test]
 fn other_arguments_and_lost_logs_are_no_skipped_statement() {
     let cache = ("cache read", 50.0, 50.0);
     assert!(logging(&[cache, ("paid by card", 20.0, 2.0), ("paid by bill", 0.0, 18.0)]).is_empty());
@@ -237,4 +244,24 @@ fn a_resource_that_became_full_and_stays_so_is_an_incident() {
     assert_eq!(section(MeasureKind::Saturation, "memory", ramp(0.8, 0.96, STEPS / 2)), Section::WorthALook);
     assert_eq!(section(MeasureKind::Other, "cpu_percent", jump(22.0, 60, 95.0)), Section::Now);
     assert_eq!(section(MeasureKind::Other, "connections", jump(22.0, 60, 95.0)), Section::WorthALook);
+}
+
+#[test]
+fn a_delay_of_the_network_cites_only_a_deployment_right_before_it() {
+    let cites = |steps_before: usize| {
+        let mut observations = nothing();
+        trace(&mut observations, "web", |step, _| vec![("stock", if step < ONSET { 3 } else { 900 })]);
+        let at_ns = (ONSET - steps_before) as i64 * STEP_NS;
+        let deployment = |service: &str| Deployment {
+            service: service.into(),
+            version: "2.0.1".into(),
+            at_ns,
+            ..Deployment::default()
+        };
+        observations.deployments = vec![deployment("web"), deployment("stock")];
+        let finding = diagnose(&observations).findings.remove(0);
+        assert_eq!(finding.kind, Kind::Network);
+        finding.summary.contains("2.0.1")
+    };
+    assert_eq!([cites(4), cites(40)], [true, false]);
 }
