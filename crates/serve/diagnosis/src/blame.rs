@@ -2,6 +2,8 @@
 //!
 //! Failures and time are followed down to the callees, and changes of traffic up to the callers. Each step compares the symptom's
 //! episode with its baseline, so a problem of another time explains nothing.
+//!
+//! A walk ends, because each cycle among the methods of [`Walk`] passes through [`Walk::enter`], which admits a node only once.
 
 use crate::change::Episode;
 use crate::describe::{describe, load_of};
@@ -143,8 +145,11 @@ impl<'a> Walk<'a> {
         }
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
         if mean > 2.0 * usual && !episode.baseline.is_empty() {
+            if self.is_multiplied_more_than_slow(edge) && !self.is_retried(edge) {
+                return verdict(edge.client, Kind::Retries, subject, Kind::Retries);
+            }
             // The client gave up on calls that the server completed.
-            return self.slow_calls(id);
+            return self.delayed_calls(id);
         }
         self.candidates.push(edge.client);
         verdict(edge.server, Kind::Errors, subject, Kind::Errors)
@@ -193,12 +198,30 @@ impl<'a> Walk<'a> {
         ratio(calls, usual)
     }
 
+    fn is_multiplied_more_than_slow(&self, edge: &Edge) -> bool {
+        let (usual, mean) = self.episode.levels(&edge.calls.seconds, &edge.calls.count);
+        self.multiple(edge) >= MULTIPLE_MIN.max(ratio(mean, usual))
+    }
+
+    /// Whether the additional calls only replace failed ones.
+    fn is_retried(&self, edge: &Edge) -> bool {
+        let (usual, share) = self.episode.levels(&edge.calls.failed, &edge.calls.count);
+        share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < 1.2
+    }
+
+    /// Follows the time that an edge adds to its client's requests, by more calls or by longer ones.
     fn slow_calls(&mut self, id: usize) -> Verdict {
+        if self.is_multiplied_more_than_slow(&self.system.edges[id]) {
+            self.multiplied_calls(id)
+        } else {
+            self.delayed_calls(id)
+        }
+    }
+
+    /// Follows the time that each call takes longer.
+    fn delayed_calls(&mut self, id: usize) -> Verdict {
         let (edge, episode) = (&self.system.edges[id], self.episode);
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
-        if self.multiple(edge) >= MULTIPLE_MIN.max(ratio(mean, usual)) {
-            return self.multiplied_calls(id);
-        }
         if !self.system.nodes[edge.server].is_instrumented() {
             return self.peer(id, Kind::Latency);
         }
@@ -285,9 +308,8 @@ impl<'a> Walk<'a> {
 
     /// Retries that only replace failed calls are the server's problem. If more calls succeed too, the client sends too many.
     fn multiplied_calls(&mut self, id: usize) -> Verdict {
-        let (edge, episode) = (&self.system.edges[id], self.episode);
-        let (usual, share) = episode.levels(&edge.calls.failed, &edge.calls.count);
-        if share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < 1.2 {
+        let edge = &self.system.edges[id];
+        if self.is_retried(edge) {
             return self.failed_calls(id);
         }
         verdict(edge.client, Kind::Retries, Subject::Calls(id), Kind::Retries)

@@ -2,7 +2,7 @@
 
 use crate::generator::incident;
 use crate::generator::random::Random;
-use diagnosis::observations::{Grid, Series};
+use diagnosis::observations::{Aggregates, Calls, Grid, Requests, Series};
 use diagnosis::{Observations, diagnose};
 
 const ODD_NUMBERS: [f64; 8] = [f64::NAN, f64::INFINITY, f64::NEG_INFINITY, f64::MAX, -1.0, 0.0, 1e-300, 1e18];
@@ -99,4 +99,40 @@ fn odd_observations_cause_no_panic() {
             }
         }
     }
+}
+
+/// Three services that call each other and themselves, and whose figures all jump by unrelated factors.
+fn tangle(random: &mut Random) -> Observations {
+    const STEPS: usize = 40;
+    let jump = |[before, after]: [f64; 2]| -> Series {
+        (0..STEPS).map(|step| if step < STEPS - 12 { before } else { after }).collect()
+    };
+    let figures = |random: &mut Random| {
+        let count = [100.0, 100.0 * random.pick(&[0.1, 1.0, 1.0, 2.5, 4.0])];
+        let failed = [0.0, count[1] * random.pick(&[0.0, 0.0, 0.3, 0.9])];
+        let seconds = [count[0] * 0.1, count[1] * 0.1 * random.pick(&[1.0, 2.2, 10.0])];
+        [count, failed, seconds].map(jump)
+    };
+    let (names, mut aggregates) = (["a", "b", "c"], Aggregates::default());
+    for client in names {
+        let [count, failed, seconds] = figures(random);
+        let service = client.into();
+        aggregates.requests.push(Requests { service, count, failed, seconds, ..Requests::default() });
+        for server in names {
+            let [count, failed, client_seconds] = figures(random);
+            let (client, server, server_seconds) = (client.into(), server.into(), client_seconds.clone());
+            let calls =
+                Calls { client, server, count, failed, client_seconds, server_seconds, ..Calls::default() };
+            aggregates.calls.extend(random.chance(0.5).then_some(calls));
+        }
+    }
+    let grid = Grid { start_ns: 0, step_ns: 30_000_000_000, steps: STEPS };
+    Observations { grid, aggregates: Some(aggregates), ..Observations::default() }
+}
+
+#[test]
+fn blame_ends_in_any_tangle_of_calls() {
+    let with_findings =
+        (0..100).filter(|seed| !diagnose(&tangle(&mut Random::new(*seed))).findings.is_empty());
+    assert!(with_findings.count() >= 90);
 }
