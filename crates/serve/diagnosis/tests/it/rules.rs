@@ -265,3 +265,14 @@ fn a_delay_of_the_network_cites_only_a_deployment_right_before_it() {
     };
     assert_eq!([cites(4), cites(40)], [true, false]);
 }
+
+#[test]
+fn a_few_busy_minutes_at_the_start_are_no_baseline_for_less_traffic() {
+    let is_incident = |onset: usize, after: f64| {
+        let requests = vec![requests("shop", jump(100.0, onset, after))];
+        let aggregates = Some(Aggregates { requests, calls: Vec::new() });
+        let findings = diagnose(&Observations { aggregates, ..nothing() }).findings;
+        findings.iter().any(|finding| finding.section == Section::Now)
+    };
+    assert_eq!([is_incident(16, 45.0), is_incident(16, 5.0), is_incident(60, 45.0)], [false, true, true]);
+}
