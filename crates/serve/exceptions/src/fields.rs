@@ -65,7 +65,9 @@ impl Fields {
     /// Reads the text layout of Go's `slog`, klog and Rust's `tracing`: `ERROR no charge order=17 err="timeout"`.
     fn parse_sentence_with_pairs(line: &str) -> Option<Self> {
         let text = Some(line).filter(|line| !line.contains('\n')).map(message::of_text)?;
-        let starts = text.match_indices('=').filter_map(|(at, _)| text[..at].rfind(' '));
+        // Each search for a space must succeed, or a long word full of `=` would take quadratic time.
+        let first = text.find(' ')?;
+        let starts = text[first..].match_indices('=').filter_map(|(at, _)| text[..first + at].rfind(' '));
         let (start, mut fields) = starts
             .take(PAIR_STARTS_MAX)
             .find_map(|start| Some((start, Self::parse_pairs(&text[start + 1..])?)))?;

@@ -49,7 +49,7 @@ pub fn find_header(line: &str) -> Option<(&str, &str)> {
                 return Some((kind, after.trim()));
             }
             // Node and .NET add a code: `Error [ERR_X]: …`, `SqlException (0x80131904): …`.
-            let (code, message) = after.split_once(' ').unwrap_or((after, ""));
+            let (code, message) = after.split_once([' ', '\t']).unwrap_or((after, ""));
             if code.ends_with("]:") || code.ends_with("):") {
                 return Some((kind, message.trim()));
             }

@@ -246,6 +246,22 @@ fn huge_stack_traces_are_bounded() {
     assert_eq!(of(&"é".repeat(5000)).title().chars().count(), TITLE_CHARS_MAX);
 }
 
+#[test]
+fn a_long_line_takes_no_longer_than_its_parts() {
+    const PARTS: usize = 32;
+    let time = |line: &str, repeats: usize| {
+        let started = std::time::Instant::now();
+        (0..repeats).for_each(|_| drop(of(line)));
+        started.elapsed()
+    };
+    for unit in ["a=1&", "Error\t", "Error ", "a: ", "a=\" ", "[", "a.", "(a) ", "1 ", "\n\tat "] {
+        let part = format!("/?{}", unit.repeat(8000 / unit.len()));
+        let whole = format!("/?{}", unit.repeat(PARTS * 8000 / unit.len()));
+        // Another process can spoil one try, whereas quadratic time spoils all.
+        assert!((0..5).any(|_| time(&whole, 1) < 4 * time(&part, PARTS)), "{unit:?}");
+    }
+}
+
 proptest! {
     #[test]
     fn no_text_panics(pieces in prop::collection::vec((0..ALL.len() + 2, 0..900usize, 0..200usize, r#"[é\u{2003}\n\t "'=:\[\]{}()\\\x1b-]{0,3}"#), 0..8)) {
