@@ -16,7 +16,8 @@ const SURGE_FACTOR: f64 = 2.0;
 const ONSET_SECONDS: f64 = 600.0;
 /// Users come in bursts, so a change of traffic that is below all of these is minor: seconds, requests, and ratio of the rates.
 const NOTABLE: (f64, f64, f64) = (240.0, 300.0, 5.0);
-/// A fall that lasts this many times as long as its baseline may be the end of a burst, unless it is as steep as [`NOTABLE`] says.
+/// A fall that lasts this many times as long as a baseline below [`ONSET_SECONDS`] may be the end of a burst, unless it is as steep as
+/// [`NOTABLE`] says.
 const BASELINE_FACTOR_MAX: usize = 6;
 /// Shorter pauses are the normal delay of batches.
 const PAUSE_SECONDS_MIN: f64 = 60.0;
@@ -67,8 +68,9 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
         let (usual, rate) = episode.rates(counts);
         let is_minor = is_minor(&episode);
         let baseline_steps: usize = episode.baseline.iter().map(Range::len).sum();
-        let is_end_of_burst =
-            episode.steps.len() > BASELINE_FACTOR_MAX * baseline_steps && usual < NOTABLE.2 * rate;
+        let is_end_of_burst = baseline_steps < timeline.steps_in(ONSET_SECONDS)
+            && episode.steps.len() > BASELINE_FACTOR_MAX * baseline_steps
+            && usual < NOTABLE.2 * rate;
         let is_harmful = !is_minor
             && !is_end_of_burst
             && !episode.is_recurring

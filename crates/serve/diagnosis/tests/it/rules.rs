@@ -268,11 +268,15 @@ fn a_delay_of_the_network_cites_only_a_deployment_right_before_it() {
 
 #[test]
 fn a_few_busy_minutes_at_the_start_are_no_baseline_for_less_traffic() {
-    let is_incident = |onset: usize, after: f64| {
+    let is_incident = |step_ns: i64, onset: usize, after: f64| {
+        let grid = Grid { step_ns, ..nothing().grid };
         let requests = vec![requests("shop", jump(100.0, onset, after))];
         let aggregates = Some(Aggregates { requests, calls: Vec::new() });
-        let findings = diagnose(&Observations { aggregates, ..nothing() }).findings;
+        let findings = diagnose(&Observations { grid, aggregates, ..nothing() }).findings;
         findings.iter().any(|finding| finding.section == Section::Now)
     };
-    assert_eq!([is_incident(16, 45.0), is_incident(16, 5.0), is_incident(60, 45.0)], [false, true, true]);
+    assert!(!is_incident(STEP_NS, 16, 45.0));
+    assert!(is_incident(STEP_NS, 16, 5.0));
+    assert!(is_incident(STEP_NS, 60, 45.0));
+    assert!(is_incident(16 * STEP_NS, 16, 45.0));
 }
