@@ -45,3 +45,6 @@ pub fn run(chosen: &[String]) -> Result<(), String> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;
