@@ -54,7 +54,8 @@ test('a word finds exception attributes, and a trace opens on its exception', as
   await page.goto(`${url}/ui/traces?q=OrderService`)
   await page.getByRole('link', { name: 'POST /checkout' }).first().click()
   await exception.getByText('OrderService.java:42').waitFor()
-  await page.getByRole('row', { name: /orders POST \/orders NullPointerException: customer is null/ }).waitFor()
+  // The triangle marks the span's log line, which is loaded after the trace.
+  await page.getByRole('row', { name: /orders POST \/orders ▲ NullPointerException: customer is null/ }).waitFor()
   await page.getByRole('row', { name: /POST\s→ orders\/orders/ }).waitFor()
 
   for (const [words, address] of [
