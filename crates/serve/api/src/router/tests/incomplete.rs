@@ -8,6 +8,9 @@ use std::sync::atomic::Ordering;
 use wire::protobuf::{put_bytes, put_message, put_varint};
 use wire::response::missing_data;
 
+/// The stored log line. It is an error, so that there is an error group to ask for.
+const LINE: &str = "ERROR java.lang.IllegalStateException: no stock";
+
 /// Ends of the paths that this test cannot ask with success, and why none of them can hide missing data.
 const NOT_ASKED: &[(&str, &[&str])] = &[
     ("a websocket, whose frames tests/it/server.rs checks", &["/tail"]),
@@ -122,7 +125,9 @@ fn requests(row: &Row) -> Vec<(String, Vec<u8>)> {
             .into(),
         _ => Vec::new(),
     };
+    let error = format!("errors/{}", exceptions::Exception::of_log(LINE, []).group_id("shop"));
     let values = [
+        ("errors/{id}", error.as_str()),
         ("{id}", "1a"),
         ("{service}", "shop"),
         ("tag/{name}", "tag/resource.service.name"),
@@ -186,7 +191,7 @@ async fn server() -> (Arc<Outage>, Context, Router) {
     let outage = Arc::new(Outage::default());
     let context = outage::context(&outage).await;
     let (router, time_ns) = (http(&context, ""), NOW_NS - 10_000_000_000);
-    let line = json!({"streams": [{"stream": {"app": "shop"}, "values": [[time_ns.to_string(), "hello"]]}]});
+    let line = json!({"streams": [{"stream": {"app": "shop"}, "values": [[time_ns.to_string(), LINE]]}]});
     let point = json!({"timeUnixNano": time_ns.to_string(), "asDouble": 1});
     let sample = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": "up", "gauge": {"dataPoints": [point]}}]}]}]});
     let span = json!([{"traceId": "1a", "id": "1", "name": "get", "timestamp": time_ns / 1000, "localEndpoint": {"serviceName": "shop"}}]);
