@@ -24,7 +24,10 @@ fn all_commands_are_valid() {
             });
             let args = Args::try_parse_from(std::iter::once("trefoil").chain(words)).unwrap();
             assert!(
-                matches!(args.command, Some(Command::Query(_) | Command::Tail(_) | Command::Load(_))),
+                matches!(
+                    args.command,
+                    Some(Command::Diagnose(_) | Command::Query(_) | Command::Tail(_) | Command::Load(_))
+                ),
                 "{command}"
             );
             assert!(command.ends_with(" --addr http://127.0.0.1:3200"), "{command}");
