@@ -66,7 +66,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     };
     match findings::to_save(&request, &export.manifest, export.redactor.as_deref()).await {
         Ok(diagnosis) => export.manifest.diagnosis = diagnosis,
-        Err(warning) => export.manifest.warnings.push(warning),
+        Err(error) => export.manifest.warnings.push(format!("the file has no findings: {}", error.text())),
     }
     let (mut file, memory) = incident::export(export).await?;
     // The file is needed most while something is broken, so it is made, and says what it lacks to everybody who opens it.

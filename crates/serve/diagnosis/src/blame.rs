@@ -189,11 +189,7 @@ impl<'a> Walk<'a> {
 
     /// The factor by which the calls for each request have grown.
     fn multiple(&self, edge: &Edge) -> f64 {
-        let requests = if edge.callers.is_empty() {
-            &self.system.nodes[edge.client].requests.count
-        } else {
-            &edge.callers
-        };
+        let requests = self.system.requests_behind(edge);
         let (usual, calls) = self.episode.levels(&edge.calls.count, requests);
         ratio(calls, usual)
     }

@@ -120,8 +120,6 @@ fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, W
     let words = |noun: &str, verb: &str, rest, title: &str, unit| {
         ((format!("{noun} {route} {verb} "), rest), format!("{title} {route}"), unit)
     };
-    let requests =
-        if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
     let (words, sums, weights) = match sign {
         Kind::Errors => {
             (words("Calls", "failed in", " of cases", "Failed calls", Unit::Share), &load.failed, counts())
@@ -149,7 +147,7 @@ fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, W
         Kind::Retries => (
             words("Calls", "multiplied to", " for each request", "Calls for each request", Unit::Number),
             &load.count,
-            requests.clone(),
+            system.requests_behind(edge).to_vec(),
         ),
         _ => (words("Calls", "were made at", "", "Calls", Unit::PerSecond), &load.count, seconds),
     };

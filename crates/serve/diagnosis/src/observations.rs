@@ -168,7 +168,7 @@ pub struct Message {
     pub query: Option<Query>,
 }
 
-/// What a [`Measure`] measures.
+/// The quantity of a [`Measure`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum MeasureKind {
     CpuCores,

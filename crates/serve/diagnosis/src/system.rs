@@ -137,6 +137,11 @@ impl<'a> System<'a> {
         self.node_ids.values().map(|id| (*id, &self.nodes[*id]))
     }
 
+    /// The counts of the requests that make the calls of `edge`; those of all requests of its client if they are not known.
+    pub fn requests_behind<'s>(&'s self, edge: &'s Edge) -> &'s [f64] {
+        if edge.callers.is_empty() { &self.nodes[edge.client].requests.count } else { &edge.callers }
+    }
+
     pub fn incoming(&self, node: usize) -> impl Iterator<Item = (usize, &Edge)> {
         self.nodes[node].incoming.iter().map(|id| (*id, &self.edges[*id]))
     }

@@ -1,9 +1,9 @@
-//! What the indexes say about the grid: its streams, the names of its metrics, and which of them a filter admits.
+//! The contents of the grid according to the indexes: its streams, the names of its metrics, and which of them a filter admits.
 
 use crate::Request;
 use crate::context::Context;
-use crate::deployments::{EVENT, EVENT_LABEL, add_versions};
 use crate::identity::{self, ENVIRONMENT, NAMESPACE};
+use crate::version_labels::{EVENT, EVENT_LABEL, add_versions};
 use crate::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use base::Result;
 use hashbrown::{HashMap, HashSet};

@@ -2,7 +2,7 @@
 //! read, and within which bounds.
 
 mod context;
-pub mod deployments;
+mod deployments;
 mod examples;
 mod grid;
 mod identity;
@@ -12,6 +12,7 @@ mod measures;
 mod metric;
 mod requests;
 mod spans;
+pub mod version_labels;
 pub mod versions;
 
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};

@@ -201,7 +201,7 @@ impl Collector {
         if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
             return Ok(());
         }
-        let service = labels.get(crate::scan::service_label(signal)).unwrap_or("unknown_service");
+        let service = labels.get(context::service_label(signal)).unwrap_or("unknown_service");
         let stream = Context::default().or_pairs(&mut labels.iter());
         match run.rows {
             RunRows::Spans(spans) => {

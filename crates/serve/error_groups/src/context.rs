@@ -1,6 +1,7 @@
-//! Who and what an occurrence concerns, under the names that loggers and SDKs use.
+//! The service, user and other context of an occurrence, under the names that loggers and SDKs use.
 
 use exceptions::cut;
+use model::Signal;
 use model::span::{RESOURCE, TraceId};
 
 /// Attributes of spans that name a user, by precedence.
@@ -115,4 +116,8 @@ fn pairs_in(line: &str) -> impl Iterator<Item = (&str, &str)> {
         };
         value.filter(|_| is_pair).map(|value| (name, value))
     })
+}
+
+pub fn service_label(signal: Signal) -> &'static str {
+    if signal == Signal::Span { "resource.service.name" } else { "service_name" }
 }

@@ -1,4 +1,4 @@
-//! What is known of one group while its occurrences are read, in any order.
+//! The state of one group while its occurrences are read, in any order.
 
 use crate::answer::{Detail, Group, Histogram, Occurrence, Query, State, VersionCount};
 use crate::context::Context;

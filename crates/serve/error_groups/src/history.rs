@@ -2,8 +2,9 @@
 
 use crate::Reader;
 use crate::collector::Collector;
+use crate::context::service_label;
 use crate::group::GroupStats;
-use crate::scan::{Scope, service_label};
+use crate::scan::Scope;
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
 use model::{Signal, StreamQuery, TimeRange};
@@ -18,7 +19,7 @@ const SCANNED_BYTES_MAX: u64 = 2 << 30;
 /// A service must have had data for this long before an error, or its first errors would all be new.
 const QUIET_NS: i64 = 10 * MINUTE_NS;
 
-/// What a look-back has covered.
+/// The data that a look-back has covered.
 #[derive(Default)]
 pub struct History {
     /// Length of the time before the range that was read.

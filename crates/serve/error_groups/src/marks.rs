@@ -1,4 +1,4 @@
-//! What users have said about errors and findings, in the documents `marks/<tenant>/errors` and `marks/<tenant>/findings`.
+//! The marks that users have given to errors and findings, in the documents `marks/<tenant>/errors` and `marks/<tenant>/findings`.
 
 use base::unit::MS_NS;
 use base::{Clock, Error, Result};
@@ -47,7 +47,7 @@ pub struct Mark {
 /// Marks by the id of their error or finding.
 pub type Marks = BTreeMap<String, Mark>;
 
-struct Cached {
+struct CacheEntry {
     version: u64,
     marks: Marks,
     charge: Charge,
@@ -60,7 +60,7 @@ pub struct MarkStore {
     quotas: Quotas,
     clock: Clock,
     /// The version of each document that was read or written last.
-    cache: Arc<Mutex<HashMap<String, Cached>>>,
+    cache: Arc<Mutex<HashMap<String, CacheEntry>>>,
 }
 
 impl MarkStore {
@@ -173,7 +173,7 @@ impl MarkStore {
 
     fn keep(&self, tenant: &Tenant, name: &str, version: u64, marks: Marks) {
         let mut cache = self.cache.lock();
-        let empty = || Cached {
+        let empty = || CacheEntry {
             version: 0,
             marks: Marks::new(),
             charge: self.quotas.charge(tenant, ObjectKind::Mark),

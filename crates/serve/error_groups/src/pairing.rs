@@ -19,7 +19,7 @@ const COMPARED_MAX: usize = 64;
 type Key = (TraceId, u64, i64);
 
 /// A log line that reports the same exception as an event.
-pub struct Logged {
+pub struct LoggedError {
     pub group: u64,
     pub ts_ns: i64,
 }
@@ -66,7 +66,7 @@ impl Pairing {
         group: u64,
         ts_ns: i64,
         is_similar: &dyn Fn(u64) -> bool,
-    ) -> Option<Logged> {
+    ) -> Option<LoggedError> {
         let in_trace =
             || self.lines.range((trace, 0, i64::MIN)..=(trace, u64::MAX, i64::MAX)).take(COMPARED_MAX);
         let (key, _) = (self.lines.range((trace, group, i64::MIN)..=(trace, group, i64::MAX)).next())
@@ -76,7 +76,7 @@ impl Pairing {
         if let Some(count) = self.lines.remove(&key).filter(|count| *count > 1) {
             self.lines.insert(key, count - 1);
         }
-        Some(Logged { group: key.1, ts_ns: key.2 })
+        Some(LoggedError { group: key.1, ts_ns: key.2 })
     }
 }
 

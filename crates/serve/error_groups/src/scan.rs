@@ -2,7 +2,7 @@
 
 use crate::Reader;
 use crate::collector::Collector;
-use crate::context::USER_ATTRIBUTES;
+use crate::context::{USER_ATTRIBUTES, service_label};
 use base::{Lease, Result};
 use futures_util::TryStreamExt as _;
 use model::time::rfc3339;
@@ -40,7 +40,7 @@ const SPANS_MAX: usize = 50_000_000;
 /// Rows that are given to the pool at once.
 const BATCH_ROWS: usize = 2048;
 
-/// What a scan reads.
+/// The part of the data that a scan reads.
 pub struct Scope {
     /// Empty for all services.
     pub services: Vec<String>,
@@ -65,10 +65,6 @@ impl Scope {
             }
         })
     }
-}
-
-pub fn service_label(signal: Signal) -> &'static str {
-    if signal == Signal::Span { "resource.service.name" } else { "service_name" }
 }
 
 /// Predicates of selections that share no line, each with whether its lines lack a sign of an error in their metadata.

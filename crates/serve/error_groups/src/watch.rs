@@ -58,18 +58,18 @@ pub struct News {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Known {
+struct KnownError {
     seen_ns: i64,
     /// Time of the resolution whose regression was noticed.
     regressed_mark_ms: Option<i64>,
 }
 
-/// What earlier calls of [`Reader::news`] have learnt about one tenant.
+/// The errors of one tenant that earlier calls of [`Reader::news`] have seen.
 #[derive(Debug, Default)]
 pub struct Watch {
     /// The time that was read without a gap.
     read: Option<TimeRange>,
-    known: HashMap<u64, Known>,
+    known: HashMap<u64, KnownError>,
     news: BTreeMap<String, News>,
     notes: Vec<String>,
 }
@@ -134,7 +134,7 @@ impl Reader {
     /// The errors that have begun or returned within 15 minutes before `now_ns`, without ignored ones. Call it each minute.
     ///
     /// # Errors
-    /// Those of [`Reader::list`]. The next call then reads the same time again.
+    /// The errors of [`Reader::list`]. The next call then reads the same time again.
     pub fn news<'a>(
         &'a self,
         watch: &'a mut Watch,
@@ -175,7 +175,7 @@ impl Reader {
                 }
             }
             for (number, regressed_mark_ms) in seen {
-                watch.known.insert(number, Known { seen_ns: now_ns, regressed_mark_ms });
+                watch.known.insert(number, KnownError { seen_ns: now_ns, regressed_mark_ms });
             }
             watch.read = Some(TimeRange::new(read_since_ns, end_ns));
             watch.forget(marks, now_ns);

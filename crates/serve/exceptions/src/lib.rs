@@ -6,11 +6,13 @@
 mod fields;
 mod fingerprint;
 mod message;
+mod pairs;
 mod pattern;
 mod stack;
 
+pub use fields::message_of;
 pub use fingerprint::group_number;
-pub use message::{has_error_level, message_of};
+pub use message::has_error_level;
 pub use pattern::{PLACEHOLDER, pattern_of};
 
 use fields::Fields;
@@ -135,17 +137,17 @@ impl Exception {
 
     fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
         let Some(fields) = fields else { return Self::from_text(line) };
-        let (kind, error) = (fields.first(&fields::TYPES), fields.first(&fields::ERRORS));
-        let stacks = fields.all(&fields::STACKS).chain(fields.all(&fields::ERRORS));
-        let mut texts = stacks.chain(fields.all(&fields::MESSAGES));
+        let (kind, error) = (fields.first(&pairs::TYPES), fields.first(&pairs::ERRORS));
+        let stacks = fields.all(&pairs::STACKS).chain(fields.all(&pairs::ERRORS));
+        let mut texts = stacks.chain(fields.all(&pairs::MESSAGES));
         let Some(mut exception) =
             texts.find_map(|text| Self::from_text(text).filter(|e| e.language.is_some()))
         else {
             if kind.is_empty() {
-                return Self::from_text(error).or_else(|| Self::from_text(fields.first(&fields::MESSAGES)));
+                return Self::from_text(error).or_else(|| Self::from_text(fields.first(&pairs::MESSAGES)));
             }
-            let message = if error.is_empty() { fields.first(&fields::MESSAGES) } else { error };
-            return Self::from_parts(kind, message, fields.first(&fields::STACKS));
+            let message = if error.is_empty() { fields.first(&pairs::MESSAGES) } else { error };
+            return Self::from_parts(kind, message, fields.first(&pairs::STACKS));
         };
         if exception.kind.is_empty() {
             exception.kind = cut(kind, NAME_BYTES_MAX).to_owned();
@@ -218,7 +220,7 @@ impl Exception {
 pub fn error_attribute<'a>(
     attributes: &mut dyn Iterator<Item = (&'a str, &'a str)>,
 ) -> Option<(&'a str, &'a str)> {
-    let rank = |name| fields::ERRORS.iter().position(|known| *known == name);
+    let rank = |name| pairs::ERRORS.iter().position(|known| *known == name);
     attributes.filter_map(|pair| Some((rank(pair.0)?, pair))).min().map(|(_, pair)| pair)
 }
 

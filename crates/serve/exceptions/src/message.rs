@@ -1,7 +1,7 @@
 //! The message of a log line, without the time, level, logger and ids that precede it.
 
-use crate::fields::{self, Fields};
-use crate::{MESSAGE_BYTES_MAX, TEXT_BYTES_MAX, cut};
+use crate::pairs;
+use crate::{MESSAGE_BYTES_MAX, cut};
 use std::borrow::Cow;
 
 const LEVELS: [&str; 16] = [
@@ -14,28 +14,6 @@ pub(crate) const DATE_WORDS: [&str; 23] = [
 ];
 /// Most words and brackets before a message.
 const PREFIX_TOKENS_MAX: usize = 24;
-
-/// The message of a line in JSON, logfmt or a common text layout, as one line. A line of an unknown layout is its own message.
-pub fn message_of(line: &str) -> String {
-    let line = without_colours(cut(line, TEXT_BYTES_MAX));
-    if let Some(message) = Fields::parse(&line).map(|fields| fields.message()).filter(|text| !text.is_empty())
-    {
-        return message;
-    }
-    let text = of_text(&line);
-    // Structured klog quotes the message, and appends pairs.
-    if let Some((message, rest)) = fields::take_quoted(text)
-        && let Some(pairs) = Fields::parse(rest)
-    {
-        return join(message.lines().next().unwrap_or(""), &pairs.message());
-    }
-    // The console layout of zap appends JSON after a tab.
-    let (message, rest) = text.split_at(text.find("\t{").unwrap_or(text.len()));
-    match Fields::parse(rest) {
-        Some(fields) => join(message, &fields.message()),
-        None => join(text, ""),
-    }
-}
 
 /// Whether `line` has an error level that the detection of levels does not know: that of pino, of `java.util.logging`, or of
 /// the console logger of .NET.
@@ -176,11 +154,11 @@ fn is_id_name(token: &str) -> bool {
 /// Whether `token` is a separator, an id, or a pair.
 fn is_context(token: &str) -> bool {
     let is_id = token.len() >= 16 && token.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-');
-    let is_pair = fields::take_pair(token).is_some_and(|(name, value, _)| {
+    let is_pair = pairs::take_pair(token).is_some_and(|(name, value, _)| {
         !value.contains('"')
             && !token.contains('"')
-            && !fields::MESSAGES.contains(&name)
-            && !fields::ERRORS.contains(&name)
+            && !pairs::MESSAGES.contains(&name)
+            && !pairs::ERRORS.contains(&name)
     });
     is_id || is_pair || token.bytes().all(|b| b"-|#".contains(&b))
 }

@@ -125,7 +125,7 @@ pub struct Findings {
     pub failed_share: Option<f64>,
     /// Services that it calls, and that make it fail.
     pub because_of: Vec<String>,
-    /// What the diagnosis says about it.
+    /// The sentence of the diagnosis about it.
     pub diagnosis: Option<String>,
     pub message: Option<Message>,
     /// Its most frequent exception of those that are new or have grown, unless `message` quotes it. Many services report

@@ -50,8 +50,7 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         } else {
             slowness(system, subject, Kind::Latency, &edge.calls, symptoms);
         }
-        let requests =
-            if edge.callers.is_empty() { &system.nodes[edge.client].requests.count } else { &edge.callers };
+        let requests = system.requests_behind(edge);
         let test = Test::new(Noise::Poisson, &edge.calls.count, requests, 1.7, &system.timeline);
         for episode in (Test { difference: 0.5, episode_steps: 2, ..test }).episodes() {
             let is_minor = system.timeline.seconds_of(&episode.steps) < LASTING_SECONDS_MIN;

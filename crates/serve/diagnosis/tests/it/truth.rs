@@ -14,7 +14,7 @@ use crate::generator::system::{System, Target};
 use diagnosis::report::{Kind, Section, State};
 use diagnosis::{Finding, Report};
 
-/// What a finding must say to name a fault.
+/// The cause that a finding must have to name a fault.
 #[derive(Debug)]
 pub enum Cause<'a> {
     AnyOf(Vec<&'a str>),

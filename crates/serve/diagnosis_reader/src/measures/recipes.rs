@@ -8,7 +8,7 @@ use diagnosis::observations::MeasureKind::{
 };
 use model::MatchOp::{Equal, NotRegex, Regex};
 
-/// Whose series a metric has. Those of one subject are added up.
+/// The subject of the series of a metric. Those of one subject are added up.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Subject {
     Host,

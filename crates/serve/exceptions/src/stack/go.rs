@@ -1,7 +1,7 @@
 //! Stacks of Go: a line with the function, and an indented line with its file.
 
 use super::{new_cause, new_frame, push_frame, split_location};
-use crate::{Cause, Language, message};
+use crate::{Cause, Language};
 
 pub fn parse(text: &str) -> Option<(Language, Vec<Cause>)> {
     if !text.contains(".go:") && !text.starts_with("panic: ") {
@@ -43,7 +43,7 @@ fn header(text: &str) -> Cause {
         !text.starts_with("goroutine ") && !text.lines().nth(1).is_some_and(|line| line.starts_with('\t'));
     new_cause(
         "",
-        &if has_sentence { message::message_of(text.lines().next().unwrap_or("")) } else { String::new() },
+        &if has_sentence { crate::message_of(text.lines().next().unwrap_or("")) } else { String::new() },
     )
 }
 

@@ -34,7 +34,7 @@ struct NewAlert {
     service: Option<Service>,
 }
 
-/// What was found about an alert, apart from the diagnosis.
+/// The facts about an alert, apart from the diagnosis.
 struct Evidence {
     times: FailureTimes,
     about_service: Findings,

@@ -1,4 +1,4 @@
-//! What the diagnosis says about the service of an alert.
+//! The findings of the diagnosis about the service of an alert.
 
 use super::graph::ServiceGraph;
 use crate::engines::{Engines, Scope};

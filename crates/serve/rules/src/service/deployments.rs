@@ -7,7 +7,7 @@ use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use model::{BoxFuture, MatchOp, Matcher, TimeRange};
 
-pub use diagnosis_reader::deployments::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
+pub use diagnosis_reader::version_labels::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
 
 /// Time before a failure in which a deployment may have caused it, and after it, because nobody sees the first failures.
 const BEFORE_NS: i64 = 15 * MINUTE_NS;

@@ -1,4 +1,4 @@
-//! What users say about findings and errors: that a finding is expected, and that an error is resolved or ignored.
+//! Marks of findings and errors: that a finding is expected, and that an error is resolved or ignored.
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};

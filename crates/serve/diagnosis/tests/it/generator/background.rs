@@ -1,4 +1,4 @@
-//! What happens in healthy systems too: deployments, improvements, batch jobs and noise in the logs.
+//! Events that healthy systems have too: deployments, improvements, batch jobs and noise in the logs.
 
 use super::fault::Fault;
 use super::random::Random;

@@ -100,7 +100,7 @@ pub struct Fault {
     pub service: usize,
     pub operation: usize,
     pub replica: usize,
-    /// What the affected call of the operation goes to.
+    /// The target of the affected call of the operation.
     pub target: Option<Target>,
     /// Start and end of each occurrence, in order. The last one may end after [`END`].
     pub windows: Vec<(f64, f64)>,

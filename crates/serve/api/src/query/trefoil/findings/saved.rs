@@ -2,6 +2,7 @@
 //! the wrong service. The server that makes the file therefore saves its own findings there.
 
 use super::{Answer, concerns, diagnose, overlaps, past_part};
+use crate::error::HttpResult;
 use crate::query::QueryRequest;
 use incident::{DIAGNOSIS_BYTES_MAX, Manifest, Redactor};
 use model::TimeRange;
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 
 /// Content of [`Manifest::diagnosis`].
 #[derive(Debug, Deserialize, Serialize)]
-struct Saved {
+struct SavedFindings {
     findings: Vec<Value>,
     notes: Vec<String>,
 }
@@ -18,19 +19,17 @@ struct Saved {
 /// Diagnoses the whole system, and returns the value of [`Manifest::diagnosis`].
 ///
 /// # Errors
-/// The reason why the file has no findings, as one of its warnings.
+/// The errors of a request for findings.
 pub async fn to_save(
     request: &QueryRequest,
     manifest: &Manifest,
     redactor: Option<&Redactor>,
-) -> Result<String, String> {
-    let answer = async { diagnose(request, past_part(request, manifest.range())?).await }.await;
-    let Answer { findings, notes, .. } =
-        answer.map_err(|error| format!("the file has no findings: {}", error.text()))?;
-    Ok(encode(Saved { findings, notes }, &manifest.services, redactor))
+) -> HttpResult<String> {
+    let Answer { findings, notes, .. } = diagnose(request, past_part(request, manifest.range())?).await?;
+    Ok(encode(SavedFindings { findings, notes }, &manifest.services, redactor))
 }
 
-fn encode(mut saved: Saved, services: &[String], redactor: Option<&Redactor>) -> String {
+fn encode(mut saved: SavedFindings, services: &[String], redactor: Option<&Redactor>) -> String {
     saved.findings.retain(|finding| concerns_any(finding, services));
     for finding in &mut saved.findings {
         let cause = finding["service"].as_str().unwrap_or_default();
@@ -62,8 +61,8 @@ fn concerns_any(finding: &Value, services: &[String]) -> bool {
 }
 
 /// `None` if `text` is too large or has another form. Anybody may have made the file.
-fn decode(text: &str) -> Option<Saved> {
-    let saved: Saved =
+fn decode(text: &str) -> Option<SavedFindings> {
+    let saved: SavedFindings =
         serde_json::from_str(Some(text).filter(|text| text.len() <= DIAGNOSIS_BYTES_MAX)?).ok()?;
     let is_finding = |finding: &Value| {
         ["id", "service", "kind", "state", "section", "summary"]
@@ -79,7 +78,7 @@ fn decode(text: &str) -> Option<Saved> {
 pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, answer: &mut Answer) {
     // The file has only parts of the traffic of other services.
     answer.services.retain(|row| manifest.services.is_empty() || manifest.services.contains(&row.name));
-    let Some(Saved { findings, notes }) = decode(&manifest.diagnosis) else {
+    let Some(SavedFindings { findings, notes }) = decode(&manifest.diagnosis) else {
         answer.findings.retain(|finding| concerns_any(finding, &manifest.services));
         let text = "This file has no saved findings. These are made of its rows alone, so the cause may lie outside them.";
         return answer.notes.push(text.to_owned());
@@ -90,7 +89,9 @@ pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, an
     let text = "The findings were saved with this file. Their states are those at the end of its range.";
     answer.notes.push(text.to_owned());
     if is_filtered {
-        answer.notes.push("Saved findings cannot be filtered by environment or namespace.".to_owned());
+        answer
+            .notes
+            .push("SavedFindings findings cannot be filtered by environment or namespace.".to_owned());
     }
 }
 

@@ -37,7 +37,7 @@ fn a_file_has_what_concerns_its_services_without_secrets() {
         finding("", &[], ""),
     ];
     let redactor = Redactor::new(&[]).unwrap();
-    let text = encode(Saved { findings, notes: Vec::new() }, &["cart".to_owned()], Some(&redactor));
+    let text = encode(SavedFindings { findings, notes: Vec::new() }, &["cart".to_owned()], Some(&redactor));
     assert!(text.contains("password=REDACTED-"), "{text}");
     assert!(["hunter2", "salary", "payroll"].iter().all(|word| !text.contains(word)), "{text}");
     assert_eq!(causes(&opened(text.clone(), 0)), ["bank", "cart", ""]);
@@ -47,7 +47,7 @@ fn a_file_has_what_concerns_its_services_without_secrets() {
 #[test]
 fn too_many_findings_are_cut_with_a_note() {
     let findings = vec![finding("cart", &[], &"x".repeat(DIAGNOSIS_BYTES_MAX / 5)); 6];
-    let answer = opened(encode(Saved { findings, notes: Vec::new() }, &[], None), 0);
+    let answer = opened(encode(SavedFindings { findings, notes: Vec::new() }, &[], None), 0);
     assert_eq!((answer.findings.len(), &*answer.notes[0]), (2, "The file has the first 2 of 6 findings."));
 }
 

@@ -1,0 +1,71 @@
+//! Versions of services, as spans, lines and metrics have them in their labels, whose times the indexes know.
+
+use crate::versions::VersionHistory;
+use base::Result;
+use model::{MatchOp, Matcher, Signal, StreamStats};
+
+/// Label that tells lines about deployments from others, and its value.
+pub const EVENT_LABEL: &str = "event";
+pub const EVENT: &str = "deployment";
+
+/// Label of lines with the version.
+pub const VERSION_LABEL: &str = "service_version";
+
+/// Labels of a signal that name a service and its version.
+#[derive(Debug)]
+pub struct Source {
+    pub signal: Signal,
+    pub service: &'static str,
+    version: &'static str,
+    /// Names of the metrics that have these labels, as a regular expression.
+    pub metrics: Option<&'static str>,
+}
+
+pub const SOURCES: [Source; 4] = [
+    Source {
+        signal: Signal::Span,
+        service: "resource.service.name",
+        version: "resource.service.version",
+        metrics: None,
+    },
+    Source { signal: Signal::Line, service: "service_name", version: VERSION_LABEL, metrics: None },
+    Source { signal: Signal::Sample, service: "job", version: VERSION_LABEL, metrics: Some("target_info") },
+    Source { signal: Signal::Sample, service: "job", version: "version", metrics: Some(".+_build_info") },
+];
+
+impl Source {
+    /// Conditions on the streams that name a version.
+    ///
+    /// # Errors
+    /// None: the expressions are valid.
+    pub fn matchers(&self) -> Result<Vec<Matcher>> {
+        let mut matchers = vec![Matcher::new(self.version, MatchOp::Regex, ".+")?];
+        if let Some(metrics) = self.metrics {
+            matchers.push(Matcher::new("__name__", MatchOp::Regex, metrics)?);
+        }
+        Ok(matchers)
+    }
+
+    /// Adds the times of a stream to `history`.
+    pub fn add(&self, stats: &StreamStats, history: &mut VersionHistory) {
+        let labels = &stats.stream.labels;
+        // Reported deployments are lines with a version, too, but do not say how long it runs.
+        if labels.get(EVENT_LABEL) == Some(EVENT) {
+            return;
+        }
+        // The job of OpenTelemetry's metrics begins with the namespace.
+        let service = labels.get(self.service).unwrap_or_default().rsplit('/').next().unwrap_or_default();
+        let version = labels.get(self.version).unwrap_or_default();
+        if !service.is_empty() {
+            stats.runs.iter().for_each(|run| history.add(service, version, run.min_ns, run.max_ns));
+        }
+    }
+}
+
+/// Adds the times of `streams`, which are of `signal`, to `history`.
+pub(crate) fn add_versions(signal: Signal, streams: &[StreamStats], history: &mut VersionHistory) {
+    for source in SOURCES.iter().filter(|source| source.signal == signal) {
+        let has_version = |stats: &&StreamStats| stats.stream.labels.get(source.version).is_some();
+        streams.iter().filter(has_version).for_each(|stats| source.add(stats, history));
+    }
+}

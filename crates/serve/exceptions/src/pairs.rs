@@ -1,0 +1,68 @@
+//! Pairs of a name and a value in a log line: their syntax in logfmt, and the names that loggers use.
+
+// Names are in lower case, with `_` between their parts. Earlier names take precedence.
+pub const MESSAGES: [&str; 13] = [
+    "message",
+    "msg",
+    "@m",
+    "@message",
+    "renderedmessage",
+    "@mt",
+    "messagetemplate",
+    "short_message",
+    "record_message",
+    "event",
+    "log",
+    "body",
+    "text",
+];
+pub const ERRORS: [&str; 7] =
+    ["exception_message", "error_message", "err_message", "error", "err", "exception", "fields_error"];
+pub const TYPES: [&str; 7] =
+    ["exception_type", "exception_class", "error_type", "error_kind", "err_type", "error_name", "err_name"];
+pub const STACKS: [&str; 15] = [
+    "exception_stacktrace",
+    "stack_trace",
+    "stacktrace",
+    "error_stack_trace",
+    "error_stacktrace",
+    "error_stack",
+    "err_stack",
+    "exc_info",
+    "exc_text",
+    "traceback",
+    "stack",
+    "throwable",
+    "backtrace",
+    "errorverbose",
+    "@x",
+];
+
+/// Splits `name=value` or `name="value"` from the start of `text`.
+pub fn take_pair(text: &str) -> Option<(&str, String, &str)> {
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && !"_.-@".contains(c))?;
+    let (name, rest) = (&text[..end], text[end..].strip_prefix('=').filter(|_| end > 0)?);
+    let (value, rest) = take_quoted(rest).unwrap_or_else(|| {
+        let (value, rest) = rest.split_at(rest.find(char::is_whitespace).unwrap_or(rest.len()));
+        (value.to_owned(), rest)
+    });
+    Some((name, value, rest))
+}
+
+/// Splits a text in double quotes from the start of `text`. A line that was cut off may lack the closing quote.
+pub fn take_quoted(text: &str) -> Option<(String, &str)> {
+    let (mut chars, mut value) = (text.strip_prefix('"')?.chars(), String::new());
+    while let Some(c) = chars.next() {
+        match c {
+            '"' => break,
+            '\\' => value.extend(chars.next().map(|escaped| match escaped {
+                'n' => '\n',
+                't' => '\t',
+                'r' => '\r',
+                other => other,
+            })),
+            other => value.push(other),
+        }
+    }
+    Some((value, chars.as_str()))
+}
