@@ -3,8 +3,8 @@
 use crate::answer::{Detail, Group, Histogram, Occurrence, Query, State, VersionCount};
 use crate::context::Context;
 use crate::marks::{Mark, MarkState};
+use base::hex;
 use base::unit::{MS_NS, SECOND_NS};
-use base::{Error, Result, hex};
 use exceptions::{Exception, Frame, Language, cut, pattern_of};
 use model::span::TraceId;
 use model::{Signal, TimeRange};
@@ -18,17 +18,6 @@ const VERSIONS_MAX: usize = 50;
 const OCCURRENCES_MAX: usize = 20;
 /// Longest message in a list or an occurrence.
 const MESSAGE_BYTES_MAX: usize = 500;
-
-/// Reverses the hexadecimal form of a group's number.
-pub fn parse_id(id: &str) -> Result<u64> {
-    let number = u64::from_str_radix(id, 16).ok().filter(|number| format!("{number:016x}") == id);
-    number.ok_or_else(|| {
-        Error::invalid(format!(
-            "{:?} is not the id of an error; an id has 16 hexadecimal digits in lower case",
-            cut(id, 64)
-        ))
-    })
-}
 
 /// A time at which the error occurred, with the version of the service.
 #[derive(Clone, Debug)]

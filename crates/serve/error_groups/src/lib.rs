@@ -7,6 +7,7 @@ mod collector;
 mod context;
 mod group;
 mod history;
+mod id;
 mod marks;
 mod pairing;
 mod scan;
@@ -112,7 +113,7 @@ impl Reader {
         marks: &'a Marks,
     ) -> BoxFuture<'a, Result<Detail>> {
         Box::pin(async move {
-            let number = group::parse_id(id)?;
+            let number = id::parse_id(id)?;
             let mut collector = self.collect(request, marks, Some(number)).await?;
             collector.groups.retain(|own, group| *own == number && group.count > 0);
             let (collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;

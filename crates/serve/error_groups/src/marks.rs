@@ -129,7 +129,7 @@ impl MarkStore {
 
     async fn change(&self, tenant: &Tenant, subject: Subject, id: &str, mark: Option<&Mark>) -> Result<()> {
         if subject == Subject::Error {
-            crate::group::parse_id(id)?;
+            crate::id::parse_id(id)?;
         } else if id.is_empty() || id.len() > ID_BYTES_MAX {
             return Err(Error::invalid(format!(
                 "the id has {} bytes; the id of a finding has 1 to {ID_BYTES_MAX}",

@@ -9,6 +9,7 @@ mod message;
 mod pairs;
 mod pattern;
 mod stack;
+mod type_names;
 
 pub use fields::message_of;
 pub use fingerprint::group_number;

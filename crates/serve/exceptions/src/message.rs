@@ -166,7 +166,7 @@ fn is_context(token: &str) -> bool {
 /// Whether `token` names a logger, a source file, a host or a program.
 fn is_logger(token: &str, next: &str, after_next: &str, has_level: bool) -> bool {
     let name = token.trim_end_matches(':');
-    if crate::stack::is_exception_type(name) && next != ":" {
+    if crate::type_names::is_exception_type(name) && next != ":" {
         return false;
     }
     let is_qualified = (name.contains(['.', '#']) || name.contains("::"))

@@ -6,6 +6,7 @@ mod library;
 mod python;
 mod rust;
 
+use crate::type_names::{is_exception_type, is_type_name};
 use crate::{Cause, Exception, Frame, Language, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, cut};
 
 /// Frames that are kept of one exception: the innermost ones.
@@ -23,19 +24,6 @@ pub fn parse(text: &str) -> Option<Exception> {
     let Cause { kind, message, frames, .. } = chain.next()?;
     let (language, causes) = (Some(language), chain.collect());
     Some(Exception { kind, message, language, stack_trace: String::new(), frames, causes })
-}
-
-/// Whether `word` is named as types of exceptions are.
-pub fn is_exception_type(word: &str) -> bool {
-    let name = word.rsplit('.').next().unwrap_or(word);
-    is_type_name(word)
-        && name.starts_with(|c: char| c.is_ascii_uppercase())
-        && ["Exception", "Error", "Throwable"].iter().any(|end| name.ends_with(end))
-}
-
-fn is_type_name(word: &str) -> bool {
-    word.starts_with(|c: char| c.is_alphabetic() || c == '_')
-        && word.chars().all(|c| c.is_alphanumeric() || "._$`+<>".contains(c))
 }
 
 /// Finds `Type: message`, or a type at the end, anywhere in `line`.
