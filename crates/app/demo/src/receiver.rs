@@ -24,6 +24,7 @@ pub fn start() -> Result<String> {
             match listener.accept().await {
                 // The Alertmanager reports a failure, and tries again.
                 Ok((stream, _)) => drop(tokio::time::timeout(TIMEOUT, answer(stream)).await),
+                // A lack of file descriptors would otherwise make this loop spin.
                 Err(_) => tokio::time::sleep(TIMEOUT).await,
             }
         }

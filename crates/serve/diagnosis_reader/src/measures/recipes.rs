@@ -87,7 +87,7 @@ const POD_RESTARTS: &str = "kube_pod_container_status_restarts";
 const USED: Conditions = &[("state", Equal, "used")];
 const POOL_NAMES: &[&str] = &["db_client_connection_pool_name", "pool_name", "pool", "db_name"];
 
-/// Of recipes with the same title, the first that has a subject counts.
+/// Recipes in order of precedence: a subject is measured by the first one of each title that has data for it.
 pub const RECIPES: &[Recipe] = &[
     sum(Saturation, "CPU", Host, "node_cpu", Rate).only(&[("mode", Equal, "idle")]).by(Formula::NotIdle),
     sum(Saturation, "CPU", Host, "system_cpu_time", Rate)

@@ -94,7 +94,7 @@ fn most_frequent_error(streams: &[ResultStream]) -> Option<(String, String)> {
         }
     }
     let (plain, exceptions): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.error.kind.is_empty());
-    // Of two clusters of one size the last wins, and an exception says more than a message.
+    // Exceptions stand last because they say more than messages, and the last cluster wins a tie.
     let clusters = [largest_by_pattern(&plain), largest_by_fingerprint(&exceptions)];
     let cluster = clusters.into_iter().flatten().max_by_key(|cluster| cluster.count)?;
     Some((cluster.example.error.title(), cluster.filter()?))
