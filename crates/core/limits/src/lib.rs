@@ -252,6 +252,8 @@ limits! {
         ruler_max_rules_per_tenant: usize = 50_000 => first,
         /// Maximum number of SLOs that a tenant can have in the API; 0 disables the limit.
         ruler_max_slos_per_tenant: usize = 1000 => first,
+        /// Maximum number of ingest rules that a tenant can have in the API; 0 disables the limit.
+        max_ingest_rules_count: usize = 100 => first,
         /// Namespaces whose rule groups the API changes only for a request with the namespace in the header
         /// `X-Mimir-Ruler-Override-Namespace-Protection`, separated by commas.
         ruler_protected_namespaces: String = String::new() => first,

@@ -12,6 +12,8 @@ pub enum ObjectKind {
     RuleGroup,
     /// A pending or firing alert in the ruler, with its expanded templates.
     RuleAlert,
+    /// An ingest rule that is managed over the API.
+    IngestRule,
     /// An alert in the Alertmanager, with its place in groups.
     Alert,
     /// A silence.
@@ -93,9 +95,10 @@ pub struct ObjectLimits {
 
 impl ObjectKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 18] = [
         Self::RuleGroup,
         Self::RuleAlert,
+        Self::IngestRule,
         Self::Alert,
         Self::Silence,
         Self::AlertmanagerConfig,
@@ -127,6 +130,7 @@ impl ObjectKind {
         match self {
             Self::RuleGroup => ("rule_group", "rule groups"),
             Self::RuleAlert => ("rule_alert", "alerts of rules"),
+            Self::IngestRule => ("ingest_rule", "ingest rules"),
             Self::Alert => ("alert", "alerts"),
             Self::Silence => ("silence", "silences"),
             Self::AlertmanagerConfig => ("alertmanager_config", "Alertmanager configurations"),
@@ -163,6 +167,7 @@ impl ObjectKind {
                 limit!(limits.ruler_max_alert_size_bytes, bytes),
                 reports,
             ),
+            Self::IngestRule => (Some(limit!(limits.max_ingest_rules_count)), small, changes),
             Self::Alert => {
                 (Some(limit!(limits.alertmanager_max_alerts_count)), Limit::fixed(8 << 20), reports)
             }

@@ -44,6 +44,8 @@ impl Effect {
                 ObjectKind::Mark => Permission::Silences,
                 ObjectKind::Dashboard => Permission::Dashboards,
                 ObjectKind::DeleteRequest => Permission::Deletes,
+                // An ingest rule destroys data, as a delete request does.
+                ObjectKind::IngestRule => Permission::Deletes,
                 ObjectKind::Token => Permission::Admin,
                 // A query asks for detail as well, so who may read may ask.
                 ObjectKind::DetailRequest | ObjectKind::Preview => Permission::Read,
@@ -66,6 +68,9 @@ impl Effect {
         match (self, self.permission()) {
             (Self::Operates(_), _) => Some("server"),
             (Self::Stores(ObjectKind::DetailRequest), _) => Some("detail"),
+            (Self::Stores(ObjectKind::IngestRule) | Self::Removes(ObjectKind::IngestRule), _) => {
+                Some("ingest_rules")
+            }
             (_, Permission::Admin) => Some("tokens"),
             (_, Permission::Read | Permission::Push) => None,
             (_, permission) => Some(permission.name()),
