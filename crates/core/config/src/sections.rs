@@ -333,6 +333,11 @@ settings! {
         audit_tenant: String = "fake".to_owned(),
         /// Also write every query to the audit log, with the name of the person or token.
         audit_queries: bool = false,
+        /// Record which selectors queries, dashboards and rules use, so that usage reports can show what nobody reads.
+        usage_record_reads: bool = true,
+        /// Time between two saves of recorded reads and monthly usage to the bucket, at least `1s`. Other nodes see a read after this
+        /// time, and a crash loses the reads of this time.
+        usage_save_interval: Period = Period(10 * MINUTE_NS),
         /// Sign-in of people.
         sign_in: SignInConfig,
         /// Roles of the people who sign in. Each entry has a `role` and `groups` or `users`, and may have `tenants`, `folders`,

@@ -229,6 +229,8 @@ limits! {
         volume_enabled: bool = true => every,
         /// Maximum number of series in a response of `/loki/api/v1/index/volume`.
         volume_max_series: usize = 1000 => smallest,
+        /// Label or resource attribute that names the team in usage reports, such as `namespace`.
+        usage_team_label: String = "team".to_owned() => first,
         /// Accepted for compatibility and without effect: all aggregations are exact, `approx_topk` included.
         shard_aggregations: Vec<String> = Vec::new() => first,
         /// Queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
