@@ -12,7 +12,6 @@
 
 pub mod client;
 pub mod dry_run;
-pub mod entry;
 pub mod graph;
 mod held;
 pub mod hostname;
@@ -26,10 +25,10 @@ mod sampling;
 pub mod server;
 pub mod source;
 mod spans;
-pub mod stage;
 pub mod status;
 pub mod targets;
 
 pub use program::{Configuration, Programs};
 pub use runtime::{Agent, AgentOptions};
+pub use stages::{self as stage, entry};
 pub use status::AgentStatus;

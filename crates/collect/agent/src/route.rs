@@ -1,31 +1,7 @@
 //! Routes of data to servers.
 
 use agent_config::ClientConfig;
-use std::sync::Arc;
-
-/// Names of the servers that get something; `None` if all do.
-pub type Servers = Option<Arc<[String]>>;
-
-/// Where data go next.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Route {
-    /// Servers; `None` if all get the data.
-    pub servers: Servers,
-    /// Steps by their places in the graph.
-    pub nodes: Vec<usize>,
-}
-
-impl Route {
-    /// Whether data go nowhere.
-    pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty() && self.servers.as_ref().is_some_and(|servers| servers.is_empty())
-    }
-
-    /// Whether data pass further steps.
-    pub fn has_steps(&self) -> bool {
-        !self.nodes.is_empty()
-    }
-}
+pub use stages::route::{Route, Servers};
 
 /// Name by which `send_to` and the records of the outbox call a server.
 pub fn server_name(config: &ClientConfig) -> String {

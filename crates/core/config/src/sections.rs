@@ -226,6 +226,8 @@ settings! {
         /// push may use half of this limit as sent, and a quarter after decompression. 0 means a quarter of the memory of the container or
         /// host, but at most 2 GB.
         max_inflight_bytes: ByteSize = ByteSize(0),
+        /// Secret key of ingest rules with the action `hash`: at least 16 bytes, and the same on all nodes. Changing it changes all hashes.
+        ingest_rules_hash_key: Secret = Secret::default(),
         /// Addresses of the ports for OTLP, and additional ports for spans of Jaeger and Zipkin.
         receivers: ReceiversConfig,
         /// Deduplication of high-availability (HA) Prometheus replicas, for tenants with `limits_config.accept_ha_samples`.

@@ -3,8 +3,10 @@
 
 mod combine;
 mod networks;
+mod raw_setting;
 
 pub use networks::Networks;
+pub use raw_setting::RawSetting;
 
 use base::setting::settings;
 use base::unit::{ByteSize, DAY_NS, HOUR_NS, MINUTE_NS, Period};
@@ -54,6 +56,15 @@ limits! {
         ha_replica_label: String = "__replica__".to_owned() => first,
         /// Maximum number of HA clusters, for `accept_ha_samples`; 0 disables the limit.
         ha_max_clusters: usize = 0 => first,
+        /// Relabelling rules for received series, with the keys of Prometheus' `relabel_config`. They run after HA deduplication.
+        metric_relabel_configs: Vec<RawSetting> = Vec::new() => first,
+        /// Apply `metric_relabel_configs` and `drop_labels`.
+        metric_relabeling_enabled: bool = true => first,
+        /// Labels that are removed from received series, after `metric_relabel_configs`.
+        drop_labels: Vec<String> = Vec::new() => first,
+        /// Rules that drop or change logs, metrics and traces before they are stored, in order. Each has a `name`, a `signal`, a
+        /// `selector` and an `action`: `drop`, `sample`, `parse`, `relabel`, `transform`, `mask` or `hash`.
+        ingest_rules: Vec<RawSetting> = Vec::new() => first,
         /// Maximum number of labels of a metric series. (Mimir calls it `max_label_names_per_series`, which is the limit for log
         /// streams here.)
         max_label_names_per_metric_series: usize = 30 => first,

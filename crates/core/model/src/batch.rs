@@ -156,6 +156,11 @@ impl Batch {
         self.summaries.iter().map_while(move |summary| BatchStream::take(&mut rest, *summary))
     }
 
+    /// [`BatchStream::label_check`] of each stream, without reading the encoded bytes.
+    pub fn label_checks(&self) -> impl Iterator<Item = u64> {
+        self.summaries.iter().map(|summary| summary.label_check)
+    }
+
     /// A copy without the streams at `positions`, which ascend.
     #[must_use]
     pub fn without_streams(&self, positions: &[usize]) -> Self {

@@ -1,6 +1,6 @@
 //! Encoder of batches.
 
-use super::rows::{RowHeaders, STREAM_HEADER_BYTES, StreamHeader, StreamSummary};
+use super::rows::{BatchStream, RowHeaders, STREAM_HEADER_BYTES, StreamHeader, StreamSummary};
 use super::{Batch, MAGIC, VERSION, buffer_pool};
 use crate::labels::LabelsRef;
 use crate::row::RowRef;
@@ -154,6 +154,26 @@ impl BatchBuilder {
         let summary = StreamSummary::new(labels, fingerprint, body.len() as u64);
         self.summaries.push(StreamSummary { only_float: Some((ts_ns, value)), ..summary });
         self.row_count += 1;
+    }
+
+    /// Copies a stream of another batch without decoding its rows. No other stream may be open.
+    #[inline]
+    pub fn copy_stream(&mut self, stream: &BatchStream<'_>) {
+        self.bytes.extend_from_slice(stream.bytes());
+        self.summaries.push(stream.summary);
+        self.row_count += stream.row_count;
+    }
+
+    /// Like [`BatchBuilder::copy_stream`], but gives the copy other `labels`.
+    pub fn copy_stream_as(&mut self, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
+        // A stream begins with the length of its labels, and ends with them.
+        let rows_end = stream.bytes().len() - stream.labels.bytes().len();
+        self.bytes.extend_from_slice(&u32::try_from(labels.bytes().len()).unwrap_or(u32::MAX).to_le_bytes());
+        self.bytes.extend_from_slice(&stream.bytes()[size_of::<u32>()..rows_end]);
+        self.bytes.extend_from_slice(labels.bytes());
+        let summary = StreamSummary::new(labels, fingerprint(labels.bytes()), stream.row_bytes());
+        self.summaries.push(StreamSummary { only_float: stream.only_float(), ..summary });
+        self.row_count += stream.row_count;
     }
 
     /// Finishes the batch.

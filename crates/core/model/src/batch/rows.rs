@@ -67,6 +67,7 @@ pub struct RowHeader<'a> {
 
 impl<'a> BatchStream<'a> {
     /// Reads a stream from the front of `rest`. `None` when it is cut.
+    #[inline]
     pub(super) fn take(rest: &mut &'a [u8], summary: StreamSummary) -> Option<Self> {
         let input = *rest;
         let mut take_u32 = || {

@@ -2,7 +2,7 @@
 
 use super::{Flush, Stage};
 use crate::entry::{Entry, SourceId};
-use crate::stage::log_receiver::JournalFormat;
+use crate::log_receiver::JournalFormat;
 use base::{Clock, Result};
 use config::keys::Keys;
 use operators::{Attributes, LogRecord, Pipeline, Template, text};

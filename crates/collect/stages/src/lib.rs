@@ -5,6 +5,7 @@
 
 mod containers;
 mod drop;
+pub mod entry;
 mod extract;
 mod find;
 mod geoip;
@@ -18,6 +19,7 @@ mod metrics;
 mod multiline;
 mod operators;
 mod replace;
+pub mod route;
 mod secrets;
 mod split;
 mod template;
@@ -27,6 +29,7 @@ mod truncate;
 mod windows;
 
 pub use self::operators::Operators;
+pub use matching::parse_selector;
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 

@@ -2,7 +2,7 @@
 
 use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId, Value, start_of};
-use crate::stage::timestamp::rfc3339_ns;
+use crate::timestamp::rfc3339_ns;
 use agent_config::CriStageConfig;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};

@@ -3,7 +3,7 @@
 use super::extract::text_of;
 use super::{Stage, StageContext};
 use crate::entry::Entry;
-use crate::stage::metrics::LineMetrics;
+use crate::metrics::LineMetrics;
 use agent_config::DropStageConfig;
 use base::{Clock, Error, Result};
 use model::go_regex::GoRegex;

@@ -2,7 +2,7 @@
 
 use super::{Stage, StageContext};
 use crate::entry::{Entry, Value};
-use crate::stage::metrics::LineMetrics;
+use crate::metrics::LineMetrics;
 use agent_config::JsonStageConfig;
 use base::{Error, Result};
 use model::go_regex::GoRegex;

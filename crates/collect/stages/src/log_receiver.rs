@@ -14,7 +14,7 @@ pub use journald::{JournalFormat, Journald};
 pub use splitter::{SplitState, Splitter, Token};
 pub use syslog::SyslogInput;
 
-use crate::stage::Operators;
+use crate::Operators;
 use agent_config::LogSourceConfig;
 use base::{Error, Result};
 use config::keys::{Harmless, Keys};

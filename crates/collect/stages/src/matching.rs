@@ -2,7 +2,7 @@
 
 use super::{Flush, Pipeline, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
-use crate::stage::metrics::LineMetrics;
+use crate::metrics::LineMetrics;
 use agent_config::MatchStageConfig;
 use base::{Error, Result};
 use model::{Labels, LabelsRef, Matcher, RowRef};
@@ -38,7 +38,10 @@ enum StreamMatch {
 }
 
 /// Reads a selector. Unlike a query, it may match streams that have none of its labels.
-fn parse(selector: &str) -> Result<Expr> {
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a syntax error.
+pub fn parse_selector(selector: &str) -> Result<Expr> {
     let parsed = query::logql::parse(selector).map_err(|error| Error::invalid(error.to_string()));
     let Some(matchers) = selector.trim_start().strip_prefix('{').filter(|_| parsed.is_err()) else {
         return parsed;
@@ -55,7 +58,7 @@ fn parse(selector: &str) -> Result<Expr> {
 
 impl Match {
     pub fn new(config: &MatchStageConfig, context: &StageContext) -> Result<Self> {
-        let Expr::Log(selector) = parse(&config.selector)
+        let Expr::Log(selector) = parse_selector(&config.selector)
             .map_err(|error| Error::invalid(format!("selector {:?}: {error}", config.selector)))?
         else {
             return Err(Error::invalid(format!(

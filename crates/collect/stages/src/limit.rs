@@ -2,7 +2,7 @@
 
 use super::{Stage, StageContext};
 use crate::entry::Entry;
-use crate::stage::metrics::LineMetrics;
+use crate::metrics::LineMetrics;
 use agent_config::{LimitStageConfig, SamplingStageConfig};
 use base::{Clock, Error, Result, TokenBucket};
 use std::collections::HashMap;
