@@ -343,6 +343,15 @@ limits! {
         downsampling: Vec<DownsamplingRule> = Vec::new() => first,
         /// Retention period of traces; 0 keeps them forever. Requires `compactor.retention_enabled`.
         block_retention: Period = Period(0) => first,
+        /// Maximum uncompressed size of the data that pins keep beyond retention; 0 disables new pins. Alerts can use half of it.
+        max_pinned_size_bytes: ByteSize = ByteSize(0) => first,
+        /// Maximum time for which a new pin keeps data, counted from the start of its time range.
+        max_pin_age: Period = Period(365 * DAY_NS) => first,
+        /// Maximum number of pins; 0 disables the limit. Alerts can use half of them.
+        max_pins_count: usize = 2000 => first,
+        /// Time before and after the start of a firing alert that is pinned; 0 lets alerts pin nothing. Requires
+        /// `max_pinned_size_bytes`.
+        alert_pin_window: Period = Period(15 * MINUTE_NS) => first,
     }
 }
 

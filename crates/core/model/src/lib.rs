@@ -23,6 +23,7 @@ pub mod matcher;
 pub mod memory_store;
 pub mod path_pattern;
 pub mod per_signal;
+pub mod pinned;
 pub mod projection;
 pub mod query_result;
 pub mod recent;
@@ -57,6 +58,7 @@ pub use limits::{Limits, TenantLimits};
 pub use log_copy::{Copies, LogCopy, LogName, Replicate};
 pub use matcher::{MatchOp, Matcher, RowSelector};
 pub use per_signal::PerSignal;
+pub use pinned::{PinnedRows, PinnedSelection, ReadPins};
 pub use projection::Projection;
 pub use query_result::{Point, QueryResult, ResultLine, ResultStream, STATISTIC_LABEL, Series, TableColumns};
 pub use recent::{

@@ -36,6 +36,8 @@ pub enum ObjectKind {
     DetailRequest,
     /// A request to delete rows.
     DeleteRequest,
+    /// A pin, which keeps data beyond retention.
+    Pin,
     /// A deployment event. It is stored as a log line, under the limits of lines.
     Deployment,
     /// A token. Only administrators create them, and they count for the whole server.
@@ -95,7 +97,7 @@ pub struct ObjectLimits {
 
 impl ObjectKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::RuleGroup,
         Self::RuleAlert,
         Self::IngestRule,
@@ -110,6 +112,7 @@ impl ObjectKind {
         Self::TargetReport,
         Self::DetailRequest,
         Self::DeleteRequest,
+        Self::Pin,
         Self::Deployment,
         Self::Token,
         Self::Preview,
@@ -142,6 +145,7 @@ impl ObjectKind {
             Self::TargetReport => ("target_report", "target reports"),
             Self::DetailRequest => ("detail_request", "requests for detail"),
             Self::DeleteRequest => ("delete_request", "delete requests"),
+            Self::Pin => ("pin", "pins"),
             Self::Deployment => ("deployment", "deployments"),
             Self::Token => ("token", "tokens"),
             Self::Preview => ("preview", "previews and tests"),
@@ -189,6 +193,7 @@ impl ObjectKind {
             Self::TargetReport => (Some(limit!(limits.max_agents_count)), large, reports),
             Self::DetailRequest => (Some(Limit::fixed(32)), small, changes),
             Self::DeleteRequest => (Some(Limit::fixed(1000)), large, changes),
+            Self::Pin => (Some(limit!(limits.max_pins_count)), Limit::fixed(16 << 10), changes),
             Self::Deployment => (None, large, changes),
             Self::Token => (Some(Limit::fixed(10_000)), small, changes),
             // A preview has a whole configuration, so the limit is the larger of both.

@@ -9,7 +9,7 @@ use base::{ByteBudget, Clock, Error, Pool};
 use bucket::Bucket;
 use config::{Config, MemoryPlan};
 use hashbrown::HashSet;
-use model::{Signal, TenantLimits};
+use model::{ReadPins, Signal, TenantLimits};
 use std::sync::Arc;
 use tokio::sync::{Mutex, Semaphore};
 
@@ -50,6 +50,8 @@ pub struct SharedResources {
     pub(crate) compaction_memory: ByteBudget,
     /// Parser for the selectors of retention rules.
     pub(crate) parse_selector: SelectorParser,
+    /// Pins, whose rows only delete requests remove.
+    pub(crate) pins: Option<Arc<dyn ReadPins>>,
     /// Signals whose blocks this process merges and deletes.
     pub(crate) maintains: Maintains,
     /// Whether other nodes get copies of the records in the write-ahead logs.
@@ -93,6 +95,7 @@ impl SharedResources {
             parse_selector: |_, selector| {
                 Err(Error::bug(format!("this store cannot parse the selector {selector}")))
             },
+            pins: None,
             maintains: Arc::new(|_| true),
             is_copied: false,
         }
@@ -103,6 +106,12 @@ impl SharedResources {
     #[must_use]
     pub fn with_selector_parser(self, parse_selector: SelectorParser) -> Self {
         Self { parse_selector, ..self }
+    }
+
+    /// Sets the source of pins. Without it, nothing is pinned.
+    #[must_use]
+    pub fn with_pins(self, pins: Arc<dyn ReadPins>) -> Self {
+        Self { pins: Some(pins), ..self }
     }
 
     /// Sets which blocks this process merges and deletes. Without it, it is all of them.

@@ -15,7 +15,7 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::Period;
-use model::{BoxFuture, PerSignal, TimeRange};
+use model::{BoxFuture, PerSignal, PinnedRows, Tenant, TimeRange};
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
 
@@ -46,6 +46,17 @@ impl Engine {
     /// Current rules of all tenants.
     fn retention_rules(&self) -> RulesByTenant<'_> {
         RulesByTenant::new(&self.limits, self.signal, self.parse_selector)
+    }
+
+    /// Rows of `tenant` that are pinned at `now_ns`. `None` if the pins cannot be read; no row may be removed then.
+    pub async fn pinned_rows(&self, tenant: &Tenant, now_ns: i64) -> Option<PinnedRows> {
+        let Some(pins) = &self.pins else { return Some(PinnedRows::default()) };
+        let pinned = pins.pinned_rows(tenant, self.signal, now_ns).await;
+        if let Err(error) = &pinned {
+            tracing::error!(%tenant, %error, "cannot read the pins; no rows of this tenant expire until they can be read");
+            self.metrics.compaction_failures.inc();
+        }
+        pinned.ok()
     }
 
     /// Removes blocks that are beyond their retention period at `now_ns`, then deletes objects that were

@@ -43,6 +43,8 @@ impl Effect {
                 // A mark keeps an alert from firing, as a silence does.
                 ObjectKind::Mark => Permission::Silences,
                 ObjectKind::Dashboard => Permission::Dashboards,
+                // A pin is saved from the UI, as a view is.
+                ObjectKind::Pin => Permission::Dashboards,
                 ObjectKind::DeleteRequest => Permission::Deletes,
                 // An ingest rule destroys data, as a delete request does.
                 ObjectKind::IngestRule => Permission::Deletes,
@@ -68,6 +70,7 @@ impl Effect {
         match (self, self.permission()) {
             (Self::Operates(_), _) => Some("server"),
             (Self::Stores(ObjectKind::DetailRequest), _) => Some("detail"),
+            (Self::Stores(ObjectKind::Pin) | Self::Removes(ObjectKind::Pin), _) => Some("pins"),
             (Self::Stores(ObjectKind::IngestRule) | Self::Removes(ObjectKind::IngestRule), _) => {
                 Some("ingest_rules")
             }

@@ -1,0 +1,126 @@
+//! Rows that pins keep from retention, downsampling and sampling. Delete requests ignore pins.
+
+use crate::deletion::Deletion;
+use crate::filter::Predicate;
+use crate::labels::LabelsRef;
+use crate::matcher::Matcher;
+use crate::row::{RowColumns, RowRef};
+use crate::select::BoxFuture;
+use crate::signal::Signal;
+use crate::tenant::Tenant;
+use crate::time::TimeRange;
+use base::Result;
+use std::sync::Arc;
+
+/// Reads the pins of tenants.
+pub trait ReadPins: Send + Sync {
+    /// Returns the rows that are pinned at `now_ns`. After an error, no row of the tenant may be removed.
+    fn pinned_rows<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        signal: Signal,
+        now_ns: i64,
+    ) -> BoxFuture<'a, Result<PinnedRows>>;
+}
+
+/// Pinned rows of the streams that match one selector.
+#[derive(Clone, Debug)]
+pub struct PinnedSelection {
+    /// Hash of the definition, which is equal in all processes.
+    pub hash: u64,
+    /// Time range of the rows.
+    pub range: TimeRange,
+    /// Conditions on the labels of streams; all must match.
+    pub matchers: Vec<Matcher>,
+    /// Condition on single rows.
+    pub predicate: Option<Predicate>,
+}
+
+impl PinnedSelection {
+    /// Whether the labels of a stream match.
+    pub fn matches_stream(&self, labels: LabelsRef<'_>) -> bool {
+        self.matchers.iter().all(|matcher| matcher.matches_labels(labels))
+    }
+
+    /// Whether a row of a matching stream is pinned.
+    pub fn matches_row(&self, row: &RowRef<'_>) -> bool {
+        self.range.contains(row.ts_ns) && self.predicate.as_ref().is_none_or(|one| one.matches(row))
+    }
+}
+
+/// Pinned rows of one tenant and signal.
+#[derive(Clone, Debug, Default)]
+pub struct PinnedRows(pub Vec<Arc<PinnedSelection>>);
+
+impl PinnedRows {
+    /// Whether nothing is pinned.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The selections that overlap the time from `min_ns` to `max_ns`, both included.
+    #[must_use]
+    pub fn overlapping(&self, min_ns: i64, max_ns: i64) -> Self {
+        Self(self.0.iter().filter(|one| one.range.overlaps(min_ns, max_ns)).cloned().collect())
+    }
+
+    /// A hash that changes with the selections. It is 0 without any.
+    pub fn fingerprint(&self) -> u64 {
+        self.0.iter().fold(0, |sum: u64, one| sum.wrapping_add(one.hash))
+    }
+
+    /// Whether a stream with these labels may have pinned rows.
+    pub fn matches_stream(&self, labels: LabelsRef<'_>) -> bool {
+        self.0.iter().any(|one| one.matches_stream(labels))
+    }
+
+    /// Returns `deletion` without the pinned rows. It gets each stretch of rows between pinned ones on its own.
+    pub fn exempt_from(&self, deletion: Arc<dyn Deletion>) -> Arc<dyn Deletion> {
+        if self.is_empty() {
+            return deletion;
+        }
+        Arc::new(UnpinnedDeletion { pinned: self.clone(), deletion })
+    }
+}
+
+struct UnpinnedDeletion {
+    pinned: PinnedRows,
+    deletion: Arc<dyn Deletion>,
+}
+
+impl Deletion for UnpinnedDeletion {
+    fn tenant(&self) -> &Tenant {
+        self.deletion.tenant()
+    }
+
+    fn range(&self) -> TimeRange {
+        self.deletion.range()
+    }
+
+    fn matchers(&self) -> &[Matcher] {
+        self.deletion.matchers()
+    }
+
+    fn removes_streams(&self) -> bool {
+        false
+    }
+
+    fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
+        let selections: Vec<_> = self.pinned.0.iter().filter(|one| one.matches_stream(labels)).collect();
+        if selections.is_empty() {
+            return self.deletion.remaining(labels, rows);
+        }
+        let is_pinned: Vec<bool> =
+            rows.rows().map(|row| selections.iter().any(|one| one.matches_row(&row))).collect();
+        let mut parts: Vec<RowColumns> = Vec::new();
+        let (mut start, mut is_changed) = (0, false);
+        for stretch in is_pinned.chunk_by(|a, b| a == b) {
+            let part = rows.slice(start..start + stretch.len());
+            start += stretch.len();
+            let remaining = if stretch[0] { None } else { self.deletion.remaining(labels, &part) };
+            is_changed |= remaining.is_some();
+            parts.push(remaining.unwrap_or(part));
+        }
+        is_changed.then(|| RowColumns::from_rows(parts.iter().flat_map(|part| part.rows())))
+    }
+}
