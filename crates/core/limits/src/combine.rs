@@ -89,8 +89,8 @@ pub fn shared<T: Divide>(_: &Limits, whole: &T, count: usize) -> T {
     whole.divide(count)
 }
 
-pub fn shared_rate<T: Divide + Copy>(limits: &Limits, whole: &T, count: usize) -> T {
-    if limits.ingestion_rate_strategy == "global" { whole.divide(count) } else { *whole }
+pub fn shared_rate<T: Divide + Clone>(limits: &Limits, whole: &T, count: usize) -> T {
+    if limits.ingestion_rate_strategy == "global" { whole.divide(count) } else { whole.clone() }
 }
 
 /// A limit that can be divided. A part is never 0, which would mean no limit.

@@ -3,9 +3,11 @@
 
 mod combine;
 mod networks;
+mod policies;
 mod raw_setting;
 
 pub use networks::Networks;
+pub use policies::{FilterAttribute, FilterMatch, FilterPolicy, FilterValue, PolicyLimits, PolicySelector};
 pub use raw_setting::RawSetting;
 
 use base::setting::settings;
@@ -138,8 +140,20 @@ limits! {
         enforced_labels: Vec<String> = Vec::new() => first,
         /// Reject all log pushes until this time (RFC 3339). Empty: accept them.
         block_ingestion_until: String = String::new() => first,
-        /// HTTP status for pushes rejected by `block_ingestion_until`.
+        /// HTTP status for pushes rejected by `block_ingestion_until` or `block_ingestion_policy_until`.
         block_ingestion_status_code: u16 = 260 => first,
+        /// Ingestion policies by name, each with a list of `selector` and `priority`. A log stream belongs to the policy of the matching
+        /// selector with the highest priority; among equal priorities, to the first by name.
+        policy_stream_mapping: BTreeMap<String, Vec<PolicySelector>> = BTreeMap::new() => first,
+        /// Selectors that are added to `policy_stream_mapping`, unless the same policy has the same selector there.
+        default_policy_stream_mappings: BTreeMap<String, Vec<PolicySelector>> = BTreeMap::new() => first,
+        /// Labels that the log streams of each ingestion policy must have. Those of `*` apply to all streams.
+        policy_enforced_labels: BTreeMap<String, Vec<String>> = BTreeMap::new() => first,
+        /// Time (RFC 3339) until which the log streams of each ingestion policy are rejected. `*` stands for streams without a policy.
+        block_ingestion_policy_until: BTreeMap<String, String> = BTreeMap::new() => first,
+        /// Limits of each ingestion policy, in place of the tenant's: `ingestion_rate_mb`, `ingestion_burst_size_mb`,
+        /// `max_global_streams_per_user`, `max_streams_per_user`, `per_stream_rate_limit` and `per_stream_rate_limit_burst`.
+        policy_override_limits: BTreeMap<String, PolicyLimits> = BTreeMap::new() => first shared_rate,
         /// Maximum span data that a tenant can push per second; 0 disables the limit.
         ingestion_rate_limit_bytes: ByteSize = ByteSize(30_000_000) => first shared_rate,
         /// Maximum span data that a tenant can push in a burst.
@@ -172,6 +186,9 @@ limits! {
         metrics_generator_processor_span_metrics_intrinsic_dimensions: BTreeMap<String, bool> = BTreeMap::new() => first,
         /// Attributes of resources and spans that become labels of span metrics.
         metrics_generator_processor_span_metrics_dimensions: Vec<String> = Vec::new() => first,
+        /// Policies that choose the spans which span metrics count; all spans are stored. Each has `include`, `include_any` or `exclude`,
+        /// with a `match_type` (`strict` or `regex`) and `attributes`, a list of `key` and `value`.
+        metrics_generator_processor_span_metrics_filter_policies: Vec<FilterPolicy> = Vec::new() => first,
         /// Upper bounds in seconds of the buckets of `traces_spanmetrics_latency`. Empty: 14 bounds from 0.002 to 16.384.
         metrics_generator_processor_span_metrics_histogram_buckets: Vec<f64> = Vec::new() => first,
         /// Add the labels `job` and `instance` to span metrics, and make `traces_target_info` with the other attributes of
@@ -189,6 +206,8 @@ limits! {
         metrics_generator_processor_service_graphs_span_multiplier_key: String = String::new() => first,
         /// Attributes of resources and spans that become labels of the service graph.
         metrics_generator_processor_service_graphs_dimensions: Vec<String> = Vec::new() => first,
+        /// Filter policies like those of span metrics. The service graph leaves out a request if they reject one of its spans.
+        metrics_generator_processor_service_graphs_filter_policies: Vec<FilterPolicy> = Vec::new() => first,
         /// Prefix the dimensions of the service graph with `client_` and `server_`.
         metrics_generator_processor_service_graphs_enable_client_server_prefix: bool = false => first,
         /// Upper bounds in seconds of the buckets of the service graph. Empty: 8 bounds from 0.1 to 12.8.
