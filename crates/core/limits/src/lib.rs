@@ -360,6 +360,9 @@ limits! {
         /// Rules that downsample old metrics. Each rule has an age `after`, an `interval` for each of which a few samples remain, and a
         /// `selector`; a rule without a selector applies to all series. If several rules match a series, the longest interval applies.
         downsampling: Vec<DownsamplingRule> = Vec::new() => first,
+        /// Rules that replace old series of metrics by their sums. Each rule has a `selector`, an age `after`, the labels to remove in
+        /// `without`, the `interval` between the samples of a sum, and optionally a `metric_type`. This cannot be undone.
+        label_aggregation: Vec<AggregationRule> = Vec::new() => first,
         /// Retention period of traces; 0 keeps them forever. Requires `compactor.retention_enabled`.
         block_retention: Period = Period(0) => first,
         /// Maximum uncompressed size of the data that pins keep beyond retention; 0 disables new pins. Alerts can use half of it.
@@ -437,6 +440,22 @@ settings! {
         priority: i64 = 0,
         /// Time for which rows of the streams are kept.
         period: Period = Period(0),
+    }
+}
+
+settings! {
+    /// Rule that removes labels from old metrics by adding up their series.
+    pub struct AggregationRule {
+        /// Selector of the series, such as `{job="shop"}`.
+        selector: String = String::new(),
+        /// Age from which on series are aggregated.
+        after: Period = Period(0),
+        /// Labels to remove.
+        without: Vec<String> = Vec::new(),
+        /// Time between the samples of a sum.
+        interval: Period = Period(MINUTE_NS),
+        /// `counter` or `gauge`; empty to infer the type from the name and the samples of each metric.
+        metric_type: String = String::new(),
     }
 }
 
