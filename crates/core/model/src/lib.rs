@@ -11,6 +11,7 @@ pub mod attribute;
 pub mod audit;
 pub mod batch;
 pub mod completeness;
+pub mod day_border;
 pub mod deletion;
 pub mod estimate;
 pub mod fields;
