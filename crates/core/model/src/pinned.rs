@@ -5,6 +5,7 @@ use crate::filter::Predicate;
 use crate::labels::LabelsRef;
 use crate::matcher::Matcher;
 use crate::row::{RowColumns, RowRef};
+use crate::run_stats::RunStats;
 use crate::select::BoxFuture;
 use crate::signal::Signal;
 use crate::tenant::Tenant;
@@ -72,6 +73,23 @@ impl PinnedRows {
     /// Whether a stream with these labels may have pinned rows.
     pub fn matches_stream(&self, labels: LabelsRef<'_>) -> bool {
         self.0.iter().any(|one| one.matches_stream(labels))
+    }
+
+    /// Estimates the pinned share of a run as if its rows were spread evenly. Selections with a predicate do not count.
+    pub fn share_of(&self, labels: LabelsRef<'_>, run: &RunStats) -> f64 {
+        let whole = self.0.iter().filter(|one| one.predicate.is_none() && one.matches_stream(labels));
+        let mut ranges: Vec<TimeRange> = whole.map(|one| one.range).collect();
+        ranges.sort_by_key(|range| range.start_ns);
+        let run_end_ns = run.max_ns.saturating_add(1);
+        let (mut counted_until_ns, mut pinned_ns) = (run.min_ns, 0u64);
+        for range in ranges {
+            let (start_ns, end_ns) = (range.start_ns.max(counted_until_ns), range.end_ns.min(run_end_ns));
+            if start_ns < end_ns {
+                pinned_ns += end_ns.abs_diff(start_ns);
+                counted_until_ns = end_ns;
+            }
+        }
+        pinned_ns as f64 / run_end_ns.abs_diff(run.min_ns).max(1) as f64
     }
 
     /// Returns `deletion` without the pinned rows. It gets each stretch of rows between pinned ones on its own.
