@@ -50,6 +50,8 @@ pub struct PushOutcome {
     pub error: Option<PushError>,
     /// Size of the largest stream of lines that its rate limit has rejected; 0 if it has rejected none.
     pub rate_limited_bytes: u64,
+    /// The burst that applies to that stream.
+    pub burst_bytes: u64,
     /// Stored samples, for clients of remote write 2.0.
     pub samples: SampleCounts,
 }
