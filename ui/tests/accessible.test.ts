@@ -35,6 +35,7 @@ test.each(['light', 'dark'] as const)('every page is accessible in %s', async (c
     'slos',
     'alerts?view=acknowledge',
     'targets',
+    'usage',
     'server',
     'server?view=agents',
     'server?view=queries',

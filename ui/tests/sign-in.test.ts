@@ -168,12 +168,13 @@ test.each(['viewers', 'bank'])(
     const addresses = [
       ...['home', 'service?name=bank-api', 'errors', LOGS, 'metrics?q=vector(1)', 'traces', 'kubernetes', 'targets'],
       ...['dashboards', `${DASHBOARD}&edit=1`, 'slos', 'server', 'server?view=space', 'server?view=limits'],
+      ...['usage', 'usage?view=rules', 'usage?view=pins'],
       ...['active', 'noise', 'silences', 'receivers', 'on-call', 'notifications', 'acknowledge'].map(
         (view) => `alerts?view=${view}`,
       ),
     ]
     const hasText =
-      /^\s*(New |Add (?!query)|Edit|Import|Expire|Acknowledge|Alert (when|on)|(Save|Save view|Silence)\s*$)/
+      /^\s*(New |Add (?!query)|Edit|Import|Pin…|Expire|Acknowledge|Alert (when|on)|(Save|Save view|Silence)\s*$)/
     for (const address of addresses) {
       await visit(page, address)
       expect.soft(await page.locator('.button', { hasText }).allInnerTexts(), address).toEqual([])

@@ -1,8 +1,10 @@
 // Requests to the server: tenant, errors, and how many run at once.
 
+import { untrack } from 'svelte'
 import { incomplete } from '../state/incomplete.svelte'
 import { route, serverPath } from '../state/route.svelte'
 import { connection } from './connection.svelte'
+import { readerHeaders } from './reader'
 import { session } from './session.svelte'
 
 /** Browsers open six connections to a server without TLS, and a live tail holds one. */
@@ -123,7 +125,12 @@ async function errorOf(response: Response): Promise<ApiError> {
 
 export async function send(path: string, params: Params = {}, options: RequestOptions = {}): Promise<Response> {
   const { signal, urgent = false, method = 'GET', headers = {}, body } = options
-  const init: RequestInit = { method, headers: { Accept: 'application/json', ...tenantHeaders(), ...headers } }
+  // A request must not run again only because the page's query has changed.
+  const reader = untrack(readerHeaders)
+  const init: RequestInit = {
+    method,
+    headers: { Accept: 'application/json', ...tenantHeaders(), ...reader, ...headers },
+  }
   if (signal) init.signal = signal
   if (body !== undefined) init.body = body
   return inTurn(urgent, signal, async () => {

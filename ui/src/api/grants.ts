@@ -1,7 +1,7 @@
 // Role bindings as the server reports them. The server enforces them; the UI only hides the controls that would fail.
 
 /** `boards` is the API's name of the permission to change dashboards. */
-export type Permission = 'read' | 'rules' | 'silences' | 'boards' | 'push'
+export type Permission = 'read' | 'rules' | 'silences' | 'boards' | 'push' | 'deletes'
 
 export interface Grant {
   /** `*` stands for all tenants. */

@@ -50,6 +50,7 @@ class Session {
   readonly canConfigureAlertmanager = $derived(
     this.#has('rules', (grant) => isUnrestricted(grant) && (grant.role ?? 'admin') === 'admin'),
   )
+  readonly canChangeIngestRules = $derived(this.#has('deletes', isUnrestricted))
   /** The name for `createdBy` of silences. */
   readonly author = $derived((this.isEnabled && this.info?.name) || 'web')
 

@@ -23,10 +23,13 @@
     ...PLACE_LIST.map((one) => one.load),
     () => import('./paletteEntries'),
     () => import('./ShortcutList.svelte'),
+    () => import('../components/PinDialog.svelte'),
     () => import('../components/chart'),
     () => import('../components/codemirror'),
     () => import('../places/logs/Differs.svelte'),
     () => import('../places/logs/LineDetail.svelte'),
+    () => import('../places/logs/NoLines.svelte'),
+    () => import('../places/logs/download'),
     () => import('../places/logs/Patterns.svelte'),
     () => import('../places/logs/MetricResult.svelte'),
   ]
@@ -45,7 +48,9 @@
   /** Pages whose server side may be missing. */
   const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', slos: 'alerts', dashboards: 'documents' }
   const isAvailable = (name: PlaceName) =>
-    NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
+    name === 'usage'
+      ? !server.start?.incident
+      : NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
   const places = $derived(PLACE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
   const place = $derived(PLACE_LIST.find((one) => one.name === route.place))
   const needsTenant = $derived.by(() => {

@@ -20,6 +20,7 @@ const SYNONYMS: Partial<Record<PlaceName, string>> = {
   kubernetes: 'kubernetes nodes workloads',
   dashboards: 'grafana panels',
   slos: 'objectives error budgets burn rate',
+  usage: 'cost bill volume unread unused',
 }
 
 /** Views inside pages: title, page, parameters, and other words that find the view. */
@@ -33,6 +34,8 @@ const VIEWS: [string, PlaceName, Changes, string?][] = [
   ['On call', 'alerts', { view: 'on-call' }, 'on-call oncall schedules escalation overrides'],
   ['Notifications', 'alerts', { view: 'notifications' }, 'delivery history'],
   ['Alert noise', 'alerts', { view: 'noise' }],
+  ['Ingest rules', 'usage', { view: 'rules' }, 'drop sample parse relabel mask hash'],
+  ['Pins', 'usage', { view: 'pins' }, 'keep retention'],
   ['Agents', 'server', { view: 'agents' }],
   ['Slow queries', 'server', { view: 'queries' }],
   ['Storage and cardinality', 'server', { view: 'space' }],
@@ -42,7 +45,7 @@ const VIEWS: [string, PlaceName, Changes, string?][] = [
 
 /** Whether the user's role permits a view. */
 function isPermitted({ view, new: isNew }: Changes): boolean {
-  if (['routes', 'receivers', 'agents', 'limits'].includes(String(view))) return session.readsAllData
+  if (['routes', 'receivers', 'agents', 'limits', 'rules'].includes(String(view))) return session.readsAllData
   if (view === 'config') return session.isServerAdmin
   return !isNew || session.can('rules')
 }

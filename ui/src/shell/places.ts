@@ -76,6 +76,14 @@ export const PLACE_LIST: Place[] = [
     load: () => import('../places/targets/Targets.svelte'),
   },
   {
+    name: 'usage',
+    title: 'Usage',
+    icon: 'usage',
+    key: 'c',
+    usesRange: () => !route.get('view'),
+    load: () => import('../places/usage/Cost.svelte'),
+  },
+  {
     name: 'server',
     title: 'Server',
     icon: 'server',

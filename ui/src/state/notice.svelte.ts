@@ -22,7 +22,9 @@ export async function copyText(text: string, message: string): Promise<void> {
     // Without TLS browsers have no clipboard for pages, except by the old command.
     const box = document.createElement('textarea')
     box.value = text
-    document.body.append(box)
+    // Nothing outside an open dialog can be selected.
+    const host = document.querySelector(':modal') ?? document.body
+    host.append(box)
     box.select()
     document.execCommand('copy')
     box.remove()

@@ -15,6 +15,7 @@ export const PLACES = [
   'dashboards',
   'alerts',
   'slos',
+  'usage',
   'server',
   'timeline',
   'account',
@@ -66,7 +67,8 @@ class Route {
   /** The present of a server that shows the file of an incident. */
   fixedNowMs: number | undefined
 
-  readonly from = $derived(this.get('from') || 'now-1h')
+  /** Usage defaults to a whole day, because volume follows the time of day. */
+  readonly from = $derived(this.get('from') || (this.place === 'usage' ? 'now-24h' : 'now-1h'))
   readonly to = $derived(this.get('to') || 'now')
   readonly utc = $derived(this.get('tz') === 'utc')
   /** Whether a dashboard is shown whole and alone, as on paper. */

@@ -109,6 +109,12 @@ export function clockText(ms: number, utc: boolean): string {
   return `${two(t.hour)}:${two(t.minute)}:${two(t.second)}.${String(t.ms).padStart(3, '0')}`
 }
 
+/** `20 Dec 2026` */
+export function dateText(ms: number, utc: boolean): string {
+  const t = fields(ms, utc)
+  return `${t.day} ${MONTHS[t.month]} ${t.year}`
+}
+
 /** `20 Dec 14:03:09` */
 export function dateTimeText(ms: number, utc: boolean): string {
   const t = fields(ms, utc)

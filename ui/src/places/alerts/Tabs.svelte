@@ -29,7 +29,7 @@
   const views = $derived(Object.entries(SECTIONS.find((section) => view in section.views)?.views ?? {}))
 </script>
 
-<div class="sections" role="group" aria-label="Sections">
+<div class="page-tabs" role="group" aria-label="Sections">
   {#each SECTIONS as { title, count, views } (title)}
     <button aria-pressed={view in views} onclick={() => go({ view: Object.keys(views)[0] })}>
       {title}
@@ -48,26 +48,6 @@
 </div>
 
 <style>
-  .sections {
-    display: flex;
-    overflow-x: auto;
-    box-shadow: inset 0 -1px var(--line);
-  }
-  .sections button {
-    flex: none;
-    padding: 10px clamp(6px, 1.5vw, 16px) 8px;
-    border: 0;
-    border-bottom: 2px solid transparent;
-    background: none;
-    cursor: pointer;
-  }
-  .sections button:hover {
-    border-color: var(--edge);
-  }
-  .sections button[aria-pressed='true'] {
-    border-color: var(--leaf);
-    font-weight: 600;
-  }
   .controls {
     padding: 8px 0;
   }

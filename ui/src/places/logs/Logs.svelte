@@ -14,6 +14,7 @@
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import PinButton from '../../components/PinButton.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
     ALL_STREAMS,
@@ -40,7 +41,6 @@
   import { searchedTexts } from './line'
   import { LineLoader } from './lines.svelte'
   import LogList from './LogList.svelte'
-  import NoLines from './NoLines.svelte'
   import { Tail } from './tail.svelte'
   import Toolbar from './Toolbar.svelte'
 
@@ -254,7 +254,7 @@
       onrun={() => run()}
     />
     <button class="button primary">Run</button>
-    {#if isMetric}<AlertWhen {query} language="logql" />{/if}
+    {#if isMetric}<AlertWhen {query} language="logql" /><PinButton selection={{ logs: [query] }} />{/if}
   </form>
   {#if loader.first.error}
     <ErrorBox
@@ -335,7 +335,9 @@
             onscrolled={(atTop) => !atTop && tail?.pause()}
           />
         {:else if page && !loader.first.loading}
-          <NoLines {query} {run} />
+          {#await loadPart(() => import('./NoLines.svelte')) then part}
+            {#if part}<part.default {query} {run} />{/if}
+          {/await}
         {/if}
       </div>
     </section>

@@ -5,6 +5,7 @@
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
+  import PinButton from '../../components/PinButton.svelte'
   import { selectorOf } from '../../language/logql'
   import { addShortcuts } from '../../state/keys.svelte'
   import { incomplete } from '../../state/incomplete.svelte'
@@ -12,7 +13,7 @@
   import { loadPart } from '../../state/parts'
   import { go, route } from '../../state/route.svelte'
   import { fullCount } from '../../state/units'
-  import { fileOf, FORMATS, type Format } from './download'
+  import type { Format } from './download'
   import { allLines } from './lines.svelte'
   import type { Tail } from './tail.svelte'
 
@@ -49,6 +50,7 @@
     resume,
   }: Props = $props()
 
+  const FORMATS: Record<Format, string> = { txt: 'Text', json: 'JSON lines', csv: 'Table (CSV)' }
   const DOWNLOAD_MAX = 500_000
 
   let box = $state<HTMLInputElement>()
@@ -66,6 +68,7 @@
     const controller = new AbortController()
     const question = { query, range: route.range, forward: isOldestFirst, partial }
     try {
+      const { fileOf } = await import('./download')
       const all = tail
         ? lines
         : await allLines(
@@ -173,6 +176,7 @@
     Fetch debug data
   </button>
   <AlertWhen {query} language="logql" />
+  <PinButton selection={{ logs: [query] }} />
   <Menu label="Download" align="right" quiet small>
     {#snippet button()}<Icon name="download" size={14} />{/snippet}
     {#snippet children(close)}

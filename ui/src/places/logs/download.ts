@@ -4,8 +4,7 @@ import type { Line } from '../../api/loki'
 import { csvOf } from '../../state/files'
 import { isoText } from '../../state/time'
 
-export const FORMATS = { txt: 'Text', json: 'JSON lines', csv: 'Table (CSV)' } as const
-export type Format = keyof typeof FORMATS
+export type Format = 'txt' | 'json' | 'csv'
 
 export function fileOf(lines: Line[], format: Format): string {
   if (format === 'txt') return lines.map((line) => line.text).join('\n') + '\n'

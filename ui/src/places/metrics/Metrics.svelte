@@ -21,6 +21,7 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import ExplainSteps from '../../components/ExplainSteps.svelte'
   import Icon from '../../components/Icon.svelte'
+  import PinButton from '../../components/PinButton.svelte'
   import SeriesView, { type ShownSeries } from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
@@ -251,6 +252,13 @@
             unit={unitOf(queries[0] ?? '')}
           />{/if}
         <AlertWhen query={queries[0] ?? ''} language="promql" />
+        <PinButton
+          selection={{
+            metrics: queries.map((query) =>
+              withIntervals(query, pointS, (route.range.endMs - route.range.startMs) / 1000),
+            ),
+          }}
+        />
         <span class="gap"></span>
         {#if canHidePeaks}
           <span class="dim">{showsPeaks ? 'Max' : 'One point'} per {secondsText(pointS)}</span>

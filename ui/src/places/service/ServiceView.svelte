@@ -7,6 +7,7 @@
   import ErrorGroupTable from '../../components/ErrorGroupTable.svelte'
   import FindingList from '../../components/FindingList.svelte'
   import FiringAlerts from '../../components/FiringAlerts.svelte'
+  import PinButton from '../../components/PinButton.svelte'
   import ScopeFilters from '../../components/ScopeFilters.svelte'
   import { logsQuery, peerUrl, spansQuery } from '../../components/serviceLinks'
   import { go, href, route } from '../../state/route.svelte'
@@ -43,6 +44,7 @@
     {#if hasTraces}
       <a class="button" href={isPeer ? peerUrl(service) : href('traces', { q: spansQuery(service) })}>Service traces</a>
     {/if}
+    {#if !isPeer}<PinButton selection={{ services: [service] }} large />{/if}
     <span class="gap"></span>
     <ScopeFilters report={report.data} />
   </header>

@@ -7,6 +7,7 @@
   import { seriesColour } from '../../components/chartOptions'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Icon from '../../components/Icon.svelte'
+  import PinButton from '../../components/PinButton.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { ALL_STREAMS } from '../../language/logql'
   import { quoted } from '../../language/tokens'
@@ -120,6 +121,7 @@
         Logs: {lines.data.length}
       </a>
     {/if}
+    {#if range}<PinButton selection={{ ...range, traceIds: [id.padStart(32, '0')] }} />{/if}
     <button
       class="button small quiet icon"
       aria-label="Copy the trace id"

@@ -1,16 +1,17 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-62cace86d8a1";
+pub const VERSION: &str = "v-c624b14161e5";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
-    ("Account.js", include_bytes!("files/Account.js")),
+    ("Account2.js", include_bytes!("files/Account2.js")),
     ("AddToBoard.js", include_bytes!("files/AddToBoard.js")),
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
     ("Boards.js", include_bytes!("files/Boards.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
+    ("Cost.js", include_bytes!("files/Cost.js")),
     ("Device.js", include_bytes!("files/Device.js")),
     ("Differs.js", include_bytes!("files/Differs.js")),
     ("Editor.js", include_bytes!("files/Editor.js")),
@@ -29,9 +30,13 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Logs.js", include_bytes!("files/Logs.js")),
     ("MetricResult.js", include_bytes!("files/MetricResult.js")),
     ("Metrics.js", include_bytes!("files/Metrics.js")),
+    ("NoLines.js", include_bytes!("files/NoLines.js")),
     ("NoTenant.js", include_bytes!("files/NoTenant.js")),
     ("OpenServerNotice.js", include_bytes!("files/OpenServerNotice.js")),
     ("Patterns.js", include_bytes!("files/Patterns.js")),
+    ("PinButton.js", include_bytes!("files/PinButton.js")),
+    ("PinDialog.js", include_bytes!("files/PinDialog.js")),
+    ("PinsDisabled.js", include_bytes!("files/PinsDisabled.js")),
     ("Prompt.js", include_bytes!("files/Prompt.js")),
     ("ReceiverEditor.js", include_bytes!("files/ReceiverEditor.js")),
     ("Restriction.js", include_bytes!("files/Restriction.js")),
@@ -54,6 +59,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("UserMenu.js", include_bytes!("files/UserMenu.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
+    ("account.js", include_bytes!("files/account.js")),
     ("alertRules.js", include_bytes!("files/alertRules.js")),
     ("alerts.js", include_bytes!("files/alerts.js")),
     ("app.js", include_bytes!("files/app.js")),
@@ -62,6 +68,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("codemirror.js", include_bytes!("files/codemirror.js")),
     ("deployments.svelte.js", include_bytes!("files/deployments.svelte.js")),
     ("documentName.js", include_bytes!("files/documentName.js")),
+    ("download.js", include_bytes!("files/download.js")),
     ("edits.js", include_bytes!("files/edits.js")),
     ("errors.js", include_bytes!("files/errors.js")),
     ("es.js", include_bytes!("files/es.js")),

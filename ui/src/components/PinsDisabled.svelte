@@ -1,0 +1,12 @@
+<!-- Explains how to enable pins. -->
+<script lang="ts">
+  import ConfigText from './ConfigText.svelte'
+
+  const SETTING = 'limits_config:\n  max_pinned_size_bytes: 10GB'
+</script>
+
+<p>
+  Pins are disabled, so retention applies to all data. To enable them, an operator sets a budget in the configuration
+  file and restarts the server:
+</p>
+<ConfigText text={SETTING} />

@@ -1,0 +1,107 @@
+<!-- Edits an ingest rule as YAML. Dropped data cannot be restored, so Save appears only after a preview of the same text. -->
+<script lang="ts">
+  import { addIngestRule, previewIngestRule, replaceIngestRule } from '../../api/ingestRules'
+  import { Mutation } from '../../api/mutation.svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { session } from '../../api/session.svelte'
+  import Dialog from '../../components/Dialog.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import { notice } from '../../state/notice.svelte'
+  import { noteUnsaved } from '../../state/unsaved'
+  import RulePreview from './RulePreview.svelte'
+
+  interface Props {
+    initial: string
+    /** The rule to replace, and the version of the list from which its text came. */
+    stored?: { name: string; version: number } | undefined
+    previewsAtOnce?: boolean
+    close: (isSaved: boolean) => void
+  }
+  let { initial, stored, previewsAtOnce = false, close }: Props = $props()
+
+  // svelte-ignore state_referenced_locally
+  let text = $state(initial)
+  // svelte-ignore state_referenced_locally
+  let isPreviewed = $state(previewsAtOnce)
+
+  const title = $derived(stored ? `Edit ingest rule ${stored.name}` : 'New ingest rule')
+  const preview = ask((signal) => (isPreviewed ? previewIngestRule(text, signal) : undefined))
+  const isHarmful = $derived(Boolean(preview.data?.collisions.series || preview.data?.dependents.affected_queries))
+  // A server that is too busy for a preview may need the rule most.
+  const canSave = $derived(session.canChangeIngestRules && isPreviewed && !preview.loading)
+  const saving = new Mutation()
+
+  function edit(next: string): void {
+    text = next
+    isPreviewed = false
+    saving.error = ''
+  }
+
+  function runPreview(): void {
+    isPreviewed = true
+    preview.again()
+  }
+
+  async function save(): Promise<void> {
+    await (stored ? replaceIngestRule(stored.name, text, stored.version) : addIngestRule(text))
+    notice.show('The ingest rule is saved.')
+    close(true)
+  }
+
+  $effect(() => {
+    if (text !== initial) noteUnsaved('ingest rule', false)
+    return () => noteUnsaved('ingest rule', undefined)
+  })
+</script>
+
+<Dialog label={title} wide top isChanged={text !== initial} close={() => close(false)}>
+  <div class="vstack">
+    <h2>{title}</h2>
+    <textarea
+      class="input mono"
+      aria-label="Rule as YAML"
+      rows="8"
+      spellcheck="false"
+      autocapitalize="off"
+      bind:value={() => text, edit}></textarea>
+    <p class="dim">
+      The rule applies to new data, and what it removes cannot be restored.
+      {#if stored}The preview reads stored data, which lacks what this rule has already removed.{/if}
+      {#if !session.canChangeIngestRules}Only an admin with access to all data can save it.{/if}
+    </p>
+    <Waiting query={preview} />
+    {#if preview.loading}<p class="dim">Applying the rule to a copy of the last 24 hours…</p>
+    {:else if preview.error}<ErrorBox error={preview.error} />
+    {:else if preview.data}<RulePreview preview={preview.data} />{/if}
+    {#if saving.error}<p class="level-error" role="alert">{saving.error}</p>{/if}
+    <div class="row wrap">
+      <span class="gap"></span>
+      <button class="button quiet" onclick={() => close(false)}>Cancel</button>
+      {#if canSave}
+        <button
+          class="button"
+          class:primary={preview.data && !isHarmful}
+          disabled={saving.isRunning}
+          onclick={() => saving.run(save)}
+        >
+          {!preview.data ? 'Save without a preview' : isHarmful ? 'Save anyway' : 'Save'}
+        </button>
+      {/if}
+      {#if !preview.data}<button class="button primary" disabled={preview.loading} onclick={runPreview}>
+          Preview
+        </button>{/if}
+    </div>
+  </div>
+</Dialog>
+
+<style>
+  .vstack {
+    grid-template-columns: minmax(0, 1fr);
+    gap: 8px;
+    padding: 16px 20px;
+  }
+  textarea {
+    resize: vertical;
+  }
+</style>

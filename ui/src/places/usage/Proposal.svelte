@@ -1,0 +1,66 @@
+<!-- The ways to store less of one row. Shorter retention comes first, because it keeps the data for the next incident. -->
+<script lang="ts">
+  import type { Usage, UsageRow } from '../../api/usage'
+  import ConfigText from '../../components/ConfigText.svelte'
+  import Dialog from '../../components/Dialog.svelte'
+  import { go, href } from '../../state/route.svelte'
+  import IngestRuleEditor from './IngestRuleEditor.svelte'
+  import { retentionText, yamlText } from './ruleText'
+  import { readsOf, rowTitle } from './texts'
+
+  let { row, usage, close }: { row: UsageRow; usage: Usage; close: () => void } = $props()
+
+  const title = $derived(`Reduce the ${usage.signal} of ${rowTitle(row, usage)}`)
+  const { retention, ingestRules } = $derived(row.proposals)
+  const readers = $derived(readsOf(row).map(({ reader }) => `a ${reader}`))
+  let draft = $state('')
+
+  function closeEditor(isSaved: boolean): void {
+    draft = ''
+    if (isSaved && ingestRules.length === 1) go({ view: 'rules' })
+  }
+</script>
+
+{#if draft}
+  <IngestRuleEditor initial={draft} previewsAtOnce close={closeEditor} />
+{:else}
+  <Dialog label={title} {close}>
+    <div class="vstack">
+      <h2>{title}</h2>
+      {#if readers.length > 0}<p class="level-warn">This data was read by {readers.join(' and ')}.</p>{/if}
+      {#if retention.length > 0}
+        <h3>Keep it for a shorter time</h3>
+        <p>
+          Recent data stays available, and older data is deleted. An operator adds this to the configuration file, where
+          it applies to all tenants, or puts the entry into this tenant's runtime overrides.
+        </p>
+        <ConfigText text={retentionText(retention)} />
+      {/if}
+      {#if ingestRules.length > 0}<h3>Store less of it with an ingest rule</h3>{/if}
+      {#each ingestRules as rule, at (at)}
+        <div class="row">
+          <code class="gap">{rule.action} {rule.selector}</code>
+          <button class="button" onclick={() => (draft = yamlText(rule))}>Preview rule</button>
+        </div>
+      {/each}
+      <div class="row wrap">
+        {#each row.queries as q, at (at)}
+          <a
+            href={href(usage.signal, { q, from: usage.startMs, to: usage.endMs })}
+            title="Opening the data counts as reading it"
+          >
+            Open {row.queries.length > 1 ? q : `the ${usage.signal}`}
+          </a>
+        {/each}
+        <span class="gap"></span>
+        <button class="button quiet" onclick={close}>Close</button>
+      </div>
+    </div>
+  </Dialog>
+{/if}
+
+<style>
+  .vstack {
+    padding: 16px 20px;
+  }
+</style>

@@ -1,0 +1,69 @@
+<!-- The total volume, and a plot of it in which the first rows have the colours of the table. -->
+<script lang="ts" module>
+  export const COLOURED_ROWS = 6
+</script>
+
+<script lang="ts">
+  import type { Usage } from '../../api/usage'
+  import Chart from '../../components/Chart.svelte'
+  import { seriesColour } from '../../components/chartOptions'
+  import { bytesText, secondsText, shortCount } from '../../state/units'
+  import { growthText, NOUNS, rowTitle } from './texts'
+
+  let { usage }: { usage: Usage } = $props()
+
+  const { total, previousTotal, points, startMs, endMs, stepMs } = $derived(usage)
+  const label = $derived(`Bytes per ${secondsText(stepMs / 1000)}, before compression`)
+  const series = $derived.by(() => {
+    const rows = usage.rows.slice(0, COLOURED_ROWS)
+    const rest = points.map((all, at) =>
+      Math.max(
+        0,
+        rows.reduce((left, row) => left - (row.points[at] ?? 0), all),
+      ),
+    )
+    return [
+      ...rows.map((row, at) => ({ name: rowTitle(row, usage), colour: seriesColour(at), values: row.points })),
+      ...(rest.some(Boolean) ? [{ name: 'others', colour: '--edge', values: rest }] : []),
+    ].map((one) => ({ ...one, kind: 'bars' as const }))
+  })
+</script>
+
+<figure class="card">
+  <figcaption class="row wrap">
+    <strong>{bytesText(total.bytes)}</strong>
+    <span>
+      in {shortCount(total.rows)}
+      {NOUNS[usage.signal].rows.toLowerCase()}
+      {#if previousTotal.bytes > 0}· {growthText(total.bytes, previousTotal.bytes)} compared with the {secondsText(
+          (endMs - startMs) / 1000,
+        )} before{/if}
+    </span>
+    <span class="gap"></span>
+    <span class="dim">{label}</span>
+  </figcaption>
+  <div>
+    <Chart
+      {label}
+      range={{ startMs, endMs }}
+      times={points.map((_, at) => (startMs + at * stepMs) / 1000)}
+      {series}
+      stacked
+      format={bytesText}
+      min={0}
+    />
+  </div>
+</figure>
+
+<style>
+  figure {
+    padding: 8px 10px;
+  }
+  strong {
+    font-size: 18px;
+  }
+  div {
+    height: 160px;
+    margin-top: 8px;
+  }
+</style>
