@@ -65,6 +65,8 @@ pub struct Side {
     pub service: Arc<str>,
     pub seconds: f64,
     pub failed: bool,
+    /// Whether filter policies reject the span. It is still paired, or its counterpart would count as a request to a virtual node.
+    pub is_filtered: bool,
     /// Number of spans for which this one stands.
     pub weight: f64,
     /// Values of the configured attributes.
@@ -78,6 +80,7 @@ impl Side {
         settings: &Settings,
         resource: &ResourceLabels<'_>,
         (span, metadata): (&SpanHead<'_>, LabelsRef<'_>),
+        is_filtered: bool,
     ) -> Self {
         let value_of = |dimension: &Dimension| {
             resource.attribute(metadata, &dimension.attribute).unwrap_or("").to_owned()
@@ -86,6 +89,7 @@ impl Side {
             service: resource.shared_service.clone(),
             seconds: span.duration_ns.max(0) as f64 / 1e9,
             failed: span.status == STATUS_ERROR,
+            is_filtered,
             weight: settings.request_weights.of_row(resource.labels, span, metadata),
             dimensions: settings.request_dimensions.iter().map(value_of).collect(),
             access: resource.access.clone(),
@@ -119,6 +123,7 @@ struct Request<'a> {
     server_side: Option<&'a Side>,
     trace: TraceId,
     access: Labels,
+    is_filtered: bool,
 }
 
 /// Spans that wait for each other.
@@ -144,6 +149,8 @@ pub struct ServiceGraph {
     pub dropped: u64,
     /// Spans whose counterpart did not come, and that name none.
     pub expired: u64,
+    /// Spans of clients and servers that filter policies have rejected.
+    pub filtered: u64,
 }
 
 impl ServiceGraph {
@@ -161,13 +168,16 @@ impl ServiceGraph {
             return;
         }
         let (trace, own_key) = (span.trace_id, (span.trace_id, span.span_id));
+        let is_filtered = !settings.request_filter.accepts(resource.labels, span, metadata);
         if !is_client {
-            self.add_parent(settings, table, own_key, resource, now_ns);
+            let (service, access) = (resource.shared_service.clone(), resource.access.clone());
+            self.add_parent(settings, table, own_key, &Parent { service, access, is_filtered }, now_ns);
         }
         if !(is_client || matches!(span.kind, SERVER | CONSUMER)) {
             return;
         }
-        let side = Side::new(settings, resource, (span, metadata));
+        self.filtered += u64::from(is_filtered);
+        let side = Side::new(settings, resource, (span, metadata), is_filtered);
         if is_client && let Some(database) = database(metadata) {
             let request =
                 Request { server: &database, connection: DATABASE, ..Request::of_side(&side, trace) };
@@ -218,13 +228,12 @@ impl ServiceGraph {
         settings: &Settings,
         table: &mut SeriesTable,
         key: RequestKey,
-        resource: &ResourceLabels<'_>,
+        parent: &Parent,
         now_ns: i64,
     ) {
-        let parent = Parent { service: resource.shared_service.clone(), access: resource.access.clone() };
-        self.parents.add(key, &parent, settings.max_unpaired, now_ns.saturating_add(settings.wait_ns));
+        self.parents.add(key, parent, settings.max_unpaired, now_ns.saturating_add(settings.wait_ns));
         while let Some(child) = self.take_server_if(&key, |child| child.side.service != parent.service) {
-            Request::of_parent(&parent, &child, key.0).count(settings, table, now_ns);
+            Request::of_parent(parent, &child, key.0).count(settings, table, now_ns);
         }
     }
 
@@ -330,7 +339,7 @@ impl ServiceGraph {
         self.parents.expire(now_ns);
         while let Some((_, key)) = self.deadlines.pop_front_if(|(deadline_ns, _)| *deadline_ns <= now_ns) {
             let Some(waiting) = self.unpaired.remove(&key) else { continue };
-            let spans = waiting.spans().len();
+            let spans = waiting.spans().iter().filter(|span| !span.side.is_filtered).count();
             self.end_wait(waiting.spans());
             let (side, peer) = match waiting {
                 Waiting::Client(WaitingSpan { is_received: true, .. }) => continue,
@@ -403,6 +412,7 @@ impl<'a> Request<'a> {
             server_side: Some(side),
             trace,
             access: side.access.clone(),
+            is_filtered: side.is_filtered,
         }
     }
 
@@ -411,6 +421,7 @@ impl<'a> Request<'a> {
         Self {
             client: &parent.service,
             access: access_labels::of_edge(&parent.access, &server.side.access),
+            is_filtered: parent.is_filtered || server.side.is_filtered,
             server: &server.side.service,
             connection: if server.is_messaging { MESSAGING } else { "" },
             client_side: None,
@@ -425,6 +436,7 @@ impl<'a> Request<'a> {
         Self {
             client: &client.side.service,
             access: access_labels::of_edge(&client.side.access, &server.side.access),
+            is_filtered: client.side.is_filtered || server.side.is_filtered,
             server: &server.side.service,
             connection: if is_messaging { MESSAGING } else { "" },
             client_side: Some(&client.side),
@@ -434,6 +446,9 @@ impl<'a> Request<'a> {
     }
 
     fn count(&self, settings: &Settings, table: &mut SeriesTable, now_ns: i64) {
+        if self.is_filtered {
+            return;
+        }
         let dimensions = self.dimensions(settings);
         let mut key = Vec::with_capacity(KEY_BYTES);
         key.push(GRAPH_KEY);

@@ -30,6 +30,7 @@ const FAILED: u8 = 8;
 const HAS_PEER: u8 = 16;
 const HAS_ACCESS: u8 = 32;
 const HAS_WEIGHT: u8 = 64;
+const FILTERED: u8 = 128;
 
 /// Encodes a message.
 pub fn encode(spans: &[MovingSpan]) -> Vec<u8> {
@@ -45,6 +46,7 @@ pub fn encode(spans: &[MovingSpan]) -> Vec<u8> {
             (*is_messaging, MESSAGING),
             (*is_received, RECEIVED),
             (side.failed, FAILED),
+            (side.is_filtered, FILTERED),
             (peer.is_some(), HAS_PEER),
             (!side.access.is_empty(), HAS_ACCESS),
             (weight.is_some(), HAS_WEIGHT),
@@ -103,7 +105,15 @@ fn decode_span(input: &mut &[u8], last_tenant: &mut Option<Tenant>) -> Option<Mo
     let is_weight = |weight: &f64| weight.is_finite() && *weight >= 0.0;
     let weight = if has(HAS_WEIGHT) { dimensions.pop()?.parse().ok().filter(is_weight)? } else { 1.0 };
     let span = WaitingSpan {
-        side: Side { service, seconds, failed: has(FAILED), weight, dimensions, access },
+        side: Side {
+            service,
+            seconds,
+            failed: has(FAILED),
+            is_filtered: has(FILTERED),
+            weight,
+            dimensions,
+            access,
+        },
         is_client: has(CLIENT),
         is_messaging: has(MESSAGING),
         peer: has(HAS_PEER).then(|| peer.to_owned()),

@@ -42,12 +42,9 @@ static EXPIRED: Metric = Metric::counter(
 
 static DISCARDED: Metric = Metric::counter(
     "tempo_metrics_generator_spans_discarded_total",
-    "Spans that are stored but left out of span metrics, because they ended more than metrics_generator_ingestion_time_range_slack ago.",
+    "Spans that are stored but left out of generated metrics by filter_policies or metrics_generator_ingestion_time_range_slack.",
     &["reason", "tenant"],
 );
-
-/// Tempo's reason in [`DISCARDED`] for late spans.
-const LATE: &str = "outside_metrics_ingestion_slack";
 
 type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 
@@ -213,8 +210,13 @@ impl SpanMetrics {
         for (metric, count) in counters.into_iter().filter(|(_, count)| *count > 0) {
             self.registry.counter(metric, &labels).add(count as f64);
         }
-        if counts.late_spans > 0 {
-            self.registry.counter(&DISCARDED, &[LATE, tenant.as_str()]).add(counts.late_spans as f64);
+        let discarded = [
+            ("outside_metrics_ingestion_slack", counts.late_spans),
+            ("span_metrics_filtered", counts.filtered_spans),
+            ("service_graphs_filtered", counts.filtered_request_spans),
+        ];
+        for (reason, count) in discarded.into_iter().filter(|(_, count)| *count > 0) {
+            self.registry.counter(&DISCARDED, &[reason, tenant.as_str()]).add(count as f64);
         }
     }
 }

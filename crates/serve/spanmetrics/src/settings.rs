@@ -1,6 +1,6 @@
 //! Settings of a tenant in the form that is quick to use.
 
-use model::{Limits, SpanWeights};
+use model::{Limits, SpanFilter, SpanWeights};
 
 /// Histogram bounds when the tenant has none, in seconds.
 const LATENCY_BOUNDS: [f64; 14] =
@@ -41,6 +41,10 @@ pub struct Settings {
     pub latency_bounds: Vec<f64>,
     /// Whether span metrics have the labels `job` and `instance`, and `traces_target_info` the others of the resource.
     pub target_info: bool,
+    /// Spans that span metrics count. SLOs count all, so that a policy cannot hide failures from them.
+    pub filter: SpanFilter,
+    /// Spans whose requests the service graph counts.
+    pub request_filter: SpanFilter,
     /// Weights of spans in span metrics and SLOs.
     pub weights: SpanWeights,
     /// Weights of spans in requests between services.
@@ -94,6 +98,13 @@ impl Settings {
                 &LATENCY_BOUNDS,
             ),
             target_info: limits.metrics_generator_processor_span_metrics_enable_target_info,
+            // Invalid policies are rejected when the limits are loaded.
+            filter: SpanFilter::new(&limits.metrics_generator_processor_span_metrics_filter_policies)
+                .unwrap_or_default(),
+            request_filter: SpanFilter::new(
+                &limits.metrics_generator_processor_service_graphs_filter_policies,
+            )
+            .unwrap_or_default(),
             weights: SpanWeights::new(limits),
             request_weights: SpanWeights::of_service_graph(limits),
             graph: processors.iter().any(|processor| processor == "service-graphs"),

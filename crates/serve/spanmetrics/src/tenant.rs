@@ -24,6 +24,8 @@ pub struct TenantMetrics {
     collected_ns: i64,
     /// See [`TenantCounts::late_spans`].
     late_spans: u64,
+    /// See [`TenantCounts::filtered_spans`].
+    filtered_spans: u64,
     /// Buffer for keys.
     key: Vec<u8>,
 }
@@ -41,6 +43,10 @@ pub struct TenantCounts {
     pub expired_spans: u64,
     /// Spans that were left out, because they had ended too long ago.
     pub late_spans: u64,
+    /// Spans that filter policies kept out of span metrics.
+    pub filtered_spans: u64,
+    /// Spans of clients and servers that filter policies kept out of the service graph.
+    pub filtered_request_spans: u64,
 }
 
 impl TenantMetrics {
@@ -54,14 +60,20 @@ impl TenantMetrics {
             graph: ServiceGraph::default(),
             collected_ns: now_ns,
             late_spans: 0,
+            filtered_spans: 0,
             key: Vec::new(),
         }
     }
 
-    /// Takes new settings. Series with other labels or buckets cannot go on, so all begin again. With another limit they go on.
+    /// Takes new settings. Series with other labels or buckets cannot go on, so all begin again. With other limits or filters they go on.
     pub fn set_settings(&mut self, settings: Settings) {
         self.settings.max_series = settings.max_series;
         self.settings.slack_ns = settings.slack_ns;
+        if settings.filter != self.settings.filter || settings.request_filter != self.settings.request_filter
+        {
+            self.settings.filter.clone_from(&settings.filter);
+            self.settings.request_filter.clone_from(&settings.request_filter);
+        }
         if settings != self.settings {
             *self = Self::new(settings, self.table.instance(), self.collected_ns);
         }
@@ -69,13 +81,11 @@ impl TenantMetrics {
 
     /// Counts the spans of `batch`.
     pub fn observe(&mut self, batch: &Batch, now_ns: i64) {
-        let Self { settings, table, graph, key, late_spans, slos, access, .. } = self;
+        let Self { settings, table, graph, key, late_spans, filtered_spans, slos, access, .. } = self;
         for stream in batch.streams() {
             let resource =
                 ResourceLabels::new(stream.labels, access_labels::of_stream(access, stream.labels));
-            if settings.target_info && settings.has_span_metrics() {
-                observe_target(settings, table, &resource, now_ns, key);
-            }
+            let mut lacks_target = settings.target_info;
             let thresholds = slos.as_ref().and_then(|slos| slos.get(resource.service));
             for row in stream.rows() {
                 let Some(span) = SpanHead::read(row.body) else { continue };
@@ -84,7 +94,13 @@ impl TenantMetrics {
                     continue;
                 }
                 let weight = settings.weights.of_row(stream.labels, &span, row.metadata);
-                if settings.has_span_metrics() {
+                if settings.has_span_metrics() && !settings.filter.accepts(stream.labels, &span, row.metadata)
+                {
+                    *filtered_spans += 1;
+                } else if settings.has_span_metrics() {
+                    if std::mem::take(&mut lacks_target) {
+                        observe_target(settings, table, &resource, now_ns, key);
+                    }
                     observe(settings, table, &resource, (&span, &row, weight), now_ns, key);
                 }
                 for latency_ns in thresholds.into_iter().flatten() {
@@ -140,13 +156,17 @@ impl TenantMetrics {
             dropped_spans: std::mem::take(&mut self.graph.dropped),
             expired_spans: std::mem::take(&mut self.graph.expired),
             late_spans: std::mem::take(&mut self.late_spans),
+            filtered_spans: std::mem::take(&mut self.filtered_spans),
+            filtered_request_spans: std::mem::take(&mut self.graph.filtered),
         };
         (batch.build(), counts)
     }
 
     /// Whether nothing is counted any more.
     pub fn is_empty(&self) -> bool {
-        self.table.len() == 0 && self.graph.is_empty() && self.late_spans == 0
+        self.table.len() == 0
+            && self.graph.is_empty()
+            && self.late_spans + self.filtered_spans + self.graph.filtered == 0
     }
 }
 

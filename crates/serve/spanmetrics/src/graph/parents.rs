@@ -15,6 +15,8 @@ pub struct Parent {
     pub service: Arc<str>,
     /// Labels by which access policies choose the span.
     pub access: Labels,
+    /// Whether filter policies reject the span.
+    pub is_filtered: bool,
 }
 
 /// Services by spans.

@@ -143,7 +143,15 @@ fn a_moving_span_keeps_its_weight_and_its_access_labels() {
     use crate::graph::{Side, WaitingSpan};
     for (weight, access) in [(1.0, vec![]), (2.5, vec![]), (0.0, vec![("namespace", "shop")])] {
         let (dimensions, access) = (vec!["eu".to_owned()], model::Labels::from_pairs(access));
-        let side = Side { service: "shop".into(), seconds: 0.5, failed: false, weight, dimensions, access };
+        let side = Side {
+            service: "shop".into(),
+            seconds: 0.5,
+            failed: false,
+            is_filtered: weight > 2.0,
+            weight,
+            dimensions,
+            access,
+        };
         let span = WaitingSpan {
             side,
             is_client: true,

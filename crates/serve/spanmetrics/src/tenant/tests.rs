@@ -1,5 +1,6 @@
 use super::*;
 use model::attribute::Value;
+use model::limits::{FilterAttribute, FilterMatch, FilterPolicy, FilterValue};
 use model::sample::decode_float;
 use model::span::{Origin, Span};
 use model::{Limits, RowRef};
@@ -347,4 +348,81 @@ fn a_sampled_span_counts_for_those_that_were_dropped() {
         ..Limits::default()
     };
     assert_eq!(totals(by_attribute), [8.0, 8.0, 4.0, 6.0, 2.0, 3.0, 1.0]);
+}
+
+fn condition(match_type: &str, key: &str, value: FilterValue) -> Option<FilterMatch> {
+    let attributes = vec![FilterAttribute { key: key.into(), value: Some(value) }];
+    Some(FilterMatch { match_type: match_type.into(), attributes })
+}
+
+#[test]
+fn filter_policies_choose_the_spans_that_count() {
+    let strict = |key, value| condition("strict", key, value);
+    let text = |key, text: &str| strict(key, FilterValue::Text(text.into()));
+    let regex = |key, text: &str| condition("regex", key, FilterValue::Text(text.into()));
+    let include = |include| FilterPolicy { include, ..FilterPolicy::default() };
+    let any = |include_any| FilterPolicy { include_any, ..FilterPolicy::default() };
+    let exclude = |exclude| FilterPolicy { exclude, ..FilterPolicy::default() };
+    let spans = [
+        ("a", SERVER, 0, Value::Int(200)),
+        ("b", SERVER, 2, Value::String("200".into())),
+        ("c", CLIENT, 2, Value::Double(200.0)),
+        ("d", INTERNAL, 0, Value::Bool(true)),
+    ]
+    .map(|(name, kind, status, value)| Span {
+        name: name.into(),
+        status,
+        attributes: vec![("x.y".into(), value)],
+        ..span(1, 0, kind, &[])
+    });
+    let (servers, errors) = (|| text("kind", "SPAN_KIND_SERVER"), || regex("status", "ERROR"));
+    for (policies, expected) in [
+        (vec![include(strict("span.x.y", FilterValue::Int(200)))], "a"),
+        (vec![include(text("span.x.y", "200"))], "b"),
+        (vec![include(strict("span.x.y", FilterValue::Double(200.0)))], "c"),
+        (vec![exclude(strict("span.x.y", FilterValue::Bool(true)))], "abc"),
+        (vec![include(regex("span.x.y", "20"))], "b"),
+        (vec![include(regex("span.x.y", ".*")), exclude(regex("span.none", ".*"))], "abcd"),
+        (vec![include(text("resource.cloud.region", "eu")), include(servers())], "ab"),
+        (vec![include(text("span.cloud.region", "eu"))], ""),
+        (vec![include(servers()), include(errors()), any(text("name", "d"))], "bd"),
+        (vec![any(servers()), any(errors()), exclude(text("span:name", "b"))], "ac"),
+    ] {
+        let mut metrics = metrics(Limits {
+            metrics_generator_processor_span_metrics_filter_policies: policies.clone(),
+            ..Limits::default()
+        });
+        metrics.observe(&batch("shop", &spans), 0);
+        assert_eq!(metrics.filtered_spans, 4 - expected.len() as u64, "{policies:?}");
+        let calls = values(&mut metrics, "traces_spanmetrics_calls_total");
+        let is_counted =
+            |name: &char| calls.keys().any(|labels| labels.contains(&format!("span_name={name}")));
+        assert_eq!("abcd".chars().filter(is_counted).collect::<String>(), expected, "{policies:?}");
+    }
+}
+
+#[test]
+fn a_request_with_a_filtered_side_is_left_out_of_the_graph() {
+    for (excluded, requests) in [("web", 0), ("shop", 0), ("other", 1)] {
+        for order in [[0, 1], [1, 0]] {
+            let exclude = condition("strict", "resource.service.name", FilterValue::Text(excluded.into()));
+            let policies = vec![FilterPolicy { exclude, ..FilterPolicy::default() }];
+            let mut metrics = metrics(Limits {
+                metrics_generator_processor_service_graphs_filter_policies: policies,
+                ..Limits::default()
+            });
+            let sides = [
+                batch("web", &[span(1, 0, CLIENT, &[("peer.service", "shop")])]),
+                batch("shop", &[span(2, 1, SERVER, &[])]),
+            ];
+            order.into_iter().for_each(|at: usize| metrics.observe(&sides[at], 0));
+            metrics.expire(100 * SECOND_NS);
+            assert_eq!(
+                values(&mut metrics, "traces_service_graph_request_total").len(),
+                requests,
+                "{excluded}"
+            );
+            assert_eq!(values(&mut metrics, "traces_spanmetrics_calls_total").len(), 2);
+        }
+    }
 }
