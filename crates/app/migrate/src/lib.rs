@@ -36,6 +36,7 @@ pub mod flags;
 pub mod grafana;
 pub mod kind;
 mod limits;
+mod policies;
 pub mod product;
 mod protective;
 mod public;

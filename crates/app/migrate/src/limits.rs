@@ -19,16 +19,17 @@ const AFTER_MIN: Period = Period(DAY_NS);
 /// Shortest interval to which samples are downsampled. Of shorter ones most samples would remain.
 const INTERVAL_MIN: Period = Period(MINUTE_NS);
 
-/// Checks selector and times of each rule, and brings `block_ingestion_until` into the form of RFC 3339.
+/// Checks selector and times of each rule, and brings the ends of ingestion blocks into the form of RFC 3339.
 ///
 /// # Errors
 /// A [`RefusedKey`] that names the first invalid rule or time.
 pub fn check(limits: &mut Limits) -> Result<()> {
-    let until = &mut limits.block_ingestion_until;
-    *until = rfc3339(until).ok_or_else(|| {
-        let reason = format!("{until:?} is no time; write it as 2026-12-31 or 2026-12-31T12:00:00Z");
-        RefusedKey::error("limits_config.block_ingestion_until", reason)
-    })?;
+    normalize_time("limits_config.block_ingestion_until", &mut limits.block_ingestion_until)?;
+    for (policy, until) in &mut limits.block_ingestion_policy_until {
+        normalize_time(&format!("limits_config.block_ingestion_policy_until.{policy}"), until)?;
+    }
+    crate::policies::check(limits)?;
+    check_pins(limits)?;
     (1..)
         .zip(&limits.retention_stream)
         .try_for_each(|(number, rule)| check_stream_retention(number, rule))?;
@@ -78,6 +79,31 @@ pub fn parse_maps(flags: &mut Value) -> Result<()> {
             }
         };
     }
+    Ok(())
+}
+
+fn check_pins(limits: &Limits) -> Result<()> {
+    let (is_on, lookback, age) =
+        (limits.max_pinned_size_bytes.0 > 0, limits.max_query_lookback, limits.max_pin_age);
+    if is_on && age.is_zero() {
+        return Err(RefusedKey::error(
+            "limits_config.max_pin_age",
+            "it is 0, so pins would keep nothing; set an age such as 365d",
+        ));
+    }
+    if is_on && !lookback.is_zero() && lookback < age {
+        let reason = format!(
+            "it is {lookback}, which hides the data that pins keep for {age}; raise it, set it to 0, or lower max_pin_age"
+        );
+        return Err(RefusedKey::error("limits_config.max_query_lookback", reason));
+    }
+    Ok(())
+}
+
+fn normalize_time(key: &str, time: &mut String) -> Result<()> {
+    *time = rfc3339(time).ok_or_else(|| {
+        RefusedKey::error(key, format!("{time:?} is no time; write it as 2026-12-31 or 2026-12-31T12:00:00Z"))
+    })?;
     Ok(())
 }
 

@@ -29,9 +29,12 @@ const OWN_SECTION: &str = "trefoil.";
 const ANCHOR_PREFIXES: [&str; 2] = ["x-", "."];
 
 /// Parts of the names of the keys that decide which data are kept, where, and for how long.
-const KEEPING: [&str; 7] = [
+const KEEPING: [&str; 10] = [
     "retention",
     "relabel",
+    "drop_labels",
+    "filter_policies",
+    "policy_",
     "sampling",
     "bucketnames",
     "common.path_prefix",

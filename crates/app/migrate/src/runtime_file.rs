@@ -1,7 +1,7 @@
 //! The runtime file with limits of single tenants.
 
 use crate::effect::{self, RefusedKey, not_needed};
-use crate::{limits, product, public, spelling, tree};
+use crate::{limits, policies, product, public, spelling, tree};
 use anyhow::{Context as _, Result, bail};
 use config::Limits;
 use serde_json::{Map, Value};
@@ -73,6 +73,7 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
     let mut limits = config::with_overrides(defaults, changed)
         .map_err(|error| anyhow::anyhow!(public::value_error(&format!("{error:#}"))))
         .with_context(invalid)?;
+    policies::inherit(&mut limits, defaults);
     limits::check(&mut limits).with_context(invalid)?;
     Ok((limits, effect::warnings(&translation.effects)))
 }

@@ -11,6 +11,9 @@ use config::Config;
 use serde_json::Value;
 use std::path::Path;
 
+/// Start of the pair for `-distributor.drop-label`. Each use of that flag adds a label to those of the file.
+const DROP_LABEL_FLAG: &str = "limits_config.drop_labels=";
+
 /// A configuration with the warnings about its file.
 pub struct LoadedConfig {
     /// The effective configuration.
@@ -44,7 +47,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
         None => (Product::Trefoil, tree::empty(), Vec::new()),
     };
     check_names(sources.set)?;
-    let pairs = sources.set.iter().chain(sources.flags);
+    let pairs =
+        sources.set.iter().chain(sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG)));
     let (web, pairs): (Vec<_>, Vec<_>) = pairs.partition(|pair| pair.starts_with(web_config::FLAG));
     for (_, path) in web.iter().filter_map(|pair| pair.split_once('=')) {
         web_config::apply(path, &mut file)?;
@@ -75,6 +79,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     })?;
     storage::apply(&mut config, &file)?;
     close_replaced_ports(&mut config, &file);
+    let dropped = sources.flags.iter().filter_map(|pair| pair.strip_prefix(DROP_LABEL_FLAG));
+    config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
     limits::check_retention(&config)?;
     if config.ruler.external_labels.is_empty() {

@@ -13,6 +13,7 @@ pub const KEYS: &Table<'_> = &[
     ("limits.disabled_rule_groups", used_as("limits_config.disabled_rule_groups")),
     ("limits.drop_labels", used_as("limits_config.drop_labels")),
     ("limits.metric_relabel_configs", used_as("limits_config.metric_relabel_configs")),
+    ("limits.metric_relabeling_enabled", used_as("limits_config.metric_relabeling_enabled")),
     (
         "blocks_storage",
         ignored(

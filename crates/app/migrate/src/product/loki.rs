@@ -14,7 +14,6 @@ const RULES_IN_BUCKET: KeyEffect = not_needed("rules of the API are in the bucke
 const NO_ALERTMANAGERS_BY_TENANT: KeyEffect = refused(
     "all tenants have the Alertmanagers of the section ruler, which would get the alerts of this one; remove the key",
 );
-const NO_POLICIES: KeyEffect = ignored("ingestion policies are not supported");
 const NO_REQUEST_LIMITS: KeyEffect =
     ignored("limits in requests are not supported, the tenant's limits apply");
 const NO_GENERIC_FIELDS: KeyEffect = ignored("no further fields are detected in pushed lines");
@@ -22,11 +21,6 @@ const INDEX_IN_BLOCKS: KeyEffect = not_needed("blocks contain their index");
 const RESULT_CACHE: KeyEffect = not_needed("cached results are never outdated and need no settings");
 const RETRIES: KeyEffect = not_needed("requests are repeated with fixed pauses");
 const MACHINE_IDENTITY: KeyEffect = not_needed("the host's identity is used when there is no key");
-const NO_ENFORCED_POLICIES: KeyEffect =
-    refused("ingestion policies are not supported, and their lines would be accepted; remove the key");
-const NO_RELABELING: KeyEffect = refused(
-    "labels that the file removes would be stored; let the senders remove them by write_relabel_configs, and remove the key",
-);
 const UNKNOWN_LIMIT: KeyEffect = refused(
     "unknown key, without which tenants would be less limited than the file says; correct or remove it",
 );
@@ -278,11 +272,12 @@ pub const OTHER_KEYS: &Table<'_> = &[
         not_needed("the scheme of the Alertmanager's URL decides it"),
     ),
     ("limits_config.ruler_alertmanager_config|ruler_alertmanager_client_config", NO_ALERTMANAGERS_BY_TENANT),
-    ("limits_config.policy_stream_mapping", NO_POLICIES),
-    ("limits_config.policy_enforced_labels|block_ingestion_policy_until", NO_ENFORCED_POLICIES),
     ("limits_config.per_tenant_override_config", used_as("runtime_config.file")),
     ("limits_config.per_tenant_override_period", used_as("runtime_config.period")),
-    ("limits_config.drop_labels|metric_relabel_configs", NO_RELABELING),
+    (
+        "limits_config.cost_attribution_labels|cost_attribution_labels_structured|additional_cost_attribution_trackers",
+        ignored("usage is reported by service and by the one label in limits_config.usage_team_label"),
+    ),
     (
         "limits_config.blocked_requests",
         refused("requests are not blocked by path; let a proxy do it, and remove the key"),
@@ -329,7 +324,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
          |backup_delete_request_store_db_type",
         not_needed("there are no tables"),
     ),
-    ("distributor.default_policy_stream_mappings", NO_POLICIES),
+    ("distributor.default_policy_stream_mappings", used_as("limits_config.default_policy_stream_mappings")),
     ("distributor.otlp_config", not_needed("set limits_config.otlp_config")),
     (
         "distributor.circuit_breaker|dataobj_tee|ingest_limits_dry_run_enabled|ingest_limits_enabled|ingester_writes_enabled\

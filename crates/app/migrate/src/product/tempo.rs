@@ -12,10 +12,6 @@ const NO_GENERATOR_KEY: KeyEffect = ignored(
     "Trefoil makes metrics of spans, but without this option; `trefoil config --reference` lists the others",
 );
 
-const NO_SPAN_FILTER: KeyEffect = refused(
-    "metrics would also count the spans that the policies leave out; let a collector drop them, and remove the key",
-);
-
 /// Key of the time for which traces are kept.
 const BLOCK_RETENTION: &str = "limits_config.block_retention";
 
@@ -175,7 +171,14 @@ pub const KEYS: &Table<'_> = &[
         "overrides.defaults.metrics_generator.processor.service_graphs.enable_tracestate_span_multiplier",
         used_as("limits_config.metrics_generator_processor_service_graphs_enable_tracestate_span_multiplier"),
     ),
-    ("overrides.defaults.metrics_generator.processor.span_metrics.filter_policies", NO_SPAN_FILTER),
+    (
+        "overrides.defaults.metrics_generator.processor.span_metrics.filter_policies",
+        used_as("limits_config.metrics_generator_processor_span_metrics_filter_policies"),
+    ),
+    (
+        "overrides.defaults.metrics_generator.processor.service_graphs.filter_policies",
+        used_as("limits_config.metrics_generator_processor_service_graphs_filter_policies"),
+    ),
     ("overrides.defaults.metrics_generator", NO_GENERATOR_KEY),
     ("overrides.defaults", ignored("Trefoil has no such limit; `trefoil config --reference` lists them")),
     ("overrides.per_tenant_override_config", used_as("runtime_config.file")),
@@ -253,7 +256,14 @@ pub const KEYS: &Table<'_> = &[
         "metrics_generator.processor.service_graphs.enable_tracestate_span_multiplier",
         used_as("limits_config.metrics_generator_processor_service_graphs_enable_tracestate_span_multiplier"),
     ),
-    ("metrics_generator.processor.span_metrics.filter_policies", NO_SPAN_FILTER),
+    (
+        "metrics_generator.processor.span_metrics.filter_policies",
+        used_as("limits_config.metrics_generator_processor_span_metrics_filter_policies"),
+    ),
+    (
+        "metrics_generator.processor.service_graphs.filter_policies",
+        used_as("limits_config.metrics_generator_processor_service_graphs_filter_policies"),
+    ),
     ("metrics_generator.processor", NO_GENERATOR_KEY),
     ("metrics_generator", not_needed("the metrics of spans are stored with all other metrics")),
     ("ingester", NOT_NEEDED),

@@ -175,19 +175,14 @@ fn mimir_can_leave_out_the_results_of_rules() {
 
 #[test]
 fn choices_that_would_have_no_effect_are_refused() {
-    let policies = "{metrics_generator: {processor: {span_metrics: {filter_policies: [{include: {}}]}}}}";
     for (text, key) in [
         ("{limits: {}, compactor: {enabled_tenants: 'a,b'}}", "compactor.enabled_tenants"),
         ("{limits: {}, compactor: {disabled_tenants: a}}", "compactor.disabled_tenants"),
-        (policies, "metrics_generator.processor.span_metrics.filter_policies"),
     ] {
         assert!(matches!(effect(text, key), KeyEffect::Refused(_)), "{key}");
     }
     let none = effect("{limits: {}, compactor: {enabled_tenants: ''}}", "compactor.enabled_tenants");
     assert!(matches!(none, KeyEffect::NotNeeded(_)));
-    let grouped = parse(policies).pointer("/metrics_generator").unwrap().clone();
-    let effects = translate_limits(&serde_json::json!({ "metrics_generator": grouped })).effects;
-    assert!(matches!(effects[0].1, KeyEffect::Refused(_)), "{effects:?}");
 }
 
 /// A target that does not exist would be reported as ignored, although the table says that it is used.

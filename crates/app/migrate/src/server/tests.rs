@@ -317,19 +317,98 @@ fn keys_with_newer_names_have_their_effect() {
 }
 
 #[test]
-fn limits_that_protect_are_refused_in_all_files() {
-    for text in [
-        "{limits: {drop_labels: [password]}, blocks_storage: {}}",
-        "limits_config: {drop_labels: [password]}",
-        "limits_config: {metric_relabel_configs: [{action: drop}]}",
-        "limits_config: {policy_enforced_labels: {a: [b]}}",
-        "distributor: {receivers: {zipkin: {endpoint: ':1', tls: {cert_file: a}}}}",
+fn protective_keys_that_cannot_be_honoured_are_refused() {
+    let tls = "distributor: {receivers: {zipkin: {endpoint: ':1', tls: {cert_file: a}}}}";
+    assert!(load_text(tls, &[]).is_err_and(|error| error.is::<RefusedKey>()));
+    let filter =
+        |policy: &str| format!("metrics_generator_processor_span_metrics_filter_policies: [{policy}]");
+    let attribute = |kind: &str, keys: &str| {
+        filter(&format!("{{include: {{match_type: {kind}, attributes: [{{{keys}}}]}}}}"))
+    };
+    for (limits, expected) in [
+        (filter("{}").as_str(), "policy 1 needs include"),
+        (&filter("{exlude: {}}"), "exlude"),
+        (&filter("{include: {}}"), "strict or regex"),
+        (&attribute("strict", "key: duration, value: 1"), "must be name, kind"),
+        (&attribute("strict", "key: kind, value: server"), "SPAN_KIND_SERVER"),
+        (&attribute("strict", "key: span.a"), "needs a value"),
+        (&attribute("regex", "key: span.a, value: 1"), "must be a text"),
+        (&attribute("regex", "key: name, value: '('"), "include of policy 1"),
+        ("policy_stream_mapping: {a: [{selector: app}]}", "policy_stream_mapping.a"),
+        ("policy_stream_mapping: {a: [{selector: '{a=\"b\"} | c=\"d\"'}]}", "whole streams"),
+        ("block_ingestion_policy_until: {a: soon}", "block_ingestion_policy_until.a"),
+        ("policy_override_limits: {a: {max_line_size: 1}}", "max_line_size"),
+        ("policy_override_limits: {a: {max_streams_per_user: 1}}", "give the policy a selector"),
+        ("policy_override_limits: {a: {ingestion_rate_mb: -1}}", "negative"),
+        ("policy_enforced_label: {a: [b]}", "policy_enforced_labels"),
+        ("drop_label: [password]", "drop_labels"),
+        ("max_pinned_size_bytes: 1GB, max_pin_age: 0", "max_pin_age"),
+        ("max_pinned_size_bytes: 1GB, max_pin_age: 2d, max_query_lookback: 1d", "max_query_lookback"),
     ] {
-        assert!(load_text(text, &[]).is_err_and(|error| error.is::<RefusedKey>()), "{text}");
+        let of_file = load_text(&format!("limits_config: {{{limits}}}"), &[]).err();
+        let of_tenant = parse_overrides(&format!("overrides: {{t: {{{limits}}}}}"), &Limits::default()).err();
+        for error in [of_file, of_tenant].map(|error| format!("{:#}", error.expect(limits))) {
+            assert!(error.contains(expected), "{limits}: {error}");
+        }
     }
-    assert!(load_text("limits_config: {drop_labels: []}", &[]).is_ok());
-    let error = parse_overrides("overrides: {a: {drop_labels: [password]}}", &Limits::default()).unwrap_err();
-    assert!(error.to_string().starts_with("overrides.a.drop_labels: "), "{error}");
+}
+
+#[test]
+fn relabelling_of_mimir_is_read_from_all_files_and_from_flags() {
+    let keys = "{drop_labels: [a], metric_relabel_configs: [{action: labeldrop, regex: b}], metric_relabeling_enabled: false}";
+    let of_files = ["blocks_storage: {}\nlimits", "auth_enabled: true\nlimits", "limits_config"]
+        .map(|section| load_text(&format!("{section}: {keys}"), &[]).unwrap().config.limits_config);
+    let (tenants, _) = parse_overrides(&format!("overrides: {{t: {keys}}}"), &Limits::default()).unwrap();
+    for limits in of_files.iter().chain([&tenants["t"]]) {
+        assert_eq!(limits.drop_labels, ["a"]);
+        assert_eq!((limits.metric_relabel_configs.len(), limits.metric_relabeling_enabled), (1, false));
+    }
+    let args = ["drop-label=b", "drop-label=c", "metric-relabeling-enabled=false"];
+    let flags = crate::flags::translate(args.map(|flag| format!("-distributor.{flag}")).into());
+    let flags: Vec<_> = flags.iter().map(|flag| flag.replace("--loki-flag=", "")).collect();
+    let set = [r#"limits_config.drop_labels=["a"]"#.to_owned()];
+    let limits =
+        load(Sources { set: &set, flags: &flags, ..Sources::default() }).unwrap().config.limits_config;
+    assert_eq!(limits.drop_labels, ["a", "b", "c"]);
+    assert!(!limits.metric_relabeling_enabled);
+}
+
+#[test]
+fn filter_policies_keep_the_types_of_their_values_in_all_forms() {
+    use model::limits::FilterValue::{Bool, Double, Int, Text};
+    let values =
+        ["1", "'1'", "1.0", "true"].map(|value| format!("{{key: span.a, value: {value}}}")).join(",");
+    let list = format!("[{{include_any: {{match_type: strict, attributes: [{values}]}}}}]");
+    let names = ["span_metrics", "service_graphs"];
+    let grouped = names.map(|name| format!("{name}: {{filter_policies: {list}}}")).join(",");
+    let grouped = format!("{{metrics_generator: {{processor: {{{grouped}}}}}}}");
+    let flat =
+        names.map(|name| format!("metrics_generator_processor_{name}_filter_policies: {list}")).join(",");
+    let overrides = |keys: &str| format!("{{metrics_generator: {{}}, overrides: {{{keys}}}}}");
+    let files = [grouped.clone(), overrides(&format!("defaults: {grouped}")), overrides(&flat)];
+    let of_files = files.map(|text| load_text(&text, &[]).unwrap().config.limits_config);
+    let (own, _) =
+        parse_overrides(&format!("overrides: {{a: {grouped}, b: {{{flat}}}}}"), &Limits::default()).unwrap();
+    let (heirs, _) = parse_overrides("overrides: {c: {ingestion_rate_mb: 1}}", &of_files[0]).unwrap();
+    for limits in of_files.iter().chain(own.values()).chain(heirs.values()) {
+        let policies = &limits.metrics_generator_processor_span_metrics_filter_policies;
+        assert_eq!(*policies, limits.metrics_generator_processor_service_graphs_filter_policies);
+        let attributes = policies[0].include_any.clone().unwrap().attributes;
+        let values: Vec<_> = attributes.into_iter().filter_map(|attribute| attribute.value).collect();
+        assert_eq!(values, [Int(1), Text("1".into()), Double(1.0), Bool(true)]);
+    }
+}
+
+#[test]
+fn a_tenant_inherits_the_ingestion_policies_that_it_does_not_name() {
+    let text = "limits_config: {block_ingestion_policy_until: {a.b: 2099-01-01, c: 2099-01-01}, \
+                policy_override_limits: {c: {ingestion_rate_mb: 6, shard_streams: {enabled: true}}}}";
+    let defaults = load_text(text, &[]).unwrap().config.limits_config;
+    let (tenants, _) =
+        parse_overrides("overrides: {t: {block_ingestion_policy_until: {c: 0}}}", &defaults).unwrap();
+    let until = &tenants["t"].block_ingestion_policy_until;
+    assert_eq!((until["a.b"].as_str(), until["c"].as_str()), ("2099-01-01T00:00:00Z", ""));
+    assert_eq!(tenants["t"].part(3).policy_override_limits["c"].ingestion_rate_mb, Some(2.0));
 }
 
 #[test]

@@ -1,0 +1,81 @@
+//! Checks of Loki's ingestion policies and of Tempo's filter policies.
+
+use crate::effect::RefusedKey;
+use anyhow::Result;
+use config::Limits;
+use model::{Signal, SpanFilter};
+use std::collections::BTreeMap;
+
+/// Checks that all policies can be applied.
+///
+/// # Errors
+/// A [`RefusedKey`] that names the first one that cannot.
+pub fn check(limits: &Limits) -> Result<()> {
+    let refuse = |key: String, reason: &str| Err(RefusedKey::error(format!("limits_config.{key}"), reason));
+    for (processor, policies) in [
+        ("span_metrics", &limits.metrics_generator_processor_span_metrics_filter_policies),
+        ("service_graphs", &limits.metrics_generator_processor_service_graphs_filter_policies),
+    ] {
+        if let Err(error) = SpanFilter::new(policies) {
+            return refuse(
+                format!("metrics_generator_processor_{processor}_filter_policies"),
+                error.message(),
+            );
+        }
+    }
+    let mappings = [
+        ("policy_stream_mapping", &limits.policy_stream_mapping),
+        ("default_policy_stream_mappings", &limits.default_policy_stream_mappings),
+    ];
+    for (key, mapping) in mappings {
+        for (name, selectors) in mapping {
+            if let Some(reason) = selectors.iter().find_map(|one| selector_fault(&one.selector)) {
+                return refuse(format!("{key}.{name}"), &reason);
+            }
+        }
+    }
+    for (name, own) in &limits.policy_override_limits {
+        let is_mapped =
+            mappings.iter().any(|(_, mapping)| mapping.get(name).is_some_and(|all| !all.is_empty()));
+        let reason = if name.is_empty() || name == "*" {
+            "limits need the name of a policy; streams without one have the limits of their tenant"
+        } else if [own.ingestion_rate_mb, own.ingestion_burst_size_mb]
+            .iter()
+            .flatten()
+            .any(|size| *size < 0.0)
+        {
+            "ingestion_rate_mb and ingestion_burst_size_mb must not be negative"
+        } else if own.ingestion_burst_size_mb.is_some() && own.ingestion_rate_mb.is_none() {
+            "ingestion_burst_size_mb has no effect without ingestion_rate_mb; set that, too"
+        } else if own.limits_streams() && !is_mapped {
+            "limits on streams go by their labels, not by X-Loki-Ingestion-Policy; give the policy a selector in policy_stream_mapping"
+        } else {
+            continue;
+        };
+        return refuse(format!("policy_override_limits.{name}"), reason);
+    }
+    Ok(())
+}
+
+fn selector_fault(text: &str) -> Option<String> {
+    match query::parse_row_selector(Signal::Line, text) {
+        Ok(selector) if selector.rows.is_empty() => None,
+        Ok(_) => {
+            Some(format!("the selector {text:?} must choose whole streams; remove what follows the braces"))
+        }
+        Err(error) => Some(format!("the selector {text:?} is invalid: {error}")),
+    }
+}
+
+/// Adds the ingestion policies of `defaults` that a tenant's overrides do not name, so that blocking one does not unblock another.
+pub fn inherit(limits: &mut Limits, defaults: &Limits) {
+    fn add<T: Clone>(own: &mut BTreeMap<String, T>, defaults: &BTreeMap<String, T>) {
+        for (name, value) in defaults {
+            own.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+    }
+    add(&mut limits.policy_stream_mapping, &defaults.policy_stream_mapping);
+    add(&mut limits.policy_enforced_labels, &defaults.policy_enforced_labels);
+    add(&mut limits.block_ingestion_policy_until, &defaults.block_ingestion_policy_until);
+    add(&mut limits.policy_override_limits, &defaults.policy_override_limits);
+}
