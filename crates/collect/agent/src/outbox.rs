@@ -12,10 +12,12 @@ pub mod detail;
 mod level;
 mod positions;
 pub mod record;
+mod references;
 mod shed;
 
 pub use build::CLIENT_TENANT;
 pub use record::{Content, Importance, Part, Protocol, Record, SignalRequest};
+pub use references::{TraceReferences, reference_key};
 
 use crate::entry::Entry;
 use crate::metrics::OutboxMetrics;
@@ -30,7 +32,7 @@ use positions::SavedPositions;
 use shed::SegmentRanks;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
@@ -165,6 +167,7 @@ pub struct Outbox {
     /// Protocols of the requests that a server gets.
     protocols: Mutex<Vec<Protocol>>,
     detail: OnceLock<Arc<Detail>>,
+    references: Mutex<Weak<TraceReferences>>,
 }
 
 #[derive(Debug, Default)]
@@ -209,6 +212,7 @@ impl Outbox {
             state,
             protocols: Mutex::default(),
             detail: OnceLock::new(),
+            references: Mutex::default(),
         });
         let (deliveries, receiver) = mpsc::channel(INTAKE_DELIVERIES_MAX);
         task::spawn("outbox_writer", outbox.clone().write(receiver));
@@ -238,6 +242,14 @@ impl Outbox {
     /// The detail, if the agent keeps any.
     pub fn detail(&self) -> Option<&Arc<Detail>> {
         self.detail.get()
+    }
+
+    /// The traces that new records point to. Records are searched only while somebody holds the result.
+    pub fn watch_references(&self) -> Arc<TraceReferences> {
+        let mut shared = self.references.lock();
+        let references = shared.upgrade().unwrap_or_default();
+        *shared = Arc::downgrade(&references);
+        references
     }
 
     /// Directory of the outbox.
@@ -347,6 +359,10 @@ impl Outbox {
     /// Appends a record with `deliveries`. Tries until the disk takes it. Returns `false` if it cannot be encoded.
     async fn append(&self, deliveries: Vec<Delivery>) -> bool {
         let (mut record, lines) = build::record(deliveries, self.options.clock.now_ns());
+        let references = self.references.lock().upgrade();
+        if let Some(references) = references {
+            references.note(&record.parts);
+        }
         // Before the positions of their sources are written, so that a crash loses none.
         if let Some(detail) = self.detail() {
             detail.take_debug_lines(&mut record).await;

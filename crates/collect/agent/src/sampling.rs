@@ -1,14 +1,17 @@
 //! Tail sampling: spans wait on the disk until their traces are complete, and those of the chosen traces go on.
 
 mod budget;
+mod dropped;
 mod queue;
 mod shares;
 mod waiting;
 
-use crate::outbox::{Outbox, SignalRequest};
+use crate::outbox::{Outbox, SignalRequest, TraceReferences};
 use crate::route::Servers;
 use agent_config::{AgentConfig, TraceSamplingConfig};
+use base::metrics::Metric;
 use base::{Error, Result};
+use dropped::DroppedSpans;
 use model::{Signal, Tenant};
 use parking_lot::Mutex;
 use processor::Telemetry;
@@ -16,9 +19,22 @@ use processor::steps::tail::TailSampler;
 use processor::steps::verdict::Verdict;
 use queue::{TraceChoice, TraceQueue};
 use shares::Shares;
+use std::sync::{Arc, Once, OnceLock};
 use tokio::sync::{OnceCell, RwLock};
 use waiting::WaitingSpans;
 use wire::WireError;
+
+static REFERENCED: Metric = Metric::counter(
+    "trefoil_agent_sampling_referenced_spans_total",
+    "Spans that were not sampled, but were sent because an error line or an exemplar points to their trace.",
+    &["sampler"],
+);
+
+static EVICTED: Metric = Metric::counter(
+    "trefoil_agent_sampling_evicted_spans_total",
+    "Unsampled spans that were given up before the end of reference_wait, because reference_memory was full.",
+    &["sampler"],
+);
 
 /// The choice of traces, and their spans until then.
 pub struct Sampling {
@@ -29,6 +45,8 @@ pub struct Sampling {
     waiting: OnceCell<WaitingSpans>,
     /// Held for reading while a request is written and queued, so that no other is taken for the oldest one.
     adding: RwLock<()>,
+    references: OnceLock<Arc<TraceReferences>>,
+    eviction_warning: Once,
 }
 
 impl std::fmt::Debug for Sampling {
@@ -38,14 +56,27 @@ impl std::fmt::Debug for Sampling {
 }
 
 impl Sampling {
-    fn new(name: String, queue: TraceQueue) -> Self {
-        Self { name, queue: Mutex::new(queue), waiting: OnceCell::new(), adding: RwLock::new(()) }
+    fn new(name: String, mut queue: TraceQueue, dropped: Option<DroppedSpans>) -> Self {
+        queue.dropped = dropped;
+        Self {
+            name,
+            queue: Mutex::new(queue),
+            waiting: OnceCell::new(),
+            adding: RwLock::new(()),
+            references: OnceLock::new(),
+            eviction_warning: Once::new(),
+        }
     }
 
     /// The sampling of a receiver; `None` if it keeps all traces.
     pub fn of_receiver(name: &str, config: &TraceSamplingConfig) -> Option<Self> {
         let choice = Box::new(Shares::new(config)?);
-        Some(Self::new(name.to_owned(), TraceQueue::new(choice, config.decision_wait, config.memory)))
+        let dropped = DroppedSpans::new(config.reference_wait, config.reference_memory);
+        Some(Self::new(
+            name.to_owned(),
+            TraceQueue::new(choice, config.decision_wait, config.memory),
+            dropped,
+        ))
     }
 
     /// A processor of the type `tail_sampling`.
@@ -55,7 +86,8 @@ impl Sampling {
     pub fn of_processor(name: &str, settings: &serde_json::Value) -> Result<Self> {
         let sampler = TailSampler::new(settings).map_err(|error| Error::invalid(error.to_string()))?;
         let (wait, memory) = (sampler.decision_wait, sampler.memory);
-        Ok(Self::new(log_name(name), TraceQueue::new(Box::new(sampler), wait, memory)))
+        let dropped = DroppedSpans::new(sampler.reference_wait, sampler.reference_memory);
+        Ok(Self::new(log_name(name), TraceQueue::new(Box::new(sampler), wait, memory), dropped))
     }
 
     /// Logs an error for spans that a killed process has left at receivers and processors which `config` does not have.
@@ -93,7 +125,33 @@ impl Sampling {
     /// # Errors
     /// Errors of the disk.
     pub async fn open(&self, outbox: &Outbox, now_ns: i64) -> Result<()> {
+        self.watch_references(outbox);
         self.log(outbox, now_ns).await.map(drop)
+    }
+
+    /// Has `outbox` look for references to traces from now on, if these keep traces here.
+    pub fn watch_references(&self, outbox: &Outbox) {
+        if self.queue.lock().dropped.is_some() {
+            self.references.get_or_init(|| outbox.watch_references());
+        }
+    }
+
+    /// Takes the dropped spans that error lines and exemplars point to.
+    fn take_referenced(&self, outbox: &Outbox, now_ns: i64) -> Vec<SignalRequest> {
+        let mut queue = self.queue.lock();
+        let (Some(dropped), Some(references)) = (&mut queue.dropped, self.references.get()) else {
+            return Vec::new();
+        };
+        let found = dropped.take_referenced(references, now_ns);
+        for (metric, spans) in [(&REFERENCED, found.spans), (&EVICTED, found.evicted_spans)] {
+            outbox.registry().counter(metric, &[self.name.as_str()]).add(spans as f64);
+        }
+        if found.evicted_spans > 0 {
+            self.eviction_warning.call_once(|| {
+                tracing::warn!(sampler = %self.name, "reference_memory is full, so exemplars can point to dropped traces; raise it");
+            });
+        }
+        found.requests
     }
 
     /// The log, whose spans of an earlier process wait again.
@@ -143,13 +201,14 @@ impl Sampling {
             }
         };
         let detail = outbox.detail().filter(|detail| detail.keeps_spans());
-        let (requests, unsampled) = {
+        let (mut requests, unsampled) = {
             let mut queue = self.queue.lock();
             if detail.is_some() {
                 queue.collect_unsampled();
             }
             (queue.take(now_ns, all), queue.take_unsampled())
         };
+        requests.extend(self.take_referenced(outbox, now_ns));
         if let Some(detail) = detail {
             detail.keep_spans(prepare(unsampled)).await;
         }

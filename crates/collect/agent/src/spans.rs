@@ -36,7 +36,7 @@ pub fn spans(body: &[u8], look: &mut dyn FnMut(&Span<'_>)) -> Result<(), WireErr
 }
 
 /// Visits the fields of a message that have the number `wanted`.
-fn each_field(
+pub fn each_field(
     bytes: &[u8],
     name: &'static str,
     wanted: u32,
@@ -107,7 +107,7 @@ pub fn resource_texts(resource_spans: &[u8], look: &mut dyn FnMut(&str, &str)) -
 }
 
 /// The texts or messages with the number `wanted` in a message.
-fn fields_of(bytes: &[u8], wanted: u32) -> Result<Vec<&[u8]>, WireError> {
+pub fn fields_of(bytes: &[u8], wanted: u32) -> Result<Vec<&[u8]>, WireError> {
     let (mut fields, mut found) = (FieldReader::new(bytes, "message"), Vec::new());
     while let Some((number, value)) = fields.next_field()? {
         if let (true, FieldValue::Bytes(value)) = (number == wanted, value) {

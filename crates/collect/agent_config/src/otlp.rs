@@ -75,6 +75,11 @@ settings! {
         decision_wait: Period = Period::seconds(10),
         /// Maximum size of the spans that wait for a decision. At the limit the oldest traces are decided early.
         memory: ByteSize = ByteSize(64 << 20),
+        /// Time after the decision in which a dropped trace is still sent if an error line or an exemplar in this agent points to it.
+        /// 0 turns this off.
+        reference_wait: Period = Period::seconds(90),
+        /// Maximum compressed size of the dropped spans that are held for `reference_wait`. At the limit the oldest are given up.
+        reference_memory: ByteSize = ByteSize(32 << 20),
     }
 }
 

@@ -10,6 +10,7 @@ use base::Result;
 use base::unit::{MINUTE_NS, Period};
 use config::keys::Keys;
 use model::Tenant;
+use model::span::sampling::{UNSAMPLED_ENTRY, has_entry};
 use serde_json::Value;
 use wire::protobuf::{FieldReader, FieldValue};
 
@@ -65,6 +66,12 @@ impl SpanConnector {
     /// Counts spans. Other signals are left alone.
     pub fn add(&mut self, data: &mut Telemetry<'_>, tenant: Option<&Tenant>, now_ns: i64) {
         if data.signal == model::Signal::Span {
+            // The sampled spans already stand for those that a sampler passes on as unsampled.
+            for scope in data.resources.iter_mut().flat_map(|group| &mut group.scopes) {
+                scope.items.retain_mut(|item| {
+                    !has_entry(&String::from_utf8_lossy(&item.text(span::TRACE_STATE)), UNSAMPLED_ENTRY)
+                });
+            }
             self.aggregation.add(data, tenant, now_ns);
         }
     }

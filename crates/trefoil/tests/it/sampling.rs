@@ -4,10 +4,11 @@ use crate::agents::AgentProcess;
 use crate::process::free_ports;
 use crate::server::Server;
 use serde_json::{Value, json};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/sampling.py");
+const REFERENCES_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/references.py");
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -94,4 +95,79 @@ async fn sampled_requests_are_counted_within_five_percent() {
     let stored = traceql(&server, &format!("{query} with(extrapolate=false)")).await;
     assert!((9_500.0..10_500.0).contains(&stored["series"][0]["value"].as_f64().unwrap()), "{stored}");
     assert!(stored.get("message").is_none(), "{stored}");
+}
+
+/// Trace ids of the error lines, and of the exemplars of each of `metrics`.
+async fn references(server: &Server, metrics: &[&str]) -> Vec<Vec<String>> {
+    let errors = [("query", r#"{service_name="shop"} |= "ERROR""#)];
+    let mut answers = vec![server.get("/loki/api/v1/query_range", &errors).await];
+    for metric in metrics {
+        answers.push(server.get("/prometheus/api/v1/query_exemplars", &[("query", metric)]).await);
+    }
+    let ids = |answer: &Value| {
+        answer.to_string().split(r#""trace_id":""#).skip(1).map(|rest| rest[..32].to_owned()).collect()
+    };
+    answers.iter().map(ids).collect()
+}
+
+async fn wait_until(what: &str, condition: impl AsyncFn() -> bool) {
+    let started = Instant::now();
+    while !condition().await {
+        assert!(started.elapsed() < TIMEOUT, "{what}");
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+}
+
+/// Runs an agent with the receiver `otlp` and `processors`, which keep a tenth of 500 traces.
+async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: &[&str]) {
+    let (folder, mut server, [port]) = (tempfile::tempdir().unwrap(), Server::new(""), free_ports());
+    server.start().await;
+    otlp["http_port"] = port.into();
+    let config = json!({
+        "server": {"disable": true},
+        "outbox": {"directory": folder.path().join("outbox")},
+        "clients": [{"name": "out", "url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
+        "otlp": otlp,
+        "processors": processors,
+    });
+    let _agent = AgentProcess::start(folder.path(), &config, port).await;
+    let mut command = Command::new(std::env::var_os("TREFOIL_TEST_PYTHON").unwrap());
+    command.args([REFERENCES_SCRIPT, &format!("http://127.0.0.1:{port}"), "500"]);
+    let mut client = command.stdin(Stdio::piped()).spawn().unwrap();
+    let count = async |hint: &str| {
+        let answer = traceql(&server, &format!("{{}} | count_over_time() {hint}")).await;
+        answer["series"][0]["value"].as_f64().unwrap_or(0.0).round()
+    };
+    // One request has all spans, so the agent has decided on all traces then.
+    wait_until("sampled spans", async || count("").await > 0.0).await;
+    let estimate = count("").await;
+    assert!(tokio::task::spawn_blocking(move || client.wait()).await.unwrap().unwrap().success());
+    wait_until("references", async || references(&server, metrics).await.iter().all(|ids| !ids.is_empty()))
+        .await;
+    let ids = references(&server, metrics).await.concat();
+    for id in &ids {
+        let url = format!("{}/tempo/api/traces/{id}", server.url());
+        wait_until(id, async || reqwest::get(&url).await.unwrap().status() == 200).await;
+    }
+    let stored = count("with(extrapolate=false)").await;
+    println!("{} references, {stored} stored spans, an estimate of {estimate}", ids.len());
+    assert_eq!(count("").await, estimate, "referenced traces have no weight");
+    assert!((10.0..=ids.len() as f64).contains(&(stored - estimate / 10.0)), "{stored} spans for {estimate}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the Python clients"]
+async fn error_lines_and_exemplars_open_after_tail_sampling() {
+    let metrics = ["shop_size_bucket", "shop_orders_total", "traces_span_metrics_calls_total"];
+    let own = json!({"sampling": {"percent": 10, "decision_wait": "1s"}});
+    expect_references_to_open(own, json!([]), &metrics[..2]).await;
+    let policy = json!({"type": "probabilistic", "probabilistic": {"sampling_percentage": 10}});
+    let tail = json!({"decision_wait": "1s", "reference_wait": "90s", "policies": [policy]});
+    let connector = json!({"exemplars": {"enabled": true}, "metrics_flush_interval": "3s"});
+    let processors = json!([
+        {"name": "tail", "type": "tail_sampling", "settings": tail, "send_to": ["out"]},
+        {"name": "count", "type": "spanmetrics", "settings": connector, "send_to": ["out"]},
+    ]);
+    let routed = json!({"send_to": {"traces": ["tail", "count"], "logs": ["out"], "metrics": ["out"]}});
+    expect_references_to_open(routed, processors, &metrics).await;
 }

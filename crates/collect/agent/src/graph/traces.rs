@@ -5,6 +5,15 @@ use crate::outbox::{Delivery, Intake, Outbox, SignalRequest};
 use crate::route::{Route, Servers};
 
 impl Graph {
+    /// Has `outbox` look for references to traces, if a step keeps referenced traces.
+    pub fn watch_references(&self, outbox: &Outbox) {
+        for node in &self.nodes {
+            if let Step::Sampling(sampling) = &node.step {
+                sampling.watch_references(outbox);
+            }
+        }
+    }
+
     /// Lets the undecided spans of a delivery wait at their steps. Returns `false` if one of these cannot take them now.
     pub async fn keep_undecided(&self, delivery: &mut Delivery, outbox: &Outbox, now_ns: i64) -> bool {
         for (at, request) in std::mem::take(&mut delivery.undecided) {

@@ -19,6 +19,7 @@ const SAMPLE_LOOKS: u32 = 60;
 
 /// Runs until `stop` is set.
 pub async fn run(graph: Arc<Graph>, intake: Intake, outbox: Arc<Outbox>, clock: Clock, mut stop: Stop) {
+    graph.watch_references(&outbox);
     let mut pods = None;
     if let Some(needs) = graph.needs_pods() {
         match Discovery::of_pods(&every_pod(&needs), needs.original_names) {

@@ -1,6 +1,7 @@
 //! Requests in memory whose traces are not decided on yet.
 
-use crate::outbox::{Protocol, SignalRequest};
+use super::dropped::DroppedSpans;
+use crate::outbox::{Protocol, SignalRequest, reference_key};
 use crate::spans::{Outcome, Span, rewrite};
 use base::unit::{ByteSize, Period};
 use bytes::Bytes;
@@ -44,6 +45,8 @@ pub struct TraceQueue {
     unsent: Vec<SignalRequest>,
     /// Spans that were not chosen; `None` while nobody wants them.
     unsampled: Option<Vec<SignalRequest>>,
+    /// Spans that were not chosen, for references to their traces; `None` if references keep no traces.
+    pub dropped: Option<DroppedSpans>,
 }
 
 struct WaitingRequest {
@@ -65,6 +68,7 @@ impl TraceQueue {
             waiting_bytes: 0,
             unsent: Vec::new(),
             unsampled: None,
+            dropped: None,
         }
     }
 
@@ -95,23 +99,29 @@ impl TraceQueue {
         let mut kept = Vec::new();
         for WaitingRequest { request, .. } in due {
             // The spans were readable when they came.
-            let mut verdicts = Vec::new();
+            let (mut verdicts, mut held) = (Vec::new(), Vec::new());
             let body = rewrite(&request.body, &mut |span| {
                 let verdict = self.choice.verdict(request.tenant.as_ref(), span.trace_id, now_ns);
                 verdicts.push(verdict);
+                if self.dropped.is_some() && matches!(verdict, Verdict::Represented | Verdict::Dropped) {
+                    held.push(reference_key(request.tenant.as_ref(), span.trace_id));
+                }
                 outcome(span, Some(verdict).filter(|verdict| verdict.is_kept()))
             });
             let has_dropped = verdicts.iter().any(|verdict| !verdict.is_kept());
-            if let Some(unsampled) = self.unsampled.as_mut().filter(|_| has_dropped) {
+            if (self.unsampled.is_some() && has_dropped) || !held.is_empty() {
                 let mut verdicts = verdicts.into_iter();
                 let mut dropped =
                     |span: &Span<'_>| outcome(span, verdicts.next().filter(|verdict| !verdict.is_kept()));
                 let rest = rewrite(&request.body, &mut dropped).unwrap_or_default();
-                unsampled.push(SignalRequest {
-                    protocol: Protocol::OtlpTraces,
-                    body: rest.into(),
-                    ..request.clone()
-                });
+                let rest =
+                    SignalRequest { protocol: Protocol::OtlpTraces, body: rest.into(), ..request.clone() };
+                if let Some(dropped) = self.dropped.as_mut().filter(|_| !held.is_empty()) {
+                    dropped.add(&rest, held, now_ns);
+                }
+                if let Some(unsampled) = &mut self.unsampled {
+                    unsampled.push(rest);
+                }
             }
             let body = Bytes::from(body.unwrap_or_default());
             if !body.is_empty() {
@@ -168,6 +178,7 @@ fn outcome(span: &Span<'_>, verdict: Option<Verdict>) -> Outcome {
 mod tests {
     use super::super::shares::Shares;
     use super::*;
+    use crate::outbox::TraceReferences;
     use crate::spans::{filter, spans};
     use agent_config::TraceSamplingConfig;
     use base::unit::SECOND_NS;
@@ -298,6 +309,43 @@ mod tests {
             let (kept, unsampled) = sample(percent, records, all());
             assert!(trace_states(&kept).iter().chain(&unsampled).all(String::is_empty), "{percent}");
         }
+    }
+
+    #[test]
+    fn referenced_traces_are_sent_once_and_without_weight() {
+        let mut sampler = queue(&TraceSamplingConfig { percent: 0.1, ..Default::default() });
+        sampler.dropped = DroppedSpans::new(Period(100), ByteSize(1 << 20));
+        let references = TraceReferences::default();
+        references.add(None, &[1; 16]);
+        references.add(Some(&Tenant::new("other").unwrap()), &[3; 16]);
+        add(&mut sampler, request(&[(1, 1, 0), (2, 1, 0), (3, 1, 0), (2, 2, 0)]), 0);
+        assert!(sampler.take(0, true).is_empty());
+        let mut dropped = sampler.dropped.unwrap();
+        let early = dropped.take_referenced(&references, 0).requests;
+        assert_eq!((ids(&early), trace_states(&early)), (vec![1], vec![UNSAMPLED_ENTRY.to_owned()]));
+        references.add(None, &[2; 16]);
+        let late = dropped.take_referenced(&references, 100);
+        assert_eq!((ids(&late.requests), late.spans, late.evicted_spans), (vec![2, 2], 2, 0));
+        references.add(None, &[3; 16]);
+        assert!(dropped.take_referenced(&references, 101).requests.is_empty(), "the time is over");
+    }
+
+    #[test]
+    fn references_yield_to_drop_policies_and_to_the_memory_limit() {
+        let errors = serde_json::json!({"type": "status_code", "status_code": {"status_codes": ["ERROR"]}});
+        let settings =
+            serde_json::json!({"policies": [{"type": "drop", "drop": {"drop_sub_policy": [errors]}}]});
+        let tail = processor::steps::tail::TailSampler::new(&settings).unwrap();
+        assert!(tail.reference_wait.is_zero(), "the Collector knows no references");
+        let mut sampler = TraceQueue::new(Box::new(tail), Period(0), ByteSize(1 << 20));
+        sampler.dropped = DroppedSpans::new(Period(100), ByteSize(1));
+        let references = TraceReferences::default();
+        references.add(None, &[1; 16]);
+        references.add(None, &[2; 16]);
+        add(&mut sampler, request(&[(1, 1, 2), (2, 1, 0), (3, 1, 0)]), 0);
+        assert!(sampler.take(0, true).is_empty());
+        let found = sampler.dropped.unwrap().take_referenced(&references, 0);
+        assert_eq!((ids(&found.requests), found.evicted_spans), (vec![2], 1));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! decide later. The caller keeps the requests until then.
 
 mod policy;
+mod probability;
 mod span_test;
 
 use super::settings::Settings;
@@ -50,6 +51,10 @@ pub struct TailSampler {
     pub decision_wait: Period,
     /// Maximum size of the spans that wait.
     pub memory: ByteSize,
+    /// Time in which a dropped trace is still sent if an error line or an exemplar points to it. The Collector has none.
+    pub reference_wait: Period,
+    /// Maximum size of the spans that are held for that time.
+    pub reference_memory: ByteSize,
     /// Policies that drop traces come first, so that no rate is used up for these.
     policies: Vec<Policy>,
     tests: Vec<SpanTest>,
@@ -89,7 +94,7 @@ impl TraceFacts {
 }
 
 impl TailSampler {
-    /// The processor with the keys of the Collector, `memory` and `record_probability`.
+    /// The processor with the keys of the Collector, `memory`, `record_probability`, `reference_wait` and `reference_memory`.
     ///
     /// # Errors
     /// Settings that it does not have, or cannot use.
@@ -115,6 +120,8 @@ impl TailSampler {
         let sampler = Self {
             decision_wait: settings.optional("decision_wait").unwrap_or(Period::seconds(30)),
             memory: settings.optional("memory").unwrap_or(ByteSize(256 << 20)),
+            reference_wait: settings.optional("reference_wait").unwrap_or(Period(0)),
+            reference_memory: settings.optional("reference_memory").unwrap_or(ByteSize(32 << 20)),
             policies,
             tests,
             stops_at_first_match: settings.take("sample_on_first_match"),
@@ -188,26 +195,27 @@ impl TailSampler {
 
     fn decide(&mut self, id: &TraceId, facts: &TraceFacts, now_ns: i64) -> Verdict {
         if self.trace_bytes_max > 0 && facts.bytes > self.trace_bytes_max {
-            return Verdict::Dropped;
+            return Verdict::Excluded;
         }
         // The decision uses up rates, so the probability is found first.
-        let probability = policy::probability_of_all(&self.policies, facts, now_ns);
-        let position = self.policies.iter().find_map(|policy| policy.position(id)).unwrap_or(0.0);
-        let verdict = Verdict::new(self.keeps(id, facts, now_ns), probability, position);
+        let (probability, position) = probability::of_trace(&self.policies, id, facts, now_ns);
+        let verdict = match self.apply_policies(id, facts, now_ns) {
+            Decision::Dropped if probability == 0.0 => Verdict::Excluded,
+            decision => Verdict::new(decision == Decision::Sampled, probability, position),
+        };
         if self.records_probability { verdict } else { verdict.unrecorded() }
     }
 
-    fn keeps(&mut self, id: &TraceId, facts: &TraceFacts, now_ns: i64) -> bool {
-        let mut is_kept = false;
+    fn apply_policies(&mut self, id: &TraceId, facts: &TraceFacts, now_ns: i64) -> Decision {
+        let mut result = Decision::NotSampled;
         for policy in &mut self.policies {
             match policy.decide(id, facts, now_ns) {
-                Decision::Dropped => return false,
-                Decision::Sampled if self.stops_at_first_match => return true,
-                Decision::Sampled => is_kept = true,
                 Decision::NotSampled => {}
+                Decision::Sampled if !self.stops_at_first_match => result = Decision::Sampled,
+                last => return last,
             }
         }
-        is_kept
+        result
     }
 }
 

@@ -13,6 +13,8 @@ pub enum Verdict {
     Represented,
     /// The trace is dropped, like all of its kind.
     Dropped,
+    /// A rule forbids the trace, so it is dropped even if other signals point to it.
+    Excluded,
 }
 
 impl Verdict {
@@ -35,7 +37,11 @@ impl Verdict {
     /// The same decision, which leaves the trace states as they are.
     #[must_use]
     pub fn unrecorded(self) -> Self {
-        if self.is_kept() { Self::Kept } else { Self::Dropped }
+        match self {
+            Self::Drawn(_) => Self::Kept,
+            Self::Represented => Self::Dropped,
+            other => other,
+        }
     }
 
     /// The new trace state of a span that has `old`; `None` if it stays.
@@ -43,7 +49,7 @@ impl Verdict {
         match self {
             Self::Drawn(draw) => Some(record_draw(&String::from_utf8_lossy(old), draw)),
             Self::Represented => Some(with_entry(&String::from_utf8_lossy(old), UNSAMPLED_ENTRY)),
-            Self::Kept | Self::Dropped => None,
+            Self::Kept | Self::Dropped | Self::Excluded => None,
         }
     }
 }

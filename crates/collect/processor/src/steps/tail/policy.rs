@@ -72,9 +72,9 @@ const OTHER_TYPES: config::keys::Harmless = &[
 /// A part of a composite policy.
 #[derive(Debug)]
 pub struct RateLimit {
-    policy: Policy,
-    spans_max: u64,
-    spans: u64,
+    pub policy: Policy,
+    pub spans_max: u64,
+    pub spans: u64,
 }
 
 impl Policy {
@@ -149,45 +149,8 @@ impl Policy {
         Ok(Self::Composite { parts: parts.into_iter().map(allowance).collect(), second: 0 })
     }
 
-    /// Probability that the policy chooses a trace with `facts`, whatever its id is. A rate limit counts as what it would decide now.
-    /// Shares are taken to have the same salt, so that the smaller one lies within the larger one.
-    fn probability(&self, facts: &TraceFacts, now_ns: i64) -> f64 {
-        let of_part = |policy: &Self| policy.probability(facts, now_ns);
-        let is_chosen = match self {
-            Self::Always | Self::Spans(..) | Self::Latency(..) | Self::Count(..) => self.holds(facts),
-            Self::Share { threshold, .. } => return *threshold as f64 / u64::MAX as f64,
-            Self::Rate { counts_bytes, per_second, burst, bucket } => {
-                { *bucket }.fill(*per_second, *burst, now_ns) >= facts.size(*counts_bytes)
-            }
-            Self::And(parts) | Self::Drop(parts) => return parts.iter().map(of_part).fold(1.0, f64::min),
-            Self::Not(policy) => return 1.0 - of_part(policy),
-            Self::Composite { parts, second } => {
-                let (mut wanted, mut kept) = (0.0_f64, 0.0);
-                for part in parts {
-                    let used = if *second == now_ns / SECOND_NS { part.spans } else { 0 };
-                    let own = (of_part(&part.policy) - wanted).max(0.0);
-                    wanted += own;
-                    kept += if used + facts.spans <= part.spans_max { own } else { 0.0 };
-                }
-                return kept;
-            }
-        };
-        f64::from(u8::from(is_chosen))
-    }
-
-    /// The hash of a trace in `0..1`, by the first share within the policy.
-    pub fn position(&self, id: &TraceId) -> Option<f64> {
-        match self {
-            Self::Share { salt, .. } => Some(hash(salt, id) as f64 / u64::MAX as f64),
-            Self::And(parts) | Self::Drop(parts) => parts.iter().find_map(|part| part.position(id)),
-            Self::Not(policy) => policy.position(id),
-            Self::Composite { parts, .. } => parts.iter().find_map(|part| part.policy.position(id)),
-            Self::Always | Self::Spans(..) | Self::Latency(..) | Self::Count(..) | Self::Rate { .. } => None,
-        }
-    }
-
     /// Whether a policy that depends only on the facts chooses a trace.
-    fn holds(&self, facts: &TraceFacts) -> bool {
+    pub fn holds(&self, facts: &TraceFacts) -> bool {
         match self {
             Self::Spans(at, wanted) => facts.passed[*at] == *wanted,
             Self::Latency(min, max) => {
@@ -225,18 +188,8 @@ impl Policy {
     }
 }
 
-/// Probability that one of `policies` keeps a trace with `facts`, and none drops it.
-pub fn probability_of_all(policies: &[Policy], facts: &TraceFacts, now_ns: i64) -> f64 {
-    let (mut kept, mut dropped) = (0.0_f64, 0.0_f64);
-    for policy in policies {
-        let largest = if matches!(policy, Policy::Drop(_)) { &mut dropped } else { &mut kept };
-        *largest = policy.probability(facts, now_ns).max(*largest);
-    }
-    (kept - dropped).max(0.0)
-}
-
 /// Hashes the salt and the trace id with FNV-1a.
-fn hash(salt: &str, id: &TraceId) -> u64 {
+pub fn hash(salt: &str, id: &TraceId) -> u64 {
     let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
     salt.as_bytes().iter().chain(id).fold(0xcbf2_9ce4_8422_2325, step)
 }

@@ -180,7 +180,12 @@ fn the_weights_of_kept_traces_add_up_to_all_traces() {
     let share =
         |percent: u8| format!("{{type: probabilistic, probabilistic: {{sampling_percentage: {percent}}}}}");
     let (fifth, half, most) = (share(20), share(50), share(80));
+    let salted = "{type: probabilistic, probabilistic: {sampling_percentage: 50, hash_salt: other}}";
     for policies in [
+        format!("{half}, {salted}"),
+        format!("{{type: and, and: {{and_sub_policy: [{half}, {salted}]}}}}"),
+        format!("{half}, {{type: drop, drop: {{drop_sub_policy: [{salted}]}}}}"),
+        format!("{fifth}, {{type: not, not: {{not_sub_policy: {most}}}}}"),
         format!("{error}, {fifth}"),
         format!("{fifth}, {error}"),
         format!("{fifth}, {{type: and, and: {{and_sub_policy: [{error}, {half}]}}}}"),

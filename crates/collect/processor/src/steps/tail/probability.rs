@@ -1,0 +1,109 @@
+//! The probability that policies keep a trace, whatever its id is.
+//!
+//! Each salt gives a trace an independent hash in `0..1`. The range of a hash is split at a share that the decision depends on, until
+//! the decision is the same within each part.
+
+use super::policy::{Policy, hash};
+use super::{TraceFacts, TraceId};
+use base::unit::SECOND_NS;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Whether a policy chooses the trace, or else the salt and the share on which that depends.
+type Choice<'p> = Result<bool, (&'p str, f64)>;
+
+struct Cases<'p> {
+    facts: &'p TraceFacts,
+    now_ns: i64,
+    /// Bounds of the hashes in the current case, by salt. The last entry of a salt counts.
+    bounds: Vec<(&'p str, (f64, f64))>,
+    /// Salts on which the decision depends.
+    salts: Vec<&'p str>,
+}
+
+/// Returns the probability that one of `policies` keeps a trace with `facts` and none drops it, and the position of the trace for its
+/// [`Verdict`](super::Verdict). A rate limit counts as what it would decide now.
+pub fn of_trace(policies: &[Policy], id: &TraceId, facts: &TraceFacts, now_ns: i64) -> (f64, f64) {
+    let mut cases = Cases { facts, now_ns, bounds: Vec::new(), salts: Vec::new() };
+    let probability = cases.probability(policies);
+    match cases.salts[..] {
+        [salt] => (probability, fraction(hash(salt, id))),
+        // No single hash of the kept traces lies evenly below the probability.
+        _ => (probability, probability * fraction(xxh3_64(id))),
+    }
+}
+
+fn fraction(hash: u64) -> f64 {
+    hash as f64 / u64::MAX as f64
+}
+
+/// Combines choices of which one that is `decisive` decides: `true` for any, `false` for all.
+fn combine<'p>(decisive: bool, choices: impl Iterator<Item = Choice<'p>>) -> Choice<'p> {
+    let mut result = Ok(!decisive);
+    for choice in choices {
+        if choice == Ok(decisive) {
+            return choice;
+        }
+        result = result.and(choice);
+    }
+    result
+}
+
+impl<'p> Cases<'p> {
+    fn probability(&mut self, policies: &'p [Policy]) -> f64 {
+        let wanted = combine(true, policies.iter().map(|policy| self.choice(policy)));
+        let allowed = policies.iter().map(|policy| match policy {
+            Policy::Drop(parts) => self.all(parts).map(|is_dropped| !is_dropped),
+            _ => Ok(true),
+        });
+        let (salt, share) = match combine(false, allowed.chain([wanted])) {
+            Ok(is_kept) => return f64::from(u8::from(is_kept)),
+            Err(open) => open,
+        };
+        if !self.salts.contains(&salt) {
+            self.salts.push(salt);
+        }
+        let (low, high) = self.bounds_of(salt);
+        let [below, above] = [(low, share), (share, high)].map(|part| {
+            self.bounds.push((salt, part));
+            let probability = self.probability(policies);
+            self.bounds.pop();
+            probability
+        });
+        above + (below - above) * (share - low) / (high - low)
+    }
+
+    fn bounds_of(&self, salt: &str) -> (f64, f64) {
+        self.bounds.iter().rfind(|(own, _)| *own == salt).map_or((0.0, 1.0), |(_, bounds)| *bounds)
+    }
+
+    fn all(&self, parts: &'p [Policy]) -> Choice<'p> {
+        combine(false, parts.iter().map(|part| self.choice(part)))
+    }
+
+    fn choice(&self, policy: &'p Policy) -> Choice<'p> {
+        match policy {
+            Policy::Always | Policy::Spans(..) | Policy::Latency(..) | Policy::Count(..) => {
+                Ok(policy.holds(self.facts))
+            }
+            Policy::Share { salt, threshold } => {
+                let (share, (low, high)) = (fraction(*threshold), self.bounds_of(salt));
+                if low < share && share < high { Err((salt.as_str(), share)) } else { Ok(share >= high) }
+            }
+            Policy::Rate { counts_bytes, per_second, burst, bucket } => {
+                Ok({ *bucket }.fill(*per_second, *burst, self.now_ns) >= self.facts.size(*counts_bytes))
+            }
+            Policy::And(parts) => self.all(parts),
+            Policy::Not(policy) => self.choice(policy).map(|is_chosen| !is_chosen),
+            Policy::Drop(_) => Ok(false),
+            Policy::Composite { parts, second } => {
+                for part in parts {
+                    if self.choice(&part.policy)? {
+                        let used = if *second == self.now_ns / SECOND_NS { part.spans } else { 0 };
+                        return Ok(used + self.facts.spans <= part.spans_max);
+                    }
+                }
+                Ok(false)
+            }
+        }
+    }
+}
