@@ -111,6 +111,7 @@ pub async fn measure(
             limits: limits.clone(),
             streams: streams.clone(),
             received_ns: Clock::System.now_ns(),
+            policies: Default::default(),
             is_backfill: false,
             decompressed_bytes_max: 1 << 30,
         };

@@ -72,6 +72,7 @@ fn measure(kind: &str, name: &str, format: BodyFormat, body: Vec<u8>, lines: &[S
         limits: Arc::new(Limits::default()),
         streams: StreamCache::default(),
         received_ns: NOW_NS,
+        policies: Default::default(),
         is_backfill: false,
         decompressed_bytes_max: 1 << 30,
     };

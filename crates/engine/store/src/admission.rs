@@ -5,20 +5,24 @@
 //!
 //! Beyond the limit on their number, new streams are refused to those who have used it up ([`base::shares`]).
 //!
+//! The streams of an ingestion policy with a limit on their number are counted apart from the others.
+//!
 //! If neither the number of streams nor their rate is limited, as for traces, no state is kept.
 
 use base::shares::{Shares, UsedBy};
 use base::unit::ByteSize;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use model::{Batch, Limits, RejectReason, RejectedStream, StreamOwner};
+use model::batch::BatchStream;
+use model::{Batch, IngestionPolicies, IngestionPolicy, Limits, RejectReason, RejectedStream, StreamOwner};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 
 /// Active streams of a tenant.
 #[derive(Debug, Default)]
 pub struct Admission {
-    active: Mutex<ActiveStreams>,
-    spread: Mutex<Spread>,
+    /// By the name of the ingestion policy that counts them; the empty name has all others.
+    groups: Mutex<BTreeMap<String, ActiveStreams>>,
 }
 
 #[derive(Debug, Default)]
@@ -27,6 +31,7 @@ struct ActiveStreams {
     streams: HashMap<u64, ActiveStream, foldhash::fast::RandomState>,
     /// Whom they belong to.
     shares: Shares,
+    spread: Spread,
 }
 
 /// Over how many nodes the streams of the tenant are spread, as this node knows it.
@@ -95,10 +100,10 @@ struct StreamCounts {
 }
 
 impl StreamCounts {
-    fn new(batch: &Batch, limits: &Limits) -> Self {
+    fn new(batch: &Batch, limits: &Limits, policy: &IngestionPolicy) -> Self {
         let (signal, nodes) = (batch.signal(), [batch.leaders(), 1]);
         Self {
-            tenant: nodes.map(|nodes| signal.max_streams(limits, nodes)),
+            tenant: nodes.map(|nodes| policy.max_streams(signal, limits, nodes)),
             owner: nodes.map(|nodes| signal.max_streams_of_owner(limits, nodes)),
             nodes: batch.leaders(),
         }
@@ -139,21 +144,56 @@ pub struct AdmissionResult {
     pub created: u64,
 }
 
+/// The streams among which those of `policy` are counted.
+fn group_of<'g>(
+    groups: &'g mut BTreeMap<String, ActiveStreams>,
+    policy: &IngestionPolicy,
+) -> &'g mut ActiveStreams {
+    groups
+        .entry(if policy.limits.counts_streams() { policy.name.clone() } else { String::new() })
+        .or_default()
+}
+
 impl Admission {
-    /// Checks the streams of `batch` against `limits` at `now_ns` and registers new ones.
-    pub fn admit(&self, batch: &Batch, limits: &Limits, now_ns: i64) -> AdmissionResult {
-        let signal = batch.signal();
-        let rate = signal.stream_rate(limits).filter(|_| !batch.is_backfill());
-        let mut counts = StreamCounts::new(batch, limits);
-        let mut admitted = AdmissionResult::default();
-        if !counts.is_limited() && rate.is_none() {
+    /// Checks the streams of `batch` against `limits` and `policies` at `now_ns` and registers new ones.
+    pub fn admit(
+        &self,
+        batch: &Batch,
+        limits: &Limits,
+        policies: &IngestionPolicies,
+        now_ns: i64,
+    ) -> AdmissionResult {
+        let (mut admitted, streams) = (AdmissionResult::default(), batch.streams().enumerate());
+        if !policies.any(|own| own.limits_streams()) {
+            self.admit_streams(batch, streams, (limits, &IngestionPolicy::default()), now_ns, &mut admitted);
             return admitted;
         }
-        let mut active = self.active.lock();
-        let ActiveStreams { streams, shares } = &mut *active;
-        let moved = self.spread.lock().observe(batch.leaders(), streams.len() as u64, now_ns);
-        counts.add_moved(moved);
-        for (position, stream) in batch.streams().enumerate() {
+        for (position, stream) in streams {
+            let policy = policies.of_stream(stream.labels);
+            self.admit_streams(batch, [(position, stream)], (limits, policy), now_ns, &mut admitted);
+        }
+        admitted
+    }
+
+    /// Checks streams of one policy, each with its position in `batch`.
+    fn admit_streams<'b>(
+        &self,
+        batch: &Batch,
+        checked: impl IntoIterator<Item = (usize, BatchStream<'b>)>,
+        (limits, policy): (&Limits, &IngestionPolicy),
+        now_ns: i64,
+        admitted: &mut AdmissionResult,
+    ) {
+        let signal = batch.signal();
+        let rate = policy.stream_rate(signal, limits).filter(|_| !batch.is_backfill());
+        let mut counts = StreamCounts::new(batch, limits, policy);
+        if !counts.is_limited() && rate.is_none() {
+            return;
+        }
+        let mut groups = self.groups.lock();
+        let ActiveStreams { streams, shares, spread } = group_of(&mut groups, policy);
+        counts.add_moved(spread.observe(batch.leaders(), streams.len() as u64, now_ns));
+        for (position, stream) in checked {
             let slot = match streams.entry(stream.fingerprint()) {
                 Entry::Occupied(slot) => slot.into_mut(),
                 Entry::Vacant(slot) => match counts.take(shares, StreamOwner::of(signal, stream.labels)) {
@@ -178,16 +218,16 @@ impl Admission {
                 None => slot.last_ns = slot.last_ns.max(now_ns),
             }
         }
-        admitted
     }
 
     /// Registers the streams of a replayed batch without checking limits, because they were admitted before.
     /// Returns the number of new streams.
-    pub fn register(&self, batch: &Batch) -> u64 {
-        let mut active = self.active.lock();
-        let ActiveStreams { streams, shares } = &mut *active;
+    pub fn register(&self, batch: &Batch, policies: &IngestionPolicies) -> u64 {
+        let mut groups = self.groups.lock();
         let mut created = 0;
         for stream in batch.streams() {
+            let ActiveStreams { streams, shares, .. } =
+                group_of(&mut groups, policies.of_stream(stream.labels));
             let last_ns = batch.received_ns();
             match streams.entry(stream.fingerprint()) {
                 Entry::Occupied(mut slot) => slot.get_mut().last_ns = last_ns.max(slot.get().last_ns),
@@ -204,8 +244,23 @@ impl Admission {
 
     /// Removes streams without a row since `since_ns` and returns their number.
     pub fn remove_idle(&self, since_ns: i64) -> u64 {
-        let mut active = self.active.lock();
-        let ActiveStreams { streams, shares } = &mut *active;
+        self.groups.lock().values_mut().map(|group| group.remove_idle(since_ns)).sum()
+    }
+
+    /// Removes those of the streams with `fingerprints` that have got no row after `until_ns`, and returns their number.
+    pub fn remove(&self, fingerprints: &[u64], until_ns: i64) -> u64 {
+        self.groups.lock().values_mut().map(|group| group.remove(fingerprints, until_ns)).sum()
+    }
+
+    /// Number of active streams.
+    pub fn len(&self) -> usize {
+        self.groups.lock().values().map(|group| group.streams.len()).sum()
+    }
+}
+
+impl ActiveStreams {
+    fn remove_idle(&mut self, since_ns: i64) -> u64 {
+        let Self { streams, shares, spread } = self;
         let before = streams.len();
         streams.retain(|_, stream| {
             let is_active = stream.last_ns >= since_ns;
@@ -218,17 +273,14 @@ impl Admission {
             streams.shrink_to_fit();
             shares.shrink();
         }
-        let mut spread = self.spread.lock();
         if since_ns > spread.changed_ns {
             spread.moved = 0;
         }
         (before - streams.len()) as u64
     }
 
-    /// Removes those of the streams with `fingerprints` that have got no row after `until_ns`, and returns their number.
-    pub fn remove(&self, fingerprints: &[u64], until_ns: i64) -> u64 {
-        let mut active = self.active.lock();
-        let ActiveStreams { streams, shares } = &mut *active;
+    fn remove(&mut self, fingerprints: &[u64], until_ns: i64) -> u64 {
+        let Self { streams, shares, .. } = self;
         let mut removed = 0;
         for fingerprint in fingerprints {
             if let Entry::Occupied(slot) = streams.entry(*fingerprint)
@@ -239,11 +291,6 @@ impl Admission {
             }
         }
         removed
-    }
-
-    /// Number of active streams.
-    pub fn len(&self) -> usize {
-        self.active.lock().streams.len()
     }
 }
 

@@ -19,7 +19,7 @@ use crate::engine::Engine;
 use crate::flush::FlushReason;
 use crate::tenant::TenantState;
 use base::{Error, ErrorKind, Result};
-use model::{Ack, Batch, LogCopy, RejectReason};
+use model::{Ack, Batch, IngestionPolicies, LogCopy, RejectReason};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -50,7 +50,8 @@ impl Engine {
         }
         let tenant = self.tenant(batch.tenant());
         let limits = (self.limits)(batch.tenant());
-        let admitted = tenant.admission.admit(&batch, &limits, self.clock.now_ns());
+        let policies = IngestionPolicies::new(self.signal, &limits, &self.parse_selector)?;
+        let admitted = tenant.admission.admit(&batch, &limits, &policies, self.clock.now_ns());
         if admitted.created > 0 {
             tenant.metrics.streams_created.add(admitted.created as f64);
             tenant.metrics.streams.set(tenant.admission.len() as f64);

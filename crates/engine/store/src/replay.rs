@@ -139,7 +139,11 @@ impl Engine {
 
     fn replay_batch(&self, batch: &Batch, position: Position, old_name: &str) -> Result<()> {
         let tenant = self.tenant(batch.tenant());
-        tenant.metrics.streams_created.add(tenant.admission.register(batch) as f64);
+        let limits = (self.limits)(batch.tenant());
+        // Acknowledged rows are replayed whatever the limits say.
+        let policies =
+            model::IngestionPolicies::new(self.signal, &limits, &self.parse_selector).unwrap_or_default();
+        tenant.metrics.streams_created.add(tenant.admission.register(batch, &policies) as f64);
         tenant.metrics.streams.set(tenant.admission.len() as f64);
         tenant.active().insert(batch, position);
         if self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes {

@@ -69,7 +69,8 @@ async fn receive(
     let mut body = body::read(context, body).await?;
     let (format, message) = protocol.read(&parts.headers, body.bytes)?;
     body.bytes = message;
-    store::store(context, protocol.signal(), tenant, format, body, is_backfill).await
+    let policy = parts.headers.get("x-loki-ingestion-policy").and_then(|name| name.to_str().ok());
+    store::store(context, protocol.signal(), tenant, format, body, is_backfill, policy).await
 }
 
 /// The response with `answer`. Clients can ask for errors in JSON instead of plain text.

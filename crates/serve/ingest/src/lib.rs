@@ -25,6 +25,8 @@ pub struct AdmissionState {
     pub streams: lines::StreamCache,
     /// Limits the bytes of lines and spans, and the number of samples, per tenant.
     pub rates: PerSignal<RateLimiter>,
+    /// Limits the bytes of lines of ingestion policies that have a rate of their own.
+    pub policy_rates: lines::PolicyRates,
     /// Room for others while a service uses up the rate limit.
     pub rate_reserve: PerSignal<RateReserve>,
     /// Samples that tenants have sent.

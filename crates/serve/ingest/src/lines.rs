@@ -7,19 +7,22 @@ mod decode;
 mod labels;
 mod level;
 mod metadata;
+mod policy_rates;
 mod rejections;
 mod stream;
 mod stream_cache;
 
 pub use decode::{LinePush, decode};
 pub use level::LevelDetector;
+pub use policy_rates::{PolicyRates, TenantStreams, totals_by_policy};
 pub use rejections::{LineRejectReason, LineRejections, LineTotals, count_discarded};
 pub use stream_cache::{StreamCache, StreamLookup};
 
 use crate::RateLimit;
 use base::{Error, ErrorKind, Result};
 use model::time::rfc3339;
-use model::{Ack, Batch, BatchBuilder, Limits, RejectReason, Signal, Tenant};
+use model::{Ack, Batch, BatchBuilder, IngestionPolicies, Limits, RejectReason, Signal, Tenant};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use stream::StreamAdmission;
 use wire::Push;
@@ -39,6 +42,8 @@ pub struct AdmittedLines {
     pub bytes: u64,
     /// Contents of the push before any check.
     pub received: PushTotals,
+    /// The same by ingestion policy, without the number of streams. The empty name stands for no policy.
+    pub received_by_policy: BTreeMap<String, PushTotals>,
     /// Lines that failed a check.
     pub rejections: LineRejections,
     /// Lines that were truncated, and the bytes that were removed from them.
@@ -57,6 +62,14 @@ pub struct PushTotals {
     pub metadata_bytes: u64,
 }
 
+impl PushTotals {
+    fn add(&mut self, other: Self) {
+        self.lines += other.lines;
+        self.line_bytes += other.line_bytes;
+        self.metadata_bytes += other.metadata_bytes;
+    }
+}
+
 /// Tenant, limits and time of a push.
 #[derive(Clone, Copy, Debug)]
 pub struct AdmissionContext<'a> {
@@ -64,6 +77,8 @@ pub struct AdmissionContext<'a> {
     pub tenant: &'a Tenant,
     /// Limits of the tenant.
     pub limits: &'a Arc<Limits>,
+    /// Ingestion policies that apply to the push.
+    pub policies: &'a IngestionPolicies,
     /// Streams whose labels passed the checks before.
     pub streams: &'a StreamCache,
     /// Time of arrival in Unix nanoseconds.
@@ -121,17 +136,24 @@ pub const NO_STREAM_TEXT: &str = "error at least one valid stream is required fo
 
 /// Rate limit of a tenant in bytes of text and metadata.
 pub fn rate_limit(limits: &Limits) -> RateLimit {
+    rate_of_megabytes(limits.ingestion_rate_mb, limits.ingestion_burst_size_mb)
+}
+
+fn rate_of_megabytes(rate_mb: f64, burst_mb: f64) -> RateLimit {
     const MB: f64 = 1_048_576.0;
-    let burst = (limits.ingestion_burst_size_mb * MB).floor();
-    RateLimit { per_second: limits.ingestion_rate_mb * MB, burst }
+    RateLimit { per_second: rate_mb * MB, burst: (burst_mb * MB).floor() }
 }
 
 /// Response to a push that exceeds the rate limit of its tenant: 429 for the whole push.
 pub fn rate_limit_error(tenant: &Tenant, limits: &Limits, admitted: &AdmittedLines) -> Error {
-    let limit_bytes = rate_limit(limits).per_second as i64;
-    let (lines, bytes) = (admitted.batch.row_count(), admitted.bytes);
+    let totals = LineTotals { lines: admitted.batch.row_count(), bytes: admitted.bytes };
+    rate_error(tenant.as_str(), rate_limit(limits), totals)
+}
+
+fn rate_error(user: &str, limit: RateLimit, LineTotals { lines, bytes }: LineTotals) -> Error {
+    let limit_bytes = limit.per_second as i64;
     let text = format!(
-        "ingestion rate limit exceeded for user {tenant} (limit: {limit_bytes} bytes/sec) while attempting to \
+        "ingestion rate limit exceeded for user {user} (limit: {limit_bytes} bytes/sec) while attempting to \
          ingest '{lines}' lines totaling '{bytes}' bytes, reduce log volume or contact your Loki administrator \
          to see if the limit can be increased"
     );

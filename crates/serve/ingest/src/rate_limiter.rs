@@ -6,10 +6,10 @@ use model::Tenant;
 use parking_lot::Mutex;
 
 /// Buckets that are kept before idle ones are removed.
-const BUCKETS_MAX: usize = 4096;
+pub const BUCKETS_MAX: usize = 4096;
 
 /// Time after which an unused bucket counts as full, so that a new one can replace it.
-const IDLE_NS: i64 = base::unit::MINUTE_NS;
+pub const IDLE_NS: i64 = base::unit::MINUTE_NS;
 
 /// Rate limit of a tenant, in bytes or rows.
 #[derive(Clone, Copy, Debug)]

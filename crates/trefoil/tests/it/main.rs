@@ -28,6 +28,7 @@ mod detail;
 mod diagnosis;
 mod earlier_release;
 mod incident_file;
+mod ingestion_policies;
 mod joins;
 mod kafka;
 mod kubernetes_api;

@@ -30,28 +30,29 @@ fn limits(streams: u64, rate: u64, burst: u64) -> Limits {
 fn new_streams_above_the_limit_are_rejected() {
     let admission = Admission::default();
     let limits = limits(2, 1000, 1000);
-    let admitted = admission.admit(&batch(&[("a", 1), ("b", 1), ("c", 1), ("a", 1)]), &limits, 0);
+    let admitted =
+        admission.admit(&batch(&[("a", 1), ("b", 1), ("c", 1), ("a", 1)]), &limits, &Default::default(), 0);
     assert_eq!(admitted.created, 2);
     assert_eq!(
         admitted.refused,
         [RejectedStream { stream: 2, reason: RejectReason::StreamLimit { limit: 2, used_by: UsedBy::All } }]
     );
-    assert_eq!(admission.admit(&batch(&[("b", 1)]), &limits, 1).refused, []);
+    assert_eq!(admission.admit(&batch(&[("b", 1)]), &limits, &Default::default(), 1).refused, []);
     assert_eq!(admission.remove_idle(1), 1);
-    assert_eq!(admission.admit(&batch(&[("c", 1)]), &limits, 2).refused, []);
+    assert_eq!(admission.admit(&batch(&[("c", 1)]), &limits, &Default::default(), 2).refused, []);
 }
 
 #[test]
 fn nodes_divide_the_global_limit() {
     let admission = Admission::default();
     let batch = batch(&[("a", 1), ("b", 1), ("c", 1)]).with_leaders(4);
-    let refused = admission.admit(&batch, &limits(8, 1000, 1000), 0).refused;
+    let refused = admission.admit(&batch, &limits(8, 1000, 1000), &Default::default(), 0).refused;
     assert_eq!(
         refused,
         [RejectedStream { stream: 2, reason: RejectReason::StreamLimit { limit: 8, used_by: UsedBy::All } }]
     );
     let local = Limits { max_streams_per_user: 3, max_global_streams_per_user: 0, ..Limits::default() };
-    assert_eq!(Admission::default().admit(&batch, &local, 0).refused, []);
+    assert_eq!(Admission::default().admit(&batch, &local, &Default::default(), 0).refused, []);
 }
 
 #[test]
@@ -59,7 +60,10 @@ fn streams_that_move_to_other_nodes_leave_room_for_new_ones() {
     let (admission, limits) = (Admission::default(), limits(8, 1000, 1000));
     let admit = |names: &[&str], leaders, now_ns| {
         let streams: Vec<(&str, usize)> = names.iter().map(|name| (*name, 1)).collect();
-        admission.admit(&batch(&streams).with_leaders(leaders), &limits, now_ns).refused.len()
+        admission
+            .admit(&batch(&streams).with_leaders(leaders), &limits, &Default::default(), now_ns)
+            .refused
+            .len()
     };
     assert_eq!(admit(&["a", "b", "c", "d", "e", "f"], 1, 0), 0);
     // The other node has taken three of the six streams, so four may be here.
@@ -86,10 +90,16 @@ fn old_lines_that_are_loaded_have_no_rate() {
     let admission = Admission::default();
     let limits = limits(1, 10, 10);
     for _ in 0..3 {
-        assert_eq!(admission.admit(&batch(&[("a", 100)]).into_backfill(), &limits, 0).refused, []);
+        assert_eq!(
+            admission.admit(&batch(&[("a", 100)]).into_backfill(), &limits, &Default::default(), 0).refused,
+            []
+        );
     }
-    assert_eq!(admission.admit(&batch(&[("b", 1)]).into_backfill(), &limits, 0).refused.len(), 1);
-    assert_eq!(admission.admit(&batch(&[("a", 100)]), &limits, 0).refused.len(), 1);
+    assert_eq!(
+        admission.admit(&batch(&[("b", 1)]).into_backfill(), &limits, &Default::default(), 0).refused.len(),
+        1
+    );
+    assert_eq!(admission.admit(&batch(&[("a", 100)]), &limits, &Default::default(), 0).refused.len(), 1);
 }
 
 #[test]
@@ -97,14 +107,14 @@ fn series_are_limited_and_spans_are_not() {
     let limits = Limits { max_global_series_per_user: 2, ..limits(1, 1, 1) };
     let admission = Admission::default();
     let three = [("a", 100), ("b", 100), ("c", 100)];
-    let admitted = admission.admit(&batch_of(Signal::Sample, &three), &limits, 0);
+    let admitted = admission.admit(&batch_of(Signal::Sample, &three), &limits, &Default::default(), 0);
     assert_eq!(
         admitted.refused,
         [RejectedStream { stream: 2, reason: RejectReason::StreamLimit { limit: 2, used_by: UsedBy::All } }]
     );
     assert_eq!((admitted.created, admission.len()), (2, 2));
     assert_eq!(admission.remove_idle(1), 2);
-    let admitted = admission.admit(&batch_of(Signal::Span, &three), &limits, 0);
+    let admitted = admission.admit(&batch_of(Signal::Span, &three), &limits, &Default::default(), 0);
     assert_eq!((admitted.refused, admission.len()), (Vec::new(), 0));
 }
 
@@ -113,7 +123,7 @@ fn a_stream_gets_its_burst_and_then_its_rate() {
     let admission = Admission::default();
     let limits = limits(0, 100, 300);
     let refused = |bytes: usize, now_ns: i64| {
-        let admitted = admission.admit(&batch(&[("a", bytes)]), &limits, now_ns);
+        let admitted = admission.admit(&batch(&[("a", bytes)]), &limits, &Default::default(), now_ns);
         admitted.refused.first().map(|refused| refused.reason.clone())
     };
     let rate =
@@ -130,11 +140,11 @@ fn a_stream_gets_its_burst_and_then_its_rate() {
 #[test]
 fn replayed_streams_are_not_limited() {
     let admission = Admission::default();
-    assert_eq!(admission.register(&batch(&[("a", 1), ("b", 1)])), 2);
-    assert_eq!(admission.register(&batch(&[("a", 1)])), 0);
+    assert_eq!(admission.register(&batch(&[("a", 1), ("b", 1)]), &Default::default()), 2);
+    assert_eq!(admission.register(&batch(&[("a", 1)]), &Default::default()), 0);
     assert_eq!(admission.len(), 2);
     let limits = limits(1, 10, 10);
-    let admitted = admission.admit(&batch(&[("a", 1), ("c", 1)]), &limits, 0);
+    let admitted = admission.admit(&batch(&[("a", 1), ("c", 1)]), &limits, &Default::default(), 0);
     assert_eq!(
         admitted.refused,
         [RejectedStream { stream: 1, reason: RejectReason::StreamLimit { limit: 1, used_by: UsedBy::All } }]
@@ -150,7 +160,7 @@ fn a_service_that_has_used_up_the_limit_does_not_stop_others() {
             let labels = Labels::from_pairs([("app", service), ("user", &name.to_string())]);
             batch.add_rows(labels.as_ref(), [RowRef { ts_ns: 1, body: b"x", metadata: LabelsRef::EMPTY }]);
         }
-        admission.admit(&batch.build(), &limits, now_ns).refused
+        admission.admit(&batch.build(), &limits, &Default::default(), now_ns).refused
     };
     let refused = admit("shop", 0..150, 0);
     let used_by = UsedBy::Holder(100);
@@ -181,7 +191,7 @@ fn series_of_one_metric_have_a_limit_of_their_own() {
             let body = model::float_body(1.0);
             batch.add_rows(labels.as_ref(), [RowRef { ts_ns: 1, body: &body, metadata: LabelsRef::EMPTY }]);
         }
-        admission.admit(&batch.build().with_leaders(leaders), &limits, 0).refused
+        admission.admit(&batch.build().with_leaders(leaders), &limits, &Default::default(), 0).refused
     };
     let refused = admit("orders", 0..6, 1);
     assert_eq!((refused.len(), &refused[0].reason), (2, &RejectReason::OwnerLimit { limit: 4 }));

@@ -53,7 +53,7 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
     let tenant = tenants.single()?;
     let outcome = async {
         let body = body::complete(&context, push.to_string().into())?;
-        store::store(&context, Signal::Line, tenant, format, body, false).await
+        store::store(&context, Signal::Line, tenant, format, body, false, None).await
     };
     match outcome.await.map_or_else(Some, |outcome| outcome.error) {
         None => Ok(StatusCode::NO_CONTENT.into_response()),

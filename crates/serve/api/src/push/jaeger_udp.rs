@@ -45,7 +45,7 @@ impl PacketReceiver {
 async fn store_packet(context: Context, packet: Bytes) {
     let outcome = async {
         let (tenant, body) = (Tenant::single(), body::complete(&context, packet)?);
-        store::store(&context, Signal::Span, &tenant, BodyFormat::PACKET, body, false).await
+        store::store(&context, Signal::Span, &tenant, BodyFormat::PACKET, body, false, None).await
     };
     let error = outcome.await.map_or_else(Some, |outcome| outcome.error.filter(|_| outcome.stored == 0));
     let name = if error.is_none() { "stored" } else { "refused" };

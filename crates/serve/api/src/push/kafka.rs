@@ -28,9 +28,8 @@ impl KafkaReceiver {
 
     /// Leaves 429, after which records are tried again, only where waiting helps. Streams beyond the limit on their number are dropped,
     /// or one sender would stop a partition for all others.
-    fn settle(&self, mut outcome: PushOutcome, tenant: &Tenant) -> Result<PushOutcome, PushError> {
-        let (bytes, burst_bytes) =
-            (outcome.rate_limited_bytes, self.context.limits()(tenant).per_stream_rate_limit_burst.0);
+    fn settle(mut outcome: PushOutcome) -> Result<PushOutcome, PushError> {
+        let (bytes, burst_bytes) = (outcome.rate_limited_bytes, outcome.burst_bytes);
         if bytes > burst_bytes {
             let text = format!(
                 "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"
@@ -53,7 +52,8 @@ impl Handler for KafkaReceiver {
         loop {
             let format = BodyFormat { compression: None, message: message.clone() };
             let body = body::complete(context, bytes.clone())?;
-            let outcome = store::store(context, delivery.signal, &tenant, format, body, is_backfill).await?;
+            let outcome =
+                store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
             // An agent sends old lines again as a backfill, but no refusal reaches it through Kafka.
             let is_old = |error: &PushError| error.message().contains("has timestamp too old");
             let has_old_lines = delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
@@ -61,7 +61,7 @@ impl Handler for KafkaReceiver {
                 || !has_old_lines
                 || !backfill::allows_backfill(&context.limits()(&tenant), context.config().auth_enabled)
             {
-                return self.settle(outcome, &tenant);
+                return Self::settle(outcome);
             }
             is_backfill = true;
         }

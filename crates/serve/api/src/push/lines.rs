@@ -13,10 +13,23 @@ use http::StatusCode;
 use ingest::RateLimit;
 use ingest::lines::{
     AdmittedLines, LineRejectReason, LineTotals, NO_STREAM_TEXT, count_discarded, rate_limit,
-    rate_limit_error, store_error,
+    rate_limit_error, store_error, totals_by_policy,
 };
-use model::{Ack, Batch, Limits, RejectReason};
+use model::{Ack, Batch, IngestionPolicies, Limits, RejectReason, Signal};
 use wire::port::PushOutcome;
+
+/// The ingestion policies that `limits` assign by labels.
+pub(super) fn mapped_policies(signal: Signal, limits: &Limits) -> Result<IngestionPolicies, PushError> {
+    IngestionPolicies::new(signal, limits, &::query::parse_row_selector)
+        .map_err(|error| HttpError::from(error).into())
+}
+
+/// Counts the lines of a push that exceeds a rate limit.
+pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) {
+    for (policy, totals) in totals_by_policy(batch, &push.policies) {
+        count_discarded(context.registry(), &push.tenant, policy, LineRejectReason::RateLimited, totals);
+    }
+}
 
 impl AdmittedRows for AdmittedLines {
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
@@ -26,6 +39,7 @@ impl AdmittedRows for AdmittedLines {
             body: push.body.clone(),
             tenant: push.tenant.clone(),
             limits: push.limits.clone(),
+            policies: push.policies.clone(),
             streams: context.admission().streams.clone(),
             received_ns: push.received_ns,
             is_backfill: push.is_backfill,
@@ -50,27 +64,32 @@ impl AdmittedRows for AdmittedLines {
     }
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {
-        let rejected = LineTotals { lines: self.batch.row_count(), bytes: self.bytes };
-        count_discarded(context.registry(), &push.tenant, LineRejectReason::RateLimited, rejected);
+        count_rate_limited(context, push, &self.batch);
         HttpError::from(rate_limit_error(&push.tenant, &push.limits, self)).into()
     }
 
     async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
-        let (mut stored, mut rate_limited_bytes) = (self.batch.row_count(), 0_u64);
+        let mut stored = self.batch.row_count();
+        // A stream that exceeds its burst ranks first, because no retry can help it.
+        let mut rate_limited = (false, 0_u64, 0_u64);
         for (stream, reason) in ack.rejected_streams(&self.batch) {
+            let policy = push.policies.of_stream(stream.labels);
             let reason = match reason {
                 RejectReason::StreamLimit { .. } | RejectReason::OwnerLimit { .. } => {
                     LineRejectReason::StreamLimit
                 }
                 RejectReason::StreamRate { requested_bytes, .. } => {
-                    rate_limited_bytes = rate_limited_bytes.max(*requested_bytes);
+                    let burst =
+                        policy.stream_rate(Signal::Line, &push.limits).map_or(0, |(_, burst)| burst.0);
+                    rate_limited = rate_limited.max((*requested_bytes > burst, *requested_bytes, burst));
                     LineRejectReason::StreamRateLimit
                 }
             };
             let totals = LineTotals { lines: stream.row_count, bytes: stream.row_bytes() };
-            count_discarded(context.registry(), &push.tenant, reason, totals);
+            count_discarded(context.registry(), &push.tenant, &policy.name, reason, totals);
             stored -= stream.row_count;
         }
+        let (_, rate_limited_bytes, burst_bytes) = rate_limited;
         let of_admission = || match self.received.streams {
             0 => Some(PushError::new(StatusCode::UNPROCESSABLE_ENTITY, NO_STREAM_TEXT)),
             _ => self.rejections.response().map(|(status, text)| PushError::new(status, text)),
@@ -82,6 +101,7 @@ impl AdmittedRows for AdmittedLines {
             rejected: self.received.lines - stored,
             error,
             rate_limited_bytes,
+            burst_bytes,
             ..PushOutcome::default()
         })
     }

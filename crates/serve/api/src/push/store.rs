@@ -11,7 +11,7 @@ use base::unit::Period;
 use ingest::RateLimit;
 use ingest::lines::AdmittedLines;
 use ingest::spans::AdmittedSpans;
-use model::{Ack, Batch, Limits, Signal, Tenant};
+use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
 use std::sync::Arc;
 use wire::port::PushOutcome;
 
@@ -35,6 +35,8 @@ pub struct Push {
     pub tenant: Tenant,
     /// Limits of the tenant.
     pub limits: Arc<Limits>,
+    /// Ingestion policies that apply to the push.
+    pub policies: IngestionPolicies,
     /// Time of arrival in Unix nanoseconds.
     pub received_ns: i64,
     /// Whether the rows were written long ago and are loaded now. They can then have any age and rate.
@@ -75,7 +77,7 @@ pub trait AdmittedRows: Sized + Send + 'static {
     ) -> impl Future<Output = Result<PushOutcome, PushError>> + Send;
 }
 
-/// Decodes and admits `body`, and appends its rows to the store of `signal`.
+/// Decodes and admits `body`, and appends its rows to the store of `signal`. `policy` is the ingestion policy that the sender names.
 ///
 /// # Errors
 /// Nothing was stored: the body is invalid, a rate limit is exceeded, or the store failed.
@@ -86,12 +88,18 @@ pub async fn store(
     format: BodyFormat,
     body: PushBody,
     is_backfill: bool,
+    policy: Option<&str>,
 ) -> Result<PushOutcome, PushError> {
+    let limits = context.limits()(tenant);
+    let named =
+        policy.filter(|_| signal == Signal::Line).and_then(|name| IngestionPolicies::named(name, &limits));
+    let policies = named.map_or_else(|| super::lines::mapped_policies(signal, &limits), Ok)?;
     let push = Arc::new(Push {
         format,
         body: body.bytes,
         tenant: tenant.clone(),
-        limits: context.admission().sender_clock.correct(context.limits()(tenant)),
+        limits: context.admission().sender_clock.correct(limits),
+        policies,
         received_ns: context.clock().now_ns(),
         is_backfill,
     });
@@ -167,20 +175,43 @@ pub async fn append<R: AdmittedRows>(
     if !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)
     {
-        let (now_ns, tokens) = (context.clock().now_ns(), limit.tokens_of(size));
-        if !context.admission().rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
-            let refused = context.admission().rate_reserve[signal].refuse(&batch, limit, now_ns);
-            if !refused.is_empty() {
-                // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
-                let others = batch.without_streams(&refused);
-                if !others.is_empty() {
-                    context.stores()[signal].append.append(others).await.map_err(HttpError::from)?;
-                }
-                return Err(rows.above_rate(context, push));
+        let refused = streams_above_rate(context, push, &batch, limit, size).map_err(|error| {
+            super::lines::count_rate_limited(context, push, &batch);
+            HttpError::from(error)
+        })?;
+        if !refused.is_empty() {
+            // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
+            let others = batch.without_streams(&refused);
+            if !others.is_empty() {
+                context.stores()[signal].append.append(others).await.map_err(HttpError::from)?;
             }
+            return Err(rows.above_rate(context, push));
         }
     }
     let batch = if push.is_backfill { batch.into_backfill() } else { batch };
     let ack = context.stores()[signal].append.append(batch).await.map_err(HttpError::from)?;
     rows.finish(context, push, &ack).await
+}
+
+/// Ascending positions of the streams for which the tenant's `limit` has no room. `size` is that of the whole batch.
+///
+/// # Errors
+/// The rate of an ingestion policy is exceeded.
+fn streams_above_rate(
+    context: &Context,
+    push: &Push,
+    batch: &Batch,
+    limit: RateLimit,
+    size: u64,
+) -> base::Result<Vec<usize>> {
+    let (admission, signal, now_ns) = (context.admission(), batch.signal(), context.clock().now_ns());
+    let counted = admission.policy_rates.take(batch, &push.policies, &push.limits, now_ns)?;
+    let tokens = limit.tokens_of(counted.as_ref().map_or(size, |counted| counted.bytes));
+    if admission.rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
+        return Ok(Vec::new());
+    }
+    let reserve = &admission.rate_reserve[signal];
+    let Some(counted) = counted else { return Ok(reserve.refuse(batch, limit, now_ns)) };
+    let refused = reserve.refuse(&batch.without_streams(&counted.others), limit, now_ns);
+    Ok(refused.into_iter().map(|at| counted.positions[at]).collect())
 }

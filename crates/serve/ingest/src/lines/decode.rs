@@ -3,7 +3,7 @@
 
 use crate::lines::{AdmissionContext, AdmittedLines, LineAdmission, StreamCache, admit};
 use bytes::Bytes;
-use model::{Limits, Tenant};
+use model::{IngestionPolicies, Limits, Tenant};
 use std::cell::RefCell;
 use std::sync::Arc;
 use wire::decompress::{DecompressError, decompress, snappy};
@@ -29,6 +29,8 @@ pub struct LinePush {
     pub tenant: Tenant,
     /// Limits of the tenant.
     pub limits: Arc<Limits>,
+    /// Ingestion policies that apply to the push.
+    pub policies: IngestionPolicies,
     /// Streams whose labels passed the checks before.
     pub streams: StreamCache,
     /// Time of arrival in Unix nanoseconds.
@@ -124,7 +126,14 @@ fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushErr
 
 impl LinePush {
     fn admission_context(&self) -> AdmissionContext<'_> {
-        let Self { tenant, limits, streams, received_ns, is_backfill, .. } = self;
-        AdmissionContext { tenant, limits, streams, now_ns: *received_ns, is_backfill: *is_backfill }
+        let Self { tenant, limits, policies, streams, received_ns, is_backfill, .. } = self;
+        AdmissionContext {
+            tenant,
+            limits,
+            policies,
+            streams,
+            now_ns: *received_ns,
+            is_backfill: *is_backfill,
+        }
     }
 }

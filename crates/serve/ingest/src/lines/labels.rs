@@ -3,7 +3,7 @@
 use crate::lines::rejections::{LineRejectReason, LineRejection};
 use model::audit::{AUDIT_JOB, AUDIT_LABEL};
 use model::labels::GoQuoted;
-use model::{Limits, Tenant, varint};
+use model::{LabelsRef, Limits, Tenant, varint};
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::ops::Range;
@@ -63,11 +63,11 @@ impl<'p> StreamLabels<'p> {
         text + "}"
     }
 
-    /// Checks the labels against the limits of `tenant`.
+    /// Checks the labels against `limits`.
     ///
     /// # Errors
     /// Reason and text of the first failed check. Texts are those of Loki.
-    pub fn check(&self, limits: &Limits, tenant: &Tenant) -> Result<(), LineRejection> {
+    pub fn check(&self, limits: &Limits) -> Result<(), LineRejection> {
         self.check_pairs(limits)?;
         if self.get(AUDIT_LABEL) == Some(AUDIT_JOB) {
             let text = format!(
@@ -76,7 +76,7 @@ impl<'p> StreamLabels<'p> {
             );
             return Err((LineRejectReason::ReservedStream, text));
         }
-        self.check_enforced(limits, tenant)
+        Ok(())
     }
 
     fn check_pairs(&self, limits: &Limits) -> Result<(), LineRejection> {
@@ -121,21 +121,31 @@ impl<'p> StreamLabels<'p> {
     fn error(&self, reason: LineRejectReason, problem: &str, text: &str) -> LineRejection {
         (reason, format!("stream '{}' has {problem}: '{text}'", self.text()))
     }
+}
 
-    fn check_enforced(&self, limits: &Limits, tenant: &Tenant) -> Result<(), LineRejection> {
-        if self.is_internal {
-            return Ok(());
+/// Checks that a stream of the ingestion policy `policy` has all enforced labels.
+///
+/// # Errors
+/// Reason and text, which names the missing labels.
+pub fn check_enforced(
+    labels: LabelsRef<'_>,
+    policy: &str,
+    limits: &Limits,
+    tenant: &Tenant,
+) -> Result<(), LineRejection> {
+    let of_policies = ["*", policy].into_iter().filter_map(|name| limits.policy_enforced_labels.get(name));
+    let mut missing = Vec::new();
+    for name in limits.enforced_labels.iter().chain(of_policies.flatten()).map(String::as_str) {
+        if labels.get(name).is_none() && !missing.contains(&name) {
+            missing.push(name);
         }
-        let enforced = limits.enforced_labels.iter().map(String::as_str);
-        let missing: Vec<&str> = enforced.filter(|name| self.get(name).is_none()).collect();
-        if missing.is_empty() {
-            return Ok(());
-        }
-        let text = format!(
-            "missing required labels '{}' for user '{tenant}' for stream '{}' (policy: '')",
-            missing.join(","),
-            self.text()
-        );
-        Err((LineRejectReason::MissingEnforcedLabels, text))
     }
+    if missing.is_empty() || INTERNAL_LABELS.iter().any(|name| labels.get(name).is_some()) {
+        return Ok(());
+    }
+    let text = format!(
+        "missing required labels '{}' for user '{tenant}' for stream '{labels}' (policy: '{policy}')",
+        missing.join(",")
+    );
+    Err((LineRejectReason::MissingEnforcedLabels, text))
 }

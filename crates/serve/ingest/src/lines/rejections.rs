@@ -18,12 +18,14 @@ pub enum LineRejectReason {
     LabelValueTooLong,
     /// The stream has a label name twice.
     DuplicateLabelNames,
-    /// The stream lacks one of `enforced_labels`.
+    /// The stream lacks one of `enforced_labels` or `policy_enforced_labels`.
     MissingEnforcedLabels,
     /// The stream has the label of the audit log.
     ReservedStream,
     /// The tenant is blocked by `block_ingestion_until`.
     BlockedIngestion,
+    /// The policy of the stream is blocked by `block_ingestion_policy_until`.
+    BlockedPolicy,
     /// The line is older than `reject_old_samples_max_age`, or than 1970.
     TooOld,
     /// The line is further in the future than `creation_grace_period`.
@@ -56,6 +58,7 @@ impl LineRejectReason {
             Self::MissingEnforcedLabels => "missing_enforced_labels",
             Self::ReservedStream => "reserved_stream",
             Self::BlockedIngestion => "blocked_ingestion",
+            Self::BlockedPolicy => "blocked_ingestion_policy",
             Self::TooOld => "greater_than_max_sample_age",
             Self::TooNew => "too_far_in_future",
             Self::LineTooLong => "line_too_long",
@@ -92,23 +95,27 @@ impl LineTotals {
 /// Most different texts in a response; further ones are only counted.
 const TEXTS_MAX: usize = 100;
 
-static DISCARDED_SAMPLES: Metric =
-    Metric::counter("loki_discarded_samples_total", "Lines that were not stored.", &["reason", "tenant"]);
+static DISCARDED_SAMPLES: Metric = Metric::counter(
+    "loki_discarded_samples_total",
+    "Lines that were not stored.",
+    &["policy", "reason", "tenant"],
+);
 
 static DISCARDED_BYTES: Metric = Metric::counter(
     "loki_discarded_bytes_total",
     "Bytes of lines and structured metadata that were not stored.",
-    &["reason", "tenant"],
+    &["policy", "reason", "tenant"],
 );
 
 /// Counts lines that were not stored in the metrics of the process.
 pub fn count_discarded(
     registry: &Registry,
     tenant: &Tenant,
+    policy: &str,
     reason: LineRejectReason,
     discarded: LineTotals,
 ) {
-    let labels = [reason.as_str(), tenant.as_str()];
+    let labels = [policy, reason.as_str(), tenant.as_str()];
     registry.counter(&DISCARDED_SAMPLES, &labels).add(discarded.lines as f64);
     registry.counter(&DISCARDED_BYTES, &labels).add(discarded.bytes as f64);
 }
@@ -123,7 +130,9 @@ pub struct LineRejections {
     blocked: Option<(StatusCode, String)>,
     /// Time of a line that lies too far in the future, Unix nanoseconds.
     pub future_ns: Option<i64>,
-    discarded: BTreeMap<LineRejectReason, LineTotals>,
+    /// Ingestion policy of the lines that are rejected next.
+    pub(super) policy: String,
+    discarded: BTreeMap<(String, LineRejectReason), LineTotals>,
 }
 
 impl LineRejections {
@@ -140,19 +149,28 @@ impl LineRejections {
         }
     }
 
-    /// Rejects lines because the tenant is blocked. The response says so only when no other line was rejected.
-    pub fn block(&mut self, discarded: LineTotals, status: StatusCode, text: String) {
-        self.count(LineRejectReason::BlockedIngestion, discarded);
+    /// Rejects lines because the tenant or their policy is blocked. The response says so only when no other line was rejected.
+    pub fn block(
+        &mut self,
+        reason: LineRejectReason,
+        discarded: LineTotals,
+        status: StatusCode,
+        text: String,
+    ) {
+        self.count(reason, discarded);
         self.blocked = Some((status, text));
     }
 
     fn count(&mut self, reason: LineRejectReason, discarded: LineTotals) {
-        self.discarded.entry(reason).or_default().add(discarded.lines, discarded.bytes);
+        self.discarded
+            .entry((self.policy.clone(), reason))
+            .or_default()
+            .add(discarded.lines, discarded.bytes);
     }
 
-    /// Rejected lines by reason.
-    pub fn discarded(&self) -> impl Iterator<Item = (LineRejectReason, LineTotals)> {
-        self.discarded.iter().map(|(reason, discarded)| (*reason, *discarded))
+    /// Rejected lines by ingestion policy and reason.
+    pub fn discarded(&self) -> impl Iterator<Item = (&str, LineRejectReason, LineTotals)> {
+        self.discarded.iter().map(|((policy, reason), discarded)| (policy.as_str(), *reason, *discarded))
     }
 
     /// Status and text of the response. `None` when no line was rejected, or when `block_ingestion_status_code` is

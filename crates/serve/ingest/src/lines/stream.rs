@@ -1,6 +1,6 @@
 //! Checks the streams and lines of one push and adds those that pass to its batch.
 
-use crate::lines::labels::StreamLabels;
+use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
 use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, write_canonical};
 use crate::lines::rejections::{LineRejectReason, LineRejection, LineRejections, LineTotals};
@@ -8,7 +8,8 @@ use crate::lines::stream_cache::{CachedStream, StreamCache, StreamLookup};
 use crate::lines::{AdmissionContext, AdmittedLines, PushTotals};
 use http::StatusCode;
 use model::time::{parse_rfc3339, rfc3339};
-use model::{Batch, BatchBuilder, LabelsRef, Limits, RowRef, Tenant};
+use model::{Batch, BatchBuilder, IngestionPolicies, LabelsRef, Limits, RowRef, Tenant};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::Push;
 use wire::push::{MISSING_TS_NS, MetadataPair, PushEntry, PushStream};
@@ -17,6 +18,7 @@ use wire::push::{MISSING_TS_NS, MetadataPair, PushEntry, PushStream};
 pub struct StreamAdmission<'a> {
     tenant: &'a Tenant,
     limits: &'a Arc<Limits>,
+    policies: &'a IngestionPolicies,
     streams: &'a StreamCache,
     /// `None` when the tenant has level detection turned off.
     levels: Option<LevelDetector>,
@@ -24,9 +26,12 @@ pub struct StreamAdmission<'a> {
     oldest_ns: i64,
     /// Newer lines are rejected.
     newest_ns: i64,
-    /// Status and text of the response when the tenant is blocked.
-    blocked: Option<(StatusCode, String)>,
+    now_ns: i64,
+    /// End of the block of the tenant, if there is one.
+    blocked_until_ns: Option<i64>,
+    /// Lines of the current ingestion policy that are not in `received_by_policy` yet.
     received: PushTotals,
+    received_by_policy: BTreeMap<String, PushTotals>,
     bytes: u64,
     truncated: LineTotals,
     rejections: LineRejections,
@@ -68,7 +73,7 @@ impl<'p> TimestampIncrementer<'p> {
 
 impl<'a> StreamAdmission<'a> {
     pub fn new(context: AdmissionContext<'a>) -> Self {
-        let AdmissionContext { tenant, limits, streams, now_ns, is_backfill } = context;
+        let AdmissionContext { tenant, limits, policies, streams, now_ns, is_backfill } = context;
         let oldest_ns = match limits.reject_old_samples && !is_backfill {
             true => now_ns.saturating_sub(limits.reject_old_samples_max_age.ns()).max(0),
             // Lines before 1970 are mistakes of the client. Loki cannot store them either.
@@ -77,12 +82,15 @@ impl<'a> StreamAdmission<'a> {
         Self {
             tenant,
             limits,
+            policies,
             streams,
             levels: LevelDetector::new(limits),
             oldest_ns,
             newest_ns: now_ns.saturating_add(limits.creation_grace_period.ns()),
-            blocked: blocked(tenant, limits, now_ns),
+            now_ns,
+            blocked_until_ns: future_ns(&limits.block_ingestion_until, now_ns),
             received: PushTotals::default(),
+            received_by_policy: BTreeMap::new(),
             bytes: 0,
             truncated: LineTotals::default(),
             rejections: LineRejections::default(),
@@ -108,25 +116,56 @@ impl<'a> StreamAdmission<'a> {
         if stream.entry_count() == 0 {
             return Ok(());
         }
-        let checked = match lookup.and_then(|lookup| lookup.stream.clone()) {
-            Some(cached) => cached,
-            None => match self.check_labels(stream, lookup) {
-                Ok(checked) => checked,
-                Err((reason, text)) => {
-                    let rejected = self.count_rejected_stream(push, stream);
-                    self.rejections.add(reason, rejected, text);
-                    return Ok(());
-                }
-            },
-        };
-        if let Some((status, text)) = self.blocked.clone() {
-            let rejected = self.count_rejected_stream(push, stream);
-            self.rejections.block(rejected, status, text);
-            return Ok(());
+        let cached = lookup.and_then(|lookup| lookup.stream.clone());
+        let checked = cached.map_or_else(|| self.check_labels(stream, lookup), Ok);
+        let policies = self.policies;
+        let policy =
+            checked.as_ref().map_or("", |checked| policies.of_stream(checked.labels()).name.as_str());
+        if policy != self.rejections.policy {
+            self.begin_policy(policy);
         }
-        self.lines(push, stream, &checked, batch)?;
-        batch.end_stream_with_fingerprint(checked.labels(), checked.fingerprint());
+        let checked = checked.and_then(|checked| {
+            check_enforced(checked.labels(), policy, self.limits, self.tenant).map(|()| checked)
+        });
+        match (checked, self.blocked(policy)) {
+            (Err((reason, text)), _) => {
+                let rejected = self.count_rejected_stream(push, stream);
+                self.rejections.add(reason, rejected, text);
+            }
+            (Ok(_), Some((reason, text))) => {
+                let rejected = self.count_rejected_stream(push, stream);
+                let status = StatusCode::from_u16(self.limits.block_ingestion_status_code);
+                self.rejections.block(reason, rejected, status.unwrap_or(StatusCode::FORBIDDEN), text);
+            }
+            (Ok(checked), None) => {
+                self.lines(push, stream, &checked, batch)?;
+                batch.end_stream_with_fingerprint(checked.labels(), checked.fingerprint());
+            }
+        }
         Ok(())
+    }
+
+    /// Counts the following lines for the ingestion policy `name`.
+    fn begin_policy(&mut self, name: &str) {
+        let ended = std::mem::replace(&mut self.rejections.policy, name.to_owned());
+        if self.received.lines > 0 {
+            self.received_by_policy.entry(ended).or_default().add(std::mem::take(&mut self.received));
+        }
+    }
+
+    /// The rejection of the streams of `policy`, if it or the tenant is blocked.
+    fn blocked(&self, policy: &str) -> Option<LineRejection> {
+        let of_policy = || {
+            let until =
+                self.limits.block_ingestion_policy_until.get(if policy.is_empty() { "*" } else { policy })?;
+            Some((LineRejectReason::BlockedPolicy, future_ns(until, self.now_ns)?))
+        };
+        let of_tenant = self.blocked_until_ns.map(|until_ns| (LineRejectReason::BlockedIngestion, until_ns));
+        let (reason, until_ns) = of_tenant.or_else(of_policy)?;
+        let (tenant, until, code) =
+            (self.tenant, seconds_text(until_ns), self.limits.block_ingestion_status_code);
+        let text = format!("ingestion blocked for user '{tenant}' until '{until}' with status code '{code}'");
+        Some((reason, text))
     }
 
     /// Checks the labels of a stream that is not in the cache, and adds it to the cache when they pass.
@@ -136,7 +175,7 @@ impl<'a> StreamAdmission<'a> {
         lookup: Option<&StreamLookup<'_>>,
     ) -> Result<Arc<CachedStream>, LineRejection> {
         let labels = StreamLabels::new(&stream.labels, &self.limits.discover_service_name);
-        labels.check(self.limits, self.tenant)?;
+        labels.check(self.limits)?;
         let checked = Arc::new(CachedStream::new(&labels, self.limits));
         if let Some(lookup) = lookup {
             self.streams.insert(self.tenant, self.limits, lookup.text, checked.clone());
@@ -301,11 +340,15 @@ impl<'a> StreamAdmission<'a> {
     }
 
     /// Ends a push that had `streams` streams and became `batch`.
-    pub fn finish(self, batch: Batch, streams: u64) -> AdmittedLines {
+    pub fn finish(mut self, batch: Batch, streams: u64) -> AdmittedLines {
+        self.begin_policy("");
+        let mut received = PushTotals { streams, ..PushTotals::default() };
+        self.received_by_policy.values().for_each(|totals| received.add(*totals));
         AdmittedLines {
             batch,
             bytes: self.bytes,
-            received: PushTotals { streams, ..self.received },
+            received,
+            received_by_policy: self.received_by_policy,
             rejections: self.rejections,
             truncated: self.truncated,
         }
@@ -353,16 +396,9 @@ fn truncate<'p>(text: &'p [u8], limits: &Limits, buffer: &'p mut Vec<u8>) -> &'p
     buffer
 }
 
-/// Status and text of the response when `tenant` is blocked at `now_ns`.
-fn blocked(tenant: &Tenant, limits: &Limits, now_ns: i64) -> Option<(StatusCode, String)> {
-    let until_ns = parse_rfc3339(&limits.block_ingestion_until).ok()?;
-    if now_ns >= until_ns {
-        return None;
-    }
-    let code = limits.block_ingestion_status_code;
-    let until = seconds_text(until_ns);
-    let text = format!("ingestion blocked for user '{tenant}' until '{until}' with status code '{code}'");
-    Some((StatusCode::from_u16(code).unwrap_or(StatusCode::FORBIDDEN), text))
+/// The time `text` in Unix nanoseconds, if it lies after `now_ns`.
+fn future_ns(text: &str, now_ns: i64) -> Option<i64> {
+    parse_rfc3339(text).ok().filter(|ts_ns| now_ns < *ts_ns)
 }
 
 /// `ts_ns` in RFC 3339, rounded down to a second.

@@ -44,6 +44,7 @@ fn admitted_push(push: &Push<'_>, limits: &Limits) -> Result<AdmittedLines> {
         AdmissionContext {
             tenant: &tenant(),
             limits: &limits,
+            policies: &IngestionPolicies::default(),
             streams: &streams,
             now_ns: NOW_NS,
             is_backfill: false,
@@ -141,7 +142,7 @@ fn labels_are_checked() {
         ]
     );
     let discarded: Vec<_> =
-        out.rejections.discarded().map(|(reason, d)| (reason.as_str(), d.lines)).collect();
+        out.rejections.discarded().map(|(_, reason, d)| (reason.as_str(), d.lines)).collect();
     assert_eq!(discarded[0], ("max_label_names_per_series", 2));
     let twice = admitted(&[(&[("__pattern__", "p"), ("a", "1"), ("a", "2")], &[(0, "x", &[])])], &limits);
     assert_eq!(
@@ -349,7 +350,7 @@ fn rejections_are_grouped_and_bounded() {
     assert!(text.starts_with("3 errors like: text 0; ") && text.ends_with("; 200 other errors"), "{text}");
     assert_eq!(
         rejections.discarded().collect::<Vec<_>>(),
-        [(LineRejectReason::LineTooLong, LineTotals { lines: 500, bytes: 1000 })]
+        [("", LineRejectReason::LineTooLong, LineTotals { lines: 500, bytes: 1000 })]
     );
 }
 
@@ -419,7 +420,7 @@ proptest! {
         let limits = Limits { max_line_size: base::unit::ByteSize(8), reject_old_samples: false, ..Limits::default() };
         let out = admitted_push(&builder.build(), &limits).unwrap();
         let read = Batch::decode(out.batch.bytes().clone()).unwrap();
-        let rejected: u64 = out.rejections.discarded().map(|(_, discarded)| discarded.lines).sum();
+        let rejected: u64 = out.rejections.discarded().map(|(.., discarded)| discarded.lines).sum();
         prop_assert_eq!(read.row_count() + rejected, lines);
     }
 }

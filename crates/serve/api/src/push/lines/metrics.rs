@@ -7,19 +7,19 @@ use model::Tenant;
 static BYTES_RECEIVED: Metric = Metric::counter(
     "loki_distributor_bytes_received_total",
     "Bytes of lines and structured metadata in pushes, before any check.",
-    &["tenant"],
+    &["policy", "tenant"],
 );
 
 static METADATA_BYTES_RECEIVED: Metric = Metric::counter(
     "loki_distributor_structured_metadata_bytes_received_total",
     "Bytes of structured metadata in pushes, before any check.",
-    &["tenant"],
+    &["policy", "tenant"],
 );
 
 static LINES_RECEIVED: Metric = Metric::counter(
     "loki_distributor_lines_received_total",
     "Lines in pushes, before any check.",
-    &["tenant"],
+    &["policy", "tenant"],
 );
 
 static MUTATED_SAMPLES: Metric = Metric::counter(
@@ -36,16 +36,15 @@ static MUTATED_BYTES: Metric = Metric::counter(
 
 /// Counts a push after its admission.
 pub fn count(registry: &Registry, tenant: &Tenant, admitted: &AdmittedLines) {
-    let received = &admitted.received;
-    if received.lines > 0 {
-        let labels = [tenant.as_str()];
+    for (policy, received) in &admitted.received_by_policy {
+        let labels = [policy.as_str(), tenant.as_str()];
         let bytes = (received.line_bytes + received.metadata_bytes) as f64;
         registry.counter(&BYTES_RECEIVED, &labels).add(bytes);
         registry.counter(&METADATA_BYTES_RECEIVED, &labels).add(received.metadata_bytes as f64);
         registry.counter(&LINES_RECEIVED, &labels).add(received.lines as f64);
     }
-    for (reason, discarded) in admitted.rejections.discarded() {
-        count_discarded(registry, tenant, reason, discarded);
+    for (policy, reason, discarded) in admitted.rejections.discarded() {
+        count_discarded(registry, tenant, policy, reason, discarded);
     }
     if admitted.truncated.lines > 0 {
         let labels = ["line_too_long", tenant.as_str()];

@@ -86,7 +86,10 @@ async fn every_format_stores_its_lines() {
     }
     assert_eq!(store.row_count(), 6, "the repeated ones collapse");
     let metrics = context.registry().render();
-    assert!(metrics.contains("loki_distributor_lines_received_total{tenant=\"fake\"} 8"), "{metrics}");
+    assert!(
+        metrics.contains("loki_distributor_lines_received_total{policy=\"\",tenant=\"fake\"} 8"),
+        "{metrics}"
+    );
 }
 
 type Compress<'a> = &'a dyn Fn(&[u8]) -> Vec<u8>;
@@ -315,7 +318,8 @@ async fn tenants_and_rates() {
     assert_eq!(answer.status, 204, "a push above the burst needs a full bucket: {}", answer.text);
     let metrics = context.registry().render();
     assert!(
-        metrics.contains("loki_discarded_bytes_total{reason=\"rate_limited\",tenant=\"t1\"} 1000"),
+        metrics
+            .contains("loki_discarded_bytes_total{policy=\"\",reason=\"rate_limited\",tenant=\"t1\"} 1000"),
         "{metrics}"
     );
 }
@@ -395,7 +399,8 @@ async fn errors_of_the_store_come_before_those_of_admission() {
     }
     let metrics = context.registry().render();
     assert!(
-        metrics.contains("loki_discarded_samples_total{reason=\"stream_limit\",tenant=\"fake\"} 1"),
+        metrics
+            .contains("loki_discarded_samples_total{policy=\"\",reason=\"stream_limit\",tenant=\"fake\"} 1"),
         "{metrics}"
     );
 }
@@ -416,6 +421,8 @@ async fn streams_rejected_by_the_store_are_counted_once() {
     *store.ack.lock() = Some(Ok(Ack { rejected }));
     assert_eq!(post(&context, "/loki/api/v1/push", &[JSON], body).await.status, 429);
     let metrics = context.registry().render();
-    let line = format!("loki_discarded_samples_total{{reason=\"stream_limit\",tenant=\"fake\"}} {count}");
+    let line = format!(
+        "loki_discarded_samples_total{{policy=\"\",reason=\"stream_limit\",tenant=\"fake\"}} {count}"
+    );
     assert!(metrics.contains(&line), "{metrics}");
 }

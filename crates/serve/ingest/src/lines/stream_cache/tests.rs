@@ -26,6 +26,7 @@ fn pushed(
         body: body.to_vec().into(),
         tenant: Tenant::new(tenant).unwrap(),
         limits: limits.clone(),
+        policies: Default::default(),
         streams: streams.clone(),
         received_ns: NOW_NS,
         is_backfill: false,
@@ -134,7 +135,10 @@ proptest! {
         let message = snap::raw::Decoder::new().decompress_vec(&body).unwrap();
         let (limits, tenant) = (Arc::new(Limits::default()), Tenant::new("t").unwrap());
         let known = StreamCache::default();
-        let context = crate::lines::AdmissionContext { tenant: &tenant, limits: &limits, streams: &known, now_ns: NOW_NS, is_backfill: false };
+        let policies = &Default::default();
+        let context = crate::lines::AdmissionContext {
+            tenant: &tenant, limits: &limits, policies, streams: &known, now_ns: NOW_NS, is_backfill: false
+        };
         let at_once = crate::lines::admit(&wire::loki::proto::push(&message).unwrap(), context).unwrap();
         for _ in 0..2 {
             let by_stream = pushed(&body, "t", &limits, &known).unwrap();
