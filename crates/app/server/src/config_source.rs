@@ -67,6 +67,8 @@ impl ConfigSource {
 fn check(config: &Config) -> Result<()> {
     sessions::settings::check(config).context("invalid configuration")?;
     scrape::Scraper::check(&config.global, &config.scrape_configs).context("invalid configuration")?;
+    ingest_rules::RuleSet::check(&config.limits_config, &ingest_rules::HashKey::of_config(config))
+        .context("invalid limits_config")?;
     forward::check(&config.global, &config.remote_write).context("invalid configuration")?;
     auth::token::check_hashes(&config.trefoil.basic_auth_users).context("invalid configuration")?;
     auth::Roles::new(config).context("invalid configuration")?;

@@ -57,7 +57,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let ServerOptions { config, product, source, build, log_level } = options;
     let config = Arc::new(config);
     let data = create_data_directory(&config)?;
-    let runtime_limits = RuntimeLimits::open(config.limits_config.clone(), &config.runtime_config.file)?;
+    let runtime_limits = RuntimeLimits::open(&config)?;
     let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
     task::count_panics_in(&registry);
     let (watched, period, metrics) =

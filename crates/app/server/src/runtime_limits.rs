@@ -6,6 +6,8 @@ use arc_swap::ArcSwap;
 use auth::audit::{AuditEntry, AuditLog};
 use base::Reload;
 use base::metrics::{Metric, Registry};
+use config::Config;
+use ingest_rules::{HashKey, RuleSet};
 use migrate::parse_overrides;
 use model::{Limits, TenantLimits};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +26,7 @@ pub struct RuntimeLimits {
     /// Limits of tenants without overrides.
     defaults: Arc<Limits>,
     file: Option<PathBuf>,
+    hash_key: HashKey,
     overrides: ArcSwap<Overrides>,
     /// Where changes are noted, once the stores are there.
     audit: OnceLock<Arc<AuditLog>>,
@@ -33,14 +36,16 @@ pub struct RuntimeLimits {
 type Overrides = BTreeMap<String, Arc<Limits>>;
 
 impl RuntimeLimits {
-    /// Loads the runtime file at `file`. An empty path means that there is none.
+    /// Loads the runtime file of `config`, if it names one.
     ///
     /// # Errors
     /// The file is missing or invalid.
-    pub fn open(defaults: Limits, file: &str) -> Result<Arc<Self>> {
+    pub fn open(config: &Config) -> Result<Arc<Self>> {
+        let file = &config.runtime_config.file;
         let file = (!file.is_empty()).then(|| PathBuf::from(file));
         let limits = Self {
-            defaults: Arc::new(defaults),
+            defaults: Arc::new(config.limits_config.clone()),
+            hash_key: HashKey::of_config(config),
             file,
             overrides: ArcSwap::default(),
             audit: OnceLock::new(),
@@ -49,6 +54,14 @@ impl RuntimeLimits {
             limits.apply(&text)?;
         }
         Ok(Arc::new(limits))
+    }
+
+    /// Checks the ingest rules of a runtime file on its own, which does not show whether the server has a key for hashes.
+    ///
+    /// # Errors
+    /// The first invalid rule, with its tenant.
+    pub fn check_ingest_rules(overrides: &BTreeMap<String, Limits>) -> Result<()> {
+        check_rules(overrides, &HashKey::placeholder())
     }
 
     /// Limits by tenant.
@@ -95,6 +108,7 @@ impl RuntimeLimits {
     /// Replaces all overrides by those in `text` and logs keys without effect.
     fn apply(&self, text: &str) -> Result<()> {
         let (overrides, warnings) = parse_overrides(text, &self.defaults)?;
+        check_rules(&overrides, &self.hash_key)?;
         for warning in warnings {
             tracing::warn!(%warning, "key of the runtime file is not used");
         }
@@ -102,6 +116,12 @@ impl RuntimeLimits {
         self.overrides.store(Arc::new(overrides.collect()));
         Ok(())
     }
+}
+
+fn check_rules(overrides: &BTreeMap<String, Limits>, key: &HashKey) -> Result<()> {
+    overrides.iter().try_for_each(|(tenant, limits)| {
+        RuleSet::check(limits, key).map_err(|error| anyhow::anyhow!("overrides.{tenant}: {error}"))
+    })
 }
 
 /// Names of the tenants whose limits differ, joined by `|`.

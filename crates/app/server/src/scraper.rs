@@ -3,12 +3,13 @@
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Core;
-use base::{Clock, Error};
+use base::{Clock, Error, Pool};
 use config::Config;
 use ingest::AdmissionState;
 use ingest::samples::CachedMetadata;
+use ingest_rules::TenantRules;
 use model::select::BoxFuture;
-use model::{Append, Batch, Tenant};
+use model::{Append, Batch, Tenant, TenantLimits};
 use scrape::{Environment, MetricDescription, Receiver, Scraper};
 use std::sync::Arc;
 use store::Phase;
@@ -17,14 +18,34 @@ use store::Phase;
 struct StoreReceiver {
     append: Arc<dyn Append>,
     admission: Arc<AdmissionState>,
+    rules: Arc<TenantRules>,
+    limits: TenantLimits,
+    pool: Pool,
+}
+
+impl StoreReceiver {
+    async fn store(&self, batch: Batch) -> base::Result<()> {
+        if batch.is_empty() {
+            return Ok(());
+        }
+        let ack = self.append.append(batch.clone()).await?;
+        let Some(why) = ack.series_text(&batch) else { return Ok(()) };
+        Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())))
+    }
 }
 
 impl Receiver for StoreReceiver {
     fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<()>> {
         Box::pin(async move {
-            let ack = self.append.append(batch.clone()).await?;
-            let Some(why) = ack.series_text(&batch) else { return Ok(()) };
-            Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())))
+            let limits = (self.limits)(batch.tenant());
+            let Some(rules) = self.rules.get(batch.tenant(), batch.signal(), &limits).await? else {
+                return self.store(batch).await;
+            };
+            // A failed scrape is not repeated, so its effects count at once.
+            let apply = move || rules.apply(&batch, &limits).inspect(|outcome| rules.count(&outcome.effects));
+            let outcome = self.pool.run(apply).await??;
+            self.store(outcome.batch).await?;
+            if outcome.rejected.rows > 0 { Err(Error::limit(outcome.rejected.reason)) } else { Ok(()) }
         })
     }
 
@@ -40,11 +61,16 @@ impl Receiver for StoreReceiver {
 ///
 /// # Errors
 /// Jobs that are not valid.
-pub fn start(core: &Core, stores: &Stores) -> Result<Arc<Scraper>> {
+pub fn start(core: &Core, stores: &Stores, rules: Arc<TenantRules>) -> Result<Arc<Scraper>> {
     let config = &core.config;
     Scraper::check(&config.global, &config.scrape_configs)?;
-    let receiver =
-        StoreReceiver { append: core.stores.metrics.append.clone(), admission: core.admission.clone() };
+    let receiver = StoreReceiver {
+        append: core.stores.metrics.append.clone(),
+        admission: core.admission.clone(),
+        rules,
+        limits: core.limits.clone(),
+        pool: core.pool.clone(),
+    };
     let scraper = Arc::new(Scraper::new(Environment {
         receiver: Arc::new(receiver),
         tenant: Tenant::single(),

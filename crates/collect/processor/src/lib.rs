@@ -14,6 +14,7 @@ pub mod data;
 pub mod formats;
 pub mod ottl;
 pub mod steps;
+pub mod text_budget;
 pub mod time_layout;
 
 pub use data::Telemetry;

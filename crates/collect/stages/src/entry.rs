@@ -163,7 +163,9 @@ impl ExtractedValues {
     /// The value `name` as text.
     pub fn text(&self, name: &str) -> Option<Cow<'_, str>> {
         match self.values.iter().find(|(known, _)| &**known == name) {
-            Some((_, value)) => value.as_ref().map(Value::text),
+            Some((_, value)) => {
+                value.as_ref().map(Value::text).filter(|text| processor::text_budget::spend(text.len()))
+            }
             None => self.labels.get(name).map(Cow::Borrowed),
         }
     }
@@ -174,6 +176,14 @@ impl ExtractedValues {
             Some((_, value)) => value.as_ref()?.number(),
             None => text_number(self.labels.get(name)?),
         }
+    }
+
+    /// Bytes of the texts that stages have found.
+    pub fn bytes(&self) -> usize {
+        self.values
+            .iter()
+            .map(|(_, value)| if let Some(Value::Text(text)) = value { text.len() } else { 0 })
+            .sum()
     }
 
     /// All values as texts, each name once.

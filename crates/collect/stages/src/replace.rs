@@ -54,6 +54,9 @@ impl Replace {
                         template.run(entry, Some(old)).unwrap_or_else(|_| old.to_owned())
                     }
                 };
+                if !processor::text_budget::spend(new.len()) {
+                    return None;
+                }
                 out.push_str(text.get(copied..range.start)?);
                 out.push_str(&new);
                 copied = range.end;

@@ -6,10 +6,13 @@
 mod field_name;
 mod masker;
 mod pseudonym;
+mod rewriter;
 mod rule;
 mod select;
 mod text;
 mod value_kind;
+
+pub use rewriter::Rewriter;
 
 use base::{Pool, Result};
 use masker::Masker;

@@ -15,7 +15,8 @@ use std::sync::Arc;
 pub struct Masker {
     pub rules: Arc<Rules>,
     pub signal: Signal,
-    tenant: Tenant,
+    /// Tenant of the pseudonyms; `None` if labels get none.
+    tenant: Option<Tenant>,
 }
 
 /// Owner of a label.
@@ -41,7 +42,11 @@ enum LabelChange {
 
 impl Masker {
     pub fn new(rules: Arc<Rules>, tenant: &Tenant, signal: Signal) -> Self {
-        Self { rules, signal, tenant: tenant.clone() }
+        Self { rules, signal, tenant: Some(tenant.clone()) }
+    }
+
+    pub fn without_pseudonyms(rules: Arc<Rules>, signal: Signal) -> Self {
+        Self { rules, signal, tenant: None }
     }
 
     pub fn stream(&self, stream: Arc<Stream>) -> Arc<Stream> {
@@ -94,9 +99,9 @@ impl Masker {
 
     fn change(&self, scope: LabelScope, label: &str, value: &str) -> Option<LabelChange> {
         let (name, text_type) = self.field_of(label);
-        let suffix = || match scope {
-            LabelScope::Stream => pseudonym::suffix(&self.tenant, label, value),
-            LabelScope::Row => String::new(),
+        let suffix = || match (scope, &self.tenant) {
+            (LabelScope::Stream, Some(tenant)) => pseudonym::suffix(tenant, label, value),
+            _ => String::new(),
         };
         match self.removes(scope, &name) {
             true => Some(LabelChange::Removal),

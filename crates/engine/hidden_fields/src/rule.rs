@@ -1,19 +1,25 @@
 //! One rule, as it is written and compiled.
 
+use crate::MASK;
 use crate::field_name::FieldName;
 use crate::value_kind::ValueKind;
+use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
 use base::{Error, Result};
 use model::fields::LineFormat;
 use model::go_regex::GoRegex;
 use regex::bytes::{Regex, RegexBuilder};
 use regex_syntax::hir::{Class, Hir, HirKind};
 use serde::{Deserialize, Serialize, Serializer};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 /// Most fields, kinds and patterns of a rule together. Each pattern is one more pass over every text.
 const ENTRIES_MAX: usize = 256;
+
+/// Bytes of the HMAC that replace a value. Hashes are stored, so their form must never change.
+const HASH_BYTES: usize = 8;
 
 pub type Rules = [Arc<Rule>];
 
@@ -47,6 +53,8 @@ pub struct Rule {
     field_filter: Option<Regex>,
     /// Whether no pattern can reach from one field of a line into another.
     has_local_patterns: bool,
+    /// Key of the hashes that replace values. Only the one rule of a [`crate::Rewriter`] can have it.
+    hash_key: Option<Box<Key>>,
 }
 
 impl Rule {
@@ -54,6 +62,18 @@ impl Rule {
         let [fields, values, patterns] =
             [fields, values, patterns].map(|list| list.iter().cloned().collect());
         RuleSource { name: name.to_owned(), fields, values, patterns }.try_into()
+    }
+
+    pub fn for_rewriting(
+        fields: &[String],
+        values: &[String],
+        patterns: &[String],
+        hash_key: Option<&[u8]>,
+    ) -> Result<Self> {
+        let [fields, values, patterns] =
+            [fields, values, patterns].map(|list| list.iter().cloned().collect());
+        let rule = Self::compile(RuleSource { name: String::new(), fields, values, patterns })?;
+        Ok(Self { hash_key: hash_key.map(|key| Box::new(Key::new(HMAC_SHA256, key))), ..rule })
     }
 
     /// Whether a field of a line in `format` is masked in the same way without the other fields.
@@ -86,7 +106,16 @@ impl Rule {
             field_filter: (!fields.is_empty()).then(|| field_filter(&fields)).transpose()?,
             fields,
             source,
+            hash_key: None,
         })
+    }
+}
+
+/// The text that takes the place of `value`.
+pub fn replacement(rules: &Rules, value: &[u8]) -> Cow<'static, str> {
+    match rules.first().and_then(|rule| rule.hash_key.as_deref()) {
+        Some(key) => base::hex::encode(&hmac::sign(key, value).as_ref()[..HASH_BYTES]).into(),
+        None => MASK.into(),
     }
 }
 

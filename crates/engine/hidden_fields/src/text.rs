@@ -8,7 +8,7 @@ mod json;
 mod pairs;
 
 use crate::MASK;
-use crate::rule::{Rules, hides_field, may_have_field};
+use crate::rule::{Rules, hides_field, may_have_field, replacement};
 use crate::value_kind::ValueKind;
 use escapes::DecodedText;
 use std::cmp::Reverse;
@@ -60,7 +60,12 @@ pub fn mask(rules: &Rules, text: &[u8]) -> Option<Vec<u8>> {
     let (mut masked, mut copied) = (Vec::with_capacity(text.len()), 0);
     for Edit { place, quote_escapes } in edits {
         let quote = quote_escapes.map_or(String::new(), |count| "\\".repeat(count) + "\"");
-        for part in [&text[copied..place.start], quote.as_bytes(), MASK.as_bytes(), quote.as_bytes()] {
+        // A value has the same hash with and without quotes.
+        let value = &text[place.clone()];
+        let unquoted =
+            value.strip_prefix(quote.as_bytes()).and_then(|rest| rest.strip_suffix(quote.as_bytes()));
+        let new = replacement(rules, unquoted.unwrap_or(value));
+        for part in [&text[copied..place.start], quote.as_bytes(), new.as_bytes(), quote.as_bytes()] {
             masked.extend_from_slice(part);
         }
         copied = place.end;
@@ -77,7 +82,7 @@ pub fn mask_str(rules: &Rules, text: &str) -> Option<String> {
 /// Like [`mask`], for the value of the field `name`. An empty value stays, because it means the same as a missing label.
 pub fn mask_field(rules: &Rules, name: &str, value: &str) -> Option<String> {
     match !value.is_empty() && hides_field(rules, name.as_bytes()) {
-        true => Some(MASK.to_owned()),
+        true => Some(replacement(rules, value.as_bytes()).into_owned()),
         false => mask_str(rules, value),
     }
 }

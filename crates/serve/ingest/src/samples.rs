@@ -69,12 +69,16 @@ pub struct AdmittedSamples {
 /// Label that tells apart the sums of several processes, as the metrics of spans have it.
 const PROCESS: &[u8] = b"__metrics_gen_instance";
 
+/// Tells whether ingest rules drop a series with these labels, or bring them within the limits.
+pub type RepairTest<'a> = &'a dyn Fn(LabelsRef<'_>) -> bool;
+
 /// Admits the series of one write request as they are decoded.
 pub struct SampleAdmission<'a> {
     tenant: &'a Tenant,
     limits: &'a Limits,
     /// Decides which replicas are accepted; `None` accepts all.
     ha_tracker: Option<&'a HaTracker>,
+    is_repaired: Option<RepairTest<'a>>,
     /// Adds up counters with delta temporality.
     delta_sums: Option<&'a DeltaSums>,
     /// Name of this process in a cluster, see [`PROCESS`].
@@ -107,6 +111,7 @@ impl<'a> SampleAdmission<'a> {
             tenant,
             limits,
             ha_tracker: None,
+            is_repaired: None,
             delta_sums: None,
             process: None,
             last_replica: (Vec::new(), Vec::new(), true),
@@ -150,6 +155,12 @@ impl<'a> SampleAdmission<'a> {
     #[must_use]
     pub fn with_delta_sums(self, sums: &'a DeltaSums, process: Option<&'a str>) -> Self {
         Self { delta_sums: Some(sums), process, ..self }
+    }
+
+    /// Admits series whose labels exceed the limits if they pass `test`.
+    #[must_use]
+    pub fn with_repair_test(self, test: RepairTest<'a>) -> Self {
+        Self { is_repaired: Some(test), ..self }
     }
 
     /// Reserves memory for the series of a message with this many bytes. That is the size of their rows, too, about.
@@ -399,7 +410,12 @@ impl SeriesVisitor for SampleAdmission<'_> {
         // Nearly all labels are ASCII, which takes less time to find out for all of them at once.
         let checked = labels.check(self.limits, bytes.is_ascii());
         self.labels = bytes;
-        if let Err((reason, text)) = checked {
+        let passes = |test: RepairTest<'_>| {
+            labels.check_pairs(false).is_ok() && test(LabelsRef::from_canonical(&self.labels))
+        };
+        if let Err((reason, text)) = checked
+            && !self.is_repaired.is_some_and(passes)
+        {
             self.rejections.add(reason, samples + histograms, || text);
             return Ok(());
         }

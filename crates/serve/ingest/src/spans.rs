@@ -9,7 +9,7 @@ use base::hex;
 use base::unit::ByteSize;
 use indexmap::IndexMap;
 use model::attribute::Value;
-use model::span::{Attributes, Span};
+use model::span::{Attributes, Origin, Span};
 use model::{Batch, BatchBuilder, Labels, Limits, RowRef, Signal, Tenant};
 use wire::otlp::traces::{DecodedTraces, RejectedSpans};
 
@@ -44,8 +44,7 @@ pub fn admit(
     let mut truncater = AttributeTruncater::new(limits.ingestion_max_attribute_bytes);
     let mut streams: IndexMap<Labels, Vec<Span>> = IndexMap::new();
     for mut scope in scopes {
-        truncater.attributes(&mut scope.origin.resource.attributes);
-        truncater.attributes(&mut scope.origin.scope.attributes);
+        truncater.origin(&mut scope.origin);
         streams.entry(scope.origin.labels()).or_default().append(&mut scope.spans);
     }
     let invalid = rejected.count;
@@ -84,9 +83,7 @@ struct SpanAdmission<'a> {
 
 impl SpanAdmission<'_> {
     fn add(&mut self, mut span: Span) {
-        self.truncater.attributes(&mut span.attributes);
-        span.details.events.iter_mut().for_each(|event| self.truncater.attributes(&mut event.attributes));
-        span.details.links.iter_mut().for_each(|link| self.truncater.attributes(&mut link.attributes));
+        self.truncater.span(&mut span);
         let (metadata, mut body) = (span.metadata(), Vec::new());
         span.encode_body(&mut body);
         let bytes = (body.len() + metadata.bytes().len()) as u64;
@@ -107,7 +104,7 @@ impl SpanAdmission<'_> {
 }
 
 /// Truncates names and texts of attributes.
-struct AttributeTruncater {
+pub struct AttributeTruncater {
     bytes_max: usize,
     stack_trace_bytes_max: usize,
     /// Number of truncated names and texts.
@@ -116,13 +113,26 @@ struct AttributeTruncater {
 
 impl AttributeTruncater {
     /// Truncates to `bytes_max`; 0 means no limit.
-    fn new(bytes_max: ByteSize) -> Self {
+    pub fn new(bytes_max: ByteSize) -> Self {
         let [bytes_max, stack_trace_bytes_max] =
             [bytes_max.0, exceptions::stack_trace_bytes_max(bytes_max.0)].map(|bytes| match bytes {
                 0 => usize::MAX,
                 bytes => usize::try_from(bytes).unwrap_or(usize::MAX),
             });
         Self { bytes_max, stack_trace_bytes_max, count: 0 }
+    }
+
+    /// Truncates the attributes of a resource and its scope.
+    pub fn origin(&mut self, origin: &mut Origin) {
+        self.attributes(&mut origin.resource.attributes);
+        self.attributes(&mut origin.scope.attributes);
+    }
+
+    /// Truncates the attributes of a span, its events and its links.
+    pub fn span(&mut self, span: &mut Span) {
+        self.attributes(&mut span.attributes);
+        span.details.events.iter_mut().for_each(|event| self.attributes(&mut event.attributes));
+        span.details.links.iter_mut().for_each(|link| self.attributes(&mut link.attributes));
     }
 
     fn attributes(&mut self, attributes: &mut Attributes) {

@@ -1,0 +1,24 @@
+//! Ingest rules: drop or change the rows of a tenant before they are stored.
+//!
+//! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node. [`TenantRules`] keeps the
+//! compiled rules of each tenant, and counts their effects. `docs/design/ingest-rules.md` has the reasons.
+
+mod action;
+mod checks;
+mod evaluation;
+mod hash_key;
+mod plan;
+mod purity;
+mod rule;
+mod rule_set;
+mod selector;
+mod tenant_rules;
+
+pub use evaluation::{RejectedRows, RuleEffect, RuleOutcome};
+pub use hash_key::HashKey;
+pub use rule::{IngestRule, configured_rules};
+pub use rule_set::RuleSet;
+pub use tenant_rules::{ActiveRules, StoredRules, TenantRules};
+
+#[cfg(test)]
+mod tests;

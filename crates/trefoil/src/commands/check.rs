@@ -48,6 +48,7 @@ pub async fn run(options: &CheckOptions) -> Result<()> {
 fn check_runtime_file(options: &CheckOptions) -> Result<()> {
     let text = base::text_file::read(&options.file)?;
     let (overrides, warnings) = migrate::parse_overrides(&text, &Limits::default())?;
+    server::RuntimeLimits::check_ingest_rules(&overrides)?;
     println!("This is a runtime file with the limits of {} tenants.", overrides.len());
     for warning in &warnings {
         println!("{} {warning}", Colors::stdout().warning("not used"));

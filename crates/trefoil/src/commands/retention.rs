@@ -16,7 +16,7 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     }
     let config = options.run.source().load()?.config;
     let bucket = Bucket::open(&config, &Registry::default())?;
-    let limits = RuntimeLimits::open(config.limits_config.clone(), &config.runtime_config.file)?.by_tenant();
+    let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
     let mut rows = Vec::new();
     for signal in Signal::ALL {

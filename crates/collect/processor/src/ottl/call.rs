@@ -68,7 +68,7 @@ impl Expression {
     /// # Errors
     /// A wrong type somewhere, or a text that cannot be read.
     pub fn run<'a>(&'a self, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-        Ok(match self {
+        let value = match self {
             Self::Literal(value) => Value::Any(borrowed(value)),
             Self::Path(path) => ctx.get(path)?,
             Self::Call(call) => (call.function.run)(call, ctx)?,
@@ -98,7 +98,13 @@ impl Expression {
                 Value::Any(in_value(&value, &keys?)?)
             }
             Self::Variable(at) => ctx.variables.get(*at).cloned().unwrap_or(NIL),
-        })
+        };
+        match &value {
+            Value::Any(any) if !crate::text_budget::spend_value(any) => {
+                Err(Error::limit("the values are too large"))
+            }
+            _ => Ok(value),
+        }
     }
 
     /// Whether the expression is true.

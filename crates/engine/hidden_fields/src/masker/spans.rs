@@ -1,8 +1,8 @@
 //! Masks spans, as rows and in columns. Structs are taken apart field by field, so that a new text cannot be forgotten.
 
 use super::{LabelChange, LabelScope, Masker};
-use crate::rule::{Rules, hides_field};
-use crate::{MASK, text};
+use crate::rule::{Rules, hides_field, replacement};
+use crate::text;
 use base::{Error, Lease, Result};
 use hashbrown::HashMap;
 use model::attribute::{TextType, Value};
@@ -44,7 +44,8 @@ impl<'a> SpanEditor<'a> {
             _ => false,
         };
         if is_hidden_number || hides_field(self.rules, path.as_bytes()) {
-            *value = Value::String(self.replacement(MASK));
+            let new = replacement(self.rules, value.to_label("").1.as_bytes());
+            *value = Value::String(self.replacement(&new));
             return;
         }
         match value {
@@ -139,8 +140,10 @@ pub(super) fn attribute_change(
     stored: &str,
     suffix: &dyn Fn() -> String,
 ) -> Option<LabelChange> {
-    let as_string =
-        || LabelChange::Type { label: label_of(name, TextType::String), value: MASK.to_owned() + &suffix() };
+    let as_string = || LabelChange::Type {
+        label: label_of(name, TextType::String),
+        value: replacement(rules, stored.as_bytes()).into_owned() + &suffix(),
+    };
     match text_type {
         TextType::String => {
             text::mask_field(rules, name, stored).map(|masked| LabelChange::Value(masked + &suffix()))

@@ -34,6 +34,8 @@ pub struct Services {
     pub scraper: Option<Arc<Scraper>>,
     /// Objects of Kubernetes that this server cannot use.
     pub rejected_objects: RejectedObjects,
+    /// The ingest rules in force.
+    pub tenant_rules: Option<Arc<ingest_rules::TenantRules>>,
     /// Makes span metrics of stored spans.
     pub span_metrics: Option<Arc<SpanMetrics>>,
     /// Requests to delete data.

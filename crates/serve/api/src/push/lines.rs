@@ -8,7 +8,7 @@ use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::PushError;
 use crate::push::body::BodyLease;
-use crate::push::store::{AdmittedRows, Push};
+use crate::push::store::{AdmittedRows, Push, scaled_bytes};
 use http::StatusCode;
 use ingest::RateLimit;
 use ingest::lines::{
@@ -32,6 +32,8 @@ pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) 
 }
 
 impl AdmittedRows for AdmittedLines {
+    const SIGNAL: Signal = Signal::Line;
+
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         let bytes_max = context.config().distributor.max_decompressed_size.0;
         decode(&LinePush {
@@ -53,6 +55,12 @@ impl AdmittedRows for AdmittedLines {
 
     fn future_ns(&self) -> Option<i64> {
         self.rejections.future_ns
+    }
+
+    fn replace_batch(&mut self, batch: Batch) {
+        self.received.lines -= self.batch.row_count() - batch.row_count();
+        self.bytes = scaled_bytes(self.bytes, &self.batch, &batch);
+        self.batch = batch;
     }
 
     fn count(&self, context: &Context, push: &Push) {

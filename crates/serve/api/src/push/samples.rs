@@ -13,7 +13,7 @@ use http::StatusCode;
 use ingest::samples::{AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded};
 use ingest::{AdmissionState, RateLimit};
 use model::sample::Sample;
-use model::{Ack, Batch, BoxFuture, Limits};
+use model::{Ack, Batch, BoxFuture, Limits, Signal};
 use std::sync::Arc;
 use wire::port::PushOutcome;
 
@@ -35,7 +35,16 @@ static EXEMPLARS_RECEIVED: Metric = Metric::counter(
     &["user"],
 );
 
+impl DecodedSamples {
+    /// Number of admitted samples that ingest rules have left. The batch may also have rows for the starts of counters.
+    fn remaining(&self) -> u64 {
+        self.admitted.admitted.total().min(self.admitted.batch.row_count())
+    }
+}
+
 impl AdmittedRows for DecodedSamples {
+    const SIGNAL: Signal = Signal::Sample;
+
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         decode::decode(context, push, lease)
     }
@@ -46,6 +55,10 @@ impl AdmittedRows for DecodedSamples {
 
     fn future_ns(&self) -> Option<i64> {
         self.admitted.rejections.future_ns
+    }
+
+    fn replace_batch(&mut self, batch: Batch) {
+        self.admitted.batch = batch;
     }
 
     fn count(&self, context: &Context, push: &Push) {
@@ -69,11 +82,11 @@ impl AdmittedRows for DecodedSamples {
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
         let limit =
             RateLimit { per_second: limits.ingestion_rate, burst: limits.ingestion_burst_size as f64 };
-        (limit.per_second > 0.0).then_some((limit, self.admitted.admitted.total()))
+        (limit.per_second > 0.0).then_some((limit, self.remaining()))
     }
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {
-        let (samples, reason) = (self.admitted.admitted.total(), SampleRejectReason::RateLimited);
+        let (samples, reason) = (self.remaining(), SampleRejectReason::RateLimited);
         count_discarded(context.registry(), &push.tenant, reason, samples);
         let text = format!(
             "a request with {samples} samples exceeds the rate limit of tenant {} (ingestion_rate: {} per second, \
@@ -87,6 +100,7 @@ impl AdmittedRows for DecodedSamples {
     }
 
     async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
+        let removed = self.admitted.admitted.total() - self.remaining();
         let Self { admitted, untranslatable } = self;
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
         context.admission().metric_metadata.put(&push.tenant, metadata);
@@ -117,7 +131,8 @@ impl AdmittedRows for DecodedSamples {
         let rejected = rejections.sample_count() + untranslatable.count;
         let texts: Vec<String> = untranslatable.reasons.into_iter().chain(rejections.text()).collect();
         let error = (!texts.is_empty()).then(|| PushError::bad_request(texts.join("\n")));
-        Ok(PushOutcome { stored: samples.total(), rejected, error, samples, ..PushOutcome::default() })
+        let stored = samples.total().saturating_sub(removed);
+        Ok(PushOutcome { stored, rejected, error, samples, ..PushOutcome::default() })
     }
 }
 
@@ -126,9 +141,9 @@ fn fill_gap<'a>(context: &'a Context, push: &'a Push, replica: &'a RequestReplic
     let store = async |body| {
         let body = body::complete(context, body)?;
         let push = Arc::new(Push { body: body.bytes, ..push.clone() });
-        let (mut rows, _lease) = store::decode::<DecodedSamples>(context, &push, body.lease).await?;
-        rows.admitted.replica = None;
-        append(context, &push, rows).await
+        let (mut decoded, _lease) = store::decode::<DecodedSamples>(context, &push, body.lease).await?;
+        decoded.rows.admitted.replica = None;
+        append(context, &push, decoded).await
     };
     // Boxed, because storing a request may fill a gap.
     Box::pin(async move {

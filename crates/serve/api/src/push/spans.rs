@@ -4,13 +4,13 @@ use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::PushError;
 use crate::push::body::BodyLease;
-use crate::push::store::{AdmittedRows, INLINE_BYTES_MAX, Push};
+use crate::push::store::{AdmittedRows, INLINE_BYTES_MAX, Push, scaled_bytes};
 use base::metrics::{Metric, Registry};
 use http::StatusCode;
 use ingest::RateLimit;
 use ingest::samples::{CachedMetadata, MetadataByMetric};
 use ingest::spans::{AdmittedSpans, admit};
-use model::{Ack, Batch, Limits, RejectReason, Tenant};
+use model::{Ack, Batch, Limits, RejectReason, Signal, Tenant};
 use wire::port::{self, PushOutcome};
 use wire::series::MetricType;
 
@@ -33,6 +33,8 @@ static ATTRIBUTES_TRUNCATED: Metric = Metric::counter(
 );
 
 impl AdmittedRows for AdmittedSpans {
+    const SIGNAL: Signal = Signal::Span;
+
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         let bytes_max = context.config().distributor.max_decompressed_size.0;
         let message = lease.unpack(&push.format, &push.body, bytes_max, true)?;
@@ -43,6 +45,11 @@ impl AdmittedRows for AdmittedSpans {
 
     fn batch(&self) -> &Batch {
         &self.batch
+    }
+
+    fn replace_batch(&mut self, batch: Batch) {
+        self.bytes = scaled_bytes(self.bytes, &self.batch, &batch);
+        self.batch = batch;
     }
 
     fn count(&self, context: &Context, push: &Push) {

@@ -11,6 +11,7 @@ use base::unit::Period;
 use ingest::RateLimit;
 use ingest::lines::AdmittedLines;
 use ingest::spans::AdmittedSpans;
+use ingest_rules::{ActiveRules, RuleOutcome};
 use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
 use std::sync::Arc;
 use wire::port::PushOutcome;
@@ -37,14 +38,26 @@ pub struct Push {
     pub limits: Arc<Limits>,
     /// Ingestion policies that apply to the push.
     pub policies: IngestionPolicies,
+    /// Ingest rules of the tenant, if it has any for the signal.
+    pub rules: Option<Arc<ActiveRules>>,
     /// Time of arrival in Unix nanoseconds.
     pub received_ns: i64,
     /// Whether the rows were written long ago and are loaded now. They can then have any age and rate.
     pub is_backfill: bool,
 }
 
+/// A push after admission and ingest rules. Only [`decode`] makes one, so no protocol can reach [`append`] without the rules.
+pub struct DecodedPush<R> {
+    /// The rows before the rules.
+    pub rows: R,
+    after_rules: Option<RuleOutcome>,
+}
+
 /// Rows of a signal on their way to the store, as far as signals differ.
 pub trait AdmittedRows: Sized + Send + 'static {
+    /// Signal of the rows.
+    const SIGNAL: Signal;
+
     /// Decompresses, decodes and admits a push, without I/O. Memory that this takes besides the rows is added to `lease`.
     ///
     /// # Errors
@@ -53,6 +66,9 @@ pub trait AdmittedRows: Sized + Send + 'static {
 
     /// Rows that passed all checks.
     fn batch(&self) -> &Batch;
+
+    /// Replaces the rows by the result of ingest rules. Removed rows then count neither against the rate limit nor in the outcome.
+    fn replace_batch(&mut self, batch: Batch);
 
     /// Time of a row that was rejected because it lies in the future.
     fn future_ns(&self) -> Option<i64> {
@@ -94,12 +110,17 @@ pub async fn store(
     let named =
         policy.filter(|_| signal == Signal::Line).and_then(|name| IngestionPolicies::named(name, &limits));
     let policies = named.map_or_else(|| super::lines::mapped_policies(signal, &limits), Ok)?;
+    let rules = match &context.services().tenant_rules {
+        Some(rules) => rules.get(tenant, signal, &limits).await.map_err(HttpError::from)?,
+        None => None,
+    };
     let push = Arc::new(Push {
         format,
         body: body.bytes,
         tenant: tenant.clone(),
         limits: context.admission().sender_clock.correct(limits),
         policies,
+        rules,
         received_ns: context.clock().now_ns(),
         is_backfill,
     });
@@ -115,14 +136,20 @@ async fn store_rows<R: AdmittedRows>(
     push: Arc<Push>,
     lease: BodyLease,
 ) -> Result<PushOutcome, PushError> {
-    let (mut rows, mut lease) = decode::<R>(context, &push, lease).await?;
-    if !push.is_backfill && observe_clock(context, &push, &rows) && rows.future_ns().is_some() {
+    let (mut decoded, mut lease) = decode::<R>(context, &push, lease).await?;
+    if !push.is_backfill && observe_clock(context, &push, &decoded.rows) && decoded.rows.future_ns().is_some()
+    {
         let limits = context.admission().sender_clock.correct(context.limits()(&push.tenant));
-        (rows, lease) = decode::<R>(context, &Arc::new(Push { limits, ..(*push).clone() }), lease).await?;
+        (decoded, lease) = decode::<R>(context, &Arc::new(Push { limits, ..(*push).clone() }), lease).await?;
     }
-    lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
-    rows.count(context, &push);
-    append(context, &push, rows).await
+    let batch = decoded.after_rules.as_ref().map_or(decoded.rows.batch(), |outcome| &outcome.batch);
+    // The result of rules has at least the capacity of the batch that it replaces.
+    lease.hold_rows(
+        push.body.len() as u64,
+        batch.bytes().len().max(decoded.rows.batch().bytes().len()) as u64,
+    )?;
+    decoded.rows.count(context, &push);
+    append(context, &push, decoded).await
 }
 
 /// Compares the clock of this server with the time of a row. Returns true if it turns out now that the server's is behind.
@@ -144,25 +171,71 @@ fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> b
     !behind.is_zero()
 }
 
-/// Decodes and admits a push, a large one on a compute thread.
+/// Decodes and admits a push and applies its ingest rules, on a compute thread if that can take long.
 pub async fn decode<R: AdmittedRows>(
     context: &Context,
     push: &Arc<Push>,
     mut lease: BodyLease,
-) -> Result<(R, BodyLease), PushError> {
-    if push.body.len() <= INLINE_BYTES_MAX {
-        return Ok((R::decode(context, push, &mut lease)?, lease));
+) -> Result<(DecodedPush<R>, BodyLease), PushError> {
+    let reads_rows = push.rules.as_ref().is_some_and(|rules| rules.set().reads_rows(R::SIGNAL));
+    if push.body.len() <= INLINE_BYTES_MAX && !reads_rows {
+        return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
     let (context_of_task, push) = (context.clone(), push.clone());
-    let decode = move || Ok((R::decode(&context_of_task, &push, &mut lease)?, lease));
+    let decode = move || Ok((decode_with_rules(&context_of_task, &push, &mut lease)?, lease));
     context.pool().run(decode).await.map_err(HttpError::from)?
+}
+
+fn decode_with_rules<R: AdmittedRows>(
+    context: &Context,
+    push: &Push,
+    lease: &mut BodyLease,
+) -> Result<DecodedPush<R>, PushError> {
+    let rows = R::decode(context, push, lease)?;
+    let after_rules = push.rules.as_ref().map(|rules| {
+        let batch = rows.batch().clone();
+        rules.apply(&if push.is_backfill { batch.into_backfill() } else { batch }, &push.limits)
+    });
+    Ok(DecodedPush { rows, after_rules: after_rules.transpose().map_err(HttpError::from)? })
+}
+
+/// Appends the rows that the ingest rules have left. The client is told that dropped rows were accepted.
+///
+/// # Errors
+/// Nothing was stored: the rate limit is exceeded, or the store failed.
+pub async fn append<R: AdmittedRows>(
+    context: &Context,
+    push: &Push,
+    decoded: DecodedPush<R>,
+) -> Result<PushOutcome, PushError> {
+    let DecodedPush { mut rows, after_rules } = decoded;
+    if let Some(after_rules) = &after_rules {
+        rows.replace_batch(after_rules.batch.clone());
+    }
+    let mut outcome = append_within_rate(context, push, rows).await?;
+    if let (Some(rules), Some(RuleOutcome { effects, rejected, .. })) = (&push.rules, after_rules) {
+        rules.count(&effects);
+        outcome.stored += effects.iter().map(|effect| effect.dropped_rows).sum::<u64>();
+        if rejected.rows > 0 {
+            outcome.rejected += rejected.rows;
+            outcome.samples.samples = outcome.samples.samples.saturating_sub(rejected.rows);
+            outcome.error.get_or_insert(PushError::bad_request(rejected.reason));
+        }
+    }
+    Ok(outcome)
+}
+
+/// Scales `bytes`, by which a rate limit measures `old`, to the size of `new`.
+pub fn scaled_bytes(bytes: u64, old: &Batch, new: &Batch) -> u64 {
+    let size = |batch: &Batch| u128::from(batch.streams().map(|stream| stream.row_bytes()).sum::<u64>());
+    (u128::from(bytes) * size(new)).checked_div(size(old)).unwrap_or_else(|| size(new)) as u64
 }
 
 /// Appends admitted rows to the store, within the tenant's rate limit.
 ///
 /// # Errors
 /// Nothing was stored: the rate limit is exceeded, or the store failed.
-pub async fn append<R: AdmittedRows>(
+async fn append_within_rate<R: AdmittedRows>(
     context: &Context,
     push: &Push,
     rows: R,

@@ -5,6 +5,7 @@ use crate::data::UniquePairs;
 use crate::ottl::call::{Argument, Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{NIL, Value, lossy};
+use crate::text_budget;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::borrow::Cow;
@@ -292,6 +293,7 @@ impl<'a> Replacement<'a> {
         if self.function.is_none() && !self.text.contains('$') {
             for whole in regex.compiled().find_iter(text) {
                 has_match = true;
+                text_budget::spend(self.text.len()).then_some(())?;
                 out.reserve(text.len() - end + self.text.len());
                 out.extend_from_slice(&text[end..whole.start()]);
                 out.extend_from_slice(self.text.as_bytes());
@@ -302,11 +304,13 @@ impl<'a> Replacement<'a> {
                 out
             });
         }
+        let references = self.text.matches('$').count();
         for captures in regex.compiled().captures_iter(text) {
             let Some(whole) = captures.get(0) else { continue };
             has_match = true;
             out.extend_from_slice(&text[end..whole.start()]);
             let mut new = Vec::new();
+            text_budget::spend(self.text.len() + references * whole.len()).then_some(())?;
             regex.expand(self.text.as_bytes(), &captures, &mut new);
             out.extend(self.finish(new));
             end = whole.end();

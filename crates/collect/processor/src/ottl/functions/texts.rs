@@ -157,6 +157,9 @@ fn push_literal(regex: &mut String, letter: char) {
 
 fn concat<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (values, delimiter) = (call.list(0, ctx)?, call.text(1, ctx)?);
+    if !crate::text_budget::spend(values.len() * delimiter.len()) {
+        return Err(Error::limit("Concat: the result is too large"));
+    }
     let text = |value: &AnyValue<'_>| match value {
         AnyValue::Empty => "<nil>".to_owned(),
         AnyValue::Bytes(bytes) => base::hex::encode(bytes),

@@ -5,7 +5,7 @@ use crate::push::body::BodyLease;
 use crate::push::store::Push;
 use crate::push::{MessageFormat, PushError};
 use ingest::samples::{AdmittedSamples, SampleAdmission};
-use model::Limits;
+use model::{LabelsRef, Limits};
 use wire::otlp::metrics::translate::{RejectedPoints, TranslationOptions, to_series};
 use wire::otlp::metrics::{json, proto};
 use wire::prometheus::{write_v1, write_v2};
@@ -30,7 +30,13 @@ pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<D
     // A name that no other process has, whatever the names of the nodes are.
     let process =
         (context.cluster().members().len() > 1).then(|| format!("{:x}", context.process().start_ns));
+    let is_repaired = |labels: LabelsRef<'_>| {
+        push.rules
+            .as_ref()
+            .is_some_and(|rules| rules.set().repairs_series(&push.tenant, labels, &push.limits))
+    };
     let mut admission = SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
+        .with_repair_test(&is_repaired)
         .with_delta_sums(&state.delta_sums, process.as_deref());
     if push.is_backfill {
         admission = admission.accepting_any_age();

@@ -1,0 +1,58 @@
+//! A bound on the bytes that statements and stages handle for one record. A server runs those of its tenants, and thirty statements
+//! that each double a text would fill its memory. Outside of [`within`] there is no bound.
+
+use base::{Error, Result};
+use std::cell::Cell;
+use wire::otlp::value::AnyValue;
+
+thread_local! {
+    static BYTES_LEFT: Cell<Option<usize>> = const { Cell::new(None) };
+}
+
+/// Ends the bound, also after a panic.
+struct Reset;
+
+impl Drop for Reset {
+    fn drop(&mut self) {
+        BYTES_LEFT.set(None);
+    }
+}
+
+/// Runs `work` on this thread with a budget of `bytes`.
+///
+/// # Errors
+/// [`base::ErrorKind::Limit`] if it was used up, so that the result is incomplete.
+pub fn within<T>(bytes: usize, work: impl FnOnce() -> T) -> Result<T> {
+    let _reset = Reset;
+    BYTES_LEFT.set(Some(bytes));
+    let result = work();
+    if spend(0) {
+        Ok(result)
+    } else {
+        Err(Error::limit(format!("it handles more than {bytes} bytes for one record")))
+    }
+}
+
+/// Takes `bytes` from the budget. Returns `false` if it is used up, and the work must stop.
+pub fn spend(bytes: usize) -> bool {
+    BYTES_LEFT.set(BYTES_LEFT.get().map(|left| left.saturating_sub(bytes)));
+    BYTES_LEFT.get() != Some(0)
+}
+
+/// Like [`spend`], for the size of `value`.
+pub(crate) fn spend_value(value: &AnyValue<'_>) -> bool {
+    /// Deepest value. Deeper ones could overflow the stack when they are copied.
+    const DEPTH_MAX: usize = 200;
+    fn visit(value: &AnyValue<'_>, depth: usize) -> bool {
+        spend(if depth > DEPTH_MAX { usize::MAX } else { size_of_val(value) })
+            && match value {
+                AnyValue::String(bytes) | AnyValue::Bytes(bytes) => spend(bytes.len()),
+                AnyValue::Array(items) => items.iter().all(|item| visit(item, depth + 1)),
+                AnyValue::Map(pairs) => {
+                    pairs.iter().all(|pair| spend(pair.key.len()) && visit(&pair.value, depth + 1))
+                }
+                _ => true,
+            }
+    }
+    BYTES_LEFT.get().is_none() || visit(value, 0)
+}

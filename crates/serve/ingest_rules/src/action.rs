@@ -1,0 +1,200 @@
+//! Compiled rules, and what their actions do to labels and to single rows.
+
+mod line_stages;
+mod sampling;
+mod span_statements;
+
+use crate::checks::STEP_BYTES_MAX;
+use crate::hash_key::HashKey;
+use crate::purity;
+use crate::rule::IngestRule;
+use crate::selector::Selector;
+use base::{Error, Result};
+use config::alerting::RelabelConfig;
+use discovery::relabel::Relabeling;
+use hidden_fields::Rewriter;
+use line_stages::LineStages;
+use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal, SpanWeights, Tenant};
+use processor::text_budget;
+use serde_json::json;
+use span_statements::SpanStatements;
+use wire::otlp::translate::SERVICE_NAME;
+
+/// Label with the tenant while relabelling rules run, as in Mimir.
+const TENANT_LABEL: &str = "__meta_tenant_id";
+
+pub struct CompiledRule {
+    /// Position among the written rules of all signals.
+    pub position: usize,
+    pub name: String,
+    pub signal: Signal,
+    pub selector: Selector,
+    pub action: Action,
+}
+
+pub enum Action {
+    Drop,
+    /// Keeps this fraction.
+    Sample(f64),
+    Relabel(Vec<Relabeling>),
+    /// Masks or hashes.
+    Rewrite(Rewriter),
+    Stages(LineStages),
+    Statements(SpanStatements),
+}
+
+/// The parts of a row that an action has replaced.
+#[derive(Default, PartialEq)]
+pub struct RowChange {
+    pub labels: Option<Labels>,
+    pub ts_ns: Option<i64>,
+    pub body: Option<Vec<u8>>,
+    pub metadata: Option<Labels>,
+}
+
+impl RowChange {
+    pub fn apply<'a>(&'a self, row: RowRef<'a>) -> RowRef<'a> {
+        RowRef {
+            ts_ns: self.ts_ns.unwrap_or(row.ts_ns),
+            body: self.body.as_deref().unwrap_or(row.body),
+            metadata: self.metadata.as_ref().map_or(row.metadata, Labels::as_ref),
+        }
+    }
+}
+
+/// The stream of a row, as the earlier rules have left it.
+pub struct RowContext<'a> {
+    pub labels: &'a Labels,
+    /// Fraction of these spans that earlier rules have kept.
+    pub kept_rate: f64,
+    pub weights: &'a SpanWeights,
+}
+
+impl CompiledRule {
+    pub fn new(position: usize, rule: &IngestRule, key: &HashKey) -> Result<Self> {
+        rule.check()?;
+        let (signal, selector) = (rule.parse_signal()?, rule.parse_selector()?);
+        let rewrite = |key: Option<&[u8]>| {
+            Rewriter::new(signal, &rule.fields, &rule.values, &rule.patterns, key).map(Action::Rewrite)
+        };
+        let action = match (rule.action.as_str(), signal) {
+            ("drop", _) => Action::Drop,
+            ("sample", _) => Action::Sample(sampling::check_rate(rule.rate.unwrap_or_default())?),
+            ("mask", _) => rewrite(None)?,
+            ("hash", _) => rewrite(Some(&key.bytes()?))?,
+            ("parse", _) => Action::Stages(LineStages::new(rule.stages.clone())?),
+            ("transform", Signal::Span) => Action::Statements(SpanStatements::new(&rule.statements)?),
+            ("transform", _) => {
+                Action::Stages(LineStages::new(vec![json!({"transform": {"statements": rule.statements}})])?)
+            }
+            ("relabel", _) => {
+                let configs = json!(rule.relabel_configs);
+                if signal == Signal::Line {
+                    purity::check_tenant_label(&configs)?;
+                }
+                let configs: Vec<RelabelConfig> =
+                    config::yaml::read(configs).map_err(|error| Error::invalid(error.to_string()))?;
+                configs.iter().try_for_each(check_copies)?;
+                Action::Relabel(Relabeling::parse_all(&configs)?)
+            }
+            (other, _) => return Err(Error::bug(format!("the action {other} has no implementation"))),
+        };
+        Ok(Self { position, name: rule.name.clone(), signal, selector, action })
+    }
+
+    /// Whether the labels of a stream do not decide alone. The only texts in rows of metrics are those of exemplars.
+    pub fn reads_rows(&self, has_exemplars: bool) -> bool {
+        match self.action {
+            Action::Drop | Action::Relabel(_) => self.selector.reads_rows(),
+            Action::Rewrite(_) => self.signal != Signal::Sample || has_exemplars,
+            Action::Sample(_) | Action::Stages(_) | Action::Statements(_) => true,
+        }
+    }
+
+    /// The labels that all selected rows of a stream get; `None` if they are dropped.
+    pub fn change_labels(&self, tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {
+        match &self.action {
+            Action::Drop => None,
+            Action::Relabel(steps) => self.relabel(steps, tenant, labels),
+            Action::Rewrite(rewriter) => Some(match rewriter.stream_labels(labels) {
+                Some(new) if self.signal == Signal::Line => with_masked_service(labels, new),
+                new => new.unwrap_or_else(|| labels.to_owned()),
+            }),
+            Action::Sample(_) | Action::Stages(_) | Action::Statements(_) => Some(labels.to_owned()),
+        }
+    }
+
+    /// The change of a selected row, besides that of [`CompiledRule::change_labels`]; `None` if it is dropped.
+    ///
+    /// # Errors
+    /// The result cannot be stored.
+    pub fn change_row(&self, context: &RowContext<'_>, row: RowRef<'_>) -> Result<Option<RowChange>> {
+        let budget_bytes = 16 * (STEP_BYTES_MAX + row.body.len());
+        Ok(match &self.action {
+            Action::Drop | Action::Relabel(_) => Some(RowChange::default()),
+            Action::Sample(rate) if self.signal == Signal::Span => {
+                sampling::sample_span(*rate, context, row)?
+            }
+            Action::Sample(rate) => sampling::keeps_line(*rate, context.labels, row).then(RowChange::default),
+            Action::Rewrite(rewriter) => Some(RowChange {
+                body: rewriter.body(row.body)?.filter(|new| new != row.body),
+                metadata: rewriter.metadata(row.metadata).filter(|new| new.as_ref() != row.metadata),
+                ..RowChange::default()
+            }),
+            Action::Stages(stages) => text_budget::within(budget_bytes, || stages.run(context.labels, row))??,
+            Action::Statements(statements) => {
+                Some(text_budget::within(budget_bytes, || statements.run(context.labels, row))??)
+            }
+        })
+    }
+
+    fn relabel(&self, steps: &[Relabeling], tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {
+        let (mut builder, mut bytes) = (LabelsBuilder::from(labels), Vec::new());
+        builder.set(TENANT_LABEL, tenant.as_str());
+        for step in steps.chunks(1) {
+            bytes.clear();
+            builder.write(&mut bytes);
+            if bytes.len() > STEP_BYTES_MAX {
+                // The check of the result rejects these labels.
+                return Some(builder.build());
+            }
+            if !Relabeling::apply_to(step, &mut builder) {
+                return None;
+            }
+        }
+        let mut new = builder.remove(TENANT_LABEL).build();
+        if self.signal == Signal::Line {
+            new = without_temporary_labels(labels, &new);
+        }
+        Some(new).filter(|new| !new.is_empty())
+    }
+}
+
+/// Bounds the factor by which one step of relabelling can lengthen a value.
+fn check_copies(config: &RelabelConfig) -> Result<()> {
+    const COPIES_MAX: usize = 200;
+    let references = config.replacement.matches('$').count() + config.target_label.matches('$').count();
+    match config.source_labels.len().max(1) * references.max(1) {
+        ..=COPIES_MAX => Ok(()),
+        copies => Err(Error::invalid(format!(
+            "the number of source_labels times that of references such as $1 is {copies}; keep it within {COPIES_MAX}"
+        ))),
+    }
+}
+
+/// Removes the labels of a log stream that a rule has emptied, or has set under a name with two underscores, as the agent does.
+fn without_temporary_labels(old: LabelsRef<'_>, new: &Labels) -> Labels {
+    let stays = |(name, value): &(&str, &str)| {
+        old.get(name) == Some(*value) || !(value.is_empty() || name.starts_with("__"))
+    };
+    Labels::from_pairs(new.iter().filter(stays))
+}
+
+/// Admission copies `service_name` from another label. If that one was masked, the copy must not show its value.
+fn with_masked_service(old: LabelsRef<'_>, new: Labels) -> Labels {
+    let service = new.get(SERVICE_NAME);
+    let sources = old.iter().filter(|(_, value)| Some(*value) == service);
+    let masked = sources.filter_map(|(name, _)| new.get(name)).find(|value| Some(*value) != service);
+    let changed = masked.map(|masked| LabelsBuilder::from(new.as_ref()).set(SERVICE_NAME, masked).build());
+    changed.unwrap_or(new)
+}

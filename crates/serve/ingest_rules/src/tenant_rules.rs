@@ -1,0 +1,186 @@
+//! The rules in force for each tenant, and their counters.
+
+use crate::evaluation::{RuleEffect, RuleOutcome};
+use crate::hash_key::HashKey;
+use crate::plan::PlanCache;
+use crate::rule::{IngestRule, configured_rules, rule_settings};
+use crate::rule_set::RuleSet;
+use base::metrics::{Counter, Metric, Registry};
+use base::{Error, Result};
+use model::{Batch, BoxFuture, Limits, Signal, Tenant};
+use quick_cache::sync::Cache;
+use std::sync::{Arc, OnceLock};
+
+/// Tenants whose compiled rules are kept. Those of others are compiled again at their next push.
+const TENANTS_MAX: usize = 4096;
+
+const LABELS: &[&str] = &["tenant", "signal", "rule"];
+
+/// Counters in the order of the fields of [`RuleEffect`].
+static COUNTERS: [Metric; 4] = [
+    Metric::counter(
+        "trefoil_ingest_rule_dropped_rows_total",
+        "Lines, samples and spans that an ingest rule has dropped.",
+        LABELS,
+    ),
+    Metric::counter(
+        "trefoil_ingest_rule_dropped_bytes_total",
+        "Uncompressed bytes that an ingest rule has dropped, without labels.",
+        LABELS,
+    ),
+    Metric::counter(
+        "trefoil_ingest_rule_changed_rows_total",
+        "Lines, samples and spans that an ingest rule has changed.",
+        LABELS,
+    ),
+    Metric::counter(
+        "trefoil_ingest_rule_rejected_rows_total",
+        "Lines, samples and spans that exceeded a limit after an ingest rule.",
+        LABELS,
+    ),
+];
+
+/// Source of the rules that tenants have stored through the API.
+pub trait StoredRules: Send + Sync {
+    /// The rules of `tenant`. Every push asks, so they come from memory, in the same `Arc` until they change.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] while they are unknown.
+    fn rules<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Arc<[IngestRule]>>>;
+}
+
+/// The rules of all tenants: those of their limits, then the stored ones.
+pub struct TenantRules {
+    key: HashKey,
+    stored: Option<Arc<dyn StoredRules>>,
+    registry: Registry,
+    tenants: Cache<Tenant, Arc<Compilation>>,
+    /// Allocated for the first tenant with rules.
+    plans: OnceLock<Arc<PlanCache>>,
+}
+
+/// The rules of a tenant with their sources. A failure is kept, too, so that it is not repeated for each push.
+struct Compilation {
+    limits: Arc<Limits>,
+    stored: Option<Arc<[IngestRule]>>,
+    result: Result<Arc<ActiveRules>>,
+}
+
+/// The rules in force for one tenant.
+pub struct ActiveRules {
+    set: RuleSet,
+    plans: Arc<PlanCache>,
+    /// Signal and name of each rule.
+    names: Vec<(String, String)>,
+    counters: Vec<[Counter; 4]>,
+}
+
+impl TenantRules {
+    /// Makes the rules of a server.
+    pub fn new(key: HashKey, stored: Option<Arc<dyn StoredRules>>, registry: Registry) -> Self {
+        Self { key, stored, registry, tenants: Cache::new(TENANTS_MAX), plans: OnceLock::new() }
+    }
+
+    /// The key from which [`HashKey::for_tenant`] derives that of each tenant.
+    pub fn hash_key(&self) -> &HashKey {
+        &self.key
+    }
+
+    /// The rules of `tenant`, which has `limits`; `None` if it has none for `signal`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if they are unknown or invalid on this node. Nothing may be stored then.
+    pub async fn get(
+        &self,
+        tenant: &Tenant,
+        signal: Signal,
+        limits: &Arc<Limits>,
+    ) -> Result<Option<Arc<ActiveRules>>> {
+        let stored = match &self.stored {
+            Some(stored) => Some(stored.rules(tenant).await?).filter(|rules| !rules.is_empty()),
+            None => None,
+        };
+        let known = self.tenants.get(tenant);
+        if known.is_none() && stored.is_none() && matches!(rule_settings(limits), ([], [], [])) {
+            return Ok(None);
+        }
+        let compilation = match known {
+            Some(known) if known.has_sources(limits, stored.as_deref()) => known,
+            outdated => {
+                let result = self.compile(tenant, limits, stored.as_deref().unwrap_or_default());
+                if let Err(error) = &result {
+                    tracing::error!(%tenant, %error, "pushes are rejected until the ingest rules are corrected");
+                }
+                let new = Arc::new(Compilation { limits: limits.clone(), stored, result });
+                let old_names = outdated.as_deref().map_or(&[][..], Compilation::names);
+                for (signal, name) in old_names.iter().filter(|name| !new.names().contains(name)) {
+                    COUNTERS
+                        .iter()
+                        .for_each(|metric| self.registry.remove(metric, &[tenant.as_str(), signal, name]));
+                }
+                self.tenants.insert(tenant.clone(), new.clone());
+                new
+            }
+        };
+        match &compilation.result {
+            Ok(rules) => Ok(rules.set.has_rules(signal).then(|| rules.clone())),
+            Err(error) => Err(Error::unavailable(format!(
+                "this node cannot apply the rules of tenant {tenant}: {error}"
+            ))),
+        }
+    }
+
+    fn compile(&self, tenant: &Tenant, limits: &Limits, stored: &[IngestRule]) -> Result<Arc<ActiveRules>> {
+        let mut rules = configured_rules(limits)?;
+        rules.extend(stored.iter().filter(|rule| !rule.disabled).cloned());
+        let counters = |rule: &IngestRule| {
+            COUNTERS
+                .each_ref()
+                .map(|metric| self.registry.counter(metric, &[tenant.as_str(), &rule.signal, &rule.name]))
+        };
+        Ok(Arc::new(ActiveRules {
+            set: RuleSet::compile(&rules, &self.key.for_tenant(tenant))?,
+            plans: self.plans.get_or_init(Arc::default).clone(),
+            counters: rules.iter().map(counters).collect(),
+            names: rules.into_iter().map(|rule| (rule.signal, rule.name)).collect(),
+        }))
+    }
+}
+
+impl Compilation {
+    fn has_sources(&self, limits: &Arc<Limits>, stored: Option<&[IngestRule]>) -> bool {
+        let (old, new) = (self.stored.as_deref().unwrap_or_default(), stored.unwrap_or_default());
+        (Arc::ptr_eq(&self.limits, limits) || rule_settings(&self.limits) == rule_settings(limits))
+            && (std::ptr::eq(old, new) || old == new)
+    }
+
+    fn names(&self) -> &[(String, String)] {
+        self.result.as_ref().map(|rules| rules.names.as_slice()).unwrap_or_default()
+    }
+}
+
+impl ActiveRules {
+    /// The compiled rules.
+    pub fn set(&self) -> &RuleSet {
+        &self.set
+    }
+
+    /// Like [`RuleSet::apply`], but remembers what the labels of each stream decide.
+    ///
+    /// # Errors
+    /// The errors of [`RuleSet::apply`].
+    pub fn apply(&self, batch: &Batch, limits: &Limits) -> Result<RuleOutcome> {
+        self.set.apply_cached(batch, limits, &self.plans)
+    }
+
+    /// Counts the effects on a batch. Call it once the batch is stored, because a client repeats a failed push.
+    pub fn count(&self, effects: &[RuleEffect]) {
+        for (counters, effect) in self.counters.iter().zip(effects) {
+            let values =
+                [effect.dropped_rows, effect.dropped_bytes, effect.changed_rows, effect.rejected_rows];
+            for (counter, value) in counters.iter().zip(values).filter(|(_, value)| *value > 0) {
+                counter.add(value as f64);
+            }
+        }
+    }
+}
