@@ -33,12 +33,7 @@ enum Origin {
 fn origins(target: &str) -> &'static [Origin] {
     use Origin::{Files, Manual, Pages, Records, Scripts, Tests};
     match target {
-        "agent_config" => &[
-            Tests("crates/collect/agent"),
-            Tests("crates/collect/stages"),
-            Tests("crates/app/migrate"),
-            Manual,
-        ],
+        "agent_config" => &[Tests("crates/collect/stages"), Tests("crates/app/migrate"), Manual],
         "alert_matchers" => &[Tests("crates/serve/alertmanager")],
         "alertmanager_config" => &[Tests("crates/serve/alertmanager"), Manual],
         "batch" => &[Records("tests/data_directories")],
