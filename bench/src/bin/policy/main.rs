@@ -1,6 +1,6 @@
 //! Benchmark of access policies: the server's CPU time for the same answers without a policy, with selectors, and with hidden fields.
 //!
-//! `cargo x bench --policy`; see `docs/design/access-by-label.md`.
+//! `cargo x bench --policy`; see `docs/design/access-by-label.md`. With `--usage` it measures the recording of reads instead.
 
 mod queries;
 mod server;
@@ -20,6 +20,9 @@ use std::time::{Duration, Instant};
 /// Most CPU time that selectors may add to the queries of a signal together, in percent.
 const OVERHEAD_MAX: f64 = 5.0;
 
+/// The same for the recording of reads.
+const RECORDING_OVERHEAD_MAX: f64 = 2.0;
+
 /// Fewest runs of each query for each reader.
 const ROUNDS_MIN: usize = 3;
 
@@ -34,6 +37,9 @@ struct Options {
     /// Time for the runs of each query
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
+    /// Measure the recording of reads for usage reports
+    #[arg(long)]
+    usage: bool,
 }
 
 /// A server with data.
@@ -50,17 +56,21 @@ async fn main() -> Result<()> {
     let bench = Bench::fill(server, options.size.into()).await?;
     let (free, hidden) =
         (bench.server.reader(&[], &[]).await?, bench.server.reader(&[], &["private"]).await?);
+    if options.usage {
+        return compare_recording(&bench, &free, options.seconds).await;
+    }
     let mut missed = Vec::new();
     for workload in &WORKLOADS {
         let (matcher, mut sums) = (format!("{},", workload.matcher), [0.0; 3]);
         let team = bench.server.reader(&[&format!("{{{}}}", workload.matcher)], &[]).await?;
         println!("{} under {{{}}}", workload.name, workload.matcher);
         for query in workload.queries {
-            let pair =
-                bench.measure(workload, query, &[(&free, &matcher), (&team, "")], options.seconds).await?;
+            let pair = bench
+                .measure(workload, query, &[(&free, &matcher, true), (&team, "", true)], options.seconds)
+                .await?;
             // Masking is measured apart, because it would push the data of the others out of the processor's caches.
             let masked =
-                bench.measure(workload, query, &[(&hidden, &matcher)], options.seconds / 4.0).await?;
+                bench.measure(workload, query, &[(&hidden, &matcher, true)], options.seconds / 4.0).await?;
             let costs = [pair[0], pair[1], masked[0]];
             sums.iter_mut().zip(costs).for_each(|(sum, cost)| *sum += cost);
             print(query.0, costs);
@@ -69,6 +79,33 @@ async fn main() -> Result<()> {
         missed.extend((overhead(sums[0], sums[1]) > OVERHEAD_MAX).then_some(workload.name));
     }
     ensure!(missed.is_empty(), "selectors add more than {OVERHEAD_MAX} % for {}", missed.join(", "));
+    Ok(())
+}
+
+/// Uses one server for both kinds of queries, because two processes differ by more than the cost that is measured.
+async fn compare_recording(bench: &Bench, token: &str, seconds: f64) -> Result<()> {
+    let print = |name: &str, without: f64, with: f64| {
+        let note = format!("recording {:+6.1} %", overhead(without, with));
+        Row::new(name, "ms CPU", without * 1000.0).with_note(note).print();
+    };
+    let mut missed = Vec::new();
+    for workload in &WORKLOADS {
+        let (matcher, mut sums) = (format!("{},", workload.matcher), [0.0; 2]);
+        println!("{}", workload.name);
+        for query in workload.queries {
+            let readers = [false, true].map(|is_recorded| (token, matcher.as_str(), is_recorded));
+            let costs = bench.measure(workload, query, &readers, seconds).await?;
+            print(query.0, costs[0], costs[1]);
+            sums.iter_mut().zip(costs).for_each(|(sum, cost)| *sum += cost);
+        }
+        print("all", sums[0], sums[1]);
+        missed.extend((overhead(sums[0], sums[1]) > RECORDING_OVERHEAD_MAX).then_some(workload.name));
+    }
+    ensure!(
+        missed.is_empty(),
+        "recording adds more than {RECORDING_OVERHEAD_MAX} % for {}",
+        missed.join(", ")
+    );
     Ok(())
 }
 
@@ -112,13 +149,13 @@ impl Bench {
         Ok(Self { server, trace_ids: traces.ids, end_ns })
     }
 
-    /// Returns the median CPU seconds of `query` for each reader, which is a token and the text for `TEAM`. Readers take turns
-    /// at being first, and each round has another range, so that no result can come from a cache.
+    /// Returns the median CPU seconds of `query` for each reader, which is a token, the text for `TEAM`, and whether its reads are
+    /// recorded. Readers take turns at being first, and each round has another range, so that no result can come from a cache.
     async fn measure(
         &self,
         workload: &Workload,
         query: &Query,
-        readers: &[(&str, &str)],
+        readers: &[(&str, &str, bool)],
         seconds: f64,
     ) -> Result<Vec<f64>> {
         let (&(name, path, text, pointer), started) = (query, Instant::now());
@@ -130,7 +167,7 @@ impl Bench {
             let end_ns = self.end_ns - round as i64 * SECOND_NS / 100;
             let mut counts = Vec::new();
             for at in (0..readers.len()).map(|turn| (turn + round) % readers.len()) {
-                let (token, matcher) = readers[at];
+                let (token, matcher, is_recorded) = readers[at];
                 let params = [
                     (if path.contains("/v1/") { "query" } else { "q" }, text.replace("TEAM", matcher)),
                     ("start", model::time::rfc3339(end_ns - workload.range_seconds * SECOND_NS)),
@@ -138,7 +175,7 @@ impl Bench {
                     ("step", (workload.range_seconds / 120).to_string()),
                 ];
                 let before = self.server.cpu_seconds()?;
-                let answer = self.server.get(token, &path, &params).await?;
+                let answer = self.server.get(token, is_recorded, &path, &params).await?;
                 // The kernel adds the time of a thread only when the thread pauses.
                 tokio::time::sleep(Duration::from_millis(1)).await;
                 costs[at].push(self.server.cpu_seconds()? - before);

@@ -54,7 +54,7 @@ impl Server {
             _folder: folder,
         };
         let started = Instant::now();
-        while let Err(error) = server.get(&server.admin, "/ready", &[]).await {
+        while let Err(error) = server.get(&server.admin, true, "/ready", &[]).await {
             ensure!(started.elapsed().as_secs() < 30, "the server is not ready after 30 s: {error}");
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -80,8 +80,15 @@ impl Server {
         send(request.bearer_auth(&self.admin).body(body)).await
     }
 
-    pub async fn get(&self, token: &str, path: &str, params: &[(&str, String)]) -> Result<String> {
-        send(self.http.get(format!("{}{path}", self.url)).bearer_auth(token).query(params)).await
+    pub async fn get(
+        &self,
+        token: &str,
+        is_recorded: bool,
+        path: &str,
+        params: &[(&str, String)],
+    ) -> Result<String> {
+        let request = self.http.get(format!("{}{path}", self.url)).bearer_auth(token).query(params);
+        send(request.header("x-trefoil-reader", if is_recorded { "query" } else { "background" })).await
     }
 }
 

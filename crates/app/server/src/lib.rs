@@ -30,6 +30,7 @@ mod slos;
 mod stop_signal;
 mod storage;
 mod stores;
+mod usage_records;
 
 pub use alertmanager::to_posted_alert;
 pub use config_source::ConfigSource;

@@ -66,6 +66,8 @@ pub struct RulerParts<'a> {
     pub detail: &'a Arc<fleet::detail::DetailRequests>,
     /// States of errors, for the alerts about new ones.
     pub marks: &'a error_groups::MarkStore,
+    /// Records what rules read, unless that is turned off.
+    pub recorder: Option<&'a Arc<usage::Recorder>>,
     /// Places of rule files, which change when the configuration is reloaded.
     pub files: watch::Receiver<RuleFiles>,
 }
@@ -139,7 +141,11 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
     let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     // Rules do not wait for the evaluation of other queries.
     let pool = parts.pool.sibling();
-    let engines = Engines::new(stores, parts.limits.clone(), pool.clone(), Clock::System);
+    let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), Clock::System);
+    if let Some(recorder) = parts.recorder.cloned() {
+        engines = engines
+            .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));
+    }
     Ok(Environment {
         engines: engines
             .with_memory(parts.query_memory.clone())

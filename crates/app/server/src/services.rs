@@ -32,6 +32,7 @@ use rules::source::RuleFiles;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 use tokio::sync::watch;
+use usage::UsageService;
 
 /// Part of the bucket with the tokens and sessions that all nodes know.
 const ACCESS_FOLDER: &str = "access";
@@ -59,6 +60,7 @@ pub struct RunningServices {
     rules: RuleServices,
     span_metrics: Arc<SpanMetrics>,
     metric_metadata: Arc<StoredMetricMetadata>,
+    usage: Arc<UsageService>,
     reloaded: ReloadedParts,
     consumers: Consumers,
 }
@@ -75,6 +77,7 @@ impl RunningServices {
         self.span_metrics.flush().await;
         self.rules.ruler.shutdown();
         self.metric_metadata.save().await;
+        self.usage.shutdown().await;
         self.reloaded.shutdown().await;
     }
 }
@@ -111,10 +114,11 @@ pub async fn start(
     let detail =
         Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone()));
     let marks = MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System);
+    let usage = crate::usage_records::start(&core, stores, bucket, node.maintenance())?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
     let (alertmanager, rules) =
-        start_alerting(foundation, &core, &detail, &marks, objects.as_ref(), watched_rule_files)?;
+        start_alerting(foundation, &core, &detail, &marks, &usage, objects.as_ref(), watched_rule_files)?;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
@@ -129,6 +133,7 @@ pub async fn start(
         patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         marks: Some(marks),
+        usage: Some(usage.clone()),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
@@ -143,7 +148,11 @@ pub async fn start(
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores)?;
     keep_documents(bucket);
-    Ok((context, RunningServices { rules, span_metrics, metric_metadata, reloaded, consumers }, handoff))
+    Ok((
+        context,
+        RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers },
+        handoff,
+    ))
 }
 
 /// Gives hidden labels the same pseudonyms on all nodes and after restarts.
@@ -175,6 +184,7 @@ fn start_alerting(
     core: &Core,
     detail: &Arc<DetailRequests>,
     marks: &MarkStore,
+    usage: &UsageService,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
@@ -198,6 +208,7 @@ fn start_alerting(
         objects,
         detail,
         marks,
+        recorder: usage.recorder(),
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);

@@ -7,6 +7,7 @@ pub mod limits;
 pub mod loki;
 pub mod prometheus;
 pub mod queue;
+mod reader;
 pub mod reply;
 mod request;
 mod resources;

@@ -241,6 +241,7 @@ fn prometheus_queries() -> Table {
         .route("/labels", get_or_post(prometheus::series::label_names))
         .route("/label/{name}/values", get_or_post(prometheus::series::label_values))
         .route("/status/tsdb", get(prometheus::tsdb_status::tsdb))
+        .route("/status/metric_names_stats", get_or_post(trefoil::usage::metric_names_stats))
         .route("/cardinality/label_names", get_or_post(prometheus::cardinality::label_names))
         .route("/cardinality/label_values", get_or_post(prometheus::cardinality::label_values))
         .route("/cardinality/active_series", get_or_post(prometheus::cardinality::active_series))
@@ -356,6 +357,9 @@ fn federation() -> Table {
 fn trefoil_queries() -> Table {
     Table::new()
         .route("/trefoil/api/v1/fields", get_or_post(trefoil::fields::fields))
+        .route("/trefoil/api/v1/usage", get(trefoil::usage::list))
+        .route("/trefoil/api/v1/usage/csv", get(trefoil::usage::csv))
+        .route("/trefoil/api/v1/usage/metrics", get(trefoil::usage::metrics))
         .route("/trefoil/api/v1/service-map", get(trefoil::service_map::service_map))
         .route("/trefoil/api/v1/deployments", get(trefoil::deployments::list))
         .route("/trefoil/api/v1/blind_selectors", get(trefoil::blind_selectors::list))

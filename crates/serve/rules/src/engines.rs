@@ -38,6 +38,9 @@ const TOO_LARGE_FOR_SERVER: Refusal = Refusal {
     advice: "let the rule read a shorter time, or fewer streams or series; trefoil.query_memory sets the limit",
 };
 
+/// Wraps a store that applies a policy, so that its reads appear in usage reports.
+pub type ReadRecorder = Arc<dyn Fn(Arc<dyn Select>, &Policy) -> Arc<dyn Select> + Send + Sync>;
+
 /// Evaluates expressions over the stores of all signals.
 #[derive(Clone)]
 pub struct Engines {
@@ -56,6 +59,7 @@ pub struct Engines {
     memory: Option<ByteBudget>,
     /// Policy that `stores` apply.
     policy: Policy,
+    recorder: Option<ReadRecorder>,
 }
 
 /// Scope of an evaluation.
@@ -98,6 +102,7 @@ impl Engines {
             lookback_ns: LOOKBACK_NS,
             memory: None,
             policy: Policy::unrestricted(),
+            recorder: None,
         }
     }
 
@@ -109,8 +114,23 @@ impl Engines {
             lookback_ns: self.lookback_ns,
             memory: self.memory.clone(),
             policy,
+            recorder: self.recorder.clone(),
             ..Self::new(stores, self.limits.clone(), self.pool.clone(), self.clock.clone())
         }
+    }
+
+    /// Sets the recorder for the expressions of rules.
+    #[must_use]
+    pub fn with_recorder(self, recorder: ReadRecorder) -> Self {
+        Self { recorder: Some(recorder), ..self }
+    }
+
+    /// The engines whose queries count as reads of a rule. Evidence, replays and checks for blind rules do not use them.
+    pub(crate) fn recording(&self) -> Self {
+        let Some(recorder) = &self.recorder else { return self.clone() };
+        let stores = self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy));
+        let joined = query::join::Stores::new(stores, self.pool.clone(), self.clock.clone());
+        Self { logs: joined.logs(), metrics: joined.metrics(), traces: joined.traces(), ..self.clone() }
     }
 
     pub(crate) fn policy(&self) -> &Policy {

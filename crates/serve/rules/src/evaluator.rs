@@ -434,7 +434,7 @@ impl GroupEvaluator {
     /// Evaluates the rule at the position `at`. Returns a warning about its results.
     async fn evaluate_rule(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) -> Result<Option<String>> {
         let data_ns = self.data_ns(ts_ns);
-        let engines = self.environment.engines.clone();
+        let engines = self.environment.engines.recording();
         let samples = match rule.expression.new_error_matchers() {
             // So its series end, and its alerts are resolved.
             _ if rule.is_paused || !self.is_enabled(rule) => Vec::new(),

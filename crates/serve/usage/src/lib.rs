@@ -1,0 +1,23 @@
+//! Usage: the volume of each service, team, metric and log pattern, and the last time that it was read.
+//!
+//! Volumes come from the indexes of the stores. Queries only record their selectors, which a report matches with the streams.
+//! `docs/design/usage.md` has the reasons.
+
+mod attribution;
+mod document;
+pub mod exposition;
+pub mod ledger;
+mod reads;
+mod recorder;
+pub mod report;
+mod service;
+mod source;
+
+pub use attribution::Dimension;
+pub use reads::{ReadLog, Reader};
+pub use recorder::Recorder;
+pub use service::{UsageParts, UsageService};
+pub use source::{Source, Volume};
+
+#[cfg(test)]
+mod tests;

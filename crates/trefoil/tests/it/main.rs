@@ -64,3 +64,4 @@ mod token_server;
 mod tools;
 mod tracers;
 mod traffic;
+mod usage;

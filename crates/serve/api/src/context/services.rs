@@ -26,6 +26,8 @@ pub struct Services {
     pub dashboards: Option<DashboardStore>,
     /// States of errors, and the findings that are expected.
     pub marks: Option<MarkStore>,
+    /// Recorded reads and monthly volumes.
+    pub usage: Option<Arc<usage::UsageService>>,
     /// Recording and alerting rules.
     pub rules: Option<RuleServices>,
     /// Notifies receivers of alerts.

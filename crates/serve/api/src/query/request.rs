@@ -5,7 +5,7 @@ use crate::error::{HttpError, HttpResult};
 use crate::missing_data::MissingData;
 use crate::params::Params;
 use crate::query::resources::QueryResources;
-use crate::query::{json_response, limits, reply};
+use crate::query::{json_response, limits, reader, reply};
 use crate::slow_queries::QueryTimer;
 use crate::tenant::Tenants;
 use axum::extract::{FromRequest, FromRequestParts as _, OriginalUri, Request};
@@ -48,6 +48,8 @@ pub struct QueryRequest {
     /// Reasons why data may be missing in what was read from [`QueryRequest::store`]. The request fails unless its handler tells
     /// them.
     pub missing: MissingData,
+    /// The kind of reader in usage reports; `None` if the request does not count as a read.
+    reader: Option<usage::Reader>,
     /// Notes the query when it ends, if it was slow.
     _timer: QueryTimer,
 }
@@ -92,6 +94,7 @@ impl FromRequest<Context> for QueryRequest {
         let tenants = Tenants::from_request_parts(&mut parts, context).await?;
         let Ok(missing) = MissingData::from_request_parts(&mut parts, context).await;
         let headers = parts.headers.clone();
+        let reader = reader::of_request(parts.uri.path(), &headers);
         let resources = parts.extensions.remove().unwrap_or_else(|| {
             let limits = limits::strictest(context.limits(), &tenants);
             QueryResources::unqueued(context, &limits, &tenants.to_string())
@@ -118,6 +121,7 @@ impl FromRequest<Context> for QueryRequest {
             now_ns,
             resources,
             missing,
+            reader,
             _timer: timer,
         })
     }
@@ -155,7 +159,10 @@ impl QueryRequest {
 
     /// Joins the views that `under` makes for the policies of the tenants.
     pub(super) fn view(&self, under: &dyn Fn(&Policy) -> Arc<dyn Select>) -> Arc<dyn Select> {
-        let of_tenant = |tenant: &Tenant| under(self.tenants.policy(tenant));
+        let of_tenant = |tenant: &Tenant| {
+            let policy = self.tenants.policy(tenant);
+            reader::recording(&self.context, under(policy), self.reader, policy)
+        };
         let view = match self.tenants.all() {
             [tenant] => of_tenant(tenant),
             all => {

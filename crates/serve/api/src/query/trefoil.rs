@@ -14,3 +14,4 @@ pub mod marks;
 pub mod service_map;
 pub mod slow_queries;
 pub mod start;
+pub mod usage;

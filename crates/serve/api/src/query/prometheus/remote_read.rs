@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::query::prometheus::stored_series::{SeriesByLabels, StoredSeries, select};
+use crate::query::reader;
 use crate::query::resources::QueryResources;
 use crate::tenant::Tenants;
 use axum::Extension;
@@ -36,11 +37,18 @@ pub async fn read(
     request: Request,
 ) -> HttpResult {
     let tenant = tenants.single()?;
+    let (policy, reader) =
+        (tenants.policy(tenant), reader::of_request(request.uri().path(), request.headers()));
     let body = to_bytes(request.into_body(), REQUEST_BYTES_MAX).await;
     let body = body.map_err(|error| HttpError::bad_request(format!("cannot read the request: {error}")))?;
     let request = decode(&body).map_err(|error| HttpError::bad_request(error.to_string()))?;
     let store = resources.in_turns(
-        &context.stores().metrics.select(tenants.policy(tenant), &resources.pool),
+        &reader::recording(
+            &context,
+            context.stores().metrics.select(policy, &resources.pool),
+            reader,
+            policy,
+        ),
         context.clock().now_ns(),
         model::Completeness::REQUIRED,
     );

@@ -45,6 +45,8 @@ const FAILING: &[&str] = &[
     "/api/v1/read",
     "/user_stats",
     "/all_user_stats",
+    "/usage/csv",
+    "/usage/metrics",
     "/noise",
     "/noise/replay",
     "/notifications",

@@ -95,6 +95,16 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
         services.deletes = Some(Arc::new(deletes));
         let detail = fleet::detail::DetailRequests::new(documents(), clock.clone(), quotas.clone());
         services.detail = Some(Arc::new(detail));
+        services.usage = Some(Arc::new(usage::UsageService::new(usage::UsageParts {
+            stores: PerSignal::new(|_| -> Arc<dyn Select> { outage.clone() }),
+            documents: documents(),
+            limits: model::Limits::default().fixed(),
+            memory: base::ByteBudget::unbounded("usage"),
+            pool: Pool::inline(),
+            clock: clock.clone(),
+            records_reads: true,
+            tenants: Box::new(std::collections::BTreeSet::new),
+        })));
         services.incidents.encoder = Some(|_, _, _, _| Ok("block".into()));
     })
 }

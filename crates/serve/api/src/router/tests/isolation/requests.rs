@@ -60,6 +60,8 @@ const PARAMS: &[(&str, &[&str])] = &[
     ("/api/v2/traceMany", &["traceIds={id}"]),
     ("/api/v2/spans", &["serviceName=web"]),
     ("/incident", &["keep_secrets=true&since=10m", "service=web&since=10m"]),
+    ("/usage/", &["", "by=metric"]),
+    ("/usage", &["", "by=metric", "by=pattern", "signal=traces", "service=bank"]),
     ("/findings", &["since=8m"]),
     ("/errors", &["", "search=first.test"]),
     ("/targets", &["", "search=bank", "search=k1", "limit=2"]),

@@ -1,0 +1,53 @@
+//! Recording of usage in this process.
+
+use crate::stores::Stores;
+use anyhow::{Result, ensure};
+use api::context::Core;
+use base::unit::SECOND_NS;
+use bucket::{Bucket, Documents};
+use model::Signal;
+use std::sync::Arc;
+use store::Maintains;
+use usage::{UsageParts, UsageService};
+
+/// Starts to save reads, and the monthly volumes of the signals that this node maintains.
+///
+/// # Errors
+/// An interval that is too short.
+pub fn start(
+    core: &Core,
+    stores: &Stores,
+    bucket: &Bucket,
+    maintains: Maintains,
+) -> Result<Arc<UsageService>> {
+    let (interval, stores) = (core.config.trefoil.usage_save_interval, stores.shared());
+    ensure!(interval.ns() >= SECOND_NS, "trefoil.usage_save_interval is {interval}; set it to at least 1s");
+    let service = Arc::new(UsageService::new(UsageParts {
+        stores: core.stores.as_ref().map(|store| store.select.clone()),
+        documents: Documents::unwatched(bucket.with_prefix("usage")?),
+        limits: core.limits.clone(),
+        memory: core.query_memory.clone(),
+        pool: core.pool.clone(),
+        clock: core.clock.clone(),
+        records_reads: core.config.trefoil.usage_record_reads,
+        tenants: Box::new(move || {
+            stores.values().iter().flat_map(|store| store.tenants_with_blocks()).collect()
+        }),
+    }));
+    let (for_reads, for_ledger) = (service.clone(), service.clone());
+    task::spawn_restarting("usage_reads", move || for_reads.clone().keep_reads(interval.duration()));
+    task::spawn_restarting("usage_ledger", move || {
+        let (service, maintains) = (for_ledger.clone(), maintains.clone());
+        async move {
+            loop {
+                tokio::time::sleep(interval.duration()).await;
+                for signal in Signal::ALL {
+                    if maintains(signal) {
+                        service.update_ledger(signal).await;
+                    }
+                }
+            }
+        }
+    });
+    Ok(service)
+}

@@ -1,0 +1,58 @@
+//! Reads and writes the documents of this crate as JSON (`docs/format/document.md`).
+
+use base::{Error, Pool, Result};
+use bucket::Documents;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// Documents that may be too large to parse on a thread that serves connections.
+#[derive(Clone)]
+pub struct JsonDocuments {
+    pub documents: Documents,
+    pub pool: Pool,
+}
+
+impl JsonDocuments {
+    /// Returns the version and the content; 0 and the default for a document that does not exist.
+    pub async fn read<T: DeserializeOwned + Default + Send + 'static>(&self, name: &str) -> Result<(u64, T)> {
+        let Some(document) = self.documents.read(name).await? else { return Ok((0, T::default())) };
+        match self.pool.run(move || serde_json::from_slice(&document.content)).await? {
+            Ok(content) => Ok((document.version, content)),
+            Err(error) => Err(Error::corrupt(format!("the document usage/{name} cannot be read: {error}"))),
+        }
+    }
+
+    /// Returns `false` if another writer has replaced `version`.
+    pub async fn replace(
+        &self,
+        name: &str,
+        version: u64,
+        content: impl Serialize + Send + 'static,
+    ) -> Result<bool> {
+        let bytes = self.pool.run(move || serde_json::to_vec(&content)).await?;
+        let bytes =
+            bytes.map_err(|error| Error::bug("usage cannot be written as JSON").with_source(error))?;
+        self.documents.replace(name, version, &bytes).await
+    }
+}
+
+/// Stores a map whose keys are no strings as a list of pairs.
+pub mod pairs {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+    use std::collections::BTreeMap;
+
+    pub fn serialize<S: Serializer>(
+        map: &BTreeMap<impl Serialize, impl Serialize>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        to.collect_seq(map)
+    }
+
+    pub fn deserialize<'de, K: Deserialize<'de> + Ord, V: Deserialize<'de>, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<BTreeMap<K, V>, D::Error> {
+        let mut map = BTreeMap::new();
+        map.extend(Vec::<(K, V)>::deserialize(from)?);
+        Ok(map)
+    }
+}

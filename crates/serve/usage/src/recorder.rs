@@ -1,0 +1,151 @@
+//! Records the selectors of queries in memory, until they are saved.
+
+use crate::attribution::{Condition, names_owner};
+use crate::reads::{ReadLog, Reader, Reads, Selector};
+use base::unit::MS_NS;
+use base::{Clock, Result};
+use futures_util::TryStreamExt as _;
+use model::{
+    BoxFuture, Estimate, MatchOp, Matcher, Predicate, RunStream, Select, Selection, Signal, StreamQuery,
+    StreamStats, Tenant,
+};
+use parking_lot::Mutex;
+use policy::Policy;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Most memory for the unsaved reads of all tenants. A save begins at half of it.
+const UNSAVED_BYTES_MAX: usize = 32 << 20;
+
+/// Approximate memory of a tenant's log without its selectors.
+const TENANT_BYTES: usize = 1500;
+
+/// Limits on the matchers of a selector. A read counts as if it did not have longer or further matchers.
+const MATCHER_BYTES_MAX: usize = 16 << 10;
+const MATCHERS_MAX: usize = 32;
+
+/// The reads of this process that are not in the bucket yet.
+pub struct Recorder {
+    clock: Clock,
+    pub(crate) unsaved: Mutex<UnsavedReads>,
+    pub(crate) half_full: tokio::sync::Notify,
+}
+
+#[derive(Default)]
+pub struct UnsavedReads {
+    pub logs: BTreeMap<Tenant, ReadLog>,
+    /// Time after the last read for which there was no memory.
+    pub lost_until_ms: i64,
+    held_bytes: usize,
+}
+
+impl UnsavedReads {
+    pub fn change(&mut self, tenant: &Tenant, change: impl FnOnce(&mut ReadLog)) {
+        let log = self.logs.entry(tenant.clone()).or_default();
+        self.held_bytes -= log.held_bytes;
+        change(log);
+        self.held_bytes += log.held_bytes;
+        if log.selectors.is_empty() {
+            self.logs.remove(tenant);
+        }
+    }
+}
+
+impl Recorder {
+    pub(crate) fn new(clock: Clock) -> Self {
+        Self { clock, unsaved: Mutex::default(), half_full: tokio::sync::Notify::new() }
+    }
+
+    /// Returns a view of `store` that records its selections as reads of `reader`. `store` must already apply `policy`.
+    pub fn wrap(
+        self: &Arc<Self>,
+        store: Arc<dyn Select>,
+        reader: Reader,
+        policy: &Policy,
+    ) -> Arc<dyn Select> {
+        Arc::new(RecordingSelect { store, recorder: self.clone(), reader, policy: policy.clone() })
+    }
+
+    pub(crate) fn record(&self, tenant: &Tenant, selector: Selector, reader: Reader) {
+        let (now_ms, mut unsaved) = (self.clock.now_ns() / MS_NS, self.unsaved.lock());
+        let held_bytes = unsaved.held_bytes + unsaved.logs.len() * TENANT_BYTES;
+        if held_bytes > UNSAVED_BYTES_MAX / 2 {
+            self.half_full.notify_waiters();
+        }
+        if held_bytes > UNSAVED_BYTES_MAX {
+            unsaved.lost_until_ms = now_ms + 1;
+            return;
+        }
+        unsaved.change(tenant, |log| {
+            log.add(selector, Reads::one(reader, now_ms));
+            log.trim(ReadLog::BYTES_MAX);
+        });
+    }
+}
+
+/// Whether `matcher` asks for particular values, unlike `=~".+"` and all exclusions.
+fn is_specific(matcher: &Matcher) -> bool {
+    match matcher.op {
+        MatchOp::Equal => !matcher.value.is_empty(),
+        // An expression that accepts two unrelated words is meant to accept any.
+        MatchOp::Regex => {
+            !matcher.value.is_empty() && !["qzjx_0", "wvky_9"].iter().all(|word| matcher.matches(word))
+        }
+        MatchOp::NotEqual | MatchOp::NotRegex => false,
+    }
+}
+
+/// See [`Recorder::wrap`]. Lists of streams and labels are no reads.
+#[derive(Clone)]
+struct RecordingSelect {
+    store: Arc<dyn Select>,
+    recorder: Arc<Recorder>,
+    reader: Reader,
+    policy: Policy,
+}
+
+impl RecordingSelect {
+    fn record<'a>(&self, tenant: &Tenant, signal: Signal, conditions: impl Iterator<Item = Condition<'a>>) {
+        let short = conditions.filter(|[name, _, value]| name.len() + value.len() <= MATCHER_BYTES_MAX);
+        let matchers = short.take(MATCHERS_MAX).map(|condition| condition.map(str::to_owned)).collect();
+        let selector = Selector { signal, matchers, policy: self.policy.selectors().to_vec() };
+        self.recorder.record(tenant, selector, self.reader);
+    }
+}
+
+impl Select for RecordingSelect {
+    fn select(&self, selection: Selection) -> RunStream {
+        let signal = selection.signal;
+        if selection.matchers.iter().any(is_specific) {
+            let conditions =
+                selection.matchers.iter().map(|one| [one.name.as_str(), one.op.text(), &one.value]);
+            self.record(&selection.tenant, signal, conditions);
+        } else if let [Predicate::Key(_)] = selection.predicates[..] {
+            // A trace is opened without a selector, so its spans tell which services were read.
+            let (view, tenant) = (self.clone(), selection.tenant.clone());
+            return Box::pin(self.store.select(selection).inspect_ok(move |run| {
+                let mut owners = run.stream.labels.iter().filter(|(name, _)| names_owner(name)).peekable();
+                if owners.peek().is_some() {
+                    view.record(&tenant, signal, owners.map(|(name, value)| [name, "=", value]));
+                }
+            }));
+        }
+        self.store.select(selection)
+    }
+
+    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        self.store.streams(query)
+    }
+
+    fn label_names(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
+        self.store.label_names(query)
+    }
+
+    fn label_values(&self, query: StreamQuery, name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
+        self.store.label_values(query, name)
+    }
+
+    fn estimate(&self, selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
+        self.store.estimate(selection)
+    }
+}

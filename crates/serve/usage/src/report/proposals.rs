@@ -1,0 +1,131 @@
+//! Proposes a shorter retention and an ingest rule for the data of a row.
+
+use super::Row;
+use super::tally::Tally;
+use crate::source::Source;
+use base::unit::DAY_NS;
+use model::labels::GoQuoted;
+use model::limits::StreamRetention;
+use model::{Labels, RowSelector, Signal};
+use query::parse_row_selector;
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
+/// Proposed periods. The longest one below the current period is chosen.
+const PERIOD_DAYS: [i64; 3] = [7, 3, 1];
+
+/// Share of lines and spans that a proposed rule keeps.
+const SAMPLE_RATE: f64 = 0.1;
+
+/// A row that needs more selectors gets no proposals.
+const SELECTORS_MAX: usize = 16;
+
+/// Each list has an entry for each selector of the row, or none.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Proposals {
+    /// Entries of `retention_stream`.
+    pub retention: Vec<Value>,
+    pub ingest_rules: Vec<Value>,
+}
+
+/// Adds queries and proposals to the rows that have a name.
+pub fn add(tally: &Tally, rows: &mut [Row]) {
+    let (source, signal) = (&tally.source, tally.source.signal);
+    let parsed = |rule: StreamRetention| Some((parse_row_selector(signal, &rule.selector).ok()?, rule));
+    let rules: Vec<_> = signal.stream_retention(&source.limits).into_iter().filter_map(parsed).collect();
+    let is_masked = |text: &str| !source.policy.hidden().is_empty() && text.contains(hidden_fields::MASK);
+    let mut texts = HashMap::new();
+    for row in rows.iter_mut().filter(|row| !row.name.is_empty()) {
+        let selectors: &Vec<String> = texts
+            .entry(row.group)
+            .or_insert_with(|| tally.selectors(row.group).iter().map(|one| print(signal, one)).collect());
+        if selectors.len() > SELECTORS_MAX
+            || selectors.iter().any(|text| parse_row_selector(signal, text).is_err())
+        {
+            continue;
+        }
+        let filter = row.service.as_ref().map(|_| line_filter(&row.name)).unwrap_or_default();
+        row.queries = selectors.iter().map(|selector| format!("{selector}{filter}")).collect();
+        // Rules see the real values, so a masked one would select nothing.
+        if is_masked(&row.name) || selectors.iter().any(|text| is_masked(text)) {
+            continue;
+        }
+        row.proposals.ingest_rules =
+            row.queries.iter().map(|query| ingest_rule(signal, row, query)).collect();
+        if row.service.is_none()
+            && let Some((priority, days)) =
+                shorter_retention(source, &rules, &tally.groups[row.group].streams)
+        {
+            let period = format!("{days}d");
+            let entry =
+                |text| json!({"signal": signal, "selector": text, "priority": priority, "period": period});
+            row.proposals.retention = selectors.iter().map(entry).collect();
+        }
+    }
+}
+
+/// Writes a selector in the query language of `signal`.
+fn print(signal: Signal, conditions: &[[String; 3]]) -> String {
+    let condition = |[name, operator, value]: &[String; 3]| match signal {
+        Signal::Span => format!("{name} {operator} {}", GoQuoted(value)),
+        _ if policy::label_name(name) == *name => format!("{name}{operator}{}", GoQuoted(value)),
+        _ => format!("{}{operator}{}", GoQuoted(name), GoQuoted(value)),
+    };
+    let conditions: Vec<String> = conditions.iter().map(condition).collect();
+    match signal {
+        Signal::Span => format!("{{ {} }}", conditions.join(" && ")),
+        _ => format!("{{{}}}", conditions.join(", ")),
+    }
+}
+
+/// A placeholder of a pattern stands for one word. In LogQL's `|>` it stands for any text, which would drop other lines too.
+fn line_filter(pattern: &str) -> String {
+    let literals: Vec<String> = pattern.split("<_>").map(regex_syntax::escape).collect();
+    let expression = format!("^{}$", literals.join(r"\S+"));
+    match expression.contains(|c: char| c == '`' || c.is_control()) {
+        true => format!(" |~ {}", GoQuoted(&expression)),
+        false => format!(" |~ `{expression}`"),
+    }
+}
+
+/// Metrics and patterns are dropped. The lines and spans of a whole service or team are sampled.
+fn ingest_rule(signal: Signal, row: &Row, selector: &str) -> Value {
+    let drops = signal == Signal::Sample || row.service.is_some();
+    let (action, subject) =
+        (if drops { "drop" } else { "sample" }, row.service.as_ref().unwrap_or(&row.name));
+    let subject = subject.replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
+    let name =
+        format!("{action}-{subject:.48}-{:06x}", model::stream::fingerprint(selector.as_bytes()) >> 40);
+    let mut rule = json!({"name": name, "signal": signal, "selector": selector, "action": action});
+    if !drops {
+        rule["rate"] = SAMPLE_RATE.into();
+    }
+    rule
+}
+
+/// Returns the priority and the days of a rule that replaces the one for all of `streams`, or else the default. Exceptions for
+/// some of the streams, such as an audit log, keep their precedence.
+fn shorter_retention(
+    source: &Source,
+    rules: &[(RowSelector, StreamRetention)],
+    streams: &[Labels],
+) -> Option<(i64, i64)> {
+    let covering = rules.iter().filter(|(selector, _)| {
+        selector.rows.is_empty() && streams.iter().all(|labels| selector.matches_stream(labels.as_ref()))
+    });
+    let (priority, period) =
+        match covering.map(|(_, rule)| rule).min_by_key(|rule| (Reverse(rule.priority), rule.period)) {
+            // Somebody has decided to keep these streams forever.
+            Some(rule) if rule.period.is_zero() => return None,
+            // Among equal priorities the shorter period wins.
+            Some(rule) => (rule.priority, rule.period),
+            None => {
+                let lowest = rules.iter().map(|(_, rule)| rule.priority.saturating_sub(1)).fold(0, i64::min);
+                (lowest, source.signal.retention_period(&source.limits))
+            }
+        };
+    Some((priority, PERIOD_DAYS.into_iter().find(|days| period.is_zero() || days * DAY_NS < period.ns())?))
+}

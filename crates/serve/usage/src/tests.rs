@@ -1,0 +1,275 @@
+use super::*;
+use crate::ledger::{Month, MonthTotals};
+use crate::report::{Report, ReportRequest, report};
+use base::unit::{DAY_NS, HOUR_NS, MS_NS, Period, SECOND_NS};
+use base::{ByteBudget, Clock, Pool};
+use bucket::{Bucket, Documents};
+use model::limits::StreamRetention;
+use model::memory_store::MemoryStore;
+use model::{
+    Append as _, BatchBuilder, Labels, LabelsRef, Limits, PerSignal, RowRef, RunStats, Select, Selection,
+    Signal, Tenant, TimeRange,
+};
+use policy::{HiddenFields, Policy};
+use std::sync::Arc;
+
+/// 2025-03-01T00:00:00Z.
+const MARCH_NS: i64 = 1_740_787_200 * SECOND_NS;
+
+pub struct Random(pub u64);
+
+impl Random {
+    pub fn below(&mut self, end: usize) -> usize {
+        self.0 = model::stream::fingerprint(&self.0.to_le_bytes());
+        self.0 as usize % end
+    }
+}
+
+struct Fixture {
+    store: Arc<MemoryStore>,
+    bucket: Bucket,
+    clock: Clock,
+    limits: Limits,
+}
+
+impl Fixture {
+    fn new() -> Self {
+        let (store, clock) = (Arc::new(MemoryStore::new()), Clock::manual(MARCH_NS));
+        Self { store, bucket: Bucket::memory(), clock, limits: Limits::default() }
+    }
+
+    fn node(&self, records_reads: bool) -> UsageService {
+        UsageService::new(UsageParts {
+            stores: PerSignal::new(|_| -> Arc<dyn Select> { self.store.clone() }),
+            documents: Documents::unwatched(self.bucket.clone()),
+            limits: self.limits.clone().fixed(),
+            memory: ByteBudget::unbounded("test"),
+            pool: Pool::inline(),
+            clock: self.clock.clone(),
+            records_reads,
+            tenants: Box::new(|| [Tenant::single()].into()),
+        })
+    }
+
+    fn source(&self, selectors: &[&str]) -> Source {
+        let selectors: Vec<String> = selectors.iter().map(|text| (*text).to_owned()).collect();
+        let policy = Policy::new(&selectors, HiddenFields::default()).unwrap();
+        Source {
+            store: policy.restrict(self.store.clone(), Pool::inline()),
+            policy,
+            tenant: Tenant::single(),
+            signal: Signal::Line,
+            limits: Arc::new(self.limits.clone()),
+            memory: ByteBudget::unbounded("test"),
+            pool: Pool::inline(),
+            now_ns: self.clock.now_ns(),
+        }
+    }
+
+    async fn push(&self, labels: &[(&str, &str)], lines: &[(i64, String)]) {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+        let rows = lines.iter().map(|(ts_ns, text)| RowRef {
+            ts_ns: *ts_ns,
+            body: text.as_bytes(),
+            metadata: LabelsRef::EMPTY,
+        });
+        batch.add_rows(Labels::from_pairs(labels.iter().copied()).as_ref(), rows);
+        self.store.append(batch.build()).await.unwrap();
+    }
+
+    fn read(&self, node: &UsageService, tenant: &str, selector: &str) {
+        let all = Selection::new(
+            Tenant::new(tenant).unwrap(),
+            Signal::Line,
+            TimeRange::ALL,
+            ByteBudget::unbounded("test"),
+        );
+        let store = node.recorder().unwrap().wrap(self.store.clone(), Reader::Query, &Policy::unrestricted());
+        drop(store.select(Selection { matchers: query::promql::parse_selector(selector).unwrap(), ..all }));
+    }
+
+    /// Reports the first day of March.
+    async fn report(&self, by: Dimension) -> Report {
+        let request = ReportRequest::new(by, TimeRange::new(MARCH_NS, MARCH_NS + DAY_NS), None);
+        report(self.source(&[]), ReportRequest { is_detailed: true, ..request }).await.unwrap()
+    }
+
+    async fn csv(&self, month: &str, selectors: &[&str]) -> Vec<String> {
+        let (node, month) = (self.node(true), Month::parse(month).unwrap());
+        let text =
+            ledger::csv(Some(node.ledger()), vec![self.source(selectors)], &month, Dimension::Team).await;
+        text.unwrap().lines().skip(1).map(str::to_owned).collect()
+    }
+}
+
+#[test]
+fn the_parts_of_a_run_add_up() {
+    for (min_ns, max_ns) in [(5, 5), (0, 9), (3, 1000), (i64::MIN, i64::MAX - 1)] {
+        let (run, mut sum) = (RunStats { min_ns, max_ns, rows: 7, bytes: u64::MAX }, Volume::default());
+        for ends in [i64::MIN, 4, 5, 6, 500, i64::MAX].windows(2) {
+            sum.add(Volume::of_run(&run, TimeRange::new(ends[0], ends[1])));
+        }
+        assert_eq!((sum.rows, sum.bytes), (run.rows, run.bytes));
+    }
+}
+
+#[tokio::test]
+async fn a_report_equals_a_count_of_the_lines() {
+    let (fixture, mut random) = (Fixture::new(), Random(1));
+    let (names, mut expected) = (["a", "b", "c"], [[Volume::default(); 96]; 3]);
+    for pod in 0..300 {
+        let (service, hour, rows, bytes) =
+            (random.below(3), random.below(96), 1 + random.below(5), random.below(50));
+        let line = |at| (MARCH_NS + (hour as i64 - 48) * HOUR_NS + at as i64, "x".repeat(bytes));
+        let labels = [(["app", "job"][pod % 2], names[service]), ("pod", &pod.to_string())];
+        fixture.push(&labels, &Vec::from_iter((0..rows).map(line))).await;
+        expected[service][hour].add(Volume { bytes: (rows * bytes) as u64, rows: rows as u64, series: 1 });
+    }
+    let report = fixture.report(Dimension::Service).await;
+    for (name, hours) in names.iter().zip(expected) {
+        let row = report.rows.iter().find(|row| row.name == *name).unwrap();
+        let mut days = [Volume::default(); 4];
+        (0..96).for_each(|hour| days[hour / 24].add(hours[hour]));
+        assert_eq!([row.previous, row.volume], days[1..3]);
+        assert_eq!(row.points, hours.map(|hour| hour.bytes)[48..72]);
+        assert_eq!(row.queries.len(), 2);
+    }
+}
+
+#[tokio::test]
+async fn patterns_are_within_a_tenth_of_their_real_bytes() {
+    let (fixture, mut random) = (Fixture::new(), Random(1));
+    let line = |at: i64| match random.below(3) {
+        0 => (MARCH_NS + at * 9 * SECOND_NS, format!("order {at:04} was paid with the usual card")),
+        _ => (MARCH_NS + at * 9 * SECOND_NS, format!("GET /health {at:04}")),
+    };
+    let lines: Vec<_> = (0..9600).map(line).collect();
+    fixture.push(&[("service_name", "shop")], &lines).await;
+    let rows = fixture.report(Dimension::Pattern).await.rows;
+    assert_eq!(rows.len(), 2);
+    assert_eq!(rows[1].queries, [r#"{service_name="shop"} |~ `^GET /health \S+$`"#]);
+    for row in rows {
+        let real: usize =
+            lines.iter().filter(|(_, text)| text[..3] == row.name[..3]).map(|(_, text)| text.len()).sum();
+        assert!(row.volume.bytes.abs_diff(real as u64) < real as u64 / 10, "{real}: {row:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_proposed_retention_is_shorter_and_spares_exceptions() {
+    let mut fixture = Fixture::new();
+    for kind in ["audit", "web"] {
+        fixture.push(&[("service_name", "shop"), ("kind", kind)], &[(MARCH_NS, "a".into())]).await;
+    }
+    for (selector, priority, days, expected) in [
+        (r#"{kind="audit"}"#, 0, 400, Some((-1, "7d"))),
+        (r#"{service_name="shop"}"#, 5, 7, Some((5, "3d"))),
+        (r#"{service_name="shop"}"#, 5, 1, None),
+        (r#"{service_name="shop"}"#, 5, 0, None),
+    ] {
+        let (selector, period) = (selector.to_owned(), Period(days * DAY_NS));
+        fixture.limits.retention_stream =
+            vec![StreamRetention { selector, priority, period, signal: "logs".into() }];
+        let report = fixture.report(Dimension::Service).await;
+        let entry = report.rows[0].proposals.retention.first();
+        assert_eq!(
+            entry.map(|one| (one["priority"].as_i64().unwrap(), one["period"].as_str().unwrap())),
+            expected
+        );
+    }
+}
+
+#[tokio::test]
+async fn months_count_each_line_once_and_outlive_it() {
+    let mut fixture = Fixture::new();
+    fixture.limits.retention_period = Period(3 * DAY_NS);
+    let nodes = [fixture.node(true), fixture.node(true)];
+    for turn in 0..35 * 3 {
+        for team in ["a", "b"] {
+            fixture
+                .push(&[("team", team), ("pod", &turn.to_string())], &[(fixture.clock.now_ns(), "ab".into())])
+                .await;
+        }
+        nodes[turn % 2].update_ledger(Signal::Line).await;
+        fixture.clock.advance(8 * HOUR_NS);
+    }
+    let april = r#"2025-04,logs,"a",24,12,3,2025-04-01T00:00:00Z,2025-04-05T00:00:00Z"#;
+    assert_eq!(fixture.csv("2025-04", &[]).await[0], april);
+    fixture.store = Arc::new(MemoryStore::new());
+    let march = ["a", "b"]
+        .map(|team| format!("2025-03,logs,\"{team}\",186,93,3,2025-03-01T00:00:00Z,2025-04-01T00:00:00Z"));
+    assert_eq!(fixture.csv("2025-03", &[]).await, march);
+    for selector in [r#"{team="a"}"#, r#"{team!="b"}"#, r#"{team=~"a|c", namespace!="x"}"#] {
+        assert_eq!(fixture.csv("2025-03", &[selector]).await, march[..1]);
+    }
+    let unknown = r#"2025-03,logs,"",0,0,0,2025-04-01T00:00:00Z,2025-04-01T00:00:00Z"#;
+    assert_eq!(fixture.csv("2025-03", &[r#"{pod!="1"}"#]).await, [unknown]);
+}
+
+#[tokio::test]
+async fn too_many_groups_merge_without_changing_the_sums_of_teams() {
+    let fixture = Fixture::new();
+    for app in 0..100 {
+        fixture
+            .push(&[("team", ["a", "b"][app % 2]), ("app", &app.to_string())], &[(MARCH_NS, "a".into())])
+            .await;
+    }
+    let (source, day) = (fixture.source(&[]), TimeRange::new(MARCH_NS, MARCH_NS + DAY_NS));
+    let mut totals = MonthTotals::default().extend(&source, day).await.unwrap();
+    totals.trim(2000);
+    let of_team = totals.groups.iter().filter(|(group, _)| group.names[0] == "a");
+    assert_eq!((totals.groups.len() < 10, of_team.map(|(_, volume)| volume.rows).sum::<u64>()), (true, 50));
+    assert_eq!(
+        totals.restrict(&fixture.source(&[r#"{app!="1"}"#]).policy, Signal::Line).unwrap().until_ns,
+        0
+    );
+}
+
+#[tokio::test]
+async fn names_never_become_formulas() {
+    for (name, cell) in
+        [("=1+1", "'=1+1"), ("\t@a", " '@a"), ("a-b;-1", "a-b;'-1"), ("a\",\r\nb", "a\"\",  b")]
+    {
+        let fixture = Fixture::new();
+        fixture.push(&[("team", name)], &[(MARCH_NS - 1, "a".into())]).await;
+        let lines = fixture.csv("2025-02", &[]).await;
+        assert!(lines[0].starts_with(&format!("2025-02,logs,\"{cell}\",1,1,1,")), "{lines:?}");
+    }
+}
+
+#[tokio::test]
+async fn reads_of_nodes_add_up_and_a_pause_restarts_the_period() {
+    let (fixture, tenant) = (Fixture::new(), Tenant::single());
+    for node in [fixture.node(true), fixture.node(true)] {
+        fixture.read(&node, "fake", r#"{app="a"}"#);
+        fixture.read(&node, "fake", r#"{app=~"[a-z].*", job!="a"}"#);
+        fixture.read(&node, "nobody", r#"{app="a"}"#);
+        node.save_reads().await;
+        node.save_reads().await;
+    }
+    assert!(fixture.bucket.list("nobody").await.unwrap().is_empty());
+    fixture.clock.advance(DAY_NS);
+    for since_ns in [MARCH_NS, MARCH_NS + DAY_NS] {
+        let log = fixture.node(true).reads(&tenant).await.unwrap().unwrap();
+        assert_eq!(Vec::from_iter(log.selectors.values().map(|reads| reads.count)), [2]);
+        assert_eq!(log.since_ms, since_ns / MS_NS);
+        fixture.node(false).shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn reads_beyond_the_memory_restart_the_period() {
+    let fixture = Fixture::new();
+    let node = fixture.node(true);
+    fixture.clock.advance(DAY_NS);
+    (0..20_000).for_each(|tenant| fixture.read(&node, &tenant.to_string(), r#"{app="a"}"#));
+    assert!(node.recorder().unwrap().unsaved.lock().logs.len() < 20_000);
+    assert!(node.reads(&Tenant::single()).await.unwrap().unwrap().since_ms > fixture.clock.now_ns() / MS_NS);
+}
+
+#[test]
+fn golden_documents_stay_readable() {
+    let (reads, month) = (include_str!("golden/reads.json"), include_str!("golden/month.json"));
+    assert_eq!(serde_json::to_string(&serde_json::from_str::<ReadLog>(reads).unwrap()).unwrap(), reads);
+    assert_eq!(serde_json::to_string(&serde_json::from_str::<MonthTotals>(month).unwrap()).unwrap(), month);
+}
