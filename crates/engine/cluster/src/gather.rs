@@ -16,6 +16,7 @@
 //! that give no answer; otherwise the query gets a warning with their names. The same holds for catalogue entries (`entries`).
 
 mod block_caches;
+mod copied_streams;
 mod count;
 mod entries;
 mod follow;
@@ -163,7 +164,7 @@ impl Peers for Gatherer {
 
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>> {
         Box::pin(async move {
-            let mut found = PeerStreams::default();
+            let (mut found, mut copies) = (PeerStreams::default(), copied_streams::CopiedStreams::default());
             let Some(mut peer_query) = self.peer_query(local.clone(), query.range, &query.completeness)?
             else {
                 if local.logs().catalogue_entry == UNCONFIRMED_ENTRY {
@@ -177,13 +178,18 @@ impl Peers for Gatherer {
                     join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;
                 for (target, answer) in targets.iter().zip(answers) {
                     let answer = peer_query.accept(target, answer, |streams| &streams.logs)?;
-                    found.streams.extend(answer.into_iter().flat_map(|answer| answer.streams));
+                    let streams = answer.map(|answer| answer.streams).unwrap_or_default();
+                    match target.source {
+                        model::RecentSource::Own => found.streams.extend(streams),
+                        model::RecentSource::Copies(_) => copies.add(streams),
+                    }
                 }
                 targets = peer_query.next_targets();
             }
             if let Some(warning) = peer_query.warning(&query.tenant, query.range) {
                 query.completeness.report_missing(warning)?;
             }
+            found.streams.extend(copies.0);
             (found.catalogue_entry, found.newer_entries) = peer_query.catalogue_entry();
             Ok(found)
         })

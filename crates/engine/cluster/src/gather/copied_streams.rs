@@ -1,0 +1,40 @@
+//! Merges the statistics that several nodes report for their copies of the same logs.
+
+use model::{RunStats, Stream};
+use std::collections::HashMap;
+use std::sync::Arc;
+
+/// Streams whose rows count once. Statistics cannot tell which rows two copies share, so the copy with the most rows counts, and the
+/// others add only the times that it lacks.
+#[derive(Default)]
+pub struct CopiedStreams(pub HashMap<Arc<Stream>, Vec<RunStats>>);
+
+impl CopiedStreams {
+    /// Adds the answer of one node, which has a stream once for each of its heads.
+    pub fn add(&mut self, answer: Vec<(Arc<Stream>, Vec<RunStats>)>) {
+        let mut of_node = Self::default();
+        for (stream, runs) in answer {
+            of_node.0.entry(stream).or_default().extend(runs);
+        }
+        let rows = |runs: &[RunStats]| runs.iter().map(|run| run.rows).sum::<u64>();
+        for (stream, mut others) in of_node.0 {
+            let kept = self.0.entry(stream).or_default();
+            if rows(&others) > rows(kept) {
+                std::mem::swap(kept, &mut others);
+            }
+            others.retain(|other| !kept.contains(other));
+            for other in others {
+                match kept.iter_mut().find(|run| run.min_ns <= other.max_ns && other.min_ns <= run.max_ns) {
+                    Some(run) => {
+                        (run.min_ns, run.max_ns) =
+                            (run.min_ns.min(other.min_ns), run.max_ns.max(other.max_ns))
+                    }
+                    None => kept.push(other),
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
