@@ -3,6 +3,7 @@
 mod alerts;
 mod disk_watch;
 mod http;
+mod ingest_rule_peers;
 mod rules;
 mod service_graph;
 mod shared_limits;

@@ -29,6 +29,7 @@ mod services;
 mod slos;
 mod stop_signal;
 mod storage;
+mod stored_ingest_rules;
 mod stores;
 mod usage_records;
 

@@ -25,7 +25,6 @@ use dashboards::DashboardStore;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
 use ingest::samples::StoredMetricMetadata;
-use ingest_rules::{HashKey, TenantRules};
 use model::{Tenant, TenantLimits};
 use quota::Quotas;
 use rules::source::RuleFiles;
@@ -124,7 +123,7 @@ pub async fn start(
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let access = open_access(foundation, &core, cluster.clone())?;
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
-    let tenant_rules = Arc::new(TenantRules::new(HashKey::of_config(config), None, registry.clone()));
+    let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(foundation, &core.quotas)?;
     let scraper = scraper::start(&core, stores, tenant_rules.clone())?;
     remote_write::send_metadata(&forwarder, core.admission.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
@@ -138,6 +137,7 @@ pub async fn start(
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
+        ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),
         span_metrics: Some(span_metrics.clone()),
         deletes: Some(deletes),

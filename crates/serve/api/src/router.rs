@@ -32,7 +32,7 @@ use crate::query::tempo::streaming::HttpApi;
 use crate::query::trefoil::{deletes, documents, marks};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
-use crate::rules::{manage, noise, status};
+use crate::rules::{ingest, manage, noise, status};
 use crate::tenant::Audience::{Admins, AnyPolicy};
 use crate::tenant::RequiredPermission;
 use crate::web;
@@ -46,7 +46,7 @@ use http::{Method, StatusCode};
 use methods::{get, get_or_post, on, post};
 use quota::ObjectKind::{
     Acknowledgement, Agent, Alert, AlertmanagerConfig, Calendar, Dashboard, DeleteRequest, Deployment,
-    DetailRequest, Mark, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
+    DetailRequest, IngestRule, Mark, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
 };
 use rules::Origin;
 use table::Table;
@@ -69,6 +69,30 @@ fn push_endpoints() -> Router<Context> {
 /// Events that are stored as log lines.
 fn event_endpoints() -> Table {
     Table::new().route("/trefoil/api/v1/deployments", post(push::deployment::report, Stores(Deployment)))
+}
+
+/// The ingest rules of a tenant.
+fn ingest_rule_endpoints() -> Table {
+    Table::new()
+        .route(
+            "/trefoil/api/v1/ingest_rules",
+            get(ingest::list).and(POST, ingest::add, Stores(IngestRule)).and(
+                PUT,
+                ingest::replace_all,
+                Stores(IngestRule),
+            ),
+        )
+        .route(
+            "/trefoil/api/v1/ingest_rules/{name}",
+            on(PUT, ingest::set, Stores(IngestRule)).and(DELETE, ingest::remove, Removes(IngestRule)),
+        )
+}
+
+/// The preview of ingest rules. It waits in the query queue of a ruler, because only rulers need to have the rule files.
+fn ingest_preview() -> Table {
+    Table::new()
+        .route("/trefoil/api/v1/ingest_preview", post(ingest::preview, Tries(Permission::Read)))
+        .admit(AnyPolicy)
 }
 
 /// Loki's queries. They wait in the query queue.
@@ -598,14 +622,14 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         // One node of a cluster knows all agents of a tenant, the one that notifies its receivers.
         .merge(agent_endpoints())
         .map(|router| router.route_layer(from_fn_with_state(context.clone(), on_owner)));
-    rules.merge(alerts).merge(linked_pages())
+    rules.merge(alerts).merge(linked_pages()).merge(queued(ingest_preview(), queue))
 }
 
 /// The endpoints of the main port besides pushes of rows, and those that call them.
 fn tables(context: &Context) -> (Table, Table) {
     let queue = QueryQueue::new(context);
     let of_role = |role, table: Table| table.map(|router| on_role(context.cluster(), role, router));
-    let endpoints = of_role(Role::Distributor, event_endpoints())
+    let endpoints = of_role(Role::Distributor, event_endpoints().merge(ingest_rule_endpoints()))
         .merge(of_role(Role::Querier, query_endpoints(context, &queue)))
         .merge(of_role(Role::Ruler, ruler_endpoints(context, &queue)))
         .merge(web_endpoints())

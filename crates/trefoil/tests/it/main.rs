@@ -28,6 +28,7 @@ mod detail;
 mod diagnosis;
 mod earlier_release;
 mod incident_file;
+mod ingest_control;
 mod ingest_rule_paths;
 mod ingestion_policies;
 mod joins;

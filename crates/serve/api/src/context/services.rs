@@ -30,6 +30,8 @@ pub struct Services {
     pub usage: Option<Arc<usage::UsageService>>,
     /// Recording and alerting rules.
     pub rules: Option<RuleServices>,
+    /// The ingest rules that tenants manage over the API.
+    pub ingest_rule_store: Option<Arc<ingest_control::IngestRuleStore>>,
     /// Notifies receivers of alerts.
     pub alertmanager: Option<Arc<AlertmanagerService>>,
     /// Fetches the metrics of other programs.

@@ -52,7 +52,12 @@ impl Handler<(), Context> for Endpoint {
                 .audit_kind()
                 .map(|kind| audit_middleware::entry(&parts, &context, kind, effect.permission()));
             let request = Request::from_parts(parts, body);
-            let response = missing_data::answer(request, |request| handler(request, context.clone()));
+            let answer = |request| missing_data::answer(request, |request| handler(request, context.clone()));
+            // A preview that shows stored rows is audited as a query.
+            let response = match effect {
+                Effect::Tries(_) => audit_middleware::read(request, &context, answer),
+                _ => answer(request),
+            };
             let response = Box::pin(async move {
                 let _turn = turn;
                 response.await

@@ -1,0 +1,23 @@
+//! The stored ingest rules in this process.
+
+use crate::services::Foundation;
+use anyhow::Result;
+use base::Clock;
+use ingest_control::IngestRuleStore;
+use ingest_rules::{HashKey, TenantRules};
+use quota::Quotas;
+use std::sync::Arc;
+
+/// Follows the stored rules from now on. Returns their store, and all rules for pushes.
+///
+/// # Errors
+/// Errors of [`IngestRuleStore::new`].
+pub fn start(foundation: &Foundation, quotas: &Quotas) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
+    let Foundation { config, registry, bucket, node, .. } = foundation;
+    let store = Arc::new(IngestRuleStore::new(bucket, quotas.clone(), Clock::System)?);
+    node.share_ingest_rules(&store);
+    let followed = store.clone();
+    task::spawn_restarting("ingest_rule_store", move || followed.clone().run());
+    let rules = TenantRules::new(HashKey::of_config(config), Some(store.clone()), registry.clone());
+    Ok((store, Arc::new(rules)))
+}

@@ -1,0 +1,102 @@
+//! Parses queries that have variables. A variable in a string can have any value. Elsewhere it gets a value with which the query parses.
+
+use super::Query;
+use super::selectors::{self, Selector};
+use base::{Error, Result};
+use model::Signal;
+use query::join::Language;
+use std::collections::BTreeMap;
+
+/// Stands for an unknown value. It is valid as a name and in a regular expression.
+pub const UNKNOWN: &str = "any__variable";
+
+/// Most combinations of values that are tried.
+const ATTEMPTS_MAX: usize = 125;
+
+/// Longest current value that is used, so that a query cannot grow without bound.
+const VALUE_BYTES_MAX: usize = 256;
+const QUERY_BYTES_MAX: usize = 64 << 10;
+
+/// The selectors of `query`. A text that is valid in several languages counts as a query of `signal`.
+pub(super) fn selectors(query: &Query, signal: Signal) -> Result<Vec<Selector>> {
+    let languages = match (query.language, signal) {
+        (Some(language), _) => vec![language],
+        (None, Signal::Line) => vec![Language::LogQl, Language::PromQl, Language::TraceQl],
+        (None, _) => vec![Language::PromQl, Language::LogQl, Language::TraceQl],
+    };
+    let Some(values) = &query.variables else { return selectors::parse(languages[0], &query.text) };
+    if query.text.is_empty() {
+        return Err(Error::invalid("it was made in a form, and has no text"));
+    } else if query.text.len() > QUERY_BYTES_MAX {
+        return Err(Error::invalid(format!("it has more than {QUERY_BYTES_MAX} bytes")));
+    }
+    let mut first_error = None;
+    for text in (0..ATTEMPTS_MAX).map_while(|attempt| substitute(&query.text, values, attempt)) {
+        base::pool::check_cancelled()?;
+        for language in &languages {
+            match parse(*language, &text) {
+                Ok(selectors) => return Ok(selectors),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+    }
+    Err(first_error.unwrap_or_else(|| Error::bug("no value was tried for its variables")))
+}
+
+/// Parses a query, or Grafana's `label_values(selector, label)`.
+fn parse(language: Language, text: &str) -> Result<Vec<Selector>> {
+    let arguments = || text.strip_prefix("label_values")?.trim_start().strip_prefix('(')?.strip_suffix(')');
+    let Some(arguments) = arguments() else { return selectors::parse(language, text) };
+    let Some((selector, label)) = arguments.rsplit_once(',') else {
+        return selectors::parse(language, &format!("{{{arguments}=~\".+\"}}"));
+    };
+    let mut selectors = selectors::parse(language, selector)?;
+    selectors.iter_mut().for_each(|selector| selector.labels.push(label.trim().to_owned()));
+    Ok(selectors)
+}
+
+/// Replaces the variables by the combination of values with the number `attempt`; `None` if there are not that many.
+fn substitute(mut rest: &str, values: &BTreeMap<String, String>, mut attempt: usize) -> Option<String> {
+    let (mut out, mut chosen) = (String::new(), BTreeMap::new());
+    let (mut quote, mut is_escaped) = (None, false);
+    while let Some(next) = rest.chars().next() {
+        if let Some((name, after)) = variable(rest).filter(|_| !is_escaped) {
+            let value = match quote {
+                Some(_) => UNKNOWN,
+                None if name.starts_with("__") && name.ends_with('s') => "1",
+                None if out.ends_with('[') && after.starts_with([']', ':']) => "5m",
+                None => *chosen.entry(name).or_insert_with(|| {
+                    let current = values.get(name).filter(|value| value.len() <= VALUE_BYTES_MAX);
+                    let choices = [current.map_or(UNKNOWN, String::as_str), UNKNOWN, "5m", "1", ""];
+                    let choice = choices[attempt % choices.len()];
+                    attempt /= choices.len();
+                    choice
+                }),
+            };
+            out.push_str(value);
+            rest = after;
+            continue;
+        }
+        quote = match (quote, next) {
+            (None, '"' | '\'' | '`') => Some(next),
+            (None, '#') => Some('\n'),
+            _ => quote.filter(|end| *end != next || is_escaped),
+        };
+        is_escaped = !is_escaped && next == '\\' && matches!(quote, Some('"' | '\''));
+        out.push(next);
+        rest = &rest[next.len_utf8()..];
+    }
+    (attempt == 0).then_some(out)
+}
+
+/// The name in `$name`, `${name:format}` or `[[name]]` at the start of `text`, and the text after it.
+fn variable(text: &str) -> Option<(&str, &str)> {
+    let (inner, close) = [("${", "}"), ("[[", "]]"), ("$", "")]
+        .iter()
+        .find_map(|(open, close)| Some((text.strip_prefix(open)?, close)))?;
+    let (name, after) =
+        inner.split_at(inner.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(inner.len()));
+    // `$1` refers to a group of a regular expression.
+    let is_name = name.starts_with(|c: char| !c.is_ascii_digit());
+    Some((name, after.split_once(close).filter(|_| is_name)?.1))
+}

@@ -1,0 +1,129 @@
+use super::*;
+use bucket::Connection;
+use model::Limits;
+
+struct Node {
+    store: Arc<IngestRuleStore>,
+    tasks: [tokio::task::JoinHandle<()>; 2],
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        self.tasks.iter().for_each(|task| task.abort());
+    }
+}
+
+impl Peers for Arc<IngestRuleStore> {
+    fn ask(&self, request: Vec<u8>) -> BoxFuture<'_, Vec<Vec<u8>>> {
+        Box::pin(async move { vec![self.answer_peer(&request).unwrap()] })
+    }
+}
+
+impl Node {
+    fn start(objects: &Bucket, disk: &Bucket, connection: Connection) -> Self {
+        let bucket = objects.reconnect();
+        bucket.set_local_copy(disk.clone());
+        bucket.set_other_servers(|| OtherServers::Announcing);
+        bucket.set_connection(connection);
+        let quotas = Quotas::fixed(Limits { max_ingest_rules_count: 3, ..Limits::default() });
+        let store = Arc::new(IngestRuleStore::new(&bucket, quotas, Clock::manual(7)).unwrap());
+        Self { tasks: [store.clone().run(), bucket.keep_documents()].map(tokio::spawn), store }
+    }
+
+    fn fresh(objects: &Bucket) -> Self {
+        Self::start(objects, &Bucket::memory(), Connection::Works)
+    }
+
+    async fn edit(&self, edit: Edit, expected: Option<u64>) -> Result<Option<u64>, ErrorKind> {
+        let list = self.store.edit(&Tenant::single(), &edit, expected, "anna", &HashKey::default()).await;
+        list.map(|list| list.map(|list| list.version)).map_err(|error| error.kind())
+    }
+
+    /// The names of the rules that a push would get, joined.
+    async fn names(&self, tenant: &str) -> Result<String, ErrorKind> {
+        let rules = self.store.rules(&Tenant::new(tenant).unwrap()).await.map_err(|error| error.kind())?;
+        Ok(rules.iter().map(|rule| rule.name.as_str()).collect())
+    }
+}
+
+fn rule(name: &str) -> IngestRule {
+    let text = format!("{{name: {name}, signal: logs, selector: '{{}}', action: mask, values: [email]}}");
+    crate::text::parse_rule(text.as_bytes()).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn changes_are_checked_and_reach_other_nodes() {
+    let objects = Bucket::memory();
+    let [one, other] = [(); 2].map(|()| Node::fresh(&objects));
+    let (a, b) = tokio::join!(one.edit(Edit::Add(rule("a")), None), other.edit(Edit::Add(rule("b")), None));
+    assert_eq!(a.unwrap().unwrap() + b.unwrap().unwrap(), 3);
+    let long = IngestRule { description: "x".repeat(256 << 10), ..rule("c") };
+    for (edit, expected, result) in [
+        (Edit::Add(rule("a")), None, Err(ErrorKind::Conflict)),
+        (Edit::Add(rule("b")), None, Err(ErrorKind::Conflict)),
+        (Edit::Add(rule("c")), Some(1), Ok(None)),
+        (Edit::Add(long), None, Err(ErrorKind::Limit)),
+        (Edit::Add(IngestRule { action: "hash".into(), ..rule("c") }), None, Err(ErrorKind::Invalid)),
+        (Edit::Set("a".into(), rule("b")), None, Err(ErrorKind::Invalid)),
+        (Edit::Set("a".into(), rule("a")), None, Ok(Some(2))),
+        (Edit::Set("c".into(), rule("c")), Some(2), Ok(Some(3))),
+        (Edit::Add(rule("d")), None, Err(ErrorKind::Limit)),
+        (Edit::Remove("d".into()), None, Err(ErrorKind::Missing)),
+        (Edit::Remove("b".into()), None, Ok(Some(4))),
+        (Edit::Set("a".into(), rule("e")), None, Ok(Some(5))),
+    ] {
+        assert_eq!(one.edit(edit.clone(), expected).await, result, "{:.200}", edit.describe());
+    }
+    assert_eq!(one.names("fake").await.unwrap(), "ec");
+    sleep(MARK_AGE + 2 * TICK).await;
+    assert_eq!(other.names("fake").await.unwrap(), "ec");
+    assert_eq!(Node::fresh(&objects).names("fake").await.unwrap(), "ec");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_starts_in_an_outage_applies_the_rules_or_rejects_pushes() {
+    for outage in [Connection::Refuses, Connection::Hangs] {
+        let (objects, disk) = (Bucket::memory(), Bucket::memory());
+        let (running, stopped) = (Node::fresh(&objects), Node::start(&objects, &disk, Connection::Works));
+        running.edit(Edit::Add(rule("a")), None).await.unwrap();
+        sleep(Duration::from_secs(30)).await;
+        drop(stopped);
+        running.edit(Edit::Add(rule("b")), None).await.unwrap();
+        running.store.bucket.set_connection(outage);
+        sleep(Duration::from_secs(120)).await;
+        assert_eq!(running.names("fake").await.unwrap(), "ab");
+        assert_eq!(running.edit(Edit::Remove("a".into()), None).await, Err(ErrorKind::Unavailable));
+        for (disk, has_peer, names) in [
+            (disk.clone(), false, Ok("a")),
+            (disk.clone(), true, Ok("ab")),
+            (Bucket::memory(), true, Ok("ab")),
+            (Bucket::memory(), false, Err(ErrorKind::Unavailable)),
+        ] {
+            let node = Node::start(&objects, &disk, outage);
+            if has_peer {
+                node.store.set_peers(Box::new(running.store.clone()));
+            }
+            assert_eq!(node.names("fake").await, names.map(str::to_owned));
+            assert_eq!(node.names("other").await, names.map(|_| String::new()));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_it_is_replaced() {
+    let golden = r#"{"rules":[{"action":"mask","name":"a","selector":"{}","signal":"logs","values":["email"]}],"updated_by":"anna","updated_ns":7}"#;
+    let objects = Bucket::memory();
+    let documents = Documents::new(objects.with_prefix(FOLDER).unwrap());
+    documents.replace("old", 0, golden.as_bytes()).await.unwrap();
+    documents.replace("fake", 0, golden.replace("values", "later").as_bytes()).await.unwrap();
+    objects.put(&format!("{FOLDER}/torn/{:020}", 1), "torn".into()).await.unwrap();
+    let node = Node::fresh(&objects);
+    assert_eq!(node.names("old").await.unwrap(), "a");
+    for tenant in ["fake", "torn"] {
+        assert_eq!(node.names(tenant).await, Err(ErrorKind::Unavailable));
+        let (id, edit) = (Tenant::new(tenant).unwrap(), Edit::ReplaceAll(vec![rule("a")]));
+        node.store.edit(&id, &edit, Some(1), "anna", &HashKey::default()).await.unwrap().unwrap();
+        assert_eq!(node.names(tenant).await.unwrap(), "a");
+        assert_eq!(documents.read(tenant).await.unwrap().unwrap().content, golden);
+    }
+}

@@ -1,0 +1,150 @@
+//! Stored ingest rules and their preview, in a cluster and under access by label.
+
+mod accuracy;
+
+use crate::alerts::wait_for;
+use crate::cluster::Node;
+use crate::deletes::holds;
+use crate::process::free_ports;
+use crate::token_server::{Client, TokenServer};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+const RULES: &str = "/trefoil/api/v1/ingest_rules";
+const PREVIEW: &str = "/trefoil/api/v1/ingest_preview";
+
+const MASK: &str = "name: mail\nsignal: logs\nselector: '{}'\naction: mask\nvalues: [email]\n";
+const DROP: &str =
+    r#"{"name": "paid", "signal": "logs", "selector": "{app=~\".+\"} |= \"paid\"", "action": "drop"}"#;
+
+/// Sends a request that must get `status`. An answer that is not JSON becomes a string.
+async fn expect(status: u16, client: &Client, method: Method, path: &str, body: &str) -> Value {
+    let (found, text) = client.send(method, path, body.to_owned()).await;
+    assert_eq!(found, status, "{path}: {text}");
+    serde_json::from_str(&text).unwrap_or(text.into())
+}
+
+async fn post(node: &Node, path: &str, body: &'static str) -> Option<Value> {
+    let request = reqwest::Client::new().post(format!("{}{path}", node.url())).header("x-scope-orgid", "t");
+    let answer = request.body(body).send().await.ok()?.error_for_status().ok()?;
+    serde_json::from_str(&answer.text().await.ok()?).ok()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rules_and_previews_hold_in_a_cluster_with_a_killed_node() {
+    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let [mut a, mut b, mut c] =
+        [0, 1, 2].map(|at| Node::new(["a", "b", "c"][at], "all", bucket.path(), ports[at], &join));
+    let active = [("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")];
+    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    tokio::join!(a.sees(&active), b.sees(&active), c.sees(&active));
+    for node in [&a, &b, &c].repeat(10) {
+        node.push("t", "paid").await;
+    }
+    c.kill();
+
+    // Copies of rows on other nodes count once, also in a sample.
+    for (query, sampled, tolerance) in [("", false, 0), ("?max_bytes=400", true, 3)] {
+        let report = wait_for("a preview", async || post(&b, &format!("{PREVIEW}{query}"), DROP).await).await;
+        assert!(
+            report["sampled"] == sampled
+                && report["saved"]["rows"].as_u64().unwrap().abs_diff(30) <= tolerance,
+            "{report}"
+        );
+    }
+    wait_for("the stored rule", async || post(&a, RULES, MASK).await).await;
+    a.push("t", "from secret@a.test").await;
+    wait_for("the rule on another node", async || {
+        b.push("t", "from early@b.test").await;
+        b.lines("t").await.pop().filter(|line| !line.contains("early"))
+    })
+    .await;
+    c.0.start().await;
+    c.push("t", "back with secret@c.test").await;
+    c.sees(&active).await;
+    let lines = a.lines("t").await.join("\n");
+    assert!(lines.contains("back with") && !lines.contains("secret@"), "{lines}");
+    assert!([&a, &b, &c].iter().all(|node| !holds(&node.dir().join("data"), "secret@")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_admins_change_rules_and_each_change_is_audited() {
+    let mut server =
+        TokenServer::new("audit_tenant: t", &format!("limits_config: {{ingest_rules: [{DROP}]}}"));
+    server.process.start().await;
+    let (admin, other) = (server.member_of("t").await, server.member_of("other").await);
+    let editor = server
+        .token(json!({"name": "editor", "tenants": ["t"], "permissions": ["read", "push", "rules"]}))
+        .await;
+    expect(403, &editor, Method::POST, RULES, MASK).await;
+    expect(400, &admin, Method::POST, RULES, DROP).await;
+    assert!(
+        expect(400, &admin, Method::POST, RULES, &MASK.replace("values", "valeus"))
+            .await
+            .to_string()
+            .contains("valeus")
+    );
+    expect(400, &admin, Method::PUT, RULES, MASK).await;
+    let list = expect(200, &admin, Method::PUT, &format!("{RULES}/mail?version=0"), MASK).await;
+    assert_eq!(
+        [&list["rules"][0]["name"], &list["file_rules"][0]["name"], &list["updated_by"]],
+        ["mail", "paid", "t"]
+    );
+    expect(409, &admin, Method::POST, RULES, list["yaml"]["rules"][0].as_str().unwrap()).await;
+    assert_eq!(expect(200, &other, Method::GET, RULES, "").await["rules"], json!([]));
+
+    let export =
+        editor.request(Method::GET, RULES).header("accept", "application/yaml").send().await.unwrap();
+    for status in [200, 412] {
+        let request = admin
+            .request(Method::DELETE, &format!("{RULES}/mail"))
+            .header("if-match", &export.headers()["etag"]);
+        assert_eq!(request.send().await.unwrap().status(), status);
+    }
+    assert_eq!(
+        expect(200, &admin, Method::PUT, RULES, &export.text().await.unwrap()).await["rules"],
+        list["rules"]
+    );
+    let entries = admin.lines(r#"{job="trefoil/audit"} |= `"kind":"ingest_rules"` |= "mail""#).await;
+    assert_eq!(entries.len(), 3, "{entries:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_preview_shows_a_restricted_reader_nothing_of_other_teams() {
+    let mut server = TokenServer::new(
+        "audit_tenant: audit, audit_queries: true, hidden_fields: {mail: {values: [email]}}",
+        "",
+    );
+    server.process.start().await;
+    let admin = server.member_of("t").await;
+    let token = json!({"name": "shop", "tenants": ["t"], "permissions": ["read", "rules"], "selectors": ["{app=\"shop\"}"], "hide": ["mail"]});
+    let shop = server.token(token).await;
+    for (app, owner) in [("shop", &shop), ("bank", &admin)] {
+        let labels = json!({"app": app, "owner": "anna@mail.test"});
+        assert_eq!(admin.push(labels, &vec!["paid by anna@mail.test".to_owned(); 60]).await.0, 204);
+        let group =
+            json!({"name": app, "rules": [{"alert": app, "expr": "sum(rate({app=~\".+\"}[5m])) > 1000"}]});
+        expect(202, owner, Method::POST, &format!("/loki/api/v1/rules/{app}"), &group.to_string()).await;
+    }
+    for path in [PREVIEW.to_owned(), format!("{PREVIEW}?max_bytes=1500")] {
+        for (reader, teams) in [(&admin, 2), (&shop, 1)] {
+            let report = expect(200, reader, Method::POST, &path, DROP).await;
+            assert_eq!(
+                [&report["saved"]["rows"], &report["dependents"]["affected_queries"]],
+                [60 * teams, teams],
+                "{report}"
+            );
+            let shows = ["bank", "anna@", "that you may see"].map(|text| report.to_string().contains(text));
+            assert_eq!(shows, [teams == 2, teams == 2, teams == 1], "{report}");
+        }
+    }
+    assert_eq!(
+        expect(200, &shop, Method::POST, PREVIEW, &DROP.replace("paid", "anna")).await["saved"]["rows"],
+        0
+    );
+    expect(403, &shop, Method::GET, RULES, "").await;
+    expect(403, &shop, Method::POST, RULES, DROP).await;
+    let audit = server.member_of("audit").await;
+    assert_eq!(audit.lines(r#"{job="trefoil/audit"} |= "ingest_preview""#).await.len(), 5);
+}
