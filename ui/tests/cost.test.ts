@@ -71,6 +71,8 @@ test('overviews do not count as reading, and an unread service leads to a rule',
   const reads = (name: string) => page.getByRole('row', { name }).locator('.reads').innerText()
   expect(await reads('cart')).toMatch(/^.* by a dashboard$/)
   expect(await reads('search')).toMatch(/^.* by a query$/)
+  await page.getByLabel('Group by').selectOption('team')
+  await page.getByRole('link', { name: 'shop' }).click()
   await page.getByLabel('Only unread').check()
   await expect.poll(() => page.locator('td.name a').allInnerTexts()).toEqual(['chatty'])
 
@@ -151,7 +153,7 @@ test('logs, metrics, a trace and a service are pinned, opened and unpinned on a 
     await page.goto(`${url}/ui/${address}`)
     await button(page, 'Pin…').click()
     await page.getByText(/keeps about [1-9]/).waitFor()
-    await page.getByLabel('Note').fill(`outage in ${address.split('?')[0]}`)
+    await page.getByRole('textbox', { name: 'Note' }).fill(`outage in ${address.split('?')[0]}`)
     await button(page, 'Pin').click()
     await page.getByText('The data is pinned.').waitFor()
   }

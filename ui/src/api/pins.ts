@@ -16,7 +16,7 @@ export interface Pin extends PinSelection {
   expiresMs: number
   /** An estimate of the size before compression. */
   bytes: number
-  /** Whether the minutes after the alert exceeded the budget. */
+  /** Whether a limit excluded some of the alert's data. */
   truncated: boolean
 }
 

@@ -15,7 +15,7 @@
   const SCOPES = [
     ['services', 'The logs, metrics and traces of the service'],
     ['logs', 'All lines of the streams that this query reads, whatever its filters:'],
-    ['metrics', 'All series that this query reads:'],
+    ['metrics', 'All series that this query reads, from five minutes before the range:'],
     ['traceIds', 'All spans and log lines of the trace'],
   ] as const
   const EXPIRIES = [7, 30, 90].map((days) => ({ days, ms: Date.now() + days * 86_400_000 }))

@@ -6,7 +6,6 @@
 </script>
 
 <p>
-  Pins are disabled, so retention applies to all data. To enable them, an operator sets a budget in the configuration
-  file and restarts the server:
+  New pins are disabled. To enable them, an operator sets a budget in the configuration file and restarts the server:
 </p>
 <ConfigText text={SETTING} />

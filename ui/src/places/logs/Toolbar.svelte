@@ -213,6 +213,7 @@
     display: flex;
     align-items: center;
     gap: 6px;
+    min-width: 80px;
     margin-right: 6px;
   }
   .find .input {

@@ -67,7 +67,7 @@
             About {bytesText(pin.bytes)} · expires on {dateText(pin.expiresMs, route.utc)}
             {#if pin.alert}· pinned by the alert {pin.alert}{:else if pin.author}· pinned by {pin.author}{/if}
           </p>
-          {#if pin.truncated}<p class="level-warn">The minutes after the alert did not fit into the budget.</p>{/if}
+          {#if pin.truncated}<p class="level-warn">A limit excluded some of the alert's data.</p>{/if}
         </div>
         {#if session.can('boards')}<button
             class="button small"

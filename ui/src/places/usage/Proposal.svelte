@@ -10,7 +10,7 @@
 
   let { row, usage, close }: { row: UsageRow; usage: Usage; close: () => void } = $props()
 
-  const title = $derived(`Reduce the ${usage.signal} of ${rowTitle(row, usage)}`)
+  const title = $derived(`Reduce ${usage.signal}: ${rowTitle(row, usage)}`)
   const { retention, ingestRules } = $derived(row.proposals)
   const readers = $derived(readsOf(row).map(({ reader }) => `a ${reader}`))
   let draft = $state('')

@@ -13,7 +13,7 @@
   let { usage }: { usage: Usage } = $props()
 
   const { total, previousTotal, points, startMs, endMs, stepMs } = $derived(usage)
-  const label = $derived(`Bytes per ${secondsText(stepMs / 1000)}, before compression`)
+  const label = $derived(`Estimated bytes per ${secondsText(stepMs / 1000)}, before compression`)
   const series = $derived.by(() => {
     const rows = usage.rows.slice(0, COLOURED_ROWS)
     const rest = points.map((all, at) =>
@@ -31,7 +31,7 @@
 
 <figure class="card">
   <figcaption class="row wrap">
-    <strong>{bytesText(total.bytes)}</strong>
+    <strong>About {bytesText(total.bytes)}</strong>
     <span>
       in {shortCount(total.rows)}
       {NOUNS[usage.signal].rows.toLowerCase()}

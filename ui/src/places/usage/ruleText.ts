@@ -6,9 +6,13 @@ function valueText(value: unknown): string {
   return isPlain ? value : `'${value.replaceAll("'", "''")}'`
 }
 
+const FIRST_KEYS = ['name', 'signal', 'selector', 'action']
+const rank = (key: string) => [...FIRST_KEYS, key].indexOf(key)
+
 /** One line for each key. The YAML library would be several times as large as this page. */
 export const yamlText = (rule: object, indent = ''): string =>
   Object.entries(rule)
+    .sort(([a], [b]) => rank(a) - rank(b))
     .map(([key, value]) => `${key}: ${valueText(value)}`)
     .join(`\n${indent}`)
 
