@@ -34,6 +34,7 @@ fn origins(target: &str) -> &'static [Origin] {
     use Origin::{Files, Manual, Pages, Records, Scripts, Tests};
     match target {
         "agent_config" => &[Tests("crates/collect/stages"), Tests("crates/app/migrate"), Manual],
+        "aggregation_record" => &[Tests("crates/engine/aggregation/src/coverage")],
         "alert_matchers" => &[Tests("crates/serve/alertmanager")],
         "alertmanager_config" => &[Tests("crates/serve/alertmanager"), Manual],
         "batch" => &[Records("tests/data_directories")],

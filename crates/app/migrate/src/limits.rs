@@ -33,6 +33,10 @@ pub fn check(limits: &mut Limits) -> Result<()> {
     (1..)
         .zip(&limits.retention_stream)
         .try_for_each(|(number, rule)| check_stream_retention(number, rule))?;
+    aggregation::Rules::new(&limits.label_aggregation, &|text| {
+        query::parse_row_selector(Signal::Sample, text)
+    })
+    .map_err(|error| RefusedKey::error("limits_config.label_aggregation", error.to_string()))?;
     (1..).zip(&limits.downsampling).try_for_each(|(number, rule)| check_downsampling(number, rule))
 }
 

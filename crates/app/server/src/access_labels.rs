@@ -1,4 +1,4 @@
-//! Tells the span metrics which labels the access policies of each tenant use.
+//! Tells the span metrics and label aggregation which labels the access policies of each tenant use.
 
 use api::context::Access;
 use auth::token::Restriction;
@@ -23,6 +23,30 @@ pub fn start(config: Arc<Config>, access: Access, metrics: Arc<SpanMetrics>) {
             follow(config.clone(), access.clone(), metrics.clone())
         });
     }
+}
+
+/// Keeps label aggregation from removing the labels of policies. A team would lose its data, and a selector such as
+/// `{team!="bank"}` would permit the bank's sums.
+pub fn protect(config: Arc<Config>, access: Access, metrics: &store::Store) {
+    metrics.set_policy_labels(Arc::new(move |tenant, mut labels| {
+        let (config, access) = (config.clone(), access.clone());
+        Box::pin(async move {
+            if config.trefoil.require_token {
+                access.tokens.refresh().await?;
+            }
+            let all = by_tenant(&config, &access);
+            let names =
+                [None, Some(tenant)].into_iter().filter_map(|key| all.get(&key)).flat_map(|of| of.keys());
+            let used: Vec<String> =
+                names.flat_map(|name| policy::stored_names(Signal::Sample, name)).collect();
+            labels.retain(|label| {
+                let label = policy::label_name(label);
+                let is_named = |side| used.iter().any(|name| label.strip_prefix(side) == Some(name.as_str()));
+                ["", "client_", "server_"].into_iter().any(is_named)
+            });
+            Ok(labels)
+        })
+    }));
 }
 
 async fn follow(config: Arc<Config>, access: Access, metrics: Arc<SpanMetrics>) {

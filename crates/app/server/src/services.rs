@@ -122,6 +122,7 @@ pub async fn start(
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let access = open_access(foundation, &core, cluster.clone())?;
+    crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
     let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(foundation, &core.quotas)?;
     let scraper = scraper::start(&core, stores, tenant_rules.clone())?;

@@ -1,0 +1,20 @@
+//! Label aggregation: adds up one day of the series that differ only in some labels (`docs/design/label-aggregation.md`).
+//!
+//! [`Rules`] give the labels of the sum that a series belongs to. A [`Sum`] takes these series one after the other, so its memory
+//! hardly depends on their number. The crate does no I/O.
+
+mod coverage;
+mod day;
+mod metric_type;
+mod rules;
+mod series;
+mod skip;
+mod sum;
+mod value;
+
+pub use coverage::decode_untrusted;
+pub use day::Day;
+pub use metric_type::{MetricType, sum_of_count};
+pub use rules::{Rules, Target};
+pub use skip::Skip;
+pub use sum::{BorderRows, Member, Sum};

@@ -3,6 +3,7 @@
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
 use crate::flush::FlushReason;
+use crate::label_aggregation::PLAN_BYTES;
 use crate::on_drop::OnDrop;
 use crate::tenant::TenantState;
 use base::unit::{HOUR_NS, MINUTE_NS, Period};
@@ -167,6 +168,7 @@ async fn run_compaction_loop(engine: &Engine) {
     let mut orphans = Schedule::new(ORPHAN_INTERVAL, now_ns.saturating_sub(ORPHAN_INTERVAL.ns()));
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     let mut row_retention = Schedule::new(retention_interval(engine), now_ns);
+    let mut aggregation = Schedule::new(rewriting_interval(engine), now_ns);
     let mut downsampling = Schedule::new(rewriting_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.now_ns();
@@ -181,6 +183,9 @@ async fn run_compaction_loop(engine: &Engine) {
             && let Err(error) = engine.drop_expired_rows(now_ns, CompactionMode::Background).await
         {
             tracing::warn!(%error, "cannot remove expired rows from blocks; will try again");
+        }
+        if aggregation.is_due(now_ns) && (engine.maintains)(engine.signal) {
+            engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
         }
         if downsampling.is_due(now_ns)
             && (engine.maintains)(engine.signal)

@@ -265,7 +265,10 @@ impl Engine {
     }
 
     /// Opens `inputs` with all their streams.
-    async fn open_inputs(&self, inputs: &[Arc<BlockMeta>]) -> Result<Vec<BlockCursor>, MergeError> {
+    ///
+    /// # Errors
+    /// [`MergeError`].
+    pub async fn open_inputs(&self, inputs: &[Arc<BlockMeta>]) -> Result<Vec<BlockCursor>, MergeError> {
         let mut opened = Vec::with_capacity(inputs.len());
         for (number, meta) in inputs.iter().enumerate() {
             let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await;

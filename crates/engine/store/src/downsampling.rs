@@ -15,6 +15,7 @@ use crate::engine::Engine;
 use base::{ErrorKind, Result};
 use model::BoxFuture;
 use model::limits::DownsamplingRule;
+use model::pinned::PinnedRows;
 use model::{Deletion, LabelsRef, Matcher, RowColumns, RowSelector, ScanStats, Tenant, TimeRange};
 use std::sync::Arc;
 
@@ -53,11 +54,13 @@ impl DownsamplingRules {
     }
 
     /// Rules for which all samples of the block are old enough at `now_ns`, unless they were applied already.
-    fn due(&self, meta: &BlockMeta, now_ns: i64) -> Option<(Vec<Rule>, Downsampling)> {
+    fn due(&self, meta: &BlockMeta, pinned: &PinnedRows, now_ns: i64) -> Option<(Vec<Rule>, Downsampling)> {
         let is_old = |rule: &&Rule| now_ns.saturating_sub(meta.max_ns) >= rule.after_ns;
         let due: Vec<Rule> = self.0.iter().filter(is_old).cloned().collect();
         let text: String = due.iter().map(|rule| rule.text.as_str()).collect();
-        let rules = xxhash_rust::xxh3::xxh3_64(text.as_bytes());
+        // The block is due again when one of its pins has gone.
+        let pins = pinned.overlapping(meta.min_ns, meta.max_ns).fingerprint();
+        let rules = xxhash_rust::xxh3::xxh3_64(text.as_bytes()) ^ pins;
         let known = meta.downsampled.filter(|known| known.rules != rules);
         if due.is_empty() || meta.downsampled.is_some() && known.is_none() {
             return None;
@@ -106,16 +109,22 @@ impl Engine {
                 let limits = (self.limits)(tenant);
                 let parse = |text: &str| (self.parse_selector)(self.signal, text);
                 let rules = match DownsamplingRules::new(&limits.downsampling, parse) {
+                    Ok(rules) if rules.0.is_empty() => continue,
                     Ok(rules) => rules,
                     Err(error) => {
                         tracing::error!(%tenant, %error, "invalid rules for downsampling; the samples of this tenant stay as they are");
                         continue;
                     }
                 };
+                let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { continue };
                 for meta in state.blocks(tenant, TimeRange::ALL) {
-                    let Some((due, downsampled)) = rules.due(&meta, now_ns) else { continue };
+                    let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
                     let dropped = Arc::new(DroppedRows { tenant: tenant.clone(), rules: due });
+                    let dropped = pinned.overlapping(meta.min_ns, meta.max_ns).exempt_from(dropped);
                     rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
+                    // A rewrite takes long enough for somebody to pin rows of the next block.
+                    let Some(current) = self.pinned_rows(tenant, now_ns).await else { break };
+                    pinned = current;
                 }
             }
             Ok(rewritten)

@@ -3,6 +3,7 @@
 use crate::catalogue::Catalogue;
 use crate::catalogue::PeerCatalogue;
 use crate::follow::Followers;
+use crate::label_aggregation::AggregationState;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
 use crate::metrics::Metrics;
@@ -102,6 +103,8 @@ pub struct Engine {
     pub replicate: OnceLock<Arc<dyn Replicate>>,
     /// Times until which rows are stored apart from later ones.
     pub separation_times: OnceLock<SeparationTimes>,
+    /// Progress of label aggregation.
+    pub aggregation: AggregationState,
     /// Copies of records from the logs of other nodes.
     pub copies: CopyLog,
     /// Log of the process before this one, while its rows are in no block.
@@ -170,6 +173,7 @@ impl Engine {
             peers: OnceLock::new(),
             replicate: OnceLock::new(),
             separation_times: OnceLock::new(),
+            aggregation: AggregationState::default(),
             copies,
             replayed: Mutex::default(),
             failure: Mutex::default(),

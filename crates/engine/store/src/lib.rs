@@ -30,6 +30,8 @@
 //!
 //! **Downsampling** (`Engine::downsample`). Rewrites old blocks of metrics with fewer samples.
 //!
+//! **Label aggregation** (`Engine::aggregate_labels`). Replaces old series of metrics by their sums.
+//!
 //! # Crash safety
 //!
 //! Acknowledged rows are in the log until the catalogue lists the blocks that contain them. Each step can be
@@ -59,6 +61,7 @@ mod head;
 mod import_blocks;
 pub mod inspect;
 mod key_index;
+mod label_aggregation;
 mod label_set;
 mod labels;
 mod loaded_indexes;
@@ -88,6 +91,7 @@ pub use compact::{CompactionMode, CompactionStats};
 pub use copy_blocks::{BlockCopy, CopyStats, copy_blocks, folder_bucket};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;
+pub use label_aggregation::PolicyLabels;
 pub use log_files::LogFiles;
 pub use resources::{Maintains, SharedResources};
 pub use retention::RetentionStats;

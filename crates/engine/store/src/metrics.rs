@@ -104,6 +104,17 @@ static BLOCKS_REWRITTEN: Metric = Metric::counter(
     &["signal"],
 );
 
+static AGGREGATED: Metric = Metric::counter(
+    "trefoil_store_aggregated_series_total",
+    "Series that label aggregation replaced by sums, counted for each day.",
+    &["tenant"],
+);
+static NOT_AGGREGATED: Metric = Metric::counter(
+    "trefoil_store_aggregation_skipped_series_total",
+    "Series that label aggregation left as they are, counted each time that it looks at a day.",
+    &["tenant", "reason"],
+);
+
 static DAMAGED_READS: Metric = Metric::counter(
     "trefoil_store_damaged_reads_total",
     "Blocks and pages that queries left out because they are damaged. Each query counts.",
@@ -443,6 +454,16 @@ impl Metrics {
         }
         let values = [self.signal.name(), tenant.as_str(), selector];
         self.registry.counter(&STREAMS_REFUSED, &values).add(streams as f64);
+    }
+
+    /// Counter of the series of `tenant` that were replaced by sums.
+    pub fn aggregated(&self, tenant: &Tenant) -> Counter {
+        self.registry.counter(&AGGREGATED, &[tenant.as_str()])
+    }
+
+    /// Counter of the series of `tenant` that keep their labels for `reason`.
+    pub fn not_aggregated(&self, tenant: &Tenant, reason: &str) -> Counter {
+        self.registry.counter(&NOT_AGGREGATED, &[tenant.as_str(), reason])
     }
 
     /// Counter of runs flushed for `reason`.

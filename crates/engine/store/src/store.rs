@@ -130,6 +130,11 @@ impl Store {
         let _ = self.engine.peers.set(peers);
     }
 
+    /// Tells label aggregation, which waits for this call, what access policies depend on. Only the first call has an effect.
+    pub fn set_policy_labels(&self, labels: crate::PolicyLabels) {
+        let _ = self.engine.aggregation.policy_labels.set(labels);
+    }
+
     /// Copies the records of all rows to other nodes from now on. Only the first call has an effect.
     pub fn set_replicate(&self, replicate: Arc<dyn Replicate>) {
         let _ = self.engine.replicate.set(replicate);

@@ -35,6 +35,7 @@ mod joins;
 mod kafka;
 mod kubernetes_api;
 mod kubernetes_objects;
+mod label_aggregation;
 mod label_lists;
 mod load;
 mod metrics;

@@ -10,6 +10,7 @@ mod downsampling;
 mod estimate;
 mod full_log;
 mod key_index;
+mod label_aggregation;
 mod lost_files;
 mod outage;
 mod outline;

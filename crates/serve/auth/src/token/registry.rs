@@ -348,6 +348,14 @@ impl TokenRegistry {
         self.look().await
     }
 
+    /// Reads the tokens that other nodes have created until now.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] if some may be missing.
+    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { self.look_again().await.and_then(|()| self.check_current()) })
+    }
+
     /// All tokens, ordered by name, except for revoked ones and this process's own.
     pub fn list(&self) -> Vec<ListedToken> {
         self.known.read().list()

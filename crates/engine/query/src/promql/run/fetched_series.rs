@@ -54,6 +54,7 @@ impl FetchedSeries {
         samples.detect_resets();
         if let Some(line) = line {
             samples.add_line_points(line, |points| lease.grow(points * FLOAT_BYTES))?;
+            samples.add_histogram_points(line, |bytes| lease.grow(bytes))?;
         }
         let may_have_markers = samples.has_stale_markers();
         let samples = match samples.pack() {

@@ -1,5 +1,7 @@
 //! Increase of a counter over a window, extrapolated to the whole window as in Prometheus.
 
+use model::day_border;
+
 /// Interval from the first to the last sample of a window.
 #[derive(Clone, Copy, Debug)]
 pub struct SampledInterval {
@@ -25,6 +27,9 @@ impl SampledInterval {
 
     /// The part of [`SampledInterval::extrapolation_factor`] that depends only on times.
     pub fn extrapolation(&self, before_ns: i64, end_ns: i64) -> Extrapolation {
+        // Beyond a cut of label aggregation, another series has the increase.
+        let before_ns = if day_border::is_start(self.first_ns) { self.first_ns } else { before_ns };
+        let end_ns = if day_border::is_end(self.last_ns) { self.last_ns } else { end_ns };
         let interval = seconds(self.first_ns, self.last_ns);
         let average = interval / (self.count - 1) as f64;
         let extension = |gap: f64| if gap < average * 1.1 { gap } else { average / 2.0 };

@@ -6,6 +6,9 @@
 use super::{Samples, is_stale};
 use base::Result;
 use model::SparseTime;
+use model::day_border::is_on_grid;
+use model::sample::ResetHint;
+use std::sync::Arc;
 
 /// Points on the line in each window. `rate` extrapolates to the ends of a window by the average distance of samples. With fewer
 /// points, the samples around a reset would change that distance.
@@ -68,6 +71,39 @@ impl Samples {
         }
         floats.extend(self.floats.last());
         self.floats = floats;
+        Ok(())
+    }
+
+    /// Adds points between the histograms that label aggregation has written. Resets must have been detected. `reserve` is called
+    /// with the bytes of each point.
+    ///
+    /// # Errors
+    /// Errors of `reserve`.
+    pub fn add_histogram_points(
+        &mut self,
+        line: LinePoints,
+        mut reserve: impl FnMut(u64) -> Result<()>,
+    ) -> Result<()> {
+        let mut added = Vec::new();
+        for pair in self.histograms.windows(2) {
+            let [(start_ns, start), (end_ns, end)] = pair else { continue };
+            let count = line.count((*start_ns, start.sum), (*end_ns, end.sum));
+            let next_float = self.floats.get(self.floats.partition_point(|float| float.0 < *start_ns));
+            let is_interrupted =
+                end.hint == ResetHint::Reset || next_float.is_some_and(|float| float.0 < *end_ns);
+            if count == 0 || is_interrupted || !is_on_grid(*start_ns) || !is_on_grid(*end_ns) {
+                continue;
+            }
+            let Ok(change) = end.subtract(start, &mut |_| {}) else { continue };
+            for part in (1..=count).map(|point| point as f64 / (count + 1) as f64) {
+                let Ok(mut point) = start.add(&change.multiply(part), &mut |_| {}) else { continue };
+                point.hint = end.hint;
+                reserve(point.held_bytes())?;
+                added.push((start_ns + ((end_ns - start_ns) as f64 * part) as i64, Arc::new(point)));
+            }
+        }
+        self.histograms.append(&mut added);
+        self.histograms.sort_by_key(|sample| sample.0);
         Ok(())
     }
 }

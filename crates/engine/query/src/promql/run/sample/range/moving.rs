@@ -3,6 +3,7 @@
 
 use crate::promql::run::sample::is_stale;
 use crate::shared::eval::counter::{Extrapolation, SampledInterval, distance_of_zero, increase};
+use model::day_border::may_be_cut;
 
 /// Windows of one length over a series without histograms.
 #[derive(Clone, Copy, Debug)]
@@ -101,7 +102,7 @@ impl MovingWindows<'_> {
                     let before_ns = window.end_ns.saturating_sub(self.range_ns);
                     let places =
                         (first.0.wrapping_sub(before_ns), window.end_ns.wrapping_sub(last.0), samples.len());
-                    if places != known_places || before_ns == i64::MIN {
+                    if places != known_places || before_ns == i64::MIN || may_be_cut(first.0, last.0) {
                         let sampled =
                             SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
                         (known_places, extrapolation) =

@@ -1,0 +1,97 @@
+//! The record of the series and times that a sum contains (`docs/format/batch.md`).
+//!
+//! Rows can return after they were aggregated: by a repeated import, the log of a node that was down, or a rebuilt catalogue.
+//! The record keeps them from counting twice.
+
+use crate::MetricType;
+use base::unit::{DAY_NS, HOUR_NS};
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+/// Name of the record in the metadata of the marker that ends the day of a sum.
+pub const RECORD_NAME: &str = "__aggregated__";
+
+/// Start and end of a time, in nanoseconds since the start of the day. The end is excluded.
+pub type Stretch = (i64, i64);
+
+/// Disjoint, ascending stretches by the fingerprint of their series.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Coverage {
+    series: BTreeMap<u64, Vec<Stretch>>,
+    stretches: usize,
+}
+
+/// Description of one day of a sum.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Record {
+    pub metric_type: MetricType,
+    pub interval_ns: i64,
+    pub coverage: Coverage,
+}
+
+impl Coverage {
+    pub fn stretches(&self) -> usize {
+        self.stretches
+    }
+
+    /// Whether a part of the stretch is covered.
+    pub fn overlaps(&self, fingerprint: u64, (from_ns, to_ns): Stretch) -> bool {
+        let Some(known) = self.series.get(&fingerprint) else { return false };
+        known.get(known.partition_point(|one| one.1 <= from_ns)).is_some_and(|one| one.0 < to_ns)
+    }
+
+    pub fn add(&mut self, fingerprint: u64, stretches: impl IntoIterator<Item = Stretch>) {
+        let known = self.series.entry(fingerprint).or_default();
+        self.stretches -= known.len();
+        known.extend(stretches.into_iter().filter(|one| one.0 < one.1));
+        known.sort_unstable();
+        known.dedup_by(|next, last| {
+            let touches = next.0 <= last.1;
+            if touches {
+                last.1 = last.1.max(next.1);
+            }
+            touches
+        });
+        known.shrink_to_fit();
+        self.stretches += known.len();
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        other.series.into_iter().for_each(|(fingerprint, stretches)| self.add(fingerprint, stretches));
+    }
+}
+
+impl Record {
+    pub fn encode(&self) -> String {
+        let mut text = format!("1 {} {}", self.metric_type.name(), self.interval_ns);
+        for (fingerprint, stretches) in &self.coverage.series {
+            for (from_ns, to_ns) in stretches {
+                let _ = write!(text, " {fingerprint:x}:{from_ns}:{to_ns}");
+            }
+        }
+        text
+    }
+
+    pub fn decode(text: &str) -> Option<Self> {
+        let mut words = text.strip_prefix("1 ")?.split(' ');
+        let time = |text: &str, max_ns: i64| text.parse().ok().filter(|ns| (0..=max_ns).contains(ns));
+        let metric_type = MetricType::parse(words.next()?)?;
+        let interval_ns = time(words.next()?, HOUR_NS)?;
+        let mut coverage = Coverage::default();
+        for word in words {
+            let (fingerprint, rest) = word.split_once(':')?;
+            let (from, to) = rest.split_once(':')?;
+            let stretch = (time(from, DAY_NS)?, time(to, 2 * DAY_NS)?);
+            coverage.add(u64::from_str_radix(fingerprint, 16).ok()?, [stretch]);
+        }
+        Some(Self { metric_type, interval_ns, coverage })
+    }
+}
+
+/// Decodes any text as a record, for fuzzing.
+pub fn decode_untrusted(text: &str) {
+    let _ = Record::decode(text).map(|record| record.encode());
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,41 @@
+//! The UTC day, which is the unit of aggregation.
+
+use base::unit::{DAY_NS, HOUR_NS};
+use model::TimeRange;
+use model::day_border::START_NS;
+
+/// The last day, near the year 2200. Later ones and those before 1970 are not aggregated, so that no time overflows.
+const NUMBER_MAX: i64 = 84_000;
+
+/// A day, counted from 1970. Like a window of PromQL, it includes the midnight at its end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Day(pub i64);
+
+impl Day {
+    /// Returns the days with a part of the time from `min_ns` to `max_ns`.
+    pub fn between(min_ns: i64, max_ns: i64) -> impl Iterator<Item = Self> {
+        let number = |ts_ns: i64| ts_ns.saturating_sub(START_NS).div_euclid(DAY_NS);
+        (number(min_ns).max(0)..=number(max_ns).min(NUMBER_MAX)).map(Self)
+    }
+
+    /// Midnight at its start.
+    pub fn start_ns(self) -> i64 {
+        self.0 * DAY_NS
+    }
+
+    /// Midnight at its end.
+    pub fn end_ns(self) -> i64 {
+        self.start_ns() + DAY_NS
+    }
+
+    /// Times of the rows that a sum replaces.
+    pub fn range(self) -> TimeRange {
+        TimeRange::new(self.start_ns() + START_NS, self.end_ns() + START_NS)
+    }
+
+    /// Times of the rows that a sum needs, if they were downsampled to intervals of at most `sparse_ns`.
+    pub fn read_range(self, sparse_ns: i64) -> TimeRange {
+        let margin_ns = sparse_ns.saturating_mul(2).max(HOUR_NS);
+        TimeRange::new(self.start_ns().saturating_sub(margin_ns), self.end_ns().saturating_add(margin_ns))
+    }
+}

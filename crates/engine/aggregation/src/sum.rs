@@ -1,0 +1,282 @@
+//! The sum of a group of series over one day.
+
+use crate::coverage::{Coverage, RECORD_NAME, Record, Stretch};
+use crate::metric_type::Changes;
+use crate::series::{LOOKBACK_NS, Point, Series};
+use crate::value::{Layout, Value};
+use crate::{Day, MetricType, Skip, Target};
+use base::unit::DAY_NS;
+use model::day_border::{END_NS, MARKER_NS, START_NS, is_on_grid};
+use model::sample::{STALE_BITS, Sample};
+use model::{Labels, RowColumns, RowRef, Stream};
+use std::collections::BTreeMap;
+
+/// Most buckets in all samples of a sum, which take 16 MiB.
+const BUCKETS_MAX: usize = 1 << 20;
+/// Most stretches in the record of a sum. Most series need one.
+const STRETCHES_MAX: usize = 100_000;
+
+/// One series of a group.
+#[derive(Clone, Copy, Debug)]
+pub struct Member<'a> {
+    /// Labels of the series.
+    pub stream: &'a Stream,
+    /// Its rows in [`Day::read_range`], sorted by time.
+    pub rows: &'a RowColumns,
+    /// Interval to which the rows were downsampled, or 0.
+    pub sparse_ns: i64,
+}
+
+/// Rows that a member gets when it loses the day: those that end it before the day, and those that start it after the day.
+pub type BorderRows = [RowColumns; 2];
+
+/// Time, content and metadata of a row.
+type Row = (i64, Sample, Labels);
+
+/// A sum that is being computed.
+#[derive(Debug)]
+pub struct Sum {
+    target: Target,
+    day: Day,
+    /// Type and layout, from the first member with samples on.
+    kind: Option<(MetricType, Layout)>,
+    /// Present if only the name tells the type.
+    changes: Option<Changes>,
+    /// For each time of the grid, the value of a gauge or the increase of a counter since the time before.
+    steps: Vec<Option<Value>>,
+    coverage: Coverage,
+    /// The exemplar with the greatest value in each interval.
+    exemplars: BTreeMap<i64, (f64, Row)>,
+}
+
+impl Sum {
+    /// Starts an empty sum.
+    pub fn new(target: Target, day: Day) -> Self {
+        let steps = vec![None; (DAY_NS / target.interval_ns) as usize + 1];
+        let (coverage, exemplars) = Default::default();
+        Self { target, day, kind: None, changes: None, steps, coverage, exemplars }
+    }
+
+    /// Adds a series. Those with fewer labels must come first, because earlier sums tell which rows were counted already. The
+    /// series with the labels of the sum is a member, too.
+    ///
+    /// # Errors
+    /// The reason to leave the whole group as it is.
+    pub fn add(&mut self, member: Member<'_>) -> Result<BorderRows, Skip> {
+        let (range, fingerprint) = (self.day.range(), member.stream.fingerprint);
+        let mut series = Series::decode(member.rows, self.day, member.sparse_ns)?;
+        let (is_target, is_sum) = (member.stream.labels == self.target.labels, series.record.is_some());
+        let is_raw = |point: &Point| !is_on_grid(point.ts_ns) || !is_sum && range.contains(point.ts_ns);
+        if is_target && series.points.iter().any(is_raw) {
+            return Err(Skip::Collision);
+        }
+        if !member.rows.ts_ns.iter().any(|ts_ns| range.contains(*ts_ns)) {
+            return Ok(BorderRows::default());
+        }
+        self.add_exemplars(&series, member.rows);
+        if is_sum || is_target {
+            series.points.retain(|point| range.contains(point.ts_ns));
+        }
+        let Some(layout) = series.layout.clone() else { return Ok(BorderRows::default()) };
+        let metric_type = self.check_kind(&series, &layout)?;
+        let stretches = match metric_type {
+            MetricType::Counter => self.add_counter(&series, fingerprint)?,
+            MetricType::Gauge => self.add_gauge(&series, fingerprint),
+        };
+        if !is_target {
+            self.coverage.add(fingerprint, stretches);
+        }
+        if let Some(record) = series.record.take() {
+            self.coverage.extend(record.coverage);
+        }
+        if self.coverage.stretches() > STRETCHES_MAX {
+            return Err(Skip::TooLarge);
+        }
+        self.check_buckets()?;
+        if is_sum {
+            return Ok(BorderRows::default());
+        }
+        let end = end_rows(&series, self.day.start_ns(), metric_type, &layout);
+        Ok([end, start_rows(&series, self.day.end_ns(), metric_type, &layout)].map(encode))
+    }
+
+    /// Returns the type of the sum, if `series` fits it.
+    fn check_kind(&mut self, series: &Series, layout: &Layout) -> Result<MetricType, Skip> {
+        let own = match layout {
+            Layout::Histogram { is_gauge: true, .. } => Some(MetricType::Gauge),
+            Layout::Histogram { .. } => Some(MetricType::Counter),
+            Layout::Float => {
+                series.record.as_ref().map(|record| record.metric_type).or(self.target.metric_type)
+            }
+        };
+        if self.kind.is_none() && own.is_none() {
+            self.changes = Some(Changes::default());
+        }
+        let by_name = MetricType::of_metric(self.target.labels.get("__name__").unwrap_or_default());
+        let (metric_type, known) = self.kind.get_or_insert_with(|| (own.unwrap_or(by_name), layout.clone()));
+        if known != layout || own.is_some_and(|own| own != *metric_type) {
+            return Err(Skip::Incompatible);
+        }
+        if series.points.iter().any(|point| point.value.bucket_count() > BUCKETS_MAX / self.steps.len()) {
+            return Err(Skip::TooLarge);
+        }
+        if let Some(changes) = &mut self.changes {
+            series.points.windows(2).for_each(|pair| changes.add(pair[0].value.count, pair[1].value.count));
+        }
+        Ok(*metric_type)
+    }
+
+    fn check_buckets(&self) -> Result<(), Skip> {
+        let buckets: usize = self.steps.iter().flatten().map(Value::bucket_count).sum();
+        if buckets > BUCKETS_MAX { Err(Skip::TooLarge) } else { Ok(()) }
+    }
+
+    fn add_exemplars(&mut self, series: &Series, rows: &RowColumns) {
+        for (at, value) in &series.exemplars {
+            let row = rows.row(*at);
+            let step = row.ts_ns / self.target.interval_ns;
+            if self.exemplars.get(&step).is_none_or(|known| known.0 < *value) {
+                let row = (row.ts_ns, Sample::Exemplar(*value), row.metadata.to_owned());
+                self.exemplars.insert(step, (*value, row));
+            }
+        }
+    }
+
+    fn add_to_step(&mut self, step: i64, value: &Value, factor: f64) {
+        self.steps[step as usize].get_or_insert_with(|| value.zero()).add(value, factor);
+    }
+
+    /// Spreads each increase evenly over the time between its two samples. Returns the times that were counted.
+    fn add_counter(&mut self, series: &Series, fingerprint: u64) -> Result<Vec<Stretch>, Skip> {
+        if series.points.iter().any(|point| point.value.count < 0.0) {
+            return Err(Skip::InvalidValue);
+        }
+        let (start_ns, end_ns, interval_ns) =
+            (self.day.start_ns(), self.day.end_ns(), self.target.interval_ns);
+        let border =
+            |ts_ns| series.counter_at(ts_ns).map(|(value, _)| Point { ts_ns, value, is_reset: false });
+        let (first, last) = (border(start_ns), border(end_ns));
+        let inner = &series.points[series.count_until(start_ns)..series.count_until(end_ns)];
+        let points: Vec<&Point> = first.iter().chain(inner).chain(&last).collect();
+        let mut counted = Vec::new();
+        for pair in points.windows(2) {
+            let (from_ns, to_ns) = (pair[0].ts_ns - start_ns, pair[1].ts_ns - start_ns);
+            if from_ns == to_ns || self.coverage.overlaps(fingerprint, (from_ns, to_ns)) {
+                continue;
+            }
+            let increase = pair[1].increase_since(pair[0]).unwrap_or_else(|| pair[1].value.clone());
+            for step in from_ns / interval_ns..=(to_ns - 1) / interval_ns {
+                let part_ns = to_ns.min((step + 1) * interval_ns) - from_ns.max(step * interval_ns);
+                self.steps[step as usize].get_or_insert_with(|| increase.zero());
+                self.add_to_step(step + 1, &increase, part_ns as f64 / (to_ns - from_ns) as f64);
+            }
+            counted.push((from_ns, to_ns));
+        }
+        Ok(counted)
+    }
+
+    /// Adds the value at each time of the grid. Returns the times that were counted.
+    fn add_gauge(&mut self, series: &Series, fingerprint: u64) -> Vec<Stretch> {
+        let (interval_ns, mut counted) = (self.target.interval_ns, Vec::new());
+        for step in 0..self.steps.len() as i64 {
+            let offset_ns = step * interval_ns;
+            if !self.coverage.overlaps(fingerprint, (offset_ns, offset_ns + 1))
+                && let Some(value) = series.gauge_at(self.day.start_ns() + offset_ns.max(START_NS))
+            {
+                self.add_to_step(step, &value, 1.0);
+                counted.push((offset_ns, offset_ns + interval_ns));
+            }
+        }
+        counted
+    }
+
+    /// Returns the rows of the sum. A counter starts each day at zero, which queries take for a reset.
+    ///
+    /// # Errors
+    /// The reason to leave the whole group as it is.
+    pub fn finish(self) -> Result<RowColumns, Skip> {
+        let mut rows: Vec<Row> = self.exemplars.into_values().map(|(_, row)| row).collect();
+        let Some((metric_type, layout)) = self.kind else { return Ok(encode(rows)) };
+        if self.changes.is_some_and(|changes| changes.contradict(metric_type)) {
+            return Err(Skip::UnknownType);
+        }
+        let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());
+        let (mut total, mut is_present) = (None::<Value>, false);
+        for (step, value) in (0..).zip(self.steps) {
+            let ts_ns = self.day.start_ns() + (step * interval_ns).clamp(START_NS, DAY_NS + END_NS);
+            let was_present = std::mem::replace(&mut is_present, value.is_some());
+            let Some(mut value) = value else {
+                rows.extend(was_present.then(|| marker(ts_ns)));
+                continue;
+            };
+            if metric_type == MetricType::Counter {
+                let total = total.get_or_insert_with(|| value.zero());
+                total.add(&value, 1.0);
+                value = total.clone();
+            }
+            if !value.is_finite() {
+                return Err(Skip::InvalidValue);
+            }
+            if value.bucket_count() > buckets_max {
+                return Err(Skip::TooLarge);
+            }
+            rows.push((ts_ns, layout.sample(&value), Labels::default()));
+        }
+        let record = Record { metric_type, interval_ns, coverage: self.coverage }.encode();
+        let (ts_ns, stale, _) = marker(self.day.end_ns() + MARKER_NS);
+        rows.push((ts_ns, stale, Labels::from_pairs([(RECORD_NAME, record.as_str())])));
+        Ok(encode(rows))
+    }
+}
+
+/// Rows that end a series at a midnight. Without them, queries would see its last sample beside the sum for five minutes.
+fn end_rows(series: &Series, midnight_ns: i64, metric_type: MetricType, layout: &Layout) -> Vec<Row> {
+    let value = match metric_type {
+        MetricType::Counter => series.counter_at(midnight_ns).filter(|found| found.1).map(|found| found.0),
+        MetricType::Gauge => series.gauge_at(midnight_ns),
+    };
+    if series.is_cut(midnight_ns) || value.is_none() && series.gauge_at(midnight_ns).is_none() {
+        return Vec::new();
+    }
+    // A sample at midnight ends the series itself.
+    let value =
+        value.filter(|_| series.count_until(midnight_ns + END_NS - 1) == series.count_until(midnight_ns));
+    let last = value.map(|value| (midnight_ns + END_NS, layout.sample(&value), Labels::default()));
+    last.into_iter().chain([marker(midnight_ns + MARKER_NS)]).collect()
+}
+
+/// Rows that start a series at a midnight. Without them, it would be missing until its next sample.
+fn start_rows(series: &Series, midnight_ns: i64, metric_type: MetricType, layout: &Layout) -> Vec<Row> {
+    let ts_ns = midnight_ns + START_NS;
+    let value = match metric_type {
+        MetricType::Counter => series.counter_at(midnight_ns).map(|found| found.0),
+        MetricType::Gauge => series.gauge_at(ts_ns),
+    };
+    let Some(value) = value.filter(|_| !series.is_cut(midnight_ns)) else { return Vec::new() };
+    let mut rows = vec![(ts_ns, layout.sample(&value), Labels::default())];
+    if metric_type == MetricType::Gauge {
+        // The copy of a sample must not last longer than the sample did.
+        let (until_ns, _) = series.reach(series.count_until(ts_ns) - 1);
+        let has_ended = until_ns < ts_ns + LOOKBACK_NS && series.gauge_at(until_ns).is_none();
+        rows.extend(has_ended.then(|| marker(until_ns)));
+    }
+    rows
+}
+
+fn marker(ts_ns: i64) -> Row {
+    (ts_ns, Sample::Float(f64::from_bits(STALE_BITS)), Labels::default())
+}
+
+fn encode(mut rows: Vec<Row>) -> RowColumns {
+    rows.sort_by_key(|row| row.0);
+    let (mut columns, mut body) = (model::row::RowColumnsBuilder::default(), Vec::new());
+    for (ts_ns, sample, metadata) in rows {
+        body.clear();
+        sample.encode(&mut body);
+        columns.push(RowRef { ts_ns, body: &body, metadata: metadata.as_ref() });
+    }
+    columns.build()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,159 @@
+//! Floats and native histograms as values that can be added and scaled.
+
+use model::sample::{Buckets as StoredBuckets, Histogram, ResetHint, Sample};
+
+/// Schema of histograms with custom buckets.
+const CUSTOM_SCHEMA: i32 = -53;
+
+/// Index and count of each bucket that is not empty, ascending by index.
+type Buckets = Vec<(i32, f64)>;
+
+/// Properties that all values of a sum must share.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Layout {
+    Float,
+    Histogram { is_gauge: bool, zero_threshold: f64, custom_bounds: Option<Vec<f64>> },
+}
+
+/// A native histogram, or a float in `count`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Value {
+    pub count: f64,
+    sum: f64,
+    zero_count: f64,
+    schema: i32,
+    /// Positive and negative buckets.
+    buckets: [Buckets; 2],
+}
+
+impl Layout {
+    pub fn of(histogram: &Histogram) -> Self {
+        Self::Histogram {
+            is_gauge: histogram.reset_hint == ResetHint::Gauge,
+            zero_threshold: histogram.zero_threshold,
+            custom_bounds: (histogram.schema == CUSTOM_SCHEMA).then(|| histogram.custom_values.clone()),
+        }
+    }
+
+    /// Converts `value` to the stored form.
+    pub fn sample(&self, value: &Value) -> Sample {
+        let Self::Histogram { is_gauge, zero_threshold, custom_bounds } = self else {
+            return Sample::Float(value.count);
+        };
+        Sample::Histogram(Box::new(Histogram {
+            schema: value.schema,
+            is_integer: false,
+            reset_hint: if *is_gauge { ResetHint::Gauge } else { ResetHint::Unknown },
+            zero_threshold: *zero_threshold,
+            zero_count: value.zero_count,
+            count: value.count,
+            sum: value.sum,
+            positive: to_spans(&value.buckets[0]),
+            negative: to_spans(&value.buckets[1]),
+            custom_values: custom_bounds.clone().unwrap_or_default(),
+        }))
+    }
+}
+
+impl Value {
+    pub fn float(count: f64) -> Self {
+        Self { count, ..Self::default() }
+    }
+
+    pub fn histogram(stored: &Histogram) -> Self {
+        let Histogram { count, sum, zero_count, schema, .. } = *stored;
+        let buckets = [from_spans(&stored.positive), from_spans(&stored.negative)];
+        Self { count, sum, zero_count, schema, buckets }
+    }
+
+    /// Returns zero in the same schema.
+    pub fn zero(&self) -> Self {
+        Self { schema: self.schema, ..Self::default() }
+    }
+
+    pub fn bucket_count(&self) -> usize {
+        self.buckets[0].len() + self.buckets[1].len()
+    }
+
+    fn counts(&self) -> impl Iterator<Item = f64> {
+        self.buckets.iter().flatten().map(|bucket| bucket.1).chain([self.count, self.zero_count])
+    }
+
+    pub fn is_finite(&self) -> bool {
+        self.sum.is_finite() && self.counts().all(f64::is_finite)
+    }
+
+    /// Adds `other` times `factor`. The result has the coarser schema, as in PromQL.
+    pub fn add(&mut self, other: &Self, factor: f64) {
+        self.count += other.count * factor;
+        self.sum += other.sum * factor;
+        self.zero_count += other.zero_count * factor;
+        let schema = self.schema.min(other.schema);
+        if self.bucket_count() + other.bucket_count() > 0 {
+            for (own, added) in self.buckets.iter_mut().zip(&other.buckets) {
+                let mut all = coarser(own, self.schema.abs_diff(schema));
+                let added = coarser(added, other.schema.abs_diff(schema));
+                all.extend(added.into_iter().map(|(index, count)| (index, count * factor)));
+                all.sort_by_key(|bucket| bucket.0);
+                *own = coarser(&all, 0);
+            }
+        }
+        self.schema = schema;
+    }
+
+    /// Returns the value at `fraction` of the way to `next`.
+    pub fn toward(&self, next: &Self, fraction: f64) -> Self {
+        let (mut change, mut value) = (next.clone(), self.clone());
+        change.add(self, -1.0);
+        value.add(&change, fraction);
+        value
+    }
+
+    /// Returns the increase of a counter since `before`, or `None` if it was reset.
+    pub fn increase_since(&self, before: &Self) -> Option<Self> {
+        let mut change = self.clone();
+        change.add(before, -1.0);
+        let is_reset = self.schema > before.schema || change.counts().any(|count| count < 0.0);
+        (!is_reset).then_some(change)
+    }
+}
+
+/// Lowers the schema by `steps`, and adds the buckets with equal indices.
+fn coarser(buckets: &Buckets, steps: u32) -> Buckets {
+    let mut out = Buckets::with_capacity(buckets.len());
+    for (index, count) in buckets {
+        let index = (index.wrapping_sub(1) >> steps.min(31)).wrapping_add(1);
+        match out.last_mut() {
+            Some(last) if last.0 == index => last.1 += count,
+            _ => out.push((index, *count)),
+        }
+    }
+    out.retain(|bucket| bucket.1 != 0.0);
+    out
+}
+
+fn from_spans(stored: &StoredBuckets) -> Buckets {
+    let (mut buckets, mut counts, mut index) = (Buckets::new(), stored.counts.iter(), 0i32);
+    for (offset, length) in &stored.spans {
+        index = index.saturating_add(*offset);
+        for count in counts.by_ref().take(*length as usize) {
+            buckets.extend((*count != 0.0).then_some((index, *count)));
+            index = index.saturating_add(1);
+        }
+    }
+    buckets.shrink_to_fit();
+    buckets
+}
+
+fn to_spans(buckets: &Buckets) -> StoredBuckets {
+    let (mut stored, mut next) = (StoredBuckets::default(), 0i32);
+    for (index, count) in buckets {
+        match stored.spans.last_mut() {
+            Some((_, length)) if *index == next => *length += 1,
+            _ => stored.spans.push((index.saturating_sub(next), 1)),
+        }
+        next = index.saturating_add(1);
+        stored.counts.push(*count);
+    }
+    stored
+}

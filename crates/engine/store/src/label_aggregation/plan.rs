@@ -1,0 +1,174 @@
+//! Finds the groups of a day and the places of their series. It reads only the indexes of blocks.
+
+use super::{Job, Skipped, sparse_ns};
+use crate::block::{Block, sort_key};
+use crate::block_cache::RoundTrips;
+use crate::engine::Engine;
+use aggregation::{Skip, Target, sum_of_count};
+use base::{ByteBudget, Lease, Result};
+use hashbrown::{HashMap, HashSet};
+use model::stream::fingerprint;
+use model::{Labels, ScanStats, Stream};
+use std::sync::Arc;
+
+/// Memory for a series in the tables of a job, without its labels.
+const SERIES_BYTES: u64 = 300;
+/// Memory for a place, with spare capacity.
+const PLACE_BYTES: u64 = 2 * size_of::<Place>() as u64;
+/// Memory for a row without its body.
+const ROW_BYTES: u64 = 16;
+
+/// The rows of a series in one block.
+pub struct Place {
+    /// Position among the blocks of the job.
+    pub block: usize,
+    pub ordinal: u32,
+    /// Whether some of the rows may lie within the day.
+    pub is_in_day: bool,
+}
+
+pub struct PlannedSeries {
+    pub stream: Arc<Stream>,
+    /// Position of its sum in [`Plan::targets`].
+    pub group: usize,
+    pub places: Vec<Place>,
+    /// Upper estimate of the memory of its rows.
+    pub bytes: u64,
+    /// Longest interval to which one of its blocks was downsampled.
+    pub sparse_ns: i64,
+}
+
+pub struct Plan {
+    pub targets: Vec<Target>,
+    /// Series of the groups, including the sums themselves, in the order in which they are added and written.
+    pub series: Vec<PlannedSeries>,
+    pub skipped: Skipped,
+    pub lease: Lease,
+}
+
+struct Planner {
+    job: Arc<Job>,
+    plan: Plan,
+    /// Position in [`Plan::series`] of each series that was seen; `None` if it is skipped.
+    known: HashMap<Labels, Option<usize>>,
+    fingerprints: HashSet<u64>,
+    /// Names of the metrics of the day that end in `_sum`.
+    sum_names: HashSet<String>,
+}
+
+type Pass = fn(&mut Planner, usize, &Block) -> Result<()>;
+
+/// Plans `job`.
+///
+/// # Errors
+/// [`base::ErrorKind::Limit`] if the plan needs more than `limit_bytes`, and errors of reading blocks.
+pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<Plan> {
+    let lease = ByteBudget::new("label aggregation", limit_bytes).lease(0)?;
+    let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: Skipped::default(), lease };
+    let (known, fingerprints, sum_names) = Default::default();
+    let mut planner = Planner { job: job.clone(), plan, known, fingerprints, sum_names };
+    for pass in [Planner::find_series as Pass, Planner::find_places] {
+        for (at, meta) in job.blocks.iter().enumerate() {
+            let block = engine.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+            planner = engine.pool.run(move || pass(&mut planner, at, &block).map(|()| planner)).await??;
+        }
+        if planner.plan.series.is_empty() {
+            break;
+        }
+    }
+    engine.pool.run(move || planner.finish()).await
+}
+
+impl Planner {
+    fn find_series(&mut self, _: usize, block: &Block) -> Result<()> {
+        let job = self.job.clone();
+        for matchers in job.conditions.rules.selectors() {
+            for ordinal in block.matching_streams(matchers, job.day.range())? {
+                let stream = block.stream(ordinal)?;
+                if !self.known.contains_key(&stream.labels) {
+                    self.consider(stream)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn consider(&mut self, stream: Arc<Stream>) -> Result<()> {
+        let (job, labels) = (self.job.clone(), &stream.labels);
+        let Some(target) = job.conditions.rules.target(labels).transpose() else { return Ok(()) };
+        let hash = target.as_ref().map_or(stream.fingerprint, |target| fingerprint(target.labels.bytes()));
+        if hash % job.shard.1 != job.shard.0 {
+            return Ok(());
+        }
+        let (series_bytes, groups) = (SERIES_BYTES + labels.bytes().len() as u64, self.plan.targets.len());
+        let checked = target.and_then(|target| job.conditions.check(labels, &target.labels).map(|()| target));
+        match checked.and_then(|target| self.group_of(target)) {
+            Ok(group) => self.push(stream, group),
+            Err(reason) => {
+                self.plan.skipped.add(reason, 1, labels);
+                self.known.insert(labels.clone(), None);
+            }
+        }
+        self.plan.lease.grow(series_bytes * (1 + self.plan.targets.len() - groups) as u64)
+    }
+
+    fn group_of(&mut self, target: Target) -> Result<usize, Skip> {
+        if let Some(Some(at)) = self.known.get(&target.labels) {
+            let group = self.plan.series[*at].group;
+            return self.plan.targets[group].combine(target.interval_ns, target.metric_type).map(|()| group);
+        }
+        let group = self.plan.targets.len();
+        self.push(Arc::new(Stream::new(target.labels.clone())), group);
+        self.plan.targets.push(target);
+        Ok(group)
+    }
+
+    fn push(&mut self, stream: Arc<Stream>, group: usize) {
+        self.known.insert(stream.labels.clone(), Some(self.plan.series.len()));
+        self.fingerprints.insert(stream.fingerprint);
+        self.plan.series.push(PlannedSeries { stream, group, places: Vec::new(), bytes: 0, sparse_ns: 0 });
+    }
+
+    fn find_places(&mut self, at: usize, block: &Block) -> Result<()> {
+        for name in block.index().values("__name__").filter(|name| name.ends_with("_sum")) {
+            if self.sum_names.insert(name.to_owned()) {
+                self.plan.lease.grow((size_of::<String>() + name.len()) as u64)?;
+            }
+        }
+        for (ordinal, hash) in (0..).zip(block.fingerprints()?) {
+            if self.fingerprints.contains(hash)
+                && let Some(Some(position)) = self.known.get(&block.stream(ordinal)?.labels)
+            {
+                let (series, runs) =
+                    (&mut self.plan.series[*position], block.run_stats(ordinal, self.job.range));
+                let is_in_day = runs.iter().any(|run| self.job.day.range().overlaps(run.min_ns, run.max_ns));
+                series.places.extend((!runs.is_empty()).then_some(Place { block: at, ordinal, is_in_day }));
+                series.bytes += runs.iter().map(|run| run.bytes + ROW_BYTES * run.rows).sum::<u64>();
+                if is_in_day {
+                    series.sparse_ns = series.sparse_ns.max(sparse_ns(&self.job.blocks[at]));
+                }
+                self.plan.lease.grow(PLACE_BYTES)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> Plan {
+        let Self { mut plan, sum_names, .. } = self;
+        plan.series.retain(|series| {
+            let (target, labels) = (&plan.targets[series.group], &series.stream.labels);
+            let sum_name = labels.get("__name__").and_then(sum_of_count);
+            let is_known =
+                target.metric_type.is_some() || sum_name.is_none_or(|name| sum_names.contains(&name));
+            if !is_known && *labels != target.labels {
+                plan.skipped.add(Skip::UnknownType, 1, labels);
+            }
+            is_known
+        });
+        plan.series.sort_by_cached_key(|series| {
+            let labels = &series.stream.labels;
+            (sort_key(&plan.targets[series.group].labels), labels.iter().count(), labels.clone())
+        });
+        plan
+    }
+}

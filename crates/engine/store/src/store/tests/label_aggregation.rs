@@ -1,0 +1,326 @@
+//! Label aggregation: sums over the removed labels answer nearly as before.
+
+use super::*;
+use crate::label_aggregation::PLAN_BYTES;
+use crate::sync_points::SyncPoint;
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
+use model::limits::{AggregationRule, DownsamplingRule, StreamRetention};
+use model::sample::{Buckets, Histogram, STALE_BITS, Sample};
+use model::{PinnedRows, PinnedSelection, ReadPins};
+use parking_lot::Mutex;
+use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use query::promql::run::MetricAnswer;
+use query::shared::engine::Engine as QueryEngine;
+use query::shared::eval::window::Steps;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+const MIDNIGHT_NS: i64 = NOW_NS / DAY_NS * DAY_NS - 40 * DAY_NS;
+/// Time at which only the day before midnight is due.
+const FIRST_DAY_DUE_NS: i64 = MIDNIGHT_NS + 30 * DAY_NS;
+/// Scrapes of an hour before and after midnight.
+const SCRAPES: Range<i64> = -240..240;
+
+/// Queries with the relative difference that each point may have. PromQL estimates up to one sample distance of each window.
+const QUERIES: [(&str, f64); 8] = [
+    ("sum without (pod, zone) (rate(requests_total[5m]))", 0.05),
+    ("sum without (pod, zone) (increase(requests_total[1h]))", 0.02),
+    ("sum without (pod, zone) (queue)", 0.0),
+    ("histogram_quantile(0.5, sum without (pod, zone) (rate(classic_bucket[5m])))", 0.02),
+    ("histogram_quantile(0.5, sum without (pod, zone) (rate(native[5m])))", 0.02),
+    ("histogram_count(sum without (pod, zone) (rate(native[5m])))", 0.05),
+    ("histogram_count(sum without (pod, zone) (rate(native[1m])))", 0.25),
+    ("summary", 0.0),
+];
+
+type Points = BTreeMap<(Labels, i64), f64>;
+
+#[derive(Default)]
+struct Pins(Mutex<PinnedRows>);
+
+impl ReadPins for Pins {
+    fn pinned_rows<'a>(&'a self, _: &'a Tenant, _: Signal, _: i64) -> BoxFuture<'a, Result<PinnedRows>> {
+        Box::pin(std::future::ready(Ok(self.0.lock().clone())))
+    }
+}
+
+/// A store whose limits and pins can change.
+struct Metrics {
+    setup: TestSetup,
+    store: Store,
+    limits: Arc<Mutex<Limits>>,
+    pins: Arc<Pins>,
+}
+
+fn rule(without: &str) -> AggregationRule {
+    let (selector, without) = (r#"{job="shop"}"#.to_owned(), vec![without.to_owned()]);
+    AggregationRule { selector, without, after: Period(30 * DAY_NS), ..AggregationRule::default() }
+}
+
+/// Samples of one scrape. The load swings by a third within half an hour, and each pod restarts at its own times.
+fn scrape(pod: i64, at: i64) -> [(&'static str, (&'static str, &'static str), Sample); 6] {
+    let served = |at: i64| (100.0 * at as f64 + 600.0 * (at as f64 / 20.0).sin()).round();
+    let started = at - (at + 37 * pod).rem_euclid(170) - 1;
+    let (count, fast) = (served(at) - served(started), ((at - started) * (55 + pod)) as f64);
+    let positive = Buckets { spans: vec![(1, 2)], counts: vec![fast, count - fast] };
+    let native = Histogram { count, sum: 2.0 * count, is_integer: true, positive, ..Histogram::default() };
+    [
+        ("requests_total", ("code", "200"), Sample::Float(count)),
+        ("queue", ("name", "mail"), Sample::Float((at * 7919 + pod).rem_euclid(101) as f64)),
+        ("classic_bucket", ("le", "1"), Sample::Float(fast)),
+        ("classic_bucket", ("le", "+Inf"), Sample::Float(count)),
+        ("native", ("code", "200"), Sample::Histogram(Box::new(native))),
+        ("summary", ("quantile", "0.5"), Sample::Float(pod as f64)),
+    ]
+}
+
+async fn open(setup: &TestSetup, pins: &Arc<Pins>) -> Store {
+    let store = Store::open(Signal::Sample, setup.shared().with_pins(pins.clone())).await.unwrap();
+    store.started().await.unwrap();
+    store.set_policy_labels(Arc::new(|_, _| Box::pin(async { Ok(vec!["code".to_owned()]) })));
+    store
+}
+
+impl Metrics {
+    /// Four pods in overlapping blocks with duplicates. Pod 2 ends before midnight, and pod 3 starts after it.
+    async fn new() -> Self {
+        let limits =
+            Arc::new(Mutex::new(Limits { label_aggregation: vec![rule("pod")], ..Limits::default() }));
+        let (mut setup, pins, current) = (TestSetup::new(), Arc::default(), limits.clone());
+        setup.limits = Arc::new(move |_| Arc::new(current.lock().clone()));
+        let metrics = Self { store: open(&setup, &pins).await, setup, limits, pins };
+        for (pod, scrapes) in [(0, -240..50), (1, SCRAPES), (0, -30..240), (2, -240..-70), (3, 61..240)] {
+            metrics.write(pod, scrapes).await;
+        }
+        metrics
+    }
+
+    async fn write(&self, pod: i64, scrapes: Range<i64>) {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
+        for (number, (name, label, _)) in scrape(pod, 0).into_iter().enumerate() {
+            for at in scrapes.clone() {
+                let mut body = Vec::new();
+                match pod == 2 && at == scrapes.end - 1 {
+                    true => Sample::Float(f64::from_bits(STALE_BITS)).encode(&mut body),
+                    false => scrape(pod, at)[number].2.encode(&mut body),
+                }
+                let ts_ns = MIDNIGHT_NS + (15 * at + 3 * pod + 2) * SECOND_NS;
+                batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
+            }
+            let (pod, zone) = (pod.to_string(), (pod % 2).to_string());
+            let pairs = [("__name__", name), ("job", "shop"), ("pod", &pod), ("zone", &zone), label];
+            batch.end_stream(Labels::from_pairs(pairs).as_ref());
+        }
+        assert_eq!(self.store.append(batch.build()).await.unwrap().rejected, []);
+        self.store.flush(None).await.unwrap();
+    }
+
+    async fn aggregate(&self, now_ns: i64) -> usize {
+        self.store.engine.aggregate_labels(now_ns, CompactionMode::Forced, PLAN_BYTES).await
+    }
+
+    async fn points(&self, text: &str, minutes: i64, step_ns: i64) -> Points {
+        let (start_ns, end_ns) = (MIDNIGHT_NS - minutes * MINUTE_NS, MIDNIGHT_NS + minutes * MINUTE_NS);
+        let query = MetricQuery {
+            tenants: vec![Tenant::single()],
+            text: text.to_owned(),
+            expr: query::promql::parse(text).unwrap(),
+            steps: Steps { start_ns, end_ns, step_ns },
+            instant: false,
+            lookback_ns: LOOKBACK_NS,
+            samples_max: SAMPLES_MAX,
+        };
+        let engine = QueryEngine::new(Arc::new(self.store.clone()), POOL.clone());
+        let answer = engine.metrics(query, &Limits::default()).await.unwrap().answer;
+        let MetricAnswer::Matrix(all) = answer else { panic!("{answer:?}") };
+        let mut points = Points::new();
+        for series in all {
+            for (ts_ns, value) in &series.points {
+                points.insert(
+                    (series.labels.clone(), (ts_ns - MIDNIGHT_NS) / SECOND_NS),
+                    value.float().unwrap(),
+                );
+            }
+        }
+        assert!(!points.is_empty(), "{text}");
+        points
+    }
+
+    async fn answers(&self) -> Vec<Points> {
+        futures_util::future::join_all(QUERIES.map(|(text, _)| self.points(text, 30, MINUTE_NS))).await
+    }
+
+    async fn check(&self, before: &[Points]) {
+        for (((text, allowed), before), after) in QUERIES.iter().zip(before).zip(self.answers().await) {
+            compare(text, before, &after, -allowed..=*allowed);
+        }
+    }
+
+    /// The pods that still have series of their own.
+    async fn pods(&self) -> String {
+        let points =
+            self.points("group by (pod) (last_over_time(requests_total[3h] offset -1h))", 0, 1).await;
+        points.keys().filter_map(|(labels, _)| labels.get("pod")).collect()
+    }
+
+    fn skipped(&self, reason: &str) -> f64 {
+        self.store.engine.metrics.not_aggregated(&Tenant::single(), reason).get()
+    }
+
+    /// Pins some minutes of pod 1 before midnight.
+    fn pin(&self) {
+        let range = TimeRange::new(MIDNIGHT_NS - 20 * MINUTE_NS, MIDNIGHT_NS - 10 * MINUTE_NS);
+        let matchers = vec![Matcher::new("pod", MatchOp::Equal, "1").unwrap()];
+        self.pins.0.lock().0 = vec![Arc::new(PinnedSelection { hash: 1, range, matchers, predicate: None })];
+    }
+}
+
+fn compare(text: &str, before: &Points, after: &Points, allowed: std::ops::RangeInclusive<f64>) {
+    assert_eq!(Vec::from_iter(before.keys()), Vec::from_iter(after.keys()), "{text}");
+    let difference =
+        |(key, before): (&(Labels, i64), &f64)| (key.1, (after[key] - before) / before.max(1e-9));
+    let wrong: Vec<_> = before.iter().map(difference).filter(|one| !allowed.contains(&one.1)).collect();
+    assert!(wrong.is_empty(), "{text} differs at these seconds: {wrong:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sums_agree_at_the_border_to_raw_data_and_between_days() {
+    let metrics = Metrics::new().await;
+    let each_second = async || metrics.points(QUERIES[0].0, 6, SECOND_NS).await;
+    let (before, border) = (metrics.answers().await, each_second().await);
+    assert_eq!(metrics.aggregate(FIRST_DAY_DUE_NS - 1).await, 0);
+    for (now_ns, pods) in [(FIRST_DAY_DUE_NS, "013"), (NOW_NS, "")] {
+        assert_eq!(metrics.aggregate(now_ns).await, 15);
+        assert_eq!(metrics.pods().await, pods);
+        metrics.check(&before).await;
+        // A window that reaches less than one scrape over the border lacks that part. One of two pods restarts at midnight,
+        // which moves one of its increases to the second day.
+        compare("the border", &border, &each_second().await, -0.06..=0.03);
+        metrics.store.compact_now().await.unwrap();
+        assert_eq!(metrics.aggregate(now_ns).await, 0);
+    }
+    metrics.check(&before).await;
+    assert!(metrics.skipped("quantile") > 0.0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn late_series_count_once_and_repeated_ones_not_again() {
+    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    raw.write(4, SCRAPES).await;
+    let before = raw.answers().await;
+    metrics.aggregate(NOW_NS).await;
+    metrics.write(4, SCRAPES).await;
+    metrics.write(1, -100..100).await;
+    assert_eq!(metrics.aggregate(NOW_NS).await, 20);
+    metrics.check(&before).await;
+    // A further rule adds up the sums, which still know their members.
+    metrics.limits.lock().label_aggregation.push(rule("zone"));
+    assert_eq!(metrics.aggregate(NOW_NS).await, 20);
+    metrics.write(0, -90..90).await;
+    assert_eq!(metrics.aggregate(NOW_NS).await, 10);
+    metrics.check(&before).await;
+    assert_eq!(metrics.points("queue", 0, 1).await.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_crash_changes_nothing_and_little_memory_suffices() {
+    let mut metrics = Metrics::new().await;
+    let (before, engine) = (metrics.answers().await, metrics.store.engine.clone());
+    engine.sync_points.stop_at(Some(SyncPoint::BlockPut));
+    tokio::select! {
+        _ = metrics.aggregate(NOW_NS) => panic!("no block was put"),
+        () = engine.sync_points.wait_reached() => {}
+    }
+    kill(metrics.store.clone()).await;
+    metrics.store = open(&metrics.setup, &metrics.pins).await;
+    assert_eq!(metrics.answers().await, before);
+    // The 25 series and sums of a day need three times this memory.
+    assert_eq!(metrics.store.engine.aggregate_labels(NOW_NS, CompactionMode::Forced, 4000).await, 30);
+    metrics.check(&before).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_that_a_rebuilt_catalogue_lists_again_do_not_count_twice() {
+    let metrics = Metrics::new().await;
+    let before = metrics.answers().await;
+    metrics.aggregate(NOW_NS).await;
+    metrics.store.rebuild_catalogue().await.unwrap();
+    metrics.aggregate(NOW_NS).await;
+    assert_eq!(metrics.pods().await, "");
+    metrics.check(&before).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deletes_policies_retention_rules_and_pins_keep_their_labels() {
+    let metrics = Metrics::new().await;
+    let before = metrics.answers().await;
+    let deletes = Arc::new(Mutex::new(vec![NOW_NS]));
+    let pending = deletes.clone();
+    metrics.store.keep_separate(Arc::new(move |_| Ok(pending.lock().clone())));
+    assert_eq!(metrics.aggregate(NOW_NS).await, 0);
+    deletes.lock().clear();
+
+    metrics.limits.lock().label_aggregation = vec![rule("code")];
+    assert_eq!((metrics.aggregate(NOW_NS).await, metrics.skipped("access_policy")), (0, 12.0));
+    metrics.limits.lock().label_aggregation = vec![rule("pod")];
+
+    let (selector, signal) = (r#"{pod="3"}"#.to_owned(), "metrics".to_owned());
+    let kept =
+        StreamRetention { selector, signal, period: Period(90 * DAY_NS), ..StreamRetention::default() };
+    metrics.limits.lock().retention_stream = vec![kept];
+    metrics.pin();
+    metrics.aggregate(NOW_NS).await;
+    assert_eq!(metrics.pods().await, "13");
+    assert_eq!([metrics.skipped("pinned"), metrics.skipped("retention")], [5.0, 5.0]);
+    metrics.check(&before).await;
+    metrics.pins.0.lock().0.clear();
+    assert_eq!(metrics.aggregate(NOW_NS).await, 5);
+    metrics.check(&before).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn downsampling_spares_pins_and_works_before_and_after_aggregation() {
+    let metrics = Metrics::new().await;
+    let before = metrics.points(QUERIES[1].0, 30, MINUTE_NS).await;
+    let rule =
+        DownsamplingRule { selector: String::new(), after: Period(DAY_NS), interval: Period(HOUR_NS / 12) };
+    metrics.limits.lock().downsampling = vec![rule];
+    let downsample = async || metrics.store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap();
+    metrics.pin();
+    let pin = metrics.pins.0.lock().0[0].clone();
+    let pinned_rows = async || {
+        let (signal, range, matchers) = (Signal::Sample, pin.range, pin.matchers.clone());
+        let pinned = Selection { signal, range, matchers, ..selection(Direction::Forward) };
+        runs(&metrics.store, pinned).await.iter().map(|run| run.rows.ts_ns().len()).sum::<usize>()
+    };
+    assert_eq!((downsample().await, pinned_rows().await), (5, 6 * 40));
+    metrics.pins.0.lock().0.clear();
+    downsample().await;
+    assert!(pinned_rows().await < 40);
+    assert_eq!(metrics.aggregate(NOW_NS).await, 30);
+    assert!(downsample().await > 0);
+    compare("the increase", &before, &metrics.points(QUERIES[1].0, 30, MINUTE_NS).await, -0.03..=0.03);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sum_remembers_thousands_of_members() {
+    let metrics = Metrics::new().await;
+    for received_ns in [NOW_NS - 1, NOW_NS] {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, received_ns);
+        for (name, pods) in [("up", 2500), ("thread_count", 1)] {
+            for pod in (0..pods).map(|pod: u32| pod.to_string()) {
+                let (ts_ns, body) = (MIDNIGHT_NS - HOUR_NS, model::sample::float_body(1.0));
+                batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
+                batch.end_stream(
+                    Labels::from_pairs([("__name__", name), ("job", "shop"), ("pod", &pod)]).as_ref(),
+                );
+            }
+        }
+        metrics.store.append(batch.build()).await.unwrap();
+        metrics.store.flush(None).await.unwrap();
+        metrics.limits.lock().label_aggregation[0].interval = Period(HOUR_NS);
+        metrics.aggregate(FIRST_DAY_DUE_NS).await;
+        assert_eq!(Vec::from_iter(metrics.points("up offset 1h", 0, 1).await.into_values()), [2500.0]);
+    }
+    assert_eq!(metrics.skipped("unknown_type"), 2.0);
+}

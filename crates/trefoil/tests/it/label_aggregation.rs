@@ -1,0 +1,84 @@
+//! Label aggregation in a cluster that loses a node.
+
+use crate::alerts::wait_for;
+use crate::cluster::Node;
+use crate::process::free_ports;
+use serde_json::{Value, json};
+
+const DAY_S: i64 = 86_400;
+const PODS: i64 = 12;
+
+/// Pushes ten minutes on both sides of a midnight. Each series counts one request a second, and restarts once.
+async fn push(node: &Node, name: &str, label: &str, midnight_s: i64) {
+    let point = |pod: i64, at: i64| {
+        let ts_s = midnight_s - 600 + 15 * at + pod;
+        json!({
+            "attributes": [{"key": label, "value": {"stringValue": pod.to_string()}}],
+            "timeUnixNano": format!("{ts_s}000000000"),
+            "asDouble": 15 * (1 + (at + pod) % 65),
+        })
+    };
+    let points: Vec<Value> = (0..PODS).flat_map(|pod| (0..80).map(move |at| point(pod, at))).collect();
+    let metric = json!({"name": name, "sum": {"aggregationTemporality": 2, "isMonotonic": true, "dataPoints": points}});
+    let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]});
+    let request = reqwest::Client::new().post(format!("{}/otlp/v1/metrics", node.url()));
+    let request = request.header("x-scope-orgid", "t").header("content-type", "application/json");
+    let answer = request.body(body.to_string()).send().await.unwrap();
+    assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
+}
+
+async fn value(node: &Node, query: &str, time_s: i64) -> Option<f64> {
+    let answer =
+        node.get("t", &format!("/prometheus/api/v1/query?query={query}&time={time_s}")).await.ok()?;
+    answer["data"]["result"][0]["value"][1].as_str()?.parse().ok()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rates_stay_right_when_a_node_is_killed() {
+    let bucket = tempfile::tempdir().unwrap();
+    let ports: [u16; 3] = free_ports();
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let node = |name, port| {
+        let node = Node::new(name, "all", bucket.path(), port, &join);
+        let mut config: Value =
+            serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
+        config["compactor"] = json!({"compaction_interval": "1s"});
+        // The policies of a gateway use the namespace.
+        config["lbac"] = json!({"enabled": true});
+        config["limits_config"] = json!({"label_aggregation": [
+            {"selector": "{__name__=~\".+_total\"}", "after": "1d", "without": ["pod", "k8s_namespace_name"]},
+        ]});
+        std::fs::write(node.config(), config.to_string()).unwrap();
+        node
+    };
+    let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
+    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    for node in [&a, &b, &c] {
+        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    }
+    let midnight_s = (base::Clock::System.now_ns() / 1_000_000_000 / DAY_S - 3) * DAY_S;
+    push(&a, "teams_total", "k8s_namespace_name", midnight_s).await;
+    push(&a, "requests_total", "pod", midnight_s).await;
+    let check = async |node: &Node| {
+        wait_for("sum", async || {
+            let series = value(node, "count(last_over_time(requests_total[1h]))", midnight_s + 900).await?;
+            (series == 1.0).then_some(())
+        })
+        .await;
+        for time_s in (-4..9).map(|minute| midnight_s + 60 * minute) {
+            let query = "sum without (pod) (rate(requests_total[5m]))";
+            let rate = wait_for("rate", async || value(node, query, time_s).await).await;
+            assert!((rate / PODS as f64 - 1.0).abs() < 0.01, "{rate} at {}", time_s - midnight_s);
+        }
+        let teams = wait_for("teams", async || value(node, "count(teams_total)", midnight_s).await).await;
+        assert_eq!(teams, PODS as f64);
+    };
+    tokio::join!(a.flush(), b.flush(), c.flush());
+    c.kill();
+    check(&a).await;
+    // An import that is repeated after the failure reaches other nodes than before.
+    push(&b, "requests_total", "pod", midnight_s).await;
+    c.0.start().await;
+    tokio::join!(a.flush(), b.flush(), c.flush());
+    check(&c).await;
+}
