@@ -9,8 +9,17 @@ use retention::deletes::requests::{PARTS, with_forgotten};
 use std::collections::BTreeSet;
 
 /// Parts of a bucket whose documents are copied as they are. The first part of a document's name is the tenant.
-const FOLDERS: [&str; 8] =
-    ["rules", ingest_control::FOLDER, "alerts", "web", "marks", "metadata/metrics", "sampling", "usage"];
+const FOLDERS: [&str; 9] = [
+    "rules",
+    ingest_control::FOLDER,
+    "alerts",
+    "web",
+    "marks",
+    "metadata/metrics",
+    "sampling",
+    "usage",
+    pins::FOLDER,
+];
 
 /// Part of a bucket with the tokens of all tenants. It is copied if all tenants are.
 const ACCESS: &str = "access";

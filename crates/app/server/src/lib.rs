@@ -18,6 +18,7 @@ mod kafka;
 mod kubernetes;
 mod lifecycle;
 pub mod older_blocks;
+mod pinning;
 mod process;
 mod process_info;
 mod remote_write;

@@ -66,6 +66,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let bucket = open_bucket(&config, &registry).await?;
     let node = ClusterNode::open(&config, &bucket, &registry).await?;
     let limits = runtime_limits.by_tenant();
+    let pins = Arc::new(pins::PinStore::new(&bucket)?);
     let shared = SharedResources::new(
         config.clone(),
         bucket.clone(),
@@ -75,6 +76,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         pool.clone(),
     )
     .with_selector_parser(query::parse_row_selector)
+    .with_pins(pins.clone())
     .with_maintenance(node.maintenance())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
@@ -86,7 +88,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let process = process_info(&config, product, build, log_level, stores.clone());
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
     let foundation = Foundation { config, registry, pool, bucket, limits, node, stores };
-    let (context, services, handoff) = services::start(&foundation, process, source).await?;
+    let (context, services, handoff) = services::start(&foundation, pins, process, source).await?;
     let Foundation { node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         runtime_limits.note_changes(audit);

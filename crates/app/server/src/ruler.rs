@@ -64,6 +64,8 @@ pub struct RulerParts<'a> {
     pub objects: Option<&'a ClusterObjects>,
     /// Requests to agents, which firing alerts add to.
     pub detail: &'a Arc<fleet::detail::DetailRequests>,
+    /// Pins, which firing alerts add to.
+    pub pins: &'a Arc<pins::PinService>,
     /// States of errors, for the alerts about new ones.
     pub marks: &'a error_groups::MarkStore,
     /// Records what rules read, unless that is turned off.
@@ -84,11 +86,10 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let sink =
         AlertDistributor::new(&config, parts.alertmanager.clone(), parts.owners.clone(), notifier.clone())?;
     let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), sink);
+    let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
+    let sink = pins::PinningSink::start(parts.pins.clone(), ambiguous, Arc::new(sink));
     let environment = environment(parts, Arc::new(sink))?;
-    let defaults = GroupDefaults {
-        interval_ns: config.ruler.evaluation_interval.ns(),
-        ambiguous: Ambiguous::preferring(config.ruler.prefer_promql),
-    };
+    let defaults = GroupDefaults { interval_ns: config.ruler.evaluation_interval.ns(), ambiguous };
     let ruler = Ruler::new(environment, defaults);
     let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
     let documents = Documents::urgent(parts.bucket.with_prefix("rules")?);

@@ -18,12 +18,14 @@ pub fn start(
     by_signal: &PerSignal<SignalStore>,
     bucket: &Bucket,
     limits: &TenantLimits,
+    pins: std::sync::Arc<pins::PinStore>,
     maintains: Maintains,
 ) -> Result<()> {
     let store = stores.shared().traces;
     let sampler = Sampler::new(SamplerParts {
         stores: by_signal.as_ref().map(|store| store.select.clone()),
         operate: by_signal.traces.operate.clone(),
+        pins,
         documents: Documents::unwatched(bucket.with_prefix("sampling")?),
         limits: limits.clone(),
         clock: Clock::System,

@@ -87,6 +87,7 @@ impl RunningServices {
 /// Invalid settings of one of them.
 pub async fn start(
     foundation: &Foundation,
+    pins: Arc<pins::PinStore>,
     process: Process,
     source: ConfigSource,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
@@ -98,7 +99,7 @@ pub async fn start(
     let quotas =
         Quotas::new(limits.clone(), config.memory_plan().object_bytes, Clock::System, registry.clone());
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
-    sampling::start(stores, &by_signal, bucket, limits, node.maintenance())?;
+    sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
     let mut core = Core {
         config: config.clone(),
         stores: by_signal,
@@ -112,12 +113,20 @@ pub async fn start(
     };
     let detail =
         Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone()));
+    let pins = crate::pinning::start(&core, pins, node.maintenance());
     let marks = MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System);
     let usage = crate::usage_records::start(&core, stores, bucket, node.maintenance())?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
-    let (alertmanager, rules) =
-        start_alerting(foundation, &core, &detail, &marks, &usage, objects.as_ref(), watched_rule_files)?;
+    let (alertmanager, rules) = start_alerting(
+        foundation,
+        &core,
+        (&detail, &pins),
+        &marks,
+        &usage,
+        objects.as_ref(),
+        watched_rule_files,
+    )?;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
@@ -143,6 +152,7 @@ pub async fn start(
         span_metrics: Some(span_metrics.clone()),
         deletes: Some(deletes),
         detail: Some(detail),
+        pins: Some(pins),
         lifecycle: Some(Reloader::start(source, config, reloaded.clone(), registry, access.audit.clone())),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
@@ -183,7 +193,7 @@ fn documents(bucket: &Bucket, folder: &str) -> Result<Documents> {
 fn start_alerting(
     foundation: &Foundation,
     core: &Core,
-    detail: &Arc<DetailRequests>,
+    (detail, pins): (&Arc<DetailRequests>, &Arc<pins::PinService>),
     marks: &MarkStore,
     usage: &UsageService,
     objects: Option<&kubernetes::ClusterObjects>,
@@ -208,6 +218,7 @@ fn start_alerting(
         owners: &owners,
         objects,
         detail,
+        pins,
         marks,
         recorder: usage.recorder(),
         files,

@@ -5,12 +5,15 @@
 
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, Tombstone};
+use crate::compact::CompactionMode;
 use crate::engine::Engine;
+use crate::retention::pinned::PinReader;
+use crate::retention_rules::RowRetention;
 use base::Result;
 use base::disk::DiskSpace;
 use base::metrics::Metric;
 use base::unit::{DAY_NS, Period};
-use model::BoxFuture;
+use model::{BoxFuture, PerSignal, PinnedRows};
 use std::sync::Arc;
 
 /// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
@@ -75,15 +78,19 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
         }
         blocks.sort_by_key(|(meta, _)| meta.max_ns);
-        let mut removed: Vec<(Arc<BlockMeta>, _)> = Vec::new();
+        let mut readers = PerSignal::new(|_| None);
         for (meta, engine) in blocks {
             if freed_bytes >= missing_bytes {
                 break;
             }
+            let new_reader = || PinReader::new(engine, engine.clock.now_ns());
+            let pins = readers[engine.signal].get_or_insert_with(new_reader);
+            let Some(pinned) = pins.overlapping(&meta).await else { continue };
+            if !pinned.is_empty() {
+                freed_bytes += free_unpinned(engine, &meta, pinned).await;
+                continue;
+            }
             freed_bytes += meta.size_bytes;
-            removed.push((meta, engine));
-        }
-        for (meta, engine) in removed {
             let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.now_ns());
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
@@ -95,4 +102,21 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
         }
         Ok(())
     })
+}
+
+/// Reduces a block to its pinned rows, and returns the bytes that this frees.
+async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRows) -> u64 {
+    let (tenant, block) = (&meta.tenant, &meta.name);
+    match engine.trim(meta, RowRetention::all(meta), pinned, CompactionMode::Forced).await {
+        Ok(None) => 0,
+        Ok(Some(remaining_bytes)) => {
+            tracing::warn!(%tenant, block, "kept only the pinned rows of the oldest block, because less than compactor.retention_free_space is free");
+            meta.size_bytes.saturating_sub(remaining_bytes)
+        }
+        // The disk may be too full for a rewrite, and the next block can still make room.
+        Err(error) => {
+            tracing::warn!(%tenant, block, %error, "cannot reduce a block to its pinned rows; will try again");
+            0
+        }
+    }
 }

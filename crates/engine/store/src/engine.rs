@@ -9,6 +9,7 @@ use crate::log_copies::CopyLog;
 use crate::metrics::Metrics;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;
+use crate::retention::pinned::TrimmedBlocks;
 use crate::retention_rules::RetentionSchedule;
 use crate::sync_points::SyncPoints;
 use crate::tenant::TenantState;
@@ -74,6 +75,8 @@ pub struct Engine {
     pub flush_bytes: u64,
     /// Times at which streams of the blocks expire. The lock is held while expired streams are removed.
     pub retention_schedule: tokio::sync::Mutex<RetentionSchedule>,
+    /// Pinned blocks that retention need not read again.
+    pub trimmed_blocks: Mutex<TrimmedBlocks>,
     /// Lists the blocks.
     pub catalogue: Catalogue,
     /// Stands in for the catalogue while the bucket is away.
@@ -160,6 +163,7 @@ impl Engine {
                 false => shared.memory.flush_bytes,
             },
             retention_schedule: tokio::sync::Mutex::default(),
+            trimmed_blocks: Mutex::default(),
             catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone()),
             peer_catalogue: PeerCatalogue::default(),
             key_indexes: KeyIndexes::default(),

@@ -3,8 +3,9 @@
 //!
 //! A block whose rows have all expired is removed from the catalogue at once. Its object is deleted later, because
 //! running queries may still read it. If only some streams or rows of a block have expired, the block is rewritten without
-//! them (`Engine::drop_expired_streams`).
+//! them (`Engine::drop_expired_streams`). So is a block that overlaps a pin.
 
+pub mod pinned;
 pub mod preview;
 mod streams;
 mod tenant_rules;
@@ -16,6 +17,7 @@ use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::Period;
 use model::{BoxFuture, PerSignal, PinnedRows, Tenant, TimeRange};
+use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
 
@@ -54,9 +56,33 @@ impl Engine {
         let pinned = pins.pinned_rows(tenant, self.signal, now_ns).await;
         if let Err(error) = &pinned {
             tracing::error!(%tenant, %error, "cannot read the pins; no rows of this tenant expire until they can be read");
-            self.metrics.compaction_failures.inc();
+            // An outage of the bucket has its own alert.
+            if error.kind() != base::ErrorKind::Unavailable {
+                self.metrics.compaction_failures.inc();
+            }
         }
         pinned.ok()
+    }
+
+    /// Blocks whose rows are all beyond their period at `now_ns` or beyond the size limit, by tenant.
+    fn expired_blocks(&self, now_ns: i64) -> Vec<Arc<BlockMeta>> {
+        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+        let (mut expired, mut kept) = (Vec::new(), Vec::new());
+        for tenant in state.tenants() {
+            let rules = rules_by_tenant.get(tenant);
+            for meta in state.blocks(tenant, TimeRange::ALL) {
+                match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
+                    true => expired.push(meta),
+                    false => kept.push(meta),
+                }
+            }
+        }
+        let size_max = PerSignal::from(self.config.compactor.retention_sizes())[self.signal].0;
+        if size_max > 0 {
+            expired.extend(beyond_size(kept, size_max));
+            expired.sort_by(|a, b| a.tenant.cmp(&b.tenant));
+        }
+        expired
     }
 
     /// Removes blocks that are beyond their retention period at `now_ns`, then deletes objects that were
@@ -66,26 +92,15 @@ impl Engine {
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
-            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-            let mut removed: Vec<Tombstone> = Vec::new();
-            let mut kept = Vec::new();
-            let tombstone = |meta: &BlockMeta| Tombstone {
-                tenant: meta.tenant.clone(),
-                name: meta.name.clone(),
-                at_ns: now_ns,
-            };
-            for tenant in state.tenants() {
-                let rules = rules_by_tenant.get(tenant);
-                for meta in state.blocks(tenant, TimeRange::ALL) {
-                    match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                        true => removed.push(tombstone(&meta)),
-                        false => kept.push(meta),
-                    }
+            let (mut removed, mut pins) = (Vec::new(), PinReader::new(self, now_ns));
+            for meta in self.expired_blocks(now_ns) {
+                if pins.is_unpinned(&meta).await {
+                    removed.push(Tombstone {
+                        tenant: meta.tenant.clone(),
+                        name: meta.name.clone(),
+                        at_ns: now_ns,
+                    });
                 }
-            }
-            let size_max = PerSignal::from(self.config.compactor.retention_sizes())[self.signal].0;
-            if size_max > 0 {
-                removed.extend(beyond_size(kept, size_max).iter().map(|meta| tombstone(meta)));
             }
             let mut done = RetentionStats { removed: removed.len(), ..RetentionStats::default() };
             if !removed.is_empty() {

@@ -83,11 +83,8 @@ impl RetentionRules {
         if self.streams.is_empty() { first_ns.saturating_add(WAIT_NS) } else { first_ns }
     }
 
-    /// Decides which streams of `block` are kept at `now_ns`. Reads only its index and the table of its runs.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Corrupt`].
-    pub fn apply(&self, block: &Block, now_ns: i64) -> Result<BlockRetention> {
+    /// The period of each stream of `block`, and the times at which its first and its last row expire.
+    fn stream_expiries(&self, block: &Block) -> Result<(Vec<Period>, Vec<[i64; 2]>)> {
         let mut periods = vec![self.default; block.meta().streams as usize];
         // The first rule that matches applies, so it comes last here. One for some rows may keep them longer than the others.
         for rule in self.streams.iter().rev() {
@@ -104,6 +101,15 @@ impl RetentionRules {
             [first_ns, last_ns].map(|row_ns| expiry_ns(*period, row_ns.unwrap_or(i64::MIN)))
         };
         let expiries_ns: Vec<[i64; 2]> = (0..).zip(&periods).map(expiry_of).collect();
+        Ok((periods, expiries_ns))
+    }
+
+    /// Decides which streams of `block` are kept at `now_ns`. Reads only its index and the table of its runs.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn apply(&self, block: &Block, now_ns: i64) -> Result<BlockRetention> {
+        let (periods, expiries_ns) = self.stream_expiries(block)?;
         let due_ns = due_times(&periods, &expiries_ns);
         let until_ns = due_ns.values().copied().min().unwrap_or(i64::MAX);
         if until_ns > now_ns {
@@ -156,6 +162,39 @@ impl RowRetention {
     /// Chooses the rows of a block that have expired at `now_ns`.
     pub fn new(rules: &Arc<RetentionRules>, meta: &BlockMeta, now_ns: i64) -> Self {
         Self { tenant: meta.tenant.clone(), rules: rules.clone(), now_ns }
+    }
+
+    /// Chooses all rows of a block.
+    pub fn all(meta: &BlockMeta) -> Self {
+        Self::new(&Arc::new(RetentionRules { streams: Vec::new(), default: Period(1) }), meta, i64::MAX)
+    }
+
+    /// Chooses the rows that had expired at the start of the day, or when a period ended for the whole block. The choice changes
+    /// rarely, so that a block whose oldest rows are pinned is not rewritten in every pass.
+    pub fn daily(rules: &Arc<RetentionRules>, meta: &BlockMeta, now_ns: i64) -> Self {
+        let ends_ns = rules.periods().map(|period| expiry_ns(period, meta.max_ns));
+        let day_ns = now_ns - now_ns.rem_euclid(WAIT_NS);
+        Self::new(rules, meta, ends_ns.filter(|end_ns| *end_ns <= now_ns).fold(day_ns, i64::max))
+    }
+
+    /// A hash that is equal for choices of the same rows of a block.
+    pub fn hash(&self, meta: &BlockMeta) -> u64 {
+        let kept_from = |period: Period| {
+            let from_ns = if period.is_zero() { i64::MIN } else { self.now_ns.saturating_sub(period.ns()) };
+            format!("{} ", from_ns.max(meta.min_ns).min(meta.max_ns.saturating_add(1)))
+        };
+        let texts = self.rules.streams.iter().map(|rule| rule.text.clone());
+        let text: String = texts.chain(self.rules.periods().map(kept_from)).collect();
+        xxhash_rust::xxh3::xxh3_64(text.as_bytes())
+    }
+
+    /// Whether the first and the last row of each stream of `block` are beyond the longest period of that stream.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn expired_ends(&self, block: &Block) -> Result<Vec<[bool; 2]>> {
+        let (_, expiries_ns) = self.rules.stream_expiries(block)?;
+        Ok(expiries_ns.iter().map(|ends_ns| ends_ns.map(|end_ns| end_ns <= self.now_ns)).collect())
     }
 
     /// A hash that changes whenever rules for single rows have to be applied to the block: when a period is over for all its rows,

@@ -429,6 +429,15 @@ fn delete_endpoints() -> Table {
         .route("/compactor/delete_tenant_status", get(delete_series::tenant_status))
 }
 
+/// Data that is kept beyond retention.
+fn pin_endpoints() -> Table {
+    use quota::ObjectKind::Pin;
+    Table::new()
+        .route("/trefoil/api/v1/pins", get(trefoil::pins::list).and(POST, trefoil::pins::add, Stores(Pin)))
+        .route("/trefoil/api/v1/pins/{id}", on(DELETE, trefoil::pins::remove, Removes(Pin)))
+        .admit(AnyPolicy)
+}
+
 /// Agents that report to this server.
 fn agent_endpoints() -> Table {
     Table::new()
@@ -621,6 +630,7 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .merge(queued(noise_queries(), queue))
         // One node of a cluster knows all agents of a tenant, the one that notifies its receivers.
         .merge(agent_endpoints())
+        .merge(pin_endpoints())
         .map(|router| router.route_layer(from_fn_with_state(context.clone(), on_owner)));
     rules.merge(alerts).merge(linked_pages()).merge(queued(ingest_preview(), queue))
 }

@@ -1,0 +1,17 @@
+//! Pins keep the data of a time range beyond retention. People and firing alerts create them; see `docs/design/pins.md`.
+
+mod alert_links;
+mod alerts;
+mod pin;
+mod selections;
+mod service;
+mod size;
+mod store;
+
+pub use alerts::PinningSink;
+pub use pin::{Pin, Subjects};
+pub use service::{PinService, Stores};
+pub use store::{FOLDER, PinStore};
+
+#[cfg(test)]
+mod tests;

@@ -18,9 +18,12 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     let bucket = Bucket::open(&config, &Registry::default())?;
     let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
+    let pins = pins::PinStore::new(&bucket)?;
     let mut rows = Vec::new();
     for signal in Signal::ALL {
-        for expired in store::expired_rows(&bucket, signal, &limits, parse_selector, now_ns).await? {
+        for expired in
+            store::expired_rows(&bucket, signal, &limits, parse_selector, Some(&pins), now_ns).await?
+        {
             rows.push(vec![
                 expired.tenant.to_string(),
                 signal.name().to_owned(),

@@ -41,6 +41,7 @@ mod load;
 mod metrics;
 mod object_flood;
 mod object_stores;
+mod pins;
 mod process;
 mod protective_keys;
 mod receiver_guards;

@@ -60,6 +60,10 @@ impl TokenServer {
 }
 
 impl Client {
+    pub fn new(url: String, token: String) -> Self {
+        Self { http: reqwest::Client::new(), url, token }
+    }
+
     pub fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
         let request = self.http.request(method, format!("{}{path}", self.url));
         request.bearer_auth(&self.token).header("content-type", "application/json")

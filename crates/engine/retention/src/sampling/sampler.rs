@@ -11,8 +11,8 @@ use model::row::RowColumnsBuilder;
 use model::span::sampling::{Draw, SamplingState, UNSAMPLED_ENTRY, has_entry, with_entry};
 use model::span::{RESOURCE, Span, SpanHead, trace_id_of};
 use model::{
-    Deletion, LabelsRef, Limits, Matcher, Operate, PerSignal, Projection, RowColumns, RowRef, Select,
-    Selection, Signal, SpanWeights, Tenant, TenantLimits, TimeRange,
+    Deletion, LabelsRef, Limits, Matcher, Operate, PerSignal, Projection, ReadPins, RowColumns, RowRef,
+    Select, Selection, Signal, SpanWeights, Tenant, TenantLimits, TimeRange,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -42,6 +42,8 @@ pub struct SamplerParts {
     pub stores: PerSignal<Arc<dyn Select>>,
     /// Removes spans.
     pub operate: Arc<dyn Operate>,
+    /// Pins, whose traces are kept whole.
+    pub pins: Arc<dyn ReadPins>,
     /// How far each tenant was sampled.
     pub documents: Documents,
     pub limits: TenantLimits,
@@ -152,6 +154,7 @@ impl Sampler {
         };
         let mut kept = KeptTraces::default();
         let fits = references.add_to(&mut kept).await?
+            && self.add_pinned(tenant, range, &mut kept).await?
             && self.visit(tenant, before, |_, span| kept.add(&span.trace_id)).await?
             && self.visit(tenant, after, |_, span| kept.add(&span.trace_id)).await?
             && self
@@ -168,6 +171,32 @@ impl Sampler {
         let spans = self.0.operate.delete(Arc::new(deletion)).await?;
         tracing::info!(%tenant, spans, until = %model::time::rfc3339(range.end_ns), "sampled traces");
         Ok(())
+    }
+
+    /// Adds the traces that have a pinned span in `range` to `kept`. Returns false when there are too many.
+    async fn add_pinned(&self, tenant: &Tenant, range: TimeRange, kept: &mut KeptTraces) -> Result<bool> {
+        let pinned = self.0.pins.pinned_rows(tenant, Signal::Span, self.0.clock.now_ns()).await?;
+        for pin in pinned.overlapping(range.start_ns, range.end_ns - 1).0 {
+            let range =
+                TimeRange::new(range.start_ns.max(pin.range.start_ns), range.end_ns.min(pin.range.end_ns));
+            let mut runs = self.0.stores.traces.select(Selection {
+                matchers: pin.matchers.clone(),
+                predicates: Vec::from_iter(pin.predicate.clone()),
+                projection: Projection { body: true, metadata: false },
+                ..Selection::new(
+                    tenant.clone(),
+                    Signal::Span,
+                    range,
+                    ByteBudget::new("sampling", BUDGET_BYTES),
+                )
+            });
+            while let Some(run) = runs.next().await {
+                if !run?.rows.rows().filter_map(|row| trace_id_of(row.body)).all(|id| kept.add(&id)) {
+                    return Ok(false);
+                }
+            }
+        }
+        Ok(true)
     }
 
     /// Calls `visit` with the service and the fields of each span in `range`, until it returns false. Returns whether it never

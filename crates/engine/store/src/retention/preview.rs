@@ -6,8 +6,7 @@ use crate::catalogue::Catalogue;
 use crate::retention_rules::{BlockRetention, RetentionRules, SelectorParser};
 use base::{Clock, Error, Result};
 use bucket::Bucket;
-use hashbrown::HashSet;
-use model::{BoxFuture, RunStats, Signal, Tenant, TenantLimits, TimeRange};
+use model::{BoxFuture, PinnedRows, ReadPins, RunStats, Signal, Tenant, TenantLimits, TimeRange};
 
 /// Rows of a tenant that have expired.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +33,7 @@ pub fn expired_rows<'a>(
     signal: Signal,
     limits: &'a TenantLimits,
     parse_selector: SelectorParser,
+    pins: Option<&'a dyn ReadPins>,
     now_ns: i64,
 ) -> BoxFuture<'a, Result<Vec<ExpiredRows>>> {
     Box::pin(async move {
@@ -44,13 +44,19 @@ pub fn expired_rows<'a>(
         let mut found = Vec::new();
         for tenant in state.tenants() {
             let Some(rules) = rules_by_tenant.get(tenant) else { continue };
+            let pinned = match pins {
+                Some(pins) => pins.pinned_rows(tenant, signal, now_ns).await?,
+                None => PinnedRows::default(),
+            };
             let mut expired =
                 ExpiredRows { tenant: tenant.clone(), rows: 0, bytes: 0, min_ns: i64::MAX, max_ns: i64::MIN };
             for meta in state.blocks(tenant, TimeRange::ALL) {
-                if rules.has_expired(&meta, now_ns) {
+                let pinned = pinned.overlapping(meta.min_ns, meta.max_ns);
+                let has_expired = rules.has_expired(&meta, now_ns);
+                if has_expired && pinned.is_empty() {
                     expired.add(meta.rows, meta.raw_bytes, meta.min_ns, meta.max_ns);
-                } else if rules.first_expiry_ns(&meta) <= now_ns {
-                    for run in expired_runs(bucket, &meta, &rules, now_ns).await? {
+                } else if has_expired || rules.first_expiry_ns(&meta) <= now_ns {
+                    for run in expired_runs(bucket, &meta, &rules, &pinned, now_ns).await? {
                         expired.add(run.rows, run.bytes, run.min_ns, run.max_ns);
                     }
                 }
@@ -61,30 +67,34 @@ pub fn expired_rows<'a>(
     })
 }
 
-/// Expired runs of a block. A run that has partly expired is cut as if its rows were spread evenly.
+/// Expired runs of a block. A run that has partly expired or is partly pinned is cut as if its rows were spread evenly.
 async fn expired_runs(
     bucket: &Bucket,
     meta: &BlockMeta,
     rules: &RetentionRules,
+    pinned: &PinnedRows,
     now_ns: i64,
 ) -> Result<Vec<RunStats>> {
     let tail = bucket.get_ranges(&meta.name, meta.size_bytes, &[meta.tail_range()]).await?;
     let tail = tail.first().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))?;
     let block = Block::open(meta.clone(), tail)?;
-    let kept: HashSet<u32> = match rules.apply(&block, now_ns)? {
+    let kept_from_ns: Vec<i64> = match rules.apply(&block, now_ns)? {
         BlockRetention::Unchanged { .. } => return Ok(Vec::new()),
-        BlockRetention::Expired => HashSet::new(),
-        BlockRetention::Partial(kept) => kept.into_iter().collect(),
-        BlockRetention::Rows(kept_from_ns) => {
-            let of_stream = |(ordinal, end_ns): (u32, i64)| {
-                let runs = block.run_stats(ordinal, TimeRange::ALL).into_iter();
-                runs.filter(move |run| run.min_ns < end_ns).map(move |run| part_before(run, end_ns))
-            };
-            return Ok((0..).zip(kept_from_ns).flat_map(of_stream).collect());
-        }
+        BlockRetention::Expired => vec![i64::MAX; meta.streams as usize],
+        BlockRetention::Partial(kept) => (0..meta.streams)
+            .map(|ordinal| kept.binary_search(&ordinal).map_or(i64::MAX, |_| i64::MIN))
+            .collect(),
+        BlockRetention::Rows(kept_from_ns) => kept_from_ns,
     };
-    let expired = (0..meta.streams).filter(|ordinal| !kept.contains(ordinal));
-    Ok(expired.flat_map(|ordinal| block.run_stats(ordinal, TimeRange::ALL)).collect())
+    let mut expired = Vec::new();
+    for (ordinal, end_ns) in (0..).zip(kept_from_ns) {
+        for run in block.run_stats(ordinal, TimeRange::ALL).into_iter().filter(|run| run.min_ns < end_ns) {
+            let run = part_before(run, end_ns);
+            let share = 1.0 - pinned.share_of(block.stream(ordinal)?.labels.as_ref(), &run);
+            expired.extend((share > 0.0).then(|| scaled(run, share)));
+        }
+    }
+    Ok(expired)
 }
 
 /// The part of a run that begins before `end_ns`.
@@ -93,8 +103,12 @@ fn part_before(run: RunStats, end_ns: i64) -> RunStats {
         return run;
     }
     let share = end_ns.saturating_sub(run.min_ns) as f64 / run.max_ns.saturating_sub(run.min_ns) as f64;
+    RunStats { max_ns: end_ns - 1, ..scaled(run, share) }
+}
+
+fn scaled(run: RunStats, share: f64) -> RunStats {
     let part = |count: u64| (count as f64 * share).ceil() as u64;
-    RunStats { rows: part(run.rows), bytes: part(run.bytes), max_ns: end_ns - 1, ..run }
+    RunStats { rows: part(run.rows), bytes: part(run.bytes), ..run }
 }
 
 impl ExpiredRows {

@@ -8,6 +8,7 @@
 //! A rewrite is a merge of one block. An interrupted one changes nothing.
 
 use super::RetentionStats;
+use super::pinned::PinReader;
 use crate::block::{Block, BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
@@ -33,6 +34,7 @@ impl Engine {
             let mut schedule = self.retention_schedule.lock().await;
             let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
             let mut done = RetentionStats::default();
+            let mut pins = PinReader::new(self, now_ns);
             let mut before = std::mem::take(&mut schedule.0);
             for tenant in state.tenants() {
                 let Some(rules) = rules_by_tenant.get(tenant) else { continue };
@@ -47,12 +49,17 @@ impl Engine {
                         continue;
                     }
                     let mut next_ns = before_ns.remove(&meta.name).unwrap_or(now_ns);
-                    if next_ns <= now_ns {
+                    if next_ns <= now_ns && pins.is_unpinned(&meta).await {
+                        let done_before = done;
                         next_ns = self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await?;
+                        if done != done_before {
+                            pins.invalidate();
+                        }
                     }
                     due_ns.insert(meta.name.clone(), next_ns);
                 }
             }
+            self.trim_pinned_blocks(now_ns, mode, &mut done).await?;
             Ok(done)
         })
     }
@@ -65,16 +72,19 @@ impl Engine {
     pub fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
             let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-            let mut rewritten = 0;
+            let (mut rewritten, mut pins) = (0, PinReader::new(self, now_ns));
             for tenant in state.tenants() {
                 let Some(rules) = rules_by_tenant.get(tenant) else { continue };
                 for meta in state.blocks(tenant, TimeRange::ALL) {
                     let expired = RowRetention::new(&rules, &meta, now_ns);
                     let Some(rules) = expired.due_hash(&meta) else { continue };
-                    let applied = Downsampling { interval_ns: 0, rules };
+                    let Some(pinned) = pins.overlapping(&meta).await else { break };
+                    let applied = Downsampling { interval_ns: 0, rules: rules ^ pinned.fingerprint() };
                     if meta.downsampled != Some(applied) {
-                        let is_rewritten = self.rewrite_rows(&meta, Arc::new(expired), applied, mode).await?;
+                        let expired = pinned.exempt_from(Arc::new(expired));
+                        let is_rewritten = self.rewrite_rows(&meta, expired, applied, mode).await?;
                         rewritten += usize::from(is_rewritten);
+                        pins.invalidate();
                     }
                 }
             }

@@ -44,6 +44,8 @@ pub struct Services {
     pub span_metrics: Option<Arc<SpanMetrics>>,
     /// Requests to delete data.
     pub deletes: Option<Arc<DeleteRequests>>,
+    /// Pins, which keep data beyond retention.
+    pub pins: Option<Arc<pins::PinService>>,
     /// Requests for the data that agents keep on their disks.
     pub detail: Option<Arc<DetailRequests>>,
     /// Reloads the configuration and ends the process.

@@ -11,6 +11,7 @@ pub mod evidence;
 pub mod fields;
 pub mod findings;
 pub mod marks;
+pub mod pins;
 pub mod service_map;
 pub mod slow_queries;
 pub mod start;

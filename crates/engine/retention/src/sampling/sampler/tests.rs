@@ -2,7 +2,7 @@ use super::*;
 use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::span::{Origin, Span};
-use model::{Append as _, BatchBuilder, BoxFuture, Labels};
+use model::{Append as _, BatchBuilder, BoxFuture, Labels, PinnedRows, PinnedSelection, Predicate};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 
@@ -25,6 +25,17 @@ impl Operate for Deletions {
 
     fn ready(&self) -> Result<()> {
         Ok(())
+    }
+}
+
+/// A pin of the trace 17.
+struct PinnedTrace;
+
+impl ReadPins for PinnedTrace {
+    fn pinned_rows<'a>(&'a self, _: &'a Tenant, _: Signal, _: i64) -> BoxFuture<'a, Result<PinnedRows>> {
+        let predicate = Some(Predicate::Key(17u128.to_be_bytes()));
+        let selection = PinnedSelection { hash: 1, range: TimeRange::ALL, matchers: Vec::new(), predicate };
+        Box::pin(std::future::ready(Ok(PinnedRows(vec![Arc::new(selection)]))))
     }
 }
 
@@ -66,6 +77,7 @@ async fn ordinary_traces_are_removed_from_old_windows() {
     let sampler = Sampler::new(SamplerParts {
         stores: PerSignal::new(|_| Arc::new(store.clone()) as Arc<dyn Select>),
         operate: deletions.clone(),
+        pins: Arc::new(PinnedTrace),
         documents: Documents::new(Bucket::memory().with_prefix("sampling").unwrap()),
         limits: limits.fixed(),
         clock: clock.clone(),
@@ -113,7 +125,7 @@ async fn ordinary_traces_are_removed_from_old_windows() {
     assert_eq!(deletion.range(), TimeRange::new(START_NS, START_NS + WINDOW_NS));
     let remaining = deletion.apply(LabelsRef::EMPTY, &rows).unwrap();
     let traces: BTreeSet<_> = remaining.rows().map(|row| trace_id_of(row.body).unwrap()[15]).collect();
-    assert_eq!((traces, remaining.len()), ([7, 8, 9, 10, 11, 12, 13, 15, 16].into(), 12));
+    assert_eq!((traces, remaining.len()), ([7, 8, 9, 10, 11, 12, 13, 15, 16, 17].into(), 13));
 }
 
 #[test]

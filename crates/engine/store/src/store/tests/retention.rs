@@ -48,7 +48,8 @@ async fn expired_streams_leave_the_block_and_others_stay() {
     let retained = |removed, rewritten, deleted| RetentionStats { removed, rewritten, deleted };
     let expired = async |now_ns: i64| {
         let (bucket, parse) = (&setup.bucket, query::parse_row_selector);
-        let found = crate::expired_rows(bucket, Signal::Line, &setup.limits, parse, now_ns).await.unwrap();
+        let found =
+            crate::expired_rows(bucket, Signal::Line, &setup.limits, parse, None, now_ns).await.unwrap();
         found.iter().map(|expired| expired.rows).sum::<u64>()
     };
     assert_eq!((expired(after(DAY_NS)).await, expired(after(DAY_NS + 1)).await), (0, 4));
@@ -279,8 +280,14 @@ async fn rows_of_all_signals_leave_within_a_day_whatever_shares_their_block() {
         store.append(batch.build()).await.unwrap();
         store.flush(None).await.unwrap();
         assert_eq!(blocks(&store), 1);
-        let expired =
-            crate::expired_rows(&setup.bucket, signal, &setup.limits, query::parse_row_selector, NOW_NS + 1);
+        let expired = crate::expired_rows(
+            &setup.bucket,
+            signal,
+            &setup.limits,
+            query::parse_row_selector,
+            None,
+            NOW_NS + 1,
+        );
         assert!((3..=12).contains(&expired.await.unwrap()[0].rows), "{signal:?}: the preview finds old rows");
         for today in 0..=22 {
             let now_ns = NOW_NS + today * DAY_NS + 1;

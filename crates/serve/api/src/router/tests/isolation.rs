@@ -55,6 +55,7 @@ const WITHOUT_DATA: &[(&str, &[&str])] = &[
         ],
     ),
     ("the targets that this process scrapes, of which there are none", &["/targets/metadata"]),
+    ("pins, which have owners as rules do, and their own test with two teams", &["/pins"]),
     ("the UI", &["/ui"]),
 ];
 

@@ -1,0 +1,180 @@
+//! Retention of blocks that overlap a pin: they are rewritten without the expired rows that are not pinned.
+//!
+//! The remaining rows have expired too, so the catalogue cannot tell such a block from one that is due. A process therefore reads it
+//! once, and remembers a hash of the pins and the rules under which it had nothing to remove.
+
+use super::RetentionStats;
+use crate::block::{Block, BlockMeta};
+use crate::block_cache::RoundTrips;
+use crate::compact::{BlockCursor, CompactionMode, MergeError};
+use crate::engine::Engine;
+use crate::retention_rules::RowRetention;
+use base::{ErrorKind, Result};
+use hashbrown::{HashMap, HashSet};
+use model::{BoxFuture, PinnedRows, ScanStats, Tenant};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Reads the pins of a tenant when one of its blocks first needs them.
+pub struct PinReader<'e> {
+    engine: &'e Engine,
+    now_ns: i64,
+    last: Option<(Tenant, Option<PinnedRows>)>,
+}
+
+impl<'e> PinReader<'e> {
+    pub fn new(engine: &'e Engine, now_ns: i64) -> Self {
+        Self { engine, now_ns, last: None }
+    }
+
+    /// The pins that overlap a block. `None` if they cannot be read.
+    pub async fn overlapping(&mut self, meta: &BlockMeta) -> Option<PinnedRows> {
+        if self.last.as_ref().is_none_or(|(tenant, _)| *tenant != meta.tenant) {
+            self.last = Some((meta.tenant.clone(), self.engine.pinned_rows(&meta.tenant, self.now_ns).await));
+        }
+        Some(self.last.as_ref()?.1.as_ref()?.overlapping(meta.min_ns, meta.max_ns))
+    }
+
+    /// Whether no pin overlaps a block for certain.
+    pub async fn is_unpinned(&mut self, meta: &BlockMeta) -> bool {
+        self.overlapping(meta).await.is_some_and(|pinned| pinned.is_empty())
+    }
+
+    /// Makes the next call read again. A rewrite takes long enough for somebody to add a pin.
+    pub fn invalidate(&mut self) {
+        self.last = None;
+    }
+}
+
+impl Engine {
+    /// Removes the rows that are beyond their period or the size limit from all blocks that overlap a pin.
+    pub(super) async fn trim_pinned_blocks(
+        &self,
+        now_ns: i64,
+        mode: CompactionMode,
+        done: &mut RetentionStats,
+    ) -> Result<()> {
+        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+        self.trimmed_blocks.lock().retain(|name, (tenant, _)| state.has(tenant, name));
+        let whole: HashSet<String> =
+            self.expired_blocks(now_ns).iter().map(|meta| meta.name.clone()).collect();
+        let mut pins = PinReader::new(self, now_ns);
+        for tenant in state.tenants() {
+            let rules = rules_by_tenant.get(tenant);
+            for meta in state.blocks(tenant, model::TimeRange::ALL) {
+                let expired = match &rules {
+                    _ if whole.contains(&meta.name) => RowRetention::all(&meta),
+                    Some(rules) if rules.first_expiry_ns(&meta) <= now_ns => {
+                        RowRetention::daily(rules, &meta, now_ns)
+                    }
+                    _ => continue,
+                };
+                let Some(pinned) = pins.overlapping(&meta).await else { break };
+                if pinned.is_empty() {
+                    continue;
+                }
+                match self.trim(&meta, expired, pinned, mode).await? {
+                    None => continue,
+                    Some(0) => done.removed += 1,
+                    Some(_) => done.rewritten += 1,
+                }
+                pins.invalidate();
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the `expired` rows of a block that are not `pinned`. Returns the remaining bytes; `None` if the block stays as it is.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub fn trim<'a>(
+        &'a self,
+        meta: &'a Arc<BlockMeta>,
+        expired: RowRetention,
+        pinned: PinnedRows,
+        mode: CompactionMode,
+    ) -> BoxFuture<'a, Result<Option<u64>>> {
+        Box::pin(async move {
+            let hashes =
+                [&expired, &RowRetention::all(meta)].map(|rows| rows.hash(meta) ^ pinned.fingerprint());
+            if self.trimmed_blocks.lock().get(&meta.name).is_some_and(|(_, hash)| hashes.contains(hash)) {
+                return Ok(None);
+            }
+            match self.try_trim(meta, Arc::new(expired), pinned, mode).await {
+                Ok(None) => {}
+                Ok(remaining_bytes) => return Ok(remaining_bytes),
+                Err(MergeError::Other(error))
+                    if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
+                {
+                    return Err(error);
+                }
+                Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
+                    let (tenant, block) = (&meta.tenant, &meta.name);
+                    tracing::error!(%tenant, block, %error, "cannot remove expired rows from a pinned block; it stays as it is until the next start");
+                    self.metrics.compaction_failures.inc();
+                }
+            }
+            self.trimmed_blocks.lock().insert(meta.name.clone(), (meta.tenant.clone(), hashes[0]));
+            Ok(None)
+        })
+    }
+
+    async fn try_trim(
+        &self,
+        meta: &Arc<BlockMeta>,
+        expired: Arc<RowRetention>,
+        pinned: PinnedRows,
+        mode: CompactionMode,
+    ) -> Result<Option<u64>, MergeError> {
+        // Held during compaction as well, so that only one store at a time needs the memory for it.
+        let _turn = self.unmergeable_blocks.lock().await;
+        if !self.catalogue.state().has(&meta.tenant, &meta.name) {
+            return Ok(None);
+        }
+        let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+        let (deletion, budget) = (pinned.exempt_from(expired.clone()), self.compaction_memory.clone());
+        let open = move || -> Result<_> {
+            let (with_expired, kept) = choose_streams(&block, &expired, &pinned)?;
+            Ok((
+                BlockCursor::new(block.clone(), &with_expired, &budget)?,
+                BlockCursor::new(block, &kept, &budget)?,
+            ))
+        };
+        let (with_expired, kept) = self.pool.run(open).await??;
+        if kept.row_count() == meta.rows && !self.has_rows_of(with_expired, &deletion).await? {
+            return Ok(None);
+        }
+        let remaining = self.write_remaining(vec![kept], Some(deletion), mode).await?.metas;
+        let remaining_bytes: u64 = remaining.iter().map(|meta| meta.size_bytes).sum();
+        if !self.replace(std::slice::from_ref(meta), remaining).await? {
+            return Ok(None);
+        }
+        match remaining_bytes {
+            0 => self.metrics.blocks_retired.inc(),
+            _ => self.metrics.blocks_rewritten.inc(),
+        }
+        tracing::info!(tenant = %meta.tenant, block = meta.name, remaining_bytes, "removed the expired rows of a block that are not pinned");
+        Ok(Some(remaining_bytes))
+    }
+}
+
+/// Blocks that have nothing to remove, by name, with their tenant and the hash of their pins and rules.
+pub type TrimmedBlocks = HashMap<String, (Tenant, u64)>;
+
+/// Returns the ordinals of the streams that have expired rows, and of those that may keep rows.
+fn choose_streams(
+    block: &Block,
+    expired: &RowRetention,
+    pinned: &PinnedRows,
+) -> Result<(Vec<u32>, Vec<u32>)> {
+    let (mut with_expired, mut kept) = (Vec::new(), BTreeSet::new());
+    for selection in &pinned.0 {
+        kept.extend(block.matching_streams(&selection.matchers, selection.range)?);
+    }
+    for (ordinal, [first, last]) in (0..).zip(expired.expired_ends(block)?) {
+        with_expired.extend(first.then_some(ordinal));
+        kept.extend((!last).then_some(ordinal));
+    }
+    Ok((with_expired, kept.into_iter().collect()))
+}

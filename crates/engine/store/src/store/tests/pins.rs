@@ -1,0 +1,176 @@
+//! Pinned rows outlive every kind of retention.
+
+use super::*;
+use base::unit::{DAY_NS, HOUR_NS};
+use model::limits::StreamRetention;
+use model::{LineFilter, Needle, PinnedRows, PinnedSelection, Predicate, ReadPins};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+#[derive(Clone, Debug)]
+struct TestPin {
+    app: &'static str,
+    range: TimeRange,
+    text: Option<&'static str>,
+    expires_ns: i64,
+}
+
+struct TestPins {
+    pins: Vec<TestPin>,
+    is_unreadable: AtomicBool,
+}
+
+impl ReadPins for TestPins {
+    fn pinned_rows<'a>(&'a self, _: &'a Tenant, _: Signal, now_ns: i64) -> BoxFuture<'a, Result<PinnedRows>> {
+        let contains = |text: &str| {
+            Predicate::Line(LineFilter { negated: false, any: vec![Needle::text(text.as_bytes())] })
+        };
+        let selections = self.pins.iter().filter(|pin| now_ns < pin.expires_ns).map(|pin| PinnedSelection {
+            hash: model::stream::fingerprint(format!("{pin:?}").as_bytes()),
+            range: pin.range,
+            matchers: vec![Matcher::new("app", MatchOp::Equal, pin.app).unwrap()],
+            predicate: pin.text.map(contains),
+        });
+        Box::pin(std::future::ready(match self.is_unreadable.load(Ordering::Relaxed) {
+            true => Err(base::Error::corrupt("the pins are damaged")),
+            false => Ok(PinnedRows(selections.map(Arc::new).collect())),
+        }))
+    }
+}
+
+async fn open(setup: &TestSetup, pins: Vec<TestPin>) -> (Store, Arc<TestPins>) {
+    let pins = Arc::new(TestPins { pins, is_unreadable: AtomicBool::new(false) });
+    let store = Store::open(Signal::Line, setup.shared().with_pins(pins.clone())).await.unwrap();
+    store.started().await.unwrap();
+    (store, pins)
+}
+
+fn rule(selector: &str, days: i64) -> StreamRetention {
+    StreamRetention { selector: selector.to_owned(), period: Period(days * DAY_NS), ..Default::default() }
+}
+
+async fn stored(store: &Store) -> BTreeSet<(String, i64, String)> {
+    rows_of(&runs(store, selection(Direction::Forward)).await).into_iter().collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retention_keeps_the_rows_that_a_check_of_each_row_keeps() {
+    const APPS: [&str; 3] = ["a", "b", "c"];
+    let mut outlived = 0;
+    for seed in 0..12u64 {
+        let mut state = seed;
+        let mut random = |end: u64| {
+            state = model::stream::fingerprint(&state.to_le_bytes());
+            (state % end) as i64
+        };
+        let (retention_stream, days) = match seed % 3 {
+            0 => (Vec::new(), [3, 3, 3]),
+            1 => (vec![rule(r#"{app="a"}"#, 1), rule(r#"{app="b"}"#, 6)], [1, 6, 3]),
+            _ => (vec![rule(r#"{app="a"} | level="""#, 1)], [1, 3, 3]),
+        };
+        let mut setup = TestSetup::new();
+        setup.limits =
+            Limits { retention_period: Period(3 * DAY_NS), retention_stream, ..Limits::default() }.fixed();
+        let pins = Vec::from_iter((0..4).map(|_| {
+            let start_ns = NOW_NS - random(72) * HOUR_NS;
+            TestPin {
+                app: APPS[random(3) as usize],
+                range: TimeRange::new(start_ns, start_ns + (1 + random(24)) * HOUR_NS),
+                text: (random(3) == 0).then_some("x"),
+                expires_ns: NOW_NS + random(10) * DAY_NS,
+            }
+        }));
+        let (store, _) = open(&setup, pins.clone()).await;
+        for hours in [3, 72] {
+            for app in APPS {
+                let row = |_| (NOW_NS - random(hours) * HOUR_NS, ["x", "y"][random(2) as usize]);
+                push(&store, app, &Vec::from_iter((0..40).map(row))).await;
+            }
+            store.flush(None).await.unwrap();
+        }
+        let all = stored(&store).await;
+        for now_ns in (0..36).map(|step| NOW_NS + step * 7 * HOUR_NS) {
+            store.retain(now_ns).await.unwrap();
+            let remaining = stored(&store).await;
+            for row @ (app, ts_ns, text) in &all {
+                let is_pinned = pins.iter().any(|pin| {
+                    let has_text = pin.text.is_none_or(|wanted| text.contains(wanted));
+                    now_ns < pin.expires_ns && pin.app == app && pin.range.contains(*ts_ns) && has_text
+                });
+                let overdue_ns =
+                    now_ns - ts_ns - days[APPS.iter().position(|one| one == app).unwrap()] * DAY_NS;
+                if is_pinned || !(1..=DAY_NS).contains(&overdue_ns) {
+                    assert_eq!(
+                        remaining.contains(row),
+                        is_pinned || overdue_ns <= 0,
+                        "seed {seed}, {now_ns}: {row:?}"
+                    );
+                }
+                outlived += usize::from(is_pinned && overdue_ns > DAY_NS);
+            }
+        }
+        assert_eq!(blocks(&store), 0);
+    }
+    assert!(outlived > 500, "{outlived}");
+}
+
+/// A pin of the stream `a` in the hour from [`NOW_NS`], for 100 days.
+fn first_hour() -> Vec<TestPin> {
+    let range = TimeRange::new(NOW_NS, NOW_NS + HOUR_NS);
+    vec![TestPin { app: "a", range, text: None, expires_ns: NOW_NS + 100 * DAY_NS }]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn age_size_and_free_space_leave_only_pinned_rows_and_wait_for_unreadable_pins() {
+    for reason in ["age", "selector", "metadata", "size", "free space"] {
+        let (mut setup, mut limits) = (TestSetup::new(), Limits::default());
+        match reason {
+            "age" => limits.retention_period = Period(DAY_NS),
+            "selector" => limits.retention_stream = vec![rule(r#"{app=~".+"}"#, 1)],
+            "metadata" => limits.retention_stream = vec![rule(r#"{app=~".+"} | level="""#, 1)],
+            "size" => setup.config.compactor.logs_retention_size = ByteSize(1),
+            _ => {}
+        }
+        setup.limits = limits.fixed();
+        let (store, pins) = open(&setup, first_hour()).await;
+        push(&store, "a", &[(NOW_NS, "pinned"), (NOW_NS + 2 * HOUR_NS - 1, "later")]).await;
+        push(&store, "b", &[(NOW_NS, "other")]).await;
+        store.flush(None).await.unwrap();
+        let after_days = async |days: i64| {
+            setup.clock.advance(days * DAY_NS);
+            if reason == "free space" {
+                crate::disk_space::free(&[&store.engine], u64::MAX).await.unwrap();
+            }
+            store.retain(setup.clock.now_ns()).await.unwrap();
+            texts(&store).await
+        };
+        if ["age", "selector"].contains(&reason) {
+            let (parse, now_ns) = (query::parse_row_selector, NOW_NS + 3 * DAY_NS);
+            let preview =
+                crate::expired_rows(&setup.bucket, Signal::Line, &setup.limits, parse, Some(&*pins), now_ns);
+            assert_eq!(preview.await.unwrap()[0].rows, 2, "{reason}");
+        }
+        pins.is_unreadable.store(true, Ordering::Relaxed);
+        assert_eq!(after_days(3).await.len(), 3, "{reason}");
+        pins.is_unreadable.store(false, Ordering::Relaxed);
+        for _ in 0..3 {
+            assert_eq!(after_days(1).await, ["pinned"], "{reason}");
+            assert_eq!(store.engine.metrics.blocks_rewritten.get(), 1.0, "{reason}");
+        }
+        assert_eq!(after_days(100).await, [""; 0], "{reason}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_block_with_a_pin_is_rewritten_once_a_day() {
+    let mut setup = TestSetup::new();
+    setup.limits = Limits { retention_period: Period(DAY_NS), ..Limits::default() }.fixed();
+    let (store, _) = open(&setup, first_hour()).await;
+    push(&store, "a", &Vec::from_iter((0..240).map(|hour| (NOW_NS + hour * HOUR_NS, "x")))).await;
+    store.flush(None).await.unwrap();
+    let mut rewritten = 0;
+    for hour in 72..=120 {
+        rewritten += store.retain(NOW_NS + hour * HOUR_NS).await.unwrap().rewritten;
+    }
+    assert_eq!(rewritten, 3);
+}

@@ -1,0 +1,87 @@
+//! The links in the message of an alert, and the data that they open.
+
+use crate::pin::{Pin, Subjects};
+use crate::selections::SERVICE_LABELS;
+use base::unit::{DAY_NS, MS_NS};
+use policy::Policy;
+use query::shared::join::trace_id;
+use rules::alert::AlertMessage;
+use rules::evidence::{EVIDENCE, EVIDENCE_URL};
+use rules::expand::{ALERT_NAME, application_page};
+use rules::expression::Ambiguous;
+use template::strings::url_decode;
+
+/// Longest time before an alert that its link adds to the pin.
+const LINK_LEAD_MS_MAX: i64 = DAY_NS / MS_NS;
+
+/// Most traces that are taken from the evidence of an alert.
+const CITED_TRACES_MAX: usize = 10;
+
+/// The link to the graph of a rule's expression, without a time range; `None` for an alert without an expression.
+pub fn rule_link(generator_url: &str, ambiguous: Ambiguous) -> Option<String> {
+    let (external_url, _) = generator_url.rsplit_once("/graph?")?;
+    Some(format!("{external_url}/{}", application_page(&parameter(generator_url, "g0.expr")?, ambiguous)))
+}
+
+/// Gives `alert` a link with an absolute time range, unless it has one. Any other link shows the present when it is opened later.
+pub fn add_absolute_link(alert: &mut AlertMessage, rule_link: &str, window_ms: i64) {
+    let link = match annotation(alert, EVIDENCE_URL) {
+        None => rule_link,
+        Some(link) if page(link) == "errors" && parameter(link, "from").is_none() => link,
+        Some(_) => return,
+    };
+    let fired_ms = alert.starts_ns / MS_NS;
+    let link = format!("{link}&from={}&to={}", fired_ms - window_ms, fired_ms + window_ms);
+    let others = alert.texts.annotations.iter().filter(|(name, _)| name != EVIDENCE_URL).cloned();
+    alert.texts.annotations = others.chain([(EVIDENCE_URL.to_owned(), link)]).collect();
+}
+
+/// The pin for the services of `alert`, the data that its rule reads, and all that its links open.
+pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
+    let (fired_ms, labels) = (alert.starts_ns / MS_NS, &alert.texts.labels);
+    let mut subjects = Subjects::default();
+    if let Some(failure) = &alert.failure {
+        subjects.services.extend(failure.because_of.iter().chain([&failure.service]).cloned());
+    }
+    subjects.services.extend(SERVICE_LABELS.iter().find_map(|label| {
+        let value = labels.get(label)?;
+        Some(if *label == "job" { value.rsplit('/').next()? } else { value }.to_owned())
+    }));
+    // A rule's own annotation of this name may lead anywhere.
+    let is_own = |link: &&str| link.split("/ui/").next() == rule_link.split("/ui/").next();
+    let link = annotation(alert, EVIDENCE_URL).filter(is_own).unwrap_or("");
+    for link in [rule_link, link] {
+        match page(link) {
+            "logs" => subjects.logs.extend(parameter(link, "q")),
+            "metrics" => subjects.metrics.extend(parameter(link, "q")),
+            "traces" => subjects.traces.extend(parameter(link, "q")),
+            "errors" => subjects.services.extend(parameter(link, "service")),
+            _ => {}
+        }
+    }
+    subjects.services.remove("");
+    let words = annotation(alert, EVIDENCE).unwrap_or("").split(|c: char| !c.is_ascii_alphanumeric());
+    let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
+    subjects.trace_ids.extend(ids.take(CITED_TRACES_MAX).map(str::to_owned));
+    let from_ms = parameter(link, "from").and_then(|text| text.parse().ok()).unwrap_or(fired_ms);
+    let start_ms = from_ms.max(fired_ms - LINK_LEAD_MS_MAX).min(fired_ms - window_ms);
+    let policy = alert.provenance.as_ref().map_or_else(Policy::unrestricted, |rule| rule.policy.clone());
+    Pin {
+        alert: labels.get(ALERT_NAME).unwrap_or(ALERT_NAME).to_owned(),
+        created_ms: fired_ms,
+        ..Pin::new(start_ms, fired_ms + window_ms, subjects, policy)
+    }
+}
+
+fn annotation<'a>(alert: &'a AlertMessage, name: &str) -> Option<&'a str> {
+    alert.texts.annotations.iter().rfind(|(key, _)| key == name).map(|(_, text)| text.as_str())
+}
+
+fn page(link: &str) -> &str {
+    link.split_once('?').and_then(|(path, _)| path.rsplit_once("/ui/")).map_or("", |(_, page)| page)
+}
+
+fn parameter(link: &str, name: &str) -> Option<String> {
+    let mut pairs = link.split_once('?')?.1.split('&');
+    url_decode(pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?).ok()
+}

@@ -1,0 +1,159 @@
+//! A pin as it is stored (`docs/format/document.md`).
+
+use base::unit::MS_NS;
+use base::{Error, Result};
+use model::time::rfc3339;
+use model::{Limits, Signal};
+use policy::Policy;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// Most services, queries and trace ids of a pin together.
+const SUBJECTS_MAX: usize = 100;
+
+const NOTE_BYTES_MAX: usize = 1024;
+
+/// The data that a pin keeps within its time range.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct Subjects {
+    /// Services whose data of all signals is kept.
+    pub services: BTreeSet<String>,
+    /// LogQL queries whose streams are kept.
+    pub logs: BTreeSet<String>,
+    /// PromQL queries whose series are kept.
+    pub metrics: BTreeSet<String>,
+    /// TraceQL queries whose resources are kept with all spans.
+    pub traces: BTreeSet<String>,
+    /// Traces whose spans and log lines are kept.
+    pub trace_ids: BTreeSet<String>,
+}
+
+impl Subjects {
+    fn count(&self) -> usize {
+        self.services.len() + self.logs.len() + self.metrics.len() + self.traces.len() + self.trace_ids.len()
+    }
+
+    pub(crate) fn queries(&self) -> impl Iterator<Item = (Signal, &String)> {
+        let lists = Signal::ALL.into_iter().zip([&self.logs, &self.metrics, &self.traces]);
+        lists.flat_map(|(signal, queries)| queries.iter().map(move |query| (signal, query)))
+    }
+
+    /// Adds the subjects of `other` up to the limit. Returns whether all fit.
+    pub(crate) fn merge(&mut self, other: Self) -> bool {
+        let mut room = SUBJECTS_MAX.saturating_sub(self.count());
+        let own =
+            [&mut self.logs, &mut self.metrics, &mut self.traces, &mut self.trace_ids, &mut self.services];
+        let added = [other.logs, other.metrics, other.traces, other.trace_ids, other.services];
+        for (own, added) in own.into_iter().zip(added) {
+            for text in added {
+                if room == 0 && !own.contains(&text) {
+                    return false;
+                }
+                room -= usize::from(own.insert(text));
+            }
+        }
+        true
+    }
+}
+
+/// Data that is kept until the pin expires. Times are Unix milliseconds. An unknown field is an error, because it may name more data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Pin {
+    pub id: String,
+    pub start_ms: i64,
+    /// Last millisecond of the range.
+    pub end_ms: i64,
+    pub subjects: Subjects,
+    /// Policy of the author or the rule. Only the streams that it permits are pinned.
+    #[serde(deserialize_with = "policy::stored::deserialize")]
+    pub policy: Policy,
+    pub note: String,
+    pub author: String,
+    /// Name of the alert that has created the pin; empty for the pin of a person.
+    pub alert: String,
+    /// Time of the request, or at which the alert began to fire.
+    pub created_ms: i64,
+    /// Time of expiry. A new pin with 0 gets the latest one that the limits allow.
+    pub expires_ms: i64,
+    /// Estimated uncompressed size of the data at `measured_ms`.
+    pub bytes: u64,
+    pub measured_ms: i64,
+    /// Estimated memory of the compiled selectors.
+    pub memory_bytes: u64,
+    /// Whether a limit has excluded some of the data of an alert.
+    pub truncated: bool,
+}
+
+impl Pin {
+    /// A pin that is neither measured nor stored yet.
+    pub fn new(start_ms: i64, end_ms: i64, subjects: Subjects, policy: Policy) -> Self {
+        Self {
+            id: String::new(),
+            start_ms,
+            end_ms,
+            subjects,
+            policy,
+            note: String::new(),
+            author: String::new(),
+            alert: String::new(),
+            created_ms: 0,
+            expires_ms: 0,
+            bytes: 0,
+            measured_ms: 0,
+            memory_bytes: 0,
+            truncated: false,
+        }
+    }
+
+    /// Approximate memory of the pin before it is compiled.
+    pub fn held_bytes(&self) -> u64 {
+        let Subjects { services, trace_ids, .. } = &self.subjects;
+        let queries = self.subjects.queries().map(|(_, query)| query);
+        let texts = queries.chain(services).chain(trace_ids).chain([&self.note, &self.author, &self.alert]);
+        (size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()) as u64
+    }
+
+    pub(crate) fn is_of_alert(&self) -> bool {
+        !self.alert.is_empty()
+    }
+
+    pub(crate) fn fingerprint(&self) -> u64 {
+        model::stream::fingerprint(serde_json::json!(self).to_string().as_bytes())
+    }
+
+    /// Checks a new pin, and gives it an id and an expiry.
+    pub(crate) fn complete(&mut self, limits: &Limits, now_ms: i64) -> Result<()> {
+        let latest_ms = self.start_ms.saturating_add(limits.max_pin_age.ns() / MS_NS);
+        if self.expires_ms == 0 {
+            self.expires_ms = latest_ms;
+        }
+        let time = |ms: i64| rfc3339(ms.saturating_mul(MS_NS));
+        let (start, age, count) = (time(self.start_ms), limits.max_pin_age, self.subjects.count());
+        let problem = if limits.max_pinned_size_bytes.0 == 0 {
+            "pins are disabled; set max_pinned_size_bytes for this tenant".to_owned()
+        } else if self.start_ms > self.end_ms {
+            format!("the range starts at {start}; it must start in the past and before its end")
+        } else if latest_ms <= now_ms {
+            format!(
+                "the range starts at {start}, but max_pin_age is {age}; pin newer data, or raise the limit"
+            )
+        } else if self.expires_ms <= now_ms || self.expires_ms > latest_ms {
+            let (expiry, latest) = (time(self.expires_ms), time(latest_ms));
+            format!(
+                "the expiry is {expiry}; it must be between now and {latest}, because max_pin_age is {age}"
+            )
+        } else if !(1..=SUBJECTS_MAX).contains(&count) {
+            format!("the pin has {count} services, queries and trace ids; it must have 1 to {SUBJECTS_MAX}")
+        } else if self.note.len() > NOTE_BYTES_MAX {
+            format!("the note has {} bytes, but the limit is {NOTE_BYTES_MAX}; shorten it", self.note.len())
+        } else if self.subjects.services.contains("") {
+            "the name of a service is empty; remove it".to_owned()
+        } else {
+            self.id = format!("{:016x}", rand::random::<u64>());
+            return Ok(());
+        };
+        Err(Error::invalid(problem))
+    }
+}

@@ -1,0 +1,187 @@
+//! Translates the subjects of a pin into conditions on stored rows.
+
+use crate::pin::Pin;
+use base::unit::{MINUTE_NS, MS_NS};
+use base::{Error, Result};
+use model::{
+    LineFilter, MatchOp, Matcher, Needle, PerSignal, PinnedRows, PinnedSelection, Predicate, Signal,
+    TimeRange,
+};
+use query::join::{Language, joined_queries};
+use query::shared::join::trace_id;
+use query::traceql::SpanFilter;
+use query::traceql::parse::ast::{Expr, FieldExpr, FieldOp, Pipeline, SpansetExpr, Stage};
+use query::{logql, promql, traceql};
+use std::sync::Arc;
+
+/// Labels that name a service, the surest first.
+pub const SERVICE_LABELS: [&str; 7] =
+    ["service_name", "service", "resource_service_name", "app", "app_kubernetes_io_name", "container", "job"];
+
+/// Time before a pin whose samples are kept too, because the first points of a graph are computed from them.
+const SAMPLES_LEAD_NS: i64 = 5 * MINUTE_NS;
+
+/// Most selections of a pin. Each costs a lookup in the index when the pin is measured.
+const SELECTIONS_MAX: usize = 2000;
+
+type Selector = (Signal, Vec<Matcher>);
+
+/// Returns the rows of `pin`. This compiles regular expressions, so it belongs on a blocking thread.
+pub fn compile(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
+    let mut selectors = Vec::new();
+    for (signal, query) in pin.subjects.queries() {
+        add_query(signal, query, &mut selectors).map_err(|error| {
+            Error::invalid(format!("the query {query:?} is invalid for {}: {error}", signal.name()))
+        })?;
+    }
+    // The size of a pin would tell whether a guess of a hidden value is right. Without the matcher, the pin keeps more.
+    if !pin.policy.hidden().is_empty() {
+        let is_safe = |one: &Matcher| one.op == MatchOp::Equal && is_visible(pin, &one.name, &one.value);
+        selectors.iter_mut().for_each(|(_, matchers)| matchers.retain(is_safe));
+    }
+    add_services(pin, &mut selectors)?;
+    let streams = selectors.into_iter().map(|(signal, matchers)| (signal, matchers, None));
+    let traces = trace_predicates(pin)?.into_iter().map(|(signal, one)| (signal, Vec::new(), Some(one)));
+    let (mut rows, mut count, hash) = (PerSignal::<PinnedRows>::default(), 0, pin.fingerprint());
+    for (signal, matchers, predicate) in streams.chain(traces) {
+        let lead_ns = if signal == Signal::Sample { SAMPLES_LEAD_NS } else { 0 };
+        let start_ns = pin.start_ms.saturating_mul(MS_NS).saturating_sub(lead_ns);
+        let range = TimeRange::new(start_ns, pin.end_ms.saturating_add(1).saturating_mul(MS_NS));
+        for matchers in pin.policy.conditions(signal, &matchers)? {
+            if !rows[signal].0.iter().any(|known| known.matchers == matchers && known.predicate == predicate)
+            {
+                rows[signal].0.push(Arc::new(PinnedSelection {
+                    hash,
+                    range,
+                    matchers,
+                    predicate: predicate.clone(),
+                }));
+                count += 1;
+            }
+        }
+        if count > SELECTIONS_MAX {
+            return Err(Error::limit(format!(
+                "the pin needs {count} selectors or more, but the limit is {SELECTIONS_MAX}; divide it into several pins"
+            )));
+        }
+    }
+    Ok(rows)
+}
+
+fn is_visible(pin: &Pin, label: &str, value: &str) -> bool {
+    pin.policy.hidden().mask_value(label, value) == value
+}
+
+fn add_services(pin: &Pin, selectors: &mut Vec<Selector>) -> Result<()> {
+    let shared = SERVICE_LABELS.map(|label| (label, &[Signal::Line, Signal::Sample][..]));
+    let service_graph = ["client", "server"].map(|label| (label, &[Signal::Sample][..]));
+    for (label, signals) in
+        shared.into_iter().chain(service_graph).chain([("resource.service.name", &[Signal::Span][..])])
+    {
+        let names = pin.subjects.services.iter().map(String::as_str);
+        let names: Vec<&str> = names.filter(|name| is_visible(pin, label, name)).collect();
+        // Jobs of OpenTelemetry and Kubernetes begin with the namespace.
+        if let Some(matcher) = any_of(label, if label == "job" { "(?:[^/]*/)?" } else { "" }, &names)? {
+            selectors.extend(signals.iter().map(|signal| (*signal, vec![matcher.clone()])));
+        }
+    }
+    Ok(())
+}
+
+/// A matcher for one of `values` after the regular expression `prefix`; `None` without values.
+fn any_of(label: &str, prefix: &str, values: &[&str]) -> Result<Option<Matcher>> {
+    let escape = |c: char| r"\.+*?()|[]{}^$".contains(c).then_some('\\').into_iter().chain([c]);
+    match values {
+        [] => Ok(None),
+        [value] if prefix.is_empty() => Matcher::new(label, MatchOp::Equal, value).map(Some),
+        _ => {
+            let values: Vec<String> =
+                values.iter().map(|value| value.chars().flat_map(escape).collect()).collect();
+            Matcher::new(label, MatchOp::Regex, &format!("{prefix}(?:{})", values.join("|"))).map(Some)
+        }
+    }
+}
+
+/// Conditions of which one holds for each span and log line of the pinned traces.
+fn trace_predicates(pin: &Pin) -> Result<Vec<(Signal, Predicate)>> {
+    let parse = |text: &String| {
+        trace_id::parse(text.as_bytes()).ok_or_else(|| {
+            Error::invalid(format!("the trace id is {text:?}; it must have 1 to 32 hexadecimal digits"))
+        })
+    };
+    let ids = pin.subjects.trace_ids.iter().map(parse).collect::<Result<Vec<_>>>()?;
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut predicates = vec![(Signal::Span, Predicate::Keys(ids.iter().copied().collect()))];
+    let texts: Vec<String> = ids.iter().map(|id| base::hex::encode(id)).collect();
+    // Clients with ids of 64 bits write only 16 digits.
+    let short = texts.iter().filter_map(|text| text.strip_prefix("0000000000000000"));
+    let texts: Vec<&str> = texts.iter().map(String::as_str).chain(short).collect();
+    for label in trace_id::LABELS {
+        let visible: Vec<&str> = texts.iter().copied().filter(|text| is_visible(pin, label, text)).collect();
+        predicates.extend(any_of(label, "", &visible)?.map(|one| (Signal::Line, Predicate::Metadata(one))));
+    }
+    // A hidden value in a line, such as a card number, can look like an id.
+    if pin.policy.hidden().is_empty() {
+        let any = texts.iter().map(|text| Needle::text(text.as_bytes())).collect();
+        predicates.push((Signal::Line, Predicate::Line(LineFilter { negated: false, any })));
+    }
+    Ok(predicates)
+}
+
+/// Adds the selectors of the streams that `query` and the queries in it read.
+fn add_query(signal: Signal, query: &str, selectors: &mut Vec<Selector>) -> Result<()> {
+    let languages = PerSignal { logs: Language::LogQl, metrics: Language::PromQl, traces: Language::TraceQl };
+    query::join::check(languages[signal], query)?;
+    match signal {
+        Signal::Line => {
+            let plan = logql::plan::Plan::new(logql::parse(query)?)?;
+            selectors.extend(plan.selectors().map(|matchers| (signal, matchers.to_vec())));
+        }
+        Signal::Sample => {
+            rules::expression::all_selectors(&promql::parse(query)?, &mut |selector| {
+                selectors.push((signal, selector.matchers.clone()));
+                true
+            });
+        }
+        Signal::Span => match traceql::parse(query)?.expr {
+            Expr::Spans(spans) => add_spans(&spans, selectors),
+            Expr::Metrics(expr) => {
+                traceql::run::aggregates(&expr).iter().for_each(|one| add_spans(&one.spans, selectors));
+            }
+        },
+    }
+    for joined in joined_queries(languages[signal], query)? {
+        let mut signals = Signal::ALL.into_iter().filter(|signal| languages[*signal] == joined.language);
+        signals.try_for_each(|signal| add_query(signal, &joined.text, selectors))?;
+    }
+    Ok(())
+}
+
+fn add_spans(pipeline: &Pipeline, selectors: &mut Vec<Selector>) {
+    let Some(Stage::Spansets(first)) = pipeline.stages.first() else {
+        return selectors.push((Signal::Span, Vec::new()));
+    };
+    let mut waiting = vec![first];
+    while let Some(expr) = waiting.pop() {
+        match expr {
+            SpansetExpr::Pipeline(pipeline) => add_spans(pipeline, selectors),
+            SpansetExpr::Binary(binary) => waiting.extend([&binary.right, &binary.left]),
+            SpansetExpr::Filter(filter) => selectors.push((Signal::Span, resource_matchers(filter))),
+        }
+    }
+}
+
+/// The conditions on resources that all spans of `filter` fulfil.
+fn resource_matchers(filter: &FieldExpr) -> Vec<Matcher> {
+    match filter {
+        FieldExpr::Binary(both) if both.op == FieldOp::And => {
+            [resource_matchers(&both.left), resource_matchers(&both.right)].concat()
+        }
+        _ => {
+            let filter = SpanFilter::parse(&format!("{{ {filter} }}")).ok();
+            filter.as_ref().and_then(SpanFilter::whole_streams).unwrap_or_default().to_vec()
+        }
+    }
+}

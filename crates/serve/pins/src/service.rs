@@ -1,0 +1,223 @@
+//! Creates and removes pins within the limits of their tenant.
+
+use crate::pin::Pin;
+use crate::size::{self, MEMORY_BYTES_MAX};
+use crate::store::PinStore;
+use base::metrics::{Metric, Registry};
+use base::unit::MS_NS;
+use base::{ByteBudget, Clock, Error, ErrorKind, Result};
+use model::{BoxFuture, PerSignal, Select, Tenant};
+use policy::Policy;
+use quota::{Limit, ObjectKind, Quotas, limit};
+use std::sync::Arc;
+
+static PINNED_BYTES: Metric = Metric::gauge(
+    "trefoil_pinned_bytes",
+    "Estimated uncompressed size of pinned data in bytes. Only the node that compacts logs reports it.",
+    &["tenant", "source"],
+);
+
+/// Time after the end of a range within which its rows have arrived, as a rule.
+const ARRIVAL_MS: i64 = 60_000;
+
+/// The unrestricted stores of all signals.
+pub type Stores = PerSignal<Arc<dyn Select>>;
+
+/// The pins of all tenants.
+pub struct PinService {
+    pub store: Arc<PinStore>,
+    pub stores: Stores,
+    /// Memory for measuring pins.
+    pub query_memory: ByteBudget,
+    pub quotas: Quotas,
+    pub clock: Clock,
+    pub registry: Registry,
+}
+
+impl PinService {
+    pub(crate) fn now_ms(&self) -> i64 {
+        self.clock.now_ns() / MS_NS
+    }
+
+    /// Returns the pins that have not expired, newest first.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`], [`ErrorKind::Corrupt`].
+    pub fn list<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<Pin>>> {
+        Box::pin(async move {
+            let (_, pins) = self.store.read(tenant).await?;
+            Ok(pins.into_iter().rev().filter(|pin| pin.expires_ms > self.now_ms()).collect())
+        })
+    }
+
+    /// Measures the pin of a person, and stores it unless this is a dry run. Its range ends now at the latest, because the size of
+    /// later data is not known.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Invalid`], [`ErrorKind::Limit`], and errors of the stores and the bucket.
+    pub fn add<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        mut pin: Pin,
+        is_dry_run: bool,
+    ) -> BoxFuture<'a, Result<Pin>> {
+        Box::pin(async move {
+            let now_ms = self.now_ms();
+            (pin.created_ms, pin.end_ms) = (now_ms, pin.end_ms.min(now_ms));
+            pin.complete(&self.quotas.limits(tenant), now_ms)?;
+            self.measure(tenant, &mut pin).await?;
+            match is_dry_run {
+                true => self.check_room(tenant, &self.list(tenant).await?, &pin, true)?,
+                false => self.put(tenant, None, &pin).await?,
+            }
+            Ok(pin)
+        })
+    }
+
+    /// Removes the pin `id` for a caller with `policy`, and returns it.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Missing`], also for a pin that the caller may not access, and errors of the bucket.
+    pub fn remove<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        id: &'a str,
+        policy: &'a Policy,
+    ) -> BoxFuture<'a, Result<Pin>> {
+        Box::pin(async move {
+            let found = self
+                .list(tenant)
+                .await?
+                .into_iter()
+                .find(|pin| pin.id == id && policy.may_access(&pin.policy));
+            let found =
+                found.ok_or_else(|| Error::new(ErrorKind::Missing, "there is no pin with this id"))?;
+            let remove = |pins: &mut Vec<Pin>| {
+                pins.retain(|pin| pin.id != id);
+                Ok(())
+            };
+            self.store.change(tenant, self.now_ms(), &remove).await?;
+            Ok(found)
+        })
+    }
+
+    pub(crate) async fn measure(&self, tenant: &Tenant, pin: &mut Pin) -> Result<()> {
+        pin.measured_ms = self.now_ms();
+        size::measure(&self.stores, &self.query_memory, tenant, pin).await
+    }
+
+    /// Stores `pin` as a new one, or in place of `previous`.
+    pub(crate) async fn put(&self, tenant: &Tenant, previous: Option<&Pin>, pin: &Pin) -> Result<()> {
+        let put = |pins: &mut Vec<Pin>| {
+            // A write that seemed to fail may have been stored.
+            if pins.contains(pin) {
+                return Ok(());
+            }
+            if pins.iter().find(|stored| stored.id == pin.id) != previous {
+                return Err(Error::new(ErrorKind::Conflict, "the pin was changed at the same time"));
+            }
+            if previous.is_none_or(|previous| pin.bytes > previous.bytes || pin.subjects != previous.subjects)
+            {
+                self.check_room(tenant, pins, pin, false)?;
+            }
+            match pins.iter_mut().find(|stored| stored.id == pin.id) {
+                Some(stored) => *stored = pin.clone(),
+                None => pins.push(pin.clone()),
+            }
+            Ok(())
+        };
+        self.store.change(tenant, self.now_ms(), &put).await.map(drop)
+    }
+
+    /// Checks that `pin` fits beside `pins`. Alerts get half of each limit, so that they cannot keep people from pinning.
+    pub(crate) fn check_room(
+        &self,
+        tenant: &Tenant,
+        pins: &[Pin],
+        pin: &Pin,
+        is_dry_run: bool,
+    ) -> Result<()> {
+        let limits = self.quotas.limits(tenant);
+        let check = |limit: Limit, unit: &str, amount: fn(&Pin) -> u64| {
+            let others = || pins.iter().filter(|other| other.id != pin.id).chain([pin]);
+            let of_alerts: u64 = others().filter(|other| other.is_of_alert()).map(amount).sum();
+            let (share, room) = if !limit.allows(others().map(amount).sum()) {
+                ("all pins", limit.value)
+            } else if pin.is_of_alert() && !limit.allows(of_alerts.saturating_mul(2)) {
+                ("the pins of alerts", limit.value / 2)
+            } else {
+                return Ok(());
+            };
+            if !is_dry_run {
+                self.quotas.count_refusal(tenant, ObjectKind::Pin, limit.setting);
+            }
+            let raise = if limit.setting == Limit::FIXED {
+                String::new()
+            } else {
+                format!(", or raise {}", limit.setting)
+            };
+            // The used amount is left out, because it includes the pins of other teams.
+            Err(Error::limit(format!(
+                "this pin would add {} to the {unit} of {share}, which would exceed the limit of {room}; pin less or remove pins{raise}",
+                amount(pin)
+            )))
+        };
+        check(limit!(limits.max_pinned_size_bytes, bytes), "bytes", |pin| pin.bytes)?;
+        check(limit!(limits.max_pins_count), "number", |_| 1)?;
+        check(Limit::fixed(MEMORY_BYTES_MAX), "bytes of memory for the selectors", |pin| pin.memory_bytes)
+    }
+
+    /// Deletes expired pins, measures those whose range has ended, and updates the metrics. One process of a cluster should be
+    /// active; the others only reset their metrics.
+    pub fn maintain<'a>(&'a self, is_active: bool, reported: &'a mut Vec<Tenant>) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if !is_active {
+                return reported.drain(..).for_each(|tenant| self.report(&tenant, &[]));
+            }
+            match self.store.tenants().await {
+                Ok(tenants) => *reported = tenants,
+                Err(error) => return tracing::warn!(%error, "cannot list the pins; will try again"),
+            }
+            for tenant in reported.iter() {
+                if let Err(error) = self.maintain_tenant(tenant).await {
+                    tracing::warn!(%tenant, %error, "cannot update the pins; will try again");
+                }
+            }
+        })
+    }
+
+    async fn maintain_tenant(&self, tenant: &Tenant) -> Result<()> {
+        let now_ms = self.now_ms();
+        let mut pins = self.store.change(tenant, now_ms, &|_| Ok(())).await?;
+        let mut result = Ok(());
+        for pin in &mut pins {
+            if pin.measured_ms < pin.end_ms && pin.end_ms < now_ms - ARRIVAL_MS {
+                result = self.measure_again(tenant, pin).await.map(|measured| *pin = measured).and(result);
+            }
+        }
+        self.report(tenant, &pins);
+        result
+    }
+
+    /// Adds the size of the minutes after an alert. If they do not fit, the range ends where it was last measured.
+    async fn measure_again(&self, tenant: &Tenant, previous: &Pin) -> Result<Pin> {
+        let mut pin = previous.clone();
+        self.measure(tenant, &mut pin).await?;
+        match self.put(tenant, Some(previous), &pin).await {
+            Err(error) if error.kind() == ErrorKind::Limit => {
+                tracing::warn!(%tenant, alert = pin.alert, %error, "the minutes after an alert are not pinned");
+                let pin = Pin { end_ms: previous.measured_ms, truncated: true, ..previous.clone() };
+                self.put(tenant, Some(previous), &pin).await.map(|()| pin)
+            }
+            stored => stored.map(|()| pin),
+        }
+    }
+
+    fn report(&self, tenant: &Tenant, pins: &[Pin]) {
+        for (source, is_of_alert) in [("alert", true), ("user", false)] {
+            let bytes: u64 =
+                pins.iter().filter(|pin| pin.is_of_alert() == is_of_alert).map(|pin| pin.bytes).sum();
+            self.registry.gauge(&PINNED_BYTES, &[tenant.as_str(), source]).set(bytes as f64);
+        }
+    }
+}
