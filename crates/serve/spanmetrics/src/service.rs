@@ -46,6 +46,9 @@ static DISCARDED: Metric = Metric::counter(
     &["reason", "tenant"],
 );
 
+/// Tempo's reason in [`DISCARDED`] for late spans.
+const LATE: &str = "outside_metrics_ingestion_slack";
+
 type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 
 /// Counts spans, and writes the metrics of each tenant to its other metrics.
@@ -211,7 +214,7 @@ impl SpanMetrics {
             self.registry.counter(metric, &labels).add(count as f64);
         }
         let discarded = [
-            ("outside_metrics_ingestion_slack", counts.late_spans),
+            (LATE, counts.late_spans),
             ("span_metrics_filtered", counts.filtered_spans),
             ("service_graphs_filtered", counts.filtered_request_spans),
         ];
