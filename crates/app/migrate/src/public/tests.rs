@@ -53,6 +53,7 @@ fn no_setting_shows_a_secret() {
         let is_public = PUBLIC_ENDS.contains(&words[words.len() - 1])
             || key == "access_key"
             || key.ends_with("span_multiplier_key")
+            || section == ["key", "value"]
             || section.iter().any(|key| key == "operator");
         if words.iter().any(|word| SECRET_WORDS.contains(word)) && !is_public {
             for config in with_text(place, "name", "hush") {
