@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
+use store::inspect::{FOOTER_BYTES, Inspection, tail_range};
 
 const PINS: &str = "/trefoil/api/v1/pins";
 
@@ -120,6 +121,30 @@ fn blocks(folder: &Path) -> Vec<PathBuf> {
     found.filter(|path| path.extension().is_some_and(|extension| extension == "block")).collect()
 }
 
+/// Waits until all block objects together have the `wanted` numbers of the pushed lines, samples and spans.
+async fn wait_for_stored_rows(folder: &Path, wanted: [u64; 3]) {
+    let bucket = folder.join("bucket");
+    wait_for(&format!("{wanted:?} rows in the bucket"), async || {
+        let mut rows = [0; 3];
+        for path in blocks(&bucket.join("t")) {
+            let (bytes, name) = (std::fs::read(&path).ok()?, path.strip_prefix(&bucket).unwrap());
+            let size = bytes.len() as u64;
+            let tail = tail_range(size, &bytes[bytes.len() - FOOTER_BYTES..]).unwrap();
+            let tail = bytes[tail.start as usize..].to_vec().into();
+            let block = Inspection::open(name.to_str().unwrap(), size, &tail).unwrap();
+            for stream in &block.streams {
+                let has = |label| stream.labels.get(label).is_some();
+                if has("app") || has("resource.service.name") || stream.labels.get("__name__") == Some("load")
+                {
+                    rows[block.meta.signal as usize] += stream.rows;
+                }
+            }
+        }
+        (rows == wanted).then_some(())
+    })
+    .await;
+}
+
 /// Returns an alert of the shop that cites a trace, and its pin.
 async fn fire(client: &Client) -> (Value, Value) {
     let started = Instant::now();
@@ -188,22 +213,17 @@ async fn only_pinned_data_outlives_retention_in_a_cluster_with_a_killed_node() {
         post(&operator, "/flush", Value::Null).await;
     }
     wait_for_data(&operator, &DATA.map(|(name, ..)| name)).await;
-    let is_stored = |name: &str| {
-        let holds = |path: &PathBuf| {
-            memchr::memmem::find(&std::fs::read(path).unwrap_or_default(), name.as_bytes()).is_some()
-        };
-        blocks(&folder.path().join("bucket/t")).iter().any(holds)
-    };
-    assert!(is_stored("before-the-alert") && is_stored("of-another-team"));
+    wait_for_stored_rows(folder.path(), [4, 4, 8]).await;
 
     nodes[0].kill();
     std::fs::write(folder.path().join("overrides.yaml"), RETENTION).unwrap();
     let [operator, bank] = clients(&nodes[1]);
     wait_for_data(&operator, &["of-the-alert", "of-the-team"]).await;
-    let is_gone = || !is_stored("before-the-alert") && !is_stored("of-another-team");
-    wait_for("the deletion of the old blocks", async || is_gone().then_some(())).await;
+    // Only the trace that the alert cites keeps its span of the database.
+    wait_for_stored_rows(folder.path(), [2, 2, 3]).await;
     assert_eq!(bank.send(Method::DELETE, &path(&of_team), String::new()).await.0, 204);
     wait_for_data(&operator, &["of-the-alert"]).await;
+    wait_for_stored_rows(folder.path(), [1, 1, 2]).await;
     check_links(&operator, &alert["annotations"]).await;
 }
 
