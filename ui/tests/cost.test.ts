@@ -59,8 +59,9 @@ test('overviews do not count as reading, and an unread service leads to a rule',
   const { url, ms } = await startFilledServer()
   const page = await openPage(`${url}/ui/home`)
   await page.getByRole('link', { name: 'chatty' }).first().waitFor()
+  await page.getByRole('link', { name: 'Metrics', exact: true }).click()
+  await page.getByRole('img', { name: 'queue over time' }).waitFor()
   for (const [address, service] of [
-    ['logs', 'chatty'],
     ['logs?q={service_name="search"}', 'search'],
     ['dashboards?dashboard=carts', 'cart'],
   ]) {
@@ -71,6 +72,9 @@ test('overviews do not count as reading, and an unread service leads to a rule',
   const reads = (name: string) => page.getByRole('row', { name }).locator('.reads').innerText()
   expect(await reads('cart')).toMatch(/^.* by a dashboard$/)
   expect(await reads('search')).toMatch(/^.* by a query$/)
+  await page.getByLabel('Group by').selectOption('metric')
+  expect(await reads('queue')).not.toContain('by a query')
+  await button(page, 'Logs').click()
   await page.getByLabel('Group by').selectOption('team')
   await page.getByRole('link', { name: 'shop' }).click()
   await page.getByLabel('Only unread').check()

@@ -185,6 +185,14 @@ test.each(['viewers', 'bank'])(
   },
 )
 
+test('an admin is offered new ingest rules', async () => {
+  const page = await signIn('cost-admin', 'admins')
+  await page.getByText('log of bank').waitFor()
+  await visit(page, 'usage?view=rules')
+  await page.getByText('There are no ingest rules.').waitFor()
+  expect(await button(page, 'New rule').count()).toBe(1)
+})
+
 test('a user without a role learns what to tell the administrator', async () => {
   const page = await signIn('newcomer', 'interns')
   expect(await page.getByRole('region', { name: 'You have no role' }).innerText()).toMatch(

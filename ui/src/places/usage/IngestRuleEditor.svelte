@@ -74,9 +74,8 @@
     {#if preview.loading}<p class="dim">Applying the rule to a copy of the last 24 hours…</p>
     {:else if preview.error}<ErrorBox error={preview.error} />
     {:else if preview.data}<RulePreview preview={preview.data} />{/if}
-    {#if saving.error}<p class="level-error" role="alert">{saving.error}</p>{/if}
-    <div class="row wrap">
-      <span class="gap"></span>
+    <div class="row wrap actions">
+      {#if saving.error}<p class="level-error" role="alert">{saving.error}</p>{/if}
       <button class="button quiet" onclick={() => close(false)}>Cancel</button>
       {#if canSave}
         <button
@@ -99,7 +98,17 @@
   .vstack {
     grid-template-columns: minmax(0, 1fr);
     gap: 8px;
-    padding: 16px 20px;
+    padding: 16px 20px 0;
+  }
+  .actions {
+    position: sticky;
+    bottom: 0;
+    justify-content: end;
+    padding: 10px 0 14px;
+    background: var(--card);
+  }
+  .actions p {
+    width: 100%;
   }
   textarea {
     resize: vertical;

@@ -56,7 +56,8 @@
           {saved.bytes < 0 ? 'added' : 'saved'}
           {sampled ? 'about ' : ''}{bytesText(Math.abs(saved.bytes))}
         </strong>
-        before compression, which is {percentText(Math.abs(saved.bytes) / (before.bytes || 1))} of the selected {nouns.streams.toLowerCase()}.
+        before compression, which is {percentText(Math.abs(saved.bytes) / (before.bytes || 1))} of the bytes in the selected
+        {nouns.streams.toLowerCase()}.
       </p>
       <p>
         {nouns.rows}: {count(before.rows)} → {count(after.rows)}, with {count(preview.changed_rows)} changed.
