@@ -10,6 +10,7 @@
 mod build;
 pub mod detail;
 mod level;
+mod level_words;
 mod positions;
 pub mod record;
 mod references;

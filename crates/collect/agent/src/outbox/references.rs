@@ -1,5 +1,6 @@
 //! Finds the traces that error lines and exemplars point to, so that samplers can keep them.
 
+use super::level_words::{LEVEL_NAMES, Level, is_among, without_number, words};
 use super::{CLIENT_TENANT, Content, Part, Protocol, SignalRequest};
 use crate::spans::{each_field, fields_of};
 use model::{Batch, Labels, LabelsRef, Tenant};
@@ -13,11 +14,8 @@ use wire::protobuf::{FieldReader, FieldValue};
 /// Traces in each of the two generations, which take about 1 MB each.
 const GENERATION_TRACES: usize = 100_000;
 
-const LEVEL_NAMES: [&str; 7] =
-    ["level", "detected_level", "severity", "severity_text", "lvl", "levelname", "loglevel"];
-const ERROR_LEVELS: [&str; 9] =
-    ["error", "err", "fatal", "critical", "crit", "severe", "panic", "emerg", "alert"];
-const OTHER_LEVELS: [&str; 8] = ["debug", "dbg", "info", "inf", "notice", "warn", "warning", "wrn"];
+/// Further names of the level, from ECS and OpenTelemetry.
+const OTHER_LEVEL_NAMES: [&str; 3] = ["log.level", "log_level", "severitytext"];
 
 /// Lowest `SeverityNumber` of errors in OTLP.
 const ERROR_SEVERITY: u64 = 17;
@@ -100,34 +98,30 @@ fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut Found<'_>) {
         return;
     }
     let severity = field("severity_number").and_then(|number| number.parse::<u64>().ok()).unwrap_or(0);
-    let is_error = match LEVEL_NAMES.into_iter().find_map(field).filter(|level| !level.is_empty()) {
-        Some(level) => is_among(level.as_bytes(), &ERROR_LEVELS),
-        None => severity == 0 && is_error_text(text),
-    };
+    let named = fields.iter().flat_map(|labels| labels.pairs()).filter(|(name, _)| is_level_name(name));
+    let level = named.filter_map(|(_, level)| Level::of_word(without_number(level))).max();
+    let is_error = level.or_else(|| (severity == 0).then(|| level_of_text(text))?) == Some(Level::Error);
     if is_error || severity >= ERROR_SEVERITY {
         ids.iter().flatten().for_each(|id| found(id));
     }
 }
 
-/// Whether a field such as `level=error` names an error, or else the first word that is a level.
-fn is_error_text(text: &[u8]) -> bool {
-    let words = text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_');
-    let (mut first, mut previous) = (None, &text[..0]);
-    for word in words.filter(|word| !word.is_empty()) {
-        let is_error = is_among(word, &ERROR_LEVELS);
-        if is_error || is_among(word, &OTHER_LEVELS) {
-            if is_among(previous, &LEVEL_NAMES) {
-                return is_error;
-            }
-            first.get_or_insert(is_error);
+fn is_level_name(name: &[u8]) -> bool {
+    is_among(name, &LEVEL_NAMES) || is_among(name, &OTHER_LEVEL_NAMES)
+}
+
+/// The highest level in a field such as `level=error`, or else the first word that is a level.
+fn level_of_text(text: &[u8]) -> Option<Level> {
+    let (mut of_fields, mut first, mut previous) = (None, None, &text[..0]);
+    for (_, word) in words(text) {
+        if is_level_name(previous) {
+            of_fields = of_fields.max(Level::of_word(word));
+        } else if first.is_none() && !word.eq_ignore_ascii_case(trace_id::ANY_LABEL.as_bytes()) {
+            first = Level::of_word(word);
         }
         previous = word;
     }
-    first.unwrap_or(false)
-}
-
-fn is_among(word: &[u8], names: &[&str]) -> bool {
-    names.iter().any(|name| word.eq_ignore_ascii_case(name.as_bytes()))
+    of_fields.or(first)
 }
 
 fn in_request(request: &SignalRequest, found: &mut Found<'_>) -> Result<(), WireError> {
@@ -170,8 +164,8 @@ fn in_log_record(record: &[u8], found: &mut Found<'_>) -> Result<(), WireError> 
             (5, FieldValue::Bytes(body)) => text = last_field(body, 1)?,
             (6, FieldValue::Bytes(attribute)) => {
                 let name = last_field(attribute, 1)?;
-                let mut known = LEVEL_NAMES.into_iter().chain(trace_id::LABELS);
-                if let Some(name) = known.find(|known| known.as_bytes() == name) {
+                let mut known = LEVEL_NAMES.into_iter().chain(OTHER_LEVEL_NAMES).chain(trace_id::LABELS);
+                if let Some(name) = known.find(|known| known.as_bytes().eq_ignore_ascii_case(name)) {
                     pairs.push((name, owned(last_field(last_field(attribute, 2)?, 1)?)));
                 }
             }

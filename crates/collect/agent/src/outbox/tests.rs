@@ -268,3 +268,17 @@ async fn other_users_cannot_read_held_lines() {
         assert_eq!(mode & 0o007, 0, "{name}");
     }
 }
+
+#[test]
+fn a_trace_id_does_not_make_a_line_the_first_to_drop() {
+    use level::LevelClass::{Debug, Info, Warning};
+    for (text, expected) in [
+        ("trace_id=1 level=error", Warning),
+        ("trace_id=1 paid", Info),
+        ("LOG_ERR full", Warning),
+        ("TRACE no error", Debug),
+    ] {
+        let row = model::RowRef { ts_ns: 0, body: text.as_bytes(), metadata: model::LabelsRef::EMPTY };
+        assert_eq!(level::class_of(model::LabelsRef::EMPTY, &row), expected, "{text}");
+    }
+}

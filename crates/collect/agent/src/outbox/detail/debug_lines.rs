@@ -1,16 +1,9 @@
 //! Finds debug lines. A line that is wrongly taken for one is missing on the server, so in doubt it is none.
 
+use crate::outbox::level_words::{LEVEL_NAMES, Level, is_among, named_level, words};
 use crate::outbox::{Content, Part};
 use model::{BatchBuilder, LabelsRef, RowRef};
 
-/// Labels, metadata and fields that name the level.
-const LEVEL_NAMES: [&str; 7] =
-    ["level", "detected_level", "severity", "severity_text", "lvl", "levelname", "loglevel"];
-const DEBUG_LEVELS: [&str; 4] = ["debug", "trace", "dbg", "trc"];
-const OTHER_LEVELS: [&str; 13] = [
-    "info", "inf", "notice", "warn", "warning", "wrn", "error", "err", "severe", "fatal", "critical", "crit",
-    "panic",
-];
 /// Bytes at the start of a line in which a field with the level is searched, and a level that stands alone.
 const FIELD_BYTES: usize = 4096;
 const WORD_BYTES: usize = 96;
@@ -39,16 +32,10 @@ pub fn split(parts: &[Part]) -> (Vec<Part>, Vec<Part>) {
     (debug, others)
 }
 
-fn is_among(word: &[u8], names: &[&str]) -> bool {
-    names.iter().any(|name| word.eq_ignore_ascii_case(name.as_bytes()))
-}
-
 /// Whether a line has the level debug or trace: by metadata or a label, by its fields, or by a word such as `DEBUG` at its start.
 pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
-    let named = LEVEL_NAMES.iter().find_map(|name| row.metadata.get(name).or_else(|| labels.get(name)));
-    if let Some(level) = named {
-        // OpenTelemetry has DEBUG2 and the like.
-        return is_among(level.trim_end_matches(['2', '3', '4']).as_bytes(), &DEBUG_LEVELS);
+    if let Some(level) = named_level(labels, row) {
+        return Level::of_common_word(level) == Some(Level::Debug);
     }
     let text = &row.body[..row.body.len().min(FIELD_BYTES)];
     let mut is_debug = false;
@@ -57,17 +44,18 @@ pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
         let (before, after) = (&text[..start], &text[start + word.len()..]);
         if std::mem::take(&mut level_follows) {
             // A message may quote another line, so all levels must agree.
-            if !is_among(word, &DEBUG_LEVELS) {
+            if Level::of_common_word(word) != Some(Level::Debug) {
                 return false;
             }
             is_debug = true;
         } else if is_among(word, &LEVEL_NAMES) {
             level_follows = after.starts_with(b"=") || after.starts_with(b"\":");
         } else if start < WORD_BYTES && !is_debug {
-            if is_among(word, &OTHER_LEVELS) {
-                return false;
+            match Level::of_common_word(word) {
+                Some(Level::Debug) => is_debug = stands_for_level(before, word, after),
+                Some(_) => return false,
+                None => {}
             }
-            is_debug = is_among(word, &DEBUG_LEVELS) && stands_for_level(before, word, after);
         }
     }
     is_debug
@@ -81,15 +69,4 @@ fn stands_for_level(before: &[u8], word: &[u8], after: &[u8]) -> bool {
         && !after.starts_with(b" /")
         && !before.contains(&b'"');
     is_in_brackets || (stands_alone && word.iter().all(u8::is_ascii_uppercase))
-}
-
-/// The words of `text`, each with its start.
-fn words(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
-    text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
-        .scan(0, |next, word| {
-            let start = *next;
-            *next += word.len() + 1;
-            Some((start, word))
-        })
-        .filter(|(_, word)| !word.is_empty())
 }

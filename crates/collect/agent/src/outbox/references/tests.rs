@@ -29,13 +29,22 @@ fn only_error_lines_point_to_traces() {
         ("", "err=nil level=info trace_id=ID", false),
         ("", "WARN error ahead trace_id=ID", false),
         ("", "level=error order=ID", false),
+        ("", r#"{"error": null, "Level": "Information", "TraceId": "ID"}"#, false),
+        ("", "level=trace err=nil trace_id=ID", false),
+        ("", "trace=ID ERROR", true),
+        ("", r#"msg="cannot set level=info" level=error trace_id=ID"#, true),
+        ("ERROR2", "trace_id=ID", true),
+        ("emergency", "trace_id=ID", true),
+        ("unknown", "ERROR trace_id=ID", true),
         ("Error", "trace_id=ID", true),
         ("info", "error trace_id=ID", false),
     ] {
-        let (labels, mut is_found) = (Labels::from_pairs([("level", level)]), false);
-        let line = text.replace("ID", &id);
-        in_line([LabelsRef::EMPTY, labels.as_ref()], line.as_bytes(), &mut |id| is_found |= id == ID);
-        assert_eq!(is_found, expected, "{level} {text}");
+        for name in ["level", "Level", "SeverityText"] {
+            let (labels, mut is_found) = (Labels::from_pairs([(name, level)]), false);
+            let line = text.replace("ID", &id);
+            in_line([LabelsRef::EMPTY, labels.as_ref()], line.as_bytes(), &mut |id| is_found |= id == ID);
+            assert_eq!(is_found, expected, "{name}={level} {text}");
+        }
     }
 }
 
