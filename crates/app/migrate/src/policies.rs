@@ -35,8 +35,6 @@ pub fn check(limits: &Limits) -> Result<()> {
         }
     }
     for (name, own) in &limits.policy_override_limits {
-        let is_mapped =
-            mappings.iter().any(|(_, mapping)| mapping.get(name).is_some_and(|all| !all.is_empty()));
         let reason = if name.is_empty() || name == "*" {
             "limits need the name of a policy; streams without one have the limits of their tenant"
         } else if [own.ingestion_rate_mb, own.ingestion_burst_size_mb]
@@ -47,7 +45,7 @@ pub fn check(limits: &Limits) -> Result<()> {
             "ingestion_rate_mb and ingestion_burst_size_mb must not be negative"
         } else if own.ingestion_burst_size_mb.is_some() && own.ingestion_rate_mb.is_none() {
             "ingestion_burst_size_mb has no effect without ingestion_rate_mb; set that, too"
-        } else if own.limits_streams() && !is_mapped {
+        } else if own.limits_streams() && !has_selector(limits, name) {
             "limits on streams go by their labels, not by X-Loki-Ingestion-Policy; give the policy a selector in policy_stream_mapping"
         } else {
             continue;
@@ -55,6 +53,28 @@ pub fn check(limits: &Limits) -> Result<()> {
         return refuse(format!("policy_override_limits.{name}"), reason);
     }
     Ok(())
+}
+
+/// Warnings about ingestion policies without a selector, such as misspelt ones. They are no errors, because a header can name them.
+pub fn warnings(limits: &Limits) -> Vec<String> {
+    let enforced = limits.policy_enforced_labels.keys().map(|name| ("policy_enforced_labels", name));
+    let blocked =
+        limits.block_ingestion_policy_until.keys().map(|name| ("block_ingestion_policy_until", name));
+    let limited = limits.policy_override_limits.keys().map(|name| ("policy_override_limits", name));
+    let reason = "the policy has no selector, so this applies only to pushes with X-Loki-Ingestion-Policy; \
+                  correct its name, or add it to policy_stream_mapping";
+    enforced
+        .chain(blocked)
+        .chain(limited)
+        .filter(|(_, name)| !matches!(name.as_str(), "" | "*") && !has_selector(limits, name))
+        .map(|(key, name)| format!("{key}.{name}: {reason}"))
+        .collect()
+}
+
+fn has_selector(limits: &Limits, policy: &str) -> bool {
+    [&limits.policy_stream_mapping, &limits.default_policy_stream_mappings]
+        .iter()
+        .any(|mapping| mapping.get(policy).is_some_and(|selectors| !selectors.is_empty()))
 }
 
 fn selector_fault(text: &str) -> Option<String> {

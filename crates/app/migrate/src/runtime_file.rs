@@ -75,5 +75,8 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
         .with_context(invalid)?;
     policies::inherit(&mut limits, defaults);
     limits::check(&mut limits).with_context(invalid)?;
-    Ok((limits, effect::warnings(&translation.effects)))
+    let (mut warnings, inherited) = (effect::warnings(&translation.effects), policies::warnings(defaults));
+    let unmapped = policies::warnings(&limits).into_iter().filter(|warning| !inherited.contains(warning));
+    warnings.extend(unmapped.map(|warning| format!("overrides.{tenant}.{warning}")));
+    Ok((limits, warnings))
 }

@@ -83,6 +83,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
     limits::check_retention(&config)?;
+    let unmapped = crate::policies::warnings(&config.limits_config);
+    warnings.extend(unmapped.iter().map(|warning| format!("limits_config.{warning}")));
     if config.ruler.external_labels.is_empty() {
         config.ruler.external_labels.clone_from(&config.global.external_labels);
     }

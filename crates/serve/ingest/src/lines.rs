@@ -165,7 +165,7 @@ const NAMED_LINES_MAX: usize = 10;
 
 /// Response to a push of which the store rejected streams: 429 with the last of them, as from Loki. `None` when the
 /// store rejected none.
-pub fn store_error(batch: &Batch, ack: &Ack) -> Option<Error> {
+pub fn store_error(batch: &Batch, ack: &Ack, policies: &IngestionPolicies) -> Option<Error> {
     let last = ack.rejected.last()?;
     let stream = batch.streams().nth(last.stream)?;
     let (labels, user) = (stream.labels, batch.tenant());
@@ -173,10 +173,12 @@ pub fn store_error(batch: &Batch, ack: &Ack) -> Option<Error> {
         RejectReason::StreamLimit { .. } | RejectReason::OwnerLimit { .. } => {
             let used_by = last.reason.used_by(Signal::Line, labels);
             let used_by = used_by.map(|(selector, streams)| format!(", {selector} has {streams} streams"));
+            let policy = Some(policies.of_stream(labels)).filter(|policy| policy.limits.counts_streams());
+            let policy = policy.map(|policy| format!(" (policy: '{}')", policy.name)).unwrap_or_default();
             format!(
                 "maximum active stream limit exceeded when trying to create stream {labels}, reduce the number of \
                  active streams (reduce labels or reduce label values), or contact your Loki administrator to see if \
-                 the limit can be increased, user: '{user}'{}",
+                 the limit can be increased, user: '{user}'{policy}{}",
                 used_by.unwrap_or_default()
             )
         }

@@ -400,6 +400,21 @@ fn filter_policies_keep_the_types_of_their_values_in_all_forms() {
 }
 
 #[test]
+fn a_policy_without_a_selector_gets_a_warning() {
+    let text = r#"limits_config: {policy_stream_mapping: {shop: [{selector: '{a="b"}'}]},
+                  policy_enforced_labels: {'*': [a], shop: [a], shpo: [a]}}"#;
+    let loaded = load_text(text, &[]).unwrap();
+    let own = "overrides: {t: {block_ingestion_policy_until: {shop: 2099-01-01, sop: 2099-01-01}}}";
+    let (_, of_tenant) = parse_overrides(own, &loaded.config.limits_config).unwrap();
+    let keys: Vec<_> =
+        loaded.warnings.iter().chain(&of_tenant).filter_map(|text| text.split(':').next()).collect();
+    assert_eq!(
+        keys,
+        ["limits_config.policy_enforced_labels.shpo", "overrides.t.block_ingestion_policy_until.sop"]
+    );
+}
+
+#[test]
 fn a_tenant_inherits_the_ingestion_policies_that_it_does_not_name() {
     let text = "limits_config: {block_ingestion_policy_until: {a.b: 2099-01-01, c: 2099-01-01}, \
                 policy_override_limits: {c: {ingestion_rate_mb: 6, shard_streams: {enabled: true}}}}";

@@ -80,8 +80,13 @@ impl AdmittedRows for AdmittedLines {
         let mut stored = self.batch.row_count();
         // A stream that exceeds its burst ranks first, because no retry can help it.
         let mut rate_limited = (false, 0_u64, 0_u64);
+        // The store goes by the selectors, whichever policy the sender has named.
+        let policies = match ack.rejected.is_empty() {
+            true => IngestionPolicies::default(),
+            false => mapped_policies(Signal::Line, &push.limits)?,
+        };
         for (stream, reason) in ack.rejected_streams(&self.batch) {
-            let policy = push.policies.of_stream(stream.labels);
+            let policy = policies.of_stream(stream.labels);
             let reason = match reason {
                 RejectReason::StreamLimit { .. } | RejectReason::OwnerLimit { .. } => {
                     LineRejectReason::StreamLimit
@@ -102,8 +107,9 @@ impl AdmittedRows for AdmittedLines {
             0 => Some(PushError::new(StatusCode::UNPROCESSABLE_ENTITY, NO_STREAM_TEXT)),
             _ => self.rejections.response().map(|(status, text)| PushError::new(status, text)),
         };
-        let error =
-            store_error(&self.batch, ack).map(|error| HttpError::from(error).into()).or_else(of_admission);
+        let error = store_error(&self.batch, ack, &policies)
+            .map(|error| HttpError::from(error).into())
+            .or_else(of_admission);
         Ok(PushOutcome {
             stored,
             rejected: self.received.lines - stored,

@@ -164,7 +164,10 @@ impl<'a> StreamAdmission<'a> {
         let (reason, until_ns) = of_tenant.or_else(of_policy)?;
         let (tenant, until, code) =
             (self.tenant, seconds_text(until_ns), self.limits.block_ingestion_status_code);
-        let text = format!("ingestion blocked for user '{tenant}' until '{until}' with status code '{code}'");
+        let policy = if of_tenant.is_some() { String::new() } else { format!(" (policy: '{policy}')") };
+        let text = format!(
+            "ingestion blocked for user '{tenant}'{policy} until '{until}' with status code '{code}'"
+        );
         Some((reason, text))
     }
 

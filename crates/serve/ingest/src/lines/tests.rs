@@ -281,10 +281,12 @@ fn rejections_of_the_store_have_lokis_texts() {
         (&[("app", "b")] as &[_], &*many.leak()),
     ]));
     let batch = admitted(streams, &Limits::default()).batch;
-    assert!(store_error(&batch, &Ack::default()).is_none());
+    let policies = model::IngestionPolicies::default();
+    assert!(store_error(&batch, &Ack::default(), &policies).is_none());
     let ack = |stream, reason| Ack { rejected: vec![RejectedStream { stream, reason }] };
     let error =
-        store_error(&batch, &ack(0, RejectReason::StreamLimit { limit: 2, used_by: UsedBy::All })).unwrap();
+        store_error(&batch, &ack(0, RejectReason::StreamLimit { limit: 2, used_by: UsedBy::All }), &policies)
+            .unwrap();
     assert_eq!(error.kind(), ErrorKind::Rate);
     assert_eq!(
         error.message(),
@@ -293,7 +295,7 @@ fn rejections_of_the_store_have_lokis_texts() {
          the limit can be increased, user: 't'"
     );
     let rate = RejectReason::StreamRate { limit_bytes: 1024, requested_bytes: 48 };
-    let error = store_error(&batch, &ack(1, rate)).unwrap();
+    let error = store_error(&batch, &ack(1, rate), &policies).unwrap();
     let lines: Vec<_> = error.message().split('\n').collect();
     assert_eq!(lines.len(), 11);
     assert_eq!(
