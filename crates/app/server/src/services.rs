@@ -32,6 +32,7 @@ use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 use tokio::sync::watch;
 use usage::UsageService;
+use wire::series::MetricType;
 
 /// Part of the bucket with the tokens and sessions that all nodes know.
 const ACCESS_FOLDER: &str = "access";
@@ -131,13 +132,13 @@ pub async fn start(
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let access = open_access(foundation, &core, cluster.clone())?;
+    let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
     let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(foundation, &core.quotas)?;
     let scraper = scraper::start(&core, stores, tenant_rules.clone())?;
     remote_write::send_metadata(&forwarder, core.admission.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
-    let metric_metadata = keep_metric_metadata(&core, bucket)?;
     let services = Services {
         patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
@@ -275,11 +276,31 @@ fn open_access(foundation: &Foundation, core: &Core, cluster: Arc<dyn Cluster>) 
     )?)
 }
 
-/// Loads the metadata of metrics, and stores them from now on.
-fn keep_metric_metadata(core: &Core, bucket: &Bucket) -> Result<Arc<StoredMetricMetadata>> {
+/// Loads the metadata of metrics, stores them from now on, and gives their types to label aggregation.
+fn keep_metric_metadata(
+    core: &Core,
+    bucket: &Bucket,
+    metrics: &store::Store,
+) -> Result<Arc<StoredMetricMetadata>> {
     let metadata =
         Arc::new(StoredMetricMetadata::new(core.admission.clone(), documents(bucket, "metadata")?));
     let saved = metadata.clone();
     task::spawn_restarting("metric_metadata", move || saved.clone().run());
+    let read = metadata.clone();
+    metrics.set_metric_types(Arc::new(move |tenant| {
+        let read = read.clone();
+        Box::pin(
+            async move { Ok(read.types(&tenant).await?.into_iter().filter_map(counter_or_gauge).collect()) },
+        )
+    }));
     Ok(metadata)
+}
+
+fn counter_or_gauge((name, kind): (String, MetricType)) -> Option<(String, store::MetricType)> {
+    match kind {
+        MetricType::Counter => Some((name, store::MetricType::Counter)),
+        MetricType::Gauge => Some((name, store::MetricType::Gauge)),
+        MetricType::GaugeHistogram => Some((format!("{name}_bucket"), store::MetricType::Gauge)),
+        _ => None,
+    }
 }

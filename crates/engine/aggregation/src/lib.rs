@@ -14,7 +14,7 @@ mod value;
 
 pub use coverage::decode_untrusted;
 pub use day::Day;
-pub use metric_type::{MetricType, sum_of_count};
+pub use metric_type::{DeclaredTypes, MetricType, evident_type};
 pub use rules::{Rules, Target};
 pub use skip::Skip;
 pub use sum::{BorderRows, Member, Sum};

@@ -1,5 +1,8 @@
 //! Tells counters from gauges. Blocks do not store the type, and the wrong one would destroy the values.
 
+use model::Labels;
+use std::collections::HashMap;
+
 /// Endings of the names of counters.
 const COUNTER_ENDINGS: [&str; 4] = ["_total", "_count", "_sum", "_bucket"];
 /// A series that rises this often for each fall behaves like a counter.
@@ -33,9 +36,29 @@ impl MetricType {
     }
 }
 
-/// Returns `x_sum` for `x_count`. Many gauges end in `_count`, so only that metric shows that `name` is a counter.
-pub fn sum_of_count(name: &str) -> Option<String> {
-    name.strip_suffix("_count").map(|stem| format!("{stem}_sum"))
+/// Types from the metadata of a tenant, by the name of the metric family.
+pub type DeclaredTypes = HashMap<String, MetricType>;
+
+/// Returns the type of a series if more than its name tells it. `exists` tests for another metric that ends in `_sum` or `_count`.
+pub fn evident_type(
+    labels: &Labels,
+    declared: &DeclaredTypes,
+    exists: &dyn Fn(&str) -> bool,
+) -> Option<MetricType> {
+    let name = labels.get("__name__")?;
+    if declared.get(name) == Some(&MetricType::Gauge) {
+        return Some(MetricType::Gauge);
+    }
+    let is_declared = |family: &str| declared.get(family) == Some(&MetricType::Counter);
+    // OpenMetrics declares `x_total` as the counter `x`, which says nothing about a metric `x`.
+    let is_counter = match name.rsplit_once('_')? {
+        (stem, "total") => is_declared(name) || is_declared(stem),
+        (stem, "count") => exists(&format!("{stem}_sum")),
+        (stem, "sum") => exists(&format!("{stem}_count")),
+        (_, "bucket") => labels.get("le").or(labels.get("vmrange")).is_some(),
+        _ => false,
+    };
+    is_counter.then_some(MetricType::Counter)
 }
 
 /// Changes between neighbouring samples.
@@ -45,13 +68,30 @@ pub struct Changes {
     falls: u64,
     /// Falls to more than half of the value, which do not look like resets.
     small_falls: u64,
+    /// Whether one series on its own behaves like a counter. Many series that rise once may be a gauge.
+    has_counter: bool,
+    has_nonzero: bool,
 }
 
 impl Changes {
-    pub fn add(&mut self, before: f64, after: f64) {
-        self.rises += u64::from(after > before);
-        self.falls += u64::from(after < before);
-        self.small_falls += u64::from(after < before && after > before / 2.0);
+    /// Adds the values of one series.
+    pub fn add(&mut self, mut values: impl Iterator<Item = f64> + Clone) {
+        let (mut rises, mut falls) = (0, 0);
+        for (before, after) in values.clone().zip(values.clone().skip(1)) {
+            rises += u64::from(after > before);
+            falls += u64::from(after < before);
+            self.small_falls += u64::from(after < before && after > before / 2.0);
+        }
+        self.rises += rises;
+        self.falls += falls;
+        self.has_counter |= rises >= RISES_PER_FALL * falls.max(1);
+        self.has_nonzero |= values.any(|value| value != 0.0);
+    }
+
+    /// Whether the samples justify keeping only the increases of the metric `name`. That would turn a constant gauge into 0.
+    pub fn confirm_counter(self, name: &str) -> bool {
+        // Many growing gauges end in `_count` or `_sum`.
+        self.has_counter && name.ends_with("_total") || !self.has_nonzero
     }
 
     /// Whether the samples behave like the other type.

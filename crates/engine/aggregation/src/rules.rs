@@ -31,6 +31,8 @@ pub struct Target {
     pub interval_ns: i64,
     /// Type that a rule states.
     pub metric_type: Option<MetricType>,
+    /// Result of [`crate::evident_type`]. The samples can still contradict it.
+    pub evident_type: Option<MetricType>,
 }
 
 impl Rule {
@@ -106,7 +108,8 @@ impl Rules {
     /// # Errors
     /// The reason to leave the series as it is.
     pub fn target(&self, labels: &Labels) -> Result<Option<Target>, Skip> {
-        let mut target = Target { labels: labels.clone(), interval_ns: 0, metric_type: None };
+        let mut target =
+            Target { labels: labels.clone(), interval_ns: 0, metric_type: None, evident_type: None };
         // Rules apply until none changes the labels, so that no sum is a member of another one.
         loop {
             let rules: Vec<&Rule> = self.0.iter().filter(|rule| rule.changes(&target.labels)).collect();

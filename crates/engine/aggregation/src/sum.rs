@@ -40,7 +40,7 @@ pub struct Sum {
     day: Day,
     /// Type and layout, from the first member with samples on.
     kind: Option<(MetricType, Layout)>,
-    /// Present if only the name tells the type.
+    /// Present if the type is inferred.
     changes: Option<Changes>,
     /// For each time of the grid, the value of a gauge or the increase of a counter since the time before.
     steps: Vec<Option<Value>>,
@@ -113,7 +113,9 @@ impl Sum {
             self.changes = Some(Changes::default());
         }
         let by_name = MetricType::of_metric(self.target.labels.get("__name__").unwrap_or_default());
-        let (metric_type, known) = self.kind.get_or_insert_with(|| (own.unwrap_or(by_name), layout.clone()));
+        let (metric_type, known) = self
+            .kind
+            .get_or_insert_with(|| (own.or(self.target.evident_type).unwrap_or(by_name), layout.clone()));
         if known != layout || own.is_some_and(|own| own != *metric_type) {
             return Err(Skip::Incompatible);
         }
@@ -121,7 +123,7 @@ impl Sum {
             return Err(Skip::TooLarge);
         }
         if let Some(changes) = &mut self.changes {
-            series.points.windows(2).for_each(|pair| changes.add(pair[0].value.count, pair[1].value.count));
+            changes.add(series.points.iter().map(|point| point.value.count));
         }
         Ok(*metric_type)
     }
@@ -197,7 +199,11 @@ impl Sum {
     pub fn finish(self) -> Result<RowColumns, Skip> {
         let mut rows: Vec<Row> = self.exemplars.into_values().map(|(_, row)| row).collect();
         let Some((metric_type, layout)) = self.kind else { return Ok(encode(rows)) };
-        if self.changes.is_some_and(|changes| changes.contradict(metric_type)) {
+        let name = self.target.labels.get("__name__").unwrap_or_default();
+        let is_guess = metric_type == MetricType::Counter && self.target.evident_type.is_none();
+        if let Some(changes) = self.changes
+            && (changes.contradict(metric_type) || is_guess && !changes.confirm_counter(name))
+        {
             return Err(Skip::UnknownType);
         }
         let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());

@@ -13,7 +13,7 @@ mod write;
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
-use aggregation::{Day, Rules, Skip};
+use aggregation::{Day, DeclaredTypes, Rules, Skip};
 use base::{Error, ErrorKind, Result};
 use hashbrown::HashMap;
 use model::pinned::PinnedRows;
@@ -34,11 +34,15 @@ const SHARDS_MAX: u64 = 256;
 pub type PolicyLabels =
     Arc<dyn Fn(Tenant, Vec<String>) -> BoxFuture<'static, Result<Vec<String>>> + Send + Sync>;
 
+/// Returns the types that the sources of a tenant's metrics have declared.
+pub type ReadMetricTypes = Arc<dyn Fn(Tenant) -> BoxFuture<'static, Result<DeclaredTypes>> + Send + Sync>;
+
 /// State of the aggregation of one store.
 #[derive(Default)]
 pub struct AggregationState {
     /// Nothing is aggregated before this is set.
     pub policy_labels: OnceLock<PolicyLabels>,
+    pub metric_types: OnceLock<ReadMetricTypes>,
     /// [`Conditions::hash`] of each day that was looked at.
     finished: tokio::sync::Mutex<HashMap<Tenant, BTreeMap<Day, u64>>>,
 }

@@ -87,11 +87,12 @@ mod tenant;
 mod validate;
 mod writer_name;
 
+pub use aggregation::MetricType;
 pub use compact::{CompactionMode, CompactionStats};
 pub use copy_blocks::{BlockCopy, CopyStats, copy_blocks, folder_bucket};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;
-pub use label_aggregation::PolicyLabels;
+pub use label_aggregation::{PolicyLabels, ReadMetricTypes};
 pub use log_files::LogFiles;
 pub use resources::{Maintains, SharedResources};
 pub use retention::RetentionStats;

@@ -130,6 +130,11 @@ impl Store {
         let _ = self.engine.peers.set(peers);
     }
 
+    /// Gives label aggregation the types of metrics. Call it before [`Store::set_policy_labels`]. Only the first call has an effect.
+    pub fn set_metric_types(&self, types: crate::ReadMetricTypes) {
+        let _ = self.engine.aggregation.metric_types.set(types);
+    }
+
     /// Tells label aggregation, which waits for this call, what access policies depend on. Only the first call has an effect.
     pub fn set_policy_labels(&self, labels: crate::PolicyLabels) {
         let _ = self.engine.aggregation.policy_labels.set(labels);

@@ -21,7 +21,8 @@ fn decode(rows: &RowColumns) -> Vec<Row> {
 
 /// Replaces one day of all series by their sum, as the store does.
 fn aggregate(stored: &mut Stored, name: &str, metric_type: Option<MetricType>, day: i64) -> Result<(), Skip> {
-    let target = Target { labels: labels(name, ""), interval_ns: INTERVAL_NS, metric_type };
+    let target =
+        Target { labels: labels(name, ""), interval_ns: INTERVAL_NS, metric_type, evident_type: None };
     let mut sum = Sum::new(target, Day(day));
     for (pod, rows) in stored.iter_mut() {
         let stream = Stream::new(labels(name, pod));
@@ -121,7 +122,7 @@ fn a_rarely_scraped_counter_keeps_its_share_of_the_increase_across_midnight() {
     let row = |at: i64| (MIDNIGHT_NS + at * MINUTE_NS, Sample::Float((at + 9) as f64), Labels::default());
     let original = Stored::from([("a".to_owned(), vec![row(-9), row(1), row(11)])]);
     let mut stored = original.clone();
-    aggregate(&mut stored, "x_total", None, 101).unwrap();
+    aggregate(&mut stored, "x_total", Some(MetricType::Counter), 101).unwrap();
     check(&original, &stored, MetricType::Counter);
 }
 

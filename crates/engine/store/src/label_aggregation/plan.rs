@@ -4,7 +4,7 @@ use super::{Job, Skipped, sparse_ns};
 use crate::block::{Block, sort_key};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
-use aggregation::{Skip, Target, sum_of_count};
+use aggregation::{DeclaredTypes, Skip, Target, evident_type};
 use base::{ByteBudget, Lease, Result};
 use hashbrown::{HashMap, HashSet};
 use model::stream::fingerprint;
@@ -52,8 +52,8 @@ struct Planner {
     /// Position in [`Plan::series`] of each series that was seen; `None` if it is skipped.
     known: HashMap<Labels, Option<usize>>,
     fingerprints: HashSet<u64>,
-    /// Names of the metrics of the day that end in `_sum`.
-    sum_names: HashSet<String>,
+    /// Names of the metrics of the day that end in `_sum` or `_count`.
+    paired_names: HashSet<String>,
 }
 
 type Pass = fn(&mut Planner, usize, &Block) -> Result<()>;
@@ -65,8 +65,8 @@ type Pass = fn(&mut Planner, usize, &Block) -> Result<()>;
 pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<Plan> {
     let lease = ByteBudget::new("label aggregation", limit_bytes).lease(0)?;
     let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: Skipped::default(), lease };
-    let (known, fingerprints, sum_names) = Default::default();
-    let mut planner = Planner { job: job.clone(), plan, known, fingerprints, sum_names };
+    let (known, fingerprints, paired_names) = Default::default();
+    let mut planner = Planner { job: job.clone(), plan, known, fingerprints, paired_names };
     for pass in [Planner::find_series as Pass, Planner::find_places] {
         for (at, meta) in job.blocks.iter().enumerate() {
             let block = engine.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
@@ -76,7 +76,11 @@ pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<P
             break;
         }
     }
-    engine.pool.run(move || planner.finish()).await
+    let declared = match engine.aggregation.metric_types.get() {
+        Some(read) if !planner.plan.series.is_empty() => read(job.tenant.clone()).await?,
+        _ => DeclaredTypes::new(),
+    };
+    engine.pool.run(move || planner.finish(&declared)).await
 }
 
 impl Planner {
@@ -130,8 +134,10 @@ impl Planner {
     }
 
     fn find_places(&mut self, at: usize, block: &Block) -> Result<()> {
-        for name in block.index().values("__name__").filter(|name| name.ends_with("_sum")) {
-            if self.sum_names.insert(name.to_owned()) {
+        for name in
+            block.index().values("__name__").filter(|name| name.ends_with("_sum") || name.ends_with("_count"))
+        {
+            if self.paired_names.insert(name.to_owned()) {
                 self.plan.lease.grow((size_of::<String>() + name.len()) as u64)?;
             }
         }
@@ -153,18 +159,11 @@ impl Planner {
         Ok(())
     }
 
-    fn finish(self) -> Plan {
-        let Self { mut plan, sum_names, .. } = self;
-        plan.series.retain(|series| {
-            let (target, labels) = (&plan.targets[series.group], &series.stream.labels);
-            let sum_name = labels.get("__name__").and_then(sum_of_count);
-            let is_known =
-                target.metric_type.is_some() || sum_name.is_none_or(|name| sum_names.contains(&name));
-            if !is_known && *labels != target.labels {
-                plan.skipped.add(Skip::UnknownType, 1, labels);
-            }
-            is_known
-        });
+    fn finish(self, declared: &DeclaredTypes) -> Plan {
+        let Self { mut plan, paired_names, .. } = self;
+        for target in &mut plan.targets {
+            target.evident_type = evident_type(&target.labels, declared, &|name| paired_names.contains(name));
+        }
         plan.series.sort_by_cached_key(|series| {
             let labels = &series.stream.labels;
             (sort_key(&plan.targets[series.group].labels), labels.iter().count(), labels.clone())

@@ -63,6 +63,21 @@ impl StoredMetricMetadata {
         }
     }
 
+    /// Returns the type of each metric of `tenant`, including those that only other nodes have received.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
+    pub async fn types(&self, tenant: &Tenant) -> Result<Vec<(String, MetricType)>> {
+        self.load_tenant(tenant).await?;
+        Ok(self
+            .state
+            .metric_metadata
+            .all(tenant)
+            .into_iter()
+            .map(|(name, known)| (name, known.kind))
+            .collect())
+    }
+
     async fn load(&self) -> Result<()> {
         for name in self.documents.versions(FOLDER).await?.into_keys() {
             let tenant = name.strip_prefix(FOLDER).and_then(|name| Tenant::new(name.strip_prefix('/')?).ok());

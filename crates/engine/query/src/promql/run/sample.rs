@@ -13,6 +13,7 @@ pub mod range;
 pub mod sparse;
 pub mod trend;
 
+use crate::shared::eval::counter::is_continuous;
 use base::{Error, Result};
 use histogram::Histogram;
 use model::RowsRef;
@@ -163,7 +164,7 @@ impl Samples {
         ends_ns: &'s [i64],
         is_counter: bool,
     ) -> impl Iterator<Item = Window<'s>> {
-        let never_decreases = is_counter && self.floats.windows(2).all(|pair| pair[1].1 >= pair[0].1);
+        let never_decreases = is_counter && is_continuous(&self.floats);
         let mut floats = MovingSlice { samples: &self.floats, start: 0, end: 0 };
         let mut histograms = MovingSlice { samples: &self.histograms, start: 0, end: 0 };
         ends_ns.iter().map(move |end_ns| {
@@ -336,7 +337,7 @@ pub struct Window<'a> {
     pub before_ns: i64,
     /// Last nanosecond of the window.
     pub end_ns: i64,
-    /// Whether no float is less than the one before, so that a counter was not reset. False if that is not known.
+    /// Whether a counter was neither reset nor interrupted by aggregated days. False if that is not known.
     pub never_decreases: bool,
     /// See [`Samples::is_sparse`].
     pub is_sparse: bool,

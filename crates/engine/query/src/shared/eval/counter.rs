@@ -1,5 +1,6 @@
 //! Increase of a counter over a window, extrapolated to the whole window as in Prometheus.
 
+use base::unit::DAY_NS;
 use model::day_border;
 
 /// Interval from the first to the last sample of a window.
@@ -66,12 +67,27 @@ fn seconds(from_ns: i64, to_ns: i64) -> f64 {
     to_ns.saturating_sub(from_ns) as f64 / 1e9
 }
 
+/// Whether label aggregation has moved the days between two neighbouring samples to a sum, which then has their increase.
+#[inline]
+pub fn is_aggregated_between(before_ns: i64, after_ns: i64) -> bool {
+    after_ns.wrapping_sub(before_ns) > DAY_NS && day_border::is_start(after_ns)
+}
+
+/// Whether the increase between any two of `samples` is their difference.
+pub fn is_continuous(samples: &[(i64, f64)]) -> bool {
+    samples.windows(2).all(|pair| pair[1].1 >= pair[0].1 && !is_aggregated_between(pair[0].0, pair[1].0))
+}
+
 /// Increase of a counter from the first to the last of `samples`. A value that is smaller than the one before is a
 /// reset: the counter started again from zero.
 pub fn increase(samples: &[(i64, f64)]) -> f64 {
     let (Some(first), Some(last)) = (samples.first(), samples.last()) else { return 0.0 };
-    let before_resets = samples.windows(2).filter(|pair| pair[1].1 < pair[0].1).map(|pair| pair[0].1);
-    before_resets.fold(last.1 - first.1, |sum, value| sum + value)
+    let corrections =
+        samples.windows(2).filter_map(|pair| match is_aggregated_between(pair[0].0, pair[1].0) {
+            true => Some(pair[0].1 - pair[1].1),
+            false => (pair[1].1 < pair[0].1).then_some(pair[0].1),
+        });
+    corrections.fold(last.1 - first.1, |sum, value| sum + value)
 }
 
 /// Increase per second over the window `(before_ns, end_ns]`, as `rate_counter` of Loki computes it. `samples` are

@@ -324,3 +324,80 @@ async fn a_sum_remembers_thousands_of_members() {
     }
     assert_eq!(metrics.skipped("unknown_type"), 2.0);
 }
+
+/// Writes a series for each of the pods 0 and 1, with a sample every ten minutes for three days from the day before midnight.
+async fn write_days(metrics: &Metrics, name: &str, sample: impl Fn(f64) -> Sample) {
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
+    for pod in ["0", "1"] {
+        for at in 0..3 * 144 {
+            let (ts_ns, mut body) = (MIDNIGHT_NS - DAY_NS + (10 * at + 1) * MINUTE_NS, Vec::new());
+            sample(at as f64).encode(&mut body);
+            batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
+        }
+        batch.end_stream(
+            Labels::from_pairs([("__name__", name), ("job", "shop"), ("le", "1"), ("pod", pod)]).as_ref(),
+        );
+    }
+    assert_eq!(metrics.store.append(batch.build()).await.unwrap().rejected, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_name_alone_does_not_turn_a_gauge_into_zero() {
+    use aggregation::MetricType::{Counter, Gauge};
+    let metrics = Metrics::new().await;
+    let declared = [("cores_total", Gauge), ("errors_total", Counter), ("heap", Counter)];
+    metrics.store.set_metric_types(Arc::new(move |_| {
+        Box::pin(async move { Ok(declared.map(|(name, kind)| (name.to_owned(), kind)).into()) })
+    }));
+    // The name, the values before and after one change, and the series that remain.
+    let cases: [(&str, [f64; 2], &[f64]); 12] = [
+        ("disks_total", [4.0, 4.0], &[4.0, 4.0]),
+        ("added_disks_total", [4.0, 5.0], &[5.0, 5.0]),
+        ("removed_disks_total", [4.0, 1.0], &[1.0, 1.0]),
+        ("quota_sum", [4.0, 4.0], &[4.0, 4.0]),
+        ("cores_total", [4.0, 4.0], &[8.0]),
+        ("heap", [4.0, 4.0], &[8.0]),
+        ("heap_total", [4.0, 5.0], &[2.0]),
+        ("errors_total", [4.0, 4.0], &[0.0]),
+        ("panics_total", [0.0, 0.0], &[0.0]),
+        ("idle_bucket", [4.0, 4.0], &[0.0]),
+        ("idle_count", [4.0, 4.0], &[0.0]),
+        ("idle_sum", [4.0, 4.0], &[0.0]),
+    ];
+    for (name, values, _) in cases {
+        write_days(&metrics, name, |at| Sample::Float(values[usize::from(at > 50.0)])).await;
+    }
+    metrics.store.flush(None).await.unwrap();
+    metrics.aggregate(FIRST_DAY_DUE_NS).await;
+    for (name, _, expected) in cases {
+        let points = metrics.points(&format!("round({name} offset 58m)"), 0, 1).await;
+        assert_eq!(Vec::from_iter(points.into_values()), expected, "{name}");
+    }
+    assert_eq!(metrics.skipped("unknown_type"), 8.0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
+    let metrics = Metrics::new().await;
+    let histogram = |count: f64| {
+        let positive = Buckets { spans: vec![(1, 1)], counts: vec![count] };
+        Sample::Histogram(Box::new(Histogram { count, sum: count, positive, ..Histogram::default() }))
+    };
+    write_days(&metrics, "steady_total", Sample::Float).await;
+    write_days(&metrics, "restarted_total", |at| Sample::Float(at % 200.0)).await;
+    write_days(&metrics, "sizes", histogram).await;
+    metrics.store.flush(None).await.unwrap();
+    let queries = [
+        "sum(increase(steady_total[2d] offset -36h))",
+        "sum(rate(restarted_total[2d] offset -36h))",
+        "histogram_count(sum(increase(sizes[2d] offset -36h)))",
+    ];
+    let answers = || futures_util::future::join_all(queries.map(|text| metrics.points(text, 1, MINUTE_NS)));
+    let before = answers().await;
+    metrics.pin();
+    metrics.aggregate(FIRST_DAY_DUE_NS + DAY_NS).await;
+    assert_eq!(metrics.points("steady_total offset -62m", 0, 1).await.len(), 1);
+    for ((text, before), after) in queries.iter().zip(before).zip(answers().await) {
+        compare(text, &before, &after, -0.01..=0.01);
+    }
+}

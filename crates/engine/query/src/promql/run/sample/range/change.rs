@@ -3,7 +3,7 @@
 use super::check_single_kind;
 use crate::promql::run::sample::histogram::Histogram;
 use crate::promql::run::sample::{Annotation, AnnotationSink, Value, Window};
-use crate::shared::eval::counter::{SampledInterval, distance_of_zero, increase};
+use crate::shared::eval::counter::{SampledInterval, distance_of_zero, increase, is_aggregated_between};
 use model::sample::ResetHint;
 use std::sync::Arc;
 
@@ -78,8 +78,11 @@ fn histogram_change(
     let mut change = last.with_schema(coarsest).subtract(&begin, &mut annotate_others).ok()?;
     if is_counter {
         let mut before = &begin;
-        for (_, histogram) in samples.get(1..).unwrap_or_default() {
-            if histogram.is_reset_after(before) {
+        for ((before_ns, _), (ts_ns, histogram)) in samples.iter().zip(samples.iter().skip(1)) {
+            if is_aggregated_between(*before_ns, *ts_ns) {
+                change = change.add(before, &mut annotate_others).ok()?;
+                change = change.subtract(histogram, &mut annotate_others).ok()?;
+            } else if histogram.is_reset_after(before) {
                 change = change.add(before, &mut annotate_others).ok()?;
             }
             before = histogram;

@@ -2,7 +2,9 @@
 //! several times faster than functions of one [`Window`](super::super::Window), and have the same results.
 
 use crate::promql::run::sample::is_stale;
-use crate::shared::eval::counter::{Extrapolation, SampledInterval, distance_of_zero, increase};
+use crate::shared::eval::counter::{
+    Extrapolation, SampledInterval, distance_of_zero, increase, is_continuous,
+};
 use model::day_border::may_be_cut;
 
 /// Windows of one length over a series without histograms.
@@ -89,7 +91,7 @@ impl MovingWindows<'_> {
         mut count: impl FnMut(FloatWindow),
         mut put: impl FnMut(u32, f64),
     ) {
-        let never_decreases = is_counter && self.samples.windows(2).all(|pair| pair[1].1 >= pair[0].1);
+        let never_decreases = is_counter && is_continuous(self.samples);
         // Samples of a scraped series mostly have the same places in each window, and the extrapolation takes five divisions.
         let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
         self.each(
