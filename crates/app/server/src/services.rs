@@ -112,22 +112,12 @@ pub async fn start(
         quotas,
         admission: ha_tracker::start(config, bucket).await?,
     };
-    let detail =
-        Arc::new(DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone()));
-    let pins = crate::pinning::start(&core, pins, node.maintenance());
-    let marks = MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System);
-    let usage = crate::usage_records::start(&core, stores, bucket, node.maintenance())?;
+    let shared = SharedWithRuler::start(foundation, &core, pins)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
-    let (alertmanager, rules) = start_alerting(
-        foundation,
-        &core,
-        (&detail, &pins),
-        &marks,
-        &usage,
-        objects.as_ref(),
-        watched_rule_files,
-    )?;
+    let (alertmanager, rules) =
+        start_alerting(foundation, &core, &shared, objects.as_ref(), watched_rule_files)?;
+    let SharedWithRuler { detail, pins, marks, usage } = shared;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
@@ -135,7 +125,7 @@ pub async fn start(
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
-    let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(foundation, &core.quotas)?;
+    let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(&core, bucket, node)?;
     let scraper = scraper::start(&core, stores, tenant_rules.clone())?;
     remote_write::send_metadata(&forwarder, core.admission.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
@@ -160,11 +150,29 @@ pub async fn start(
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores)?;
     keep_documents(bucket);
-    Ok((
-        context,
-        RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers },
-        handoff,
-    ))
+    let running = RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers };
+    Ok((context, running, handoff))
+}
+
+/// Services that both the ruler and the handlers use.
+struct SharedWithRuler {
+    detail: Arc<DetailRequests>,
+    pins: Arc<pins::PinService>,
+    marks: MarkStore,
+    usage: Arc<UsageService>,
+}
+
+impl SharedWithRuler {
+    fn start(foundation: &Foundation, core: &Core, pins: Arc<pins::PinStore>) -> Result<Self> {
+        let Foundation { bucket, node, stores, .. } = foundation;
+        let detail = DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone());
+        Ok(Self {
+            detail: Arc::new(detail),
+            pins: crate::pinning::start(core, pins, node.maintenance()),
+            marks: MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System),
+            usage: crate::usage_records::start(core, stores, bucket, node.maintenance())?,
+        })
+    }
 }
 
 /// Gives hidden labels the same pseudonyms on all nodes and after restarts.
@@ -194,9 +202,7 @@ fn documents(bucket: &Bucket, folder: &str) -> Result<Documents> {
 fn start_alerting(
     foundation: &Foundation,
     core: &Core,
-    (detail, pins): (&Arc<DetailRequests>, &Arc<pins::PinService>),
-    marks: &MarkStore,
-    usage: &UsageService,
+    SharedWithRuler { detail, pins, marks, usage }: &SharedWithRuler,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {

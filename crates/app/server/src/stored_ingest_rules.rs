@@ -1,19 +1,24 @@
 //! The stored ingest rules in this process.
 
-use crate::services::Foundation;
+use crate::cluster::ClusterNode;
 use anyhow::Result;
+use api::context::Core;
 use base::Clock;
+use bucket::Bucket;
 use ingest_control::IngestRuleStore;
 use ingest_rules::{HashKey, TenantRules};
-use quota::Quotas;
 use std::sync::Arc;
 
 /// Follows the stored rules from now on. Returns their store, and all rules for pushes.
 ///
 /// # Errors
 /// Errors of [`IngestRuleStore::new`].
-pub fn start(foundation: &Foundation, quotas: &Quotas) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
-    let Foundation { config, registry, bucket, node, .. } = foundation;
+pub fn start(
+    core: &Core,
+    bucket: &Bucket,
+    node: &ClusterNode,
+) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
+    let Core { config, registry, quotas, .. } = core;
     let store = Arc::new(IngestRuleStore::new(bucket, quotas.clone(), Clock::System)?);
     node.share_ingest_rules(&store);
     let followed = store.clone();

@@ -36,28 +36,39 @@ pub struct Target {
 }
 
 impl Rule {
-    fn new(rule: &AggregationRule, parse: &dyn Fn(&str) -> Result<RowSelector>) -> Result<Self, String> {
+    fn new(
+        number: usize,
+        rule: &AggregationRule,
+        parse: &dyn Fn(&str) -> Result<RowSelector>,
+    ) -> Result<Self> {
+        let invalid = |reason: &str| Error::invalid(format!("rule {number} {reason}"));
         let AggregationRule { selector, after, without, interval, metric_type } = rule;
         if selector.is_empty() {
-            return Err("has no selector; write one such as '{job=\"shop\"}'".to_owned());
+            return Err(invalid("has no selector; write one such as '{job=\"shop\"}'"));
         }
-        let parsed =
-            parse(selector).map_err(|error| format!("has the invalid selector {selector:?}: {error}"))?;
+        let parsed = parse(selector)
+            .map_err(|error| invalid(&format!("has the invalid selector {selector:?}: {error}")))?;
         if after.ns() < DAY_NS {
-            return Err(format!("has `after: {after}`; it must be at least 24h"));
+            return Err(invalid(&format!("has `after: {after}`; it must be at least 24h")));
         }
         if interval.ns() <= 0 || interval.ns() % MINUTE_NS != 0 || HOUR_NS % interval.ns() != 0 {
-            return Err(format!("has the interval {interval}; it must be whole minutes that divide 1h"));
+            return Err(invalid(&format!(
+                "has the interval {interval}; it must be whole minutes that divide 1h"
+            )));
         }
         if without.is_empty() || without.iter().any(String::is_empty) {
-            return Err("needs the names of the labels to remove, such as `without: [pod]`".to_owned());
+            return Err(invalid("needs the names of the labels to remove, such as `without: [pod]`"));
         }
         if let Some(name) = without.iter().find(|name| REQUIRED_LABELS.contains(&name.as_str())) {
-            return Err(format!("removes `{name}`, whose series cannot be added; take it out of `without`"));
+            return Err(invalid(&format!(
+                "removes `{name}`, whose series cannot be added; take it out of `without`"
+            )));
         }
         let stated = MetricType::parse(metric_type);
         if stated.is_none() && !metric_type.is_empty() {
-            return Err(format!("has the metric_type {metric_type:?}; it must be counter or gauge"));
+            return Err(invalid(&format!(
+                "has the metric_type {metric_type:?}; it must be counter or gauge"
+            )));
         }
         Ok(Self {
             matchers: parsed.streams,
@@ -80,9 +91,7 @@ impl Rules {
     /// # Errors
     /// [`base::ErrorKind::Invalid`], which names the first wrong rule.
     pub fn new(rules: &[AggregationRule], parse: &dyn Fn(&str) -> Result<RowSelector>) -> Result<Self> {
-        let checked = (1..).zip(rules).map(|(number, rule)| {
-            Rule::new(rule, parse).map_err(|reason| Error::invalid(format!("rule {number} {reason}")))
-        });
+        let checked = (1..).zip(rules).map(|(number, rule)| Rule::new(number, rule, parse));
         checked.collect::<Result<_>>().map(Self)
     }
 

@@ -1,15 +1,14 @@
 //! State that all parts of a store share, and its life cycle.
 
+use crate::aggregation_state::AggregationState;
 use crate::catalogue::Catalogue;
 use crate::catalogue::PeerCatalogue;
 use crate::follow::Followers;
-use crate::label_aggregation::AggregationState;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
 use crate::metrics::Metrics;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;
-use crate::retention::pinned::TrimmedBlocks;
 use crate::retention_rules::RetentionSchedule;
 use crate::sync_points::SyncPoints;
 use crate::tenant::TenantState;
@@ -75,8 +74,8 @@ pub struct Engine {
     pub flush_bytes: u64,
     /// Times at which streams of the blocks expire. The lock is held while expired streams are removed.
     pub retention_schedule: tokio::sync::Mutex<RetentionSchedule>,
-    /// Pinned blocks that retention need not read again.
-    pub trimmed_blocks: Mutex<TrimmedBlocks>,
+    /// Pinned blocks that retention need not read again, by name, with their tenant and the hash of their pins and rules.
+    pub trimmed_blocks: Mutex<HashMap<String, (Tenant, u64)>>,
     /// Lists the blocks.
     pub catalogue: Catalogue,
     /// Stands in for the catalogue while the bucket is away.

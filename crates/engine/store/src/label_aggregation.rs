@@ -13,14 +13,13 @@ mod write;
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
-use aggregation::{Day, DeclaredTypes, Rules, Skip};
+use aggregation::{Day, Rules, Skip};
 use base::{Error, ErrorKind, Result};
-use hashbrown::HashMap;
 use model::pinned::PinnedRows;
 use model::{BoxFuture, Labels, RowSelector, Tenant, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Time after which no further day is started, so that compaction and retention continue during a long backlog.
@@ -29,23 +28,6 @@ const ROUND_TIME: Duration = Duration::from_secs(600);
 pub const PLAN_BYTES: u64 = 48 << 20;
 /// Most parts into which the groups of a day are divided to fit into the memory.
 const SHARDS_MAX: u64 = 256;
-
-/// Returns those of the given labels on which an access policy of the tenant depends.
-pub type PolicyLabels =
-    Arc<dyn Fn(Tenant, Vec<String>) -> BoxFuture<'static, Result<Vec<String>>> + Send + Sync>;
-
-/// Returns the types that the sources of a tenant's metrics have declared.
-pub type ReadMetricTypes = Arc<dyn Fn(Tenant) -> BoxFuture<'static, Result<DeclaredTypes>> + Send + Sync>;
-
-/// State of the aggregation of one store.
-#[derive(Default)]
-pub struct AggregationState {
-    /// Nothing is aggregated before this is set.
-    pub policy_labels: OnceLock<PolicyLabels>,
-    pub metric_types: OnceLock<ReadMetricTypes>,
-    /// [`Conditions::hash`] of each day that was looked at.
-    finished: tokio::sync::Mutex<HashMap<Tenant, BTreeMap<Day, u64>>>,
-}
 
 /// Settings and objects of a tenant that decide which series are aggregated.
 #[derive(Clone)]
@@ -73,9 +55,9 @@ struct Job {
 
 /// Number of series that stay as they are, with an example, for each reason.
 #[derive(Default)]
-struct Skipped(BTreeMap<Skip, (usize, Labels)>);
+struct SkippedSeries(BTreeMap<Skip, (usize, Labels)>);
 
-impl Skipped {
+impl SkippedSeries {
     fn add(&mut self, reason: Skip, count: usize, example: &Labels) {
         self.0.entry(reason).or_insert_with(|| (0, example.clone())).0 += count;
     }

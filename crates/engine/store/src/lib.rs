@@ -41,6 +41,7 @@
 //! The engine is the same for all signals, and leaves the bodies of rows to `model` and `page`.
 
 mod admission;
+mod aggregation_state;
 mod append;
 mod background;
 pub mod block;
@@ -88,11 +89,11 @@ mod validate;
 mod writer_name;
 
 pub use aggregation::MetricType;
+pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
 pub use compact::{CompactionMode, CompactionStats};
 pub use copy_blocks::{BlockCopy, CopyStats, copy_blocks, folder_bucket};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;
-pub use label_aggregation::{PolicyLabels, ReadMetricTypes};
 pub use log_files::LogFiles;
 pub use resources::{Maintains, SharedResources};
 pub use retention::RetentionStats;

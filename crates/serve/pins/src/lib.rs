@@ -10,7 +10,8 @@ mod store;
 
 pub use alerts::PinningSink;
 pub use pin::{Pin, Subjects};
-pub use service::{PinService, Stores};
+pub use service::PinService;
+pub use size::Stores;
 pub use store::{FOLDER, PinStore};
 
 #[cfg(test)]

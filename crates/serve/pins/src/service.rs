@@ -1,12 +1,12 @@
 //! Creates and removes pins within the limits of their tenant.
 
 use crate::pin::Pin;
-use crate::size::{self, MEMORY_BYTES_MAX};
+use crate::size::{self, MEMORY_BYTES_MAX, Stores};
 use crate::store::PinStore;
 use base::metrics::{Metric, Registry};
 use base::unit::MS_NS;
 use base::{ByteBudget, Clock, Error, ErrorKind, Result};
-use model::{BoxFuture, PerSignal, Select, Tenant};
+use model::{BoxFuture, Tenant};
 use policy::Policy;
 use quota::{Limit, ObjectKind, Quotas, limit};
 use std::sync::Arc;
@@ -19,9 +19,6 @@ static PINNED_BYTES: Metric = Metric::gauge(
 
 /// Time after the end of a range within which its rows have arrived, as a rule.
 const ARRIVAL_MS: i64 = 60_000;
-
-/// The unrestricted stores of all signals.
-pub type Stores = PerSignal<Arc<dyn Select>>;
 
 /// The pins of all tenants.
 pub struct PinService {

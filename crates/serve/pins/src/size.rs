@@ -2,12 +2,12 @@
 
 use crate::pin::Pin;
 use crate::selections::compile;
-use crate::service::Stores;
 use base::{ByteBudget, Error, Result};
 use futures_util::StreamExt as _;
-use model::{MatchOp, PerSignal, PinnedRows, Selection, Signal, Tenant};
+use model::{MatchOp, PerSignal, PinnedRows, Select, Selection, Signal, Tenant};
 use retention::deletes::{compile_in_turn, query_memory_bytes};
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Most memory of the compiled pins of a tenant.
@@ -21,6 +21,9 @@ const REGEX_BYTES: u64 = 4096;
 const TEXT_FACTOR: u64 = 16;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The unrestricted stores of all signals.
+pub type Stores = PerSignal<Arc<dyn Select>>;
 
 /// Sets the sizes of `pin`.
 pub async fn measure(stores: &Stores, budget: &ByteBudget, tenant: &Tenant, pin: &mut Pin) -> Result<()> {

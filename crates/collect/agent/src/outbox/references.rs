@@ -27,7 +27,7 @@ const EXEMPLAR_IDS: [[u32; 4]; 4] = [[5, 1, 5, 5], [7, 1, 5, 5], [9, 1, 8, 5], [
 /// Field numbers from a request of remote write to the labels of its exemplars.
 const EXEMPLAR_LABELS: [u32; 3] = [1, 3, 1];
 
-type Found<'f> = dyn FnMut(&[u8]) + 'f;
+type TraceSink<'f> = dyn FnMut(&[u8]) + 'f;
 type Visit<'v> = dyn FnMut(&[u8]) -> Result<(), WireError> + 'v;
 
 /// The traces that were referenced last.
@@ -83,14 +83,14 @@ impl TraceReferences {
     }
 }
 
-fn in_lines(batch: &Batch, found: &mut Found<'_>) {
+fn in_lines(batch: &Batch, found: &mut TraceSink<'_>) {
     for stream in batch.streams() {
         stream.rows().for_each(|row| in_line([row.metadata, stream.labels], row.body, found));
     }
 }
 
 /// Finds the traces of an error line, which has the metadata and labels `fields`.
-fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut Found<'_>) {
+fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut TraceSink<'_>) {
     let field = |name: &str| fields.iter().find_map(|labels| labels.get(name));
     let in_fields = trace_id::LABELS.into_iter().find_map(|name| trace_id::parse(field(name)?.as_bytes()));
     let ids = [in_fields, trace_id::find(text)];
@@ -124,7 +124,7 @@ fn level_of_text(text: &[u8]) -> Option<Level> {
     of_fields.or(first)
 }
 
-fn in_request(request: &SignalRequest, found: &mut Found<'_>) -> Result<(), WireError> {
+fn in_request(request: &SignalRequest, found: &mut TraceSink<'_>) -> Result<(), WireError> {
     match request.protocol {
         Protocol::OtlpTraces => Ok(()),
         Protocol::OtlpLogs => each_at(&request.body, &ITEMS, &mut |record| in_log_record(record, found)),
@@ -153,7 +153,7 @@ fn in_request(request: &SignalRequest, found: &mut Found<'_>) -> Result<(), Wire
 }
 
 /// Reads a log record as the line that a server would make of it.
-fn in_log_record(record: &[u8], found: &mut Found<'_>) -> Result<(), WireError> {
+fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireError> {
     let owned = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (mut fields, mut pairs, mut text) = (FieldReader::new(record, "LogRecord"), Vec::new(), &record[..0]);
     while let Some(field) = fields.next_field()? {

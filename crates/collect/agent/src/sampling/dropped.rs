@@ -33,7 +33,7 @@ struct DroppedRequest {
 
 /// Result of a search for referenced spans.
 #[derive(Default)]
-pub struct Referenced {
+pub struct ReferencedSpans {
     pub requests: Vec<SignalRequest>,
     pub spans: u64,
     /// Spans that were given up early for lack of memory.
@@ -63,8 +63,8 @@ impl DroppedSpans {
     }
 
     /// Takes out the spans that `references` point to, and then gives up those for which there is no time or memory left.
-    pub fn take_referenced(&mut self, references: &TraceReferences, now_ns: i64) -> Referenced {
-        let (mut found, mut bytes, version) = (Referenced::default(), 0, references.version());
+    pub fn take_referenced(&mut self, references: &TraceReferences, now_ns: i64) -> ReferencedSpans {
+        let (mut found, mut bytes, version) = (ReferencedSpans::default(), 0, references.version());
         for held in self.requests.iter_mut().filter(|held| held.version != version) {
             held.version = version;
             let keys = references.take_referenced(&mut held.keys);

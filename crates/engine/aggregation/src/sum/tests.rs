@@ -9,7 +9,7 @@ const MIDNIGHT_NS: i64 = 101 * DAY_NS;
 const INTERVAL_NS: i64 = 5 * MINUTE_NS;
 
 /// Rows by the label `pod`. The sum has the empty name.
-type Stored = BTreeMap<String, Vec<Row>>;
+type RowsBySeries = BTreeMap<String, Vec<Row>>;
 
 fn labels(name: &str, pod: &str) -> Labels {
     Labels::from_pairs([("__name__", name), ("pod", pod)].into_iter().filter(|pair| !pair.1.is_empty()))
@@ -20,7 +20,12 @@ fn decode(rows: &RowColumns) -> Vec<Row> {
 }
 
 /// Replaces one day of all series by their sum, as the store does.
-fn aggregate(stored: &mut Stored, name: &str, metric_type: Option<MetricType>, day: i64) -> Result<(), Skip> {
+fn aggregate(
+    stored: &mut RowsBySeries,
+    name: &str,
+    metric_type: Option<MetricType>,
+    day: i64,
+) -> Result<(), Skip> {
     let target =
         Target { labels: labels(name, ""), interval_ns: INTERVAL_NS, metric_type, evident_type: None };
     let mut sum = Sum::new(target, Day(day));
@@ -58,7 +63,7 @@ fn naive_sum(series: &[Vec<(i64, f64)>], ts_ns: i64) -> Option<f64> {
 }
 
 /// Series around a midnight, with resets, gaps and staleness markers.
-fn series() -> impl Strategy<Value = Stored> {
+fn series() -> impl Strategy<Value = RowsBySeries> {
     let step = (prop_oneof![9 => Just(60i64), 1 => 1..600i64], 0..20u8, 0..100u8);
     let start_s = prop_oneof![-2400..600i64, (-40..10i64).prop_map(|minutes| minutes * 60)];
     let one = (start_s, prop::collection::vec(step, 1..50)).prop_map(|(mut second, steps)| {
@@ -74,7 +79,7 @@ fn series() -> impl Strategy<Value = Stored> {
     prop::collection::btree_map("[a-d]", one, 1..4)
 }
 
-fn check(original: &Stored, stored: &Stored, metric_type: MetricType) {
+fn check(original: &RowsBySeries, stored: &RowsBySeries, metric_type: MetricType) {
     let [before, after] =
         [original, stored].map(|all| all.values().map(|rows| floats(rows)).collect::<Vec<_>>());
     for ts_ns in (-9..20).map(|step| MIDNIGHT_NS + step * INTERVAL_NS).chain([MIDNIGHT_NS + DAY_NS]) {
@@ -120,7 +125,7 @@ proptest! {
 #[test]
 fn a_rarely_scraped_counter_keeps_its_share_of_the_increase_across_midnight() {
     let row = |at: i64| (MIDNIGHT_NS + at * MINUTE_NS, Sample::Float((at + 9) as f64), Labels::default());
-    let original = Stored::from([("a".to_owned(), vec![row(-9), row(1), row(11)])]);
+    let original = RowsBySeries::from([("a".to_owned(), vec![row(-9), row(1), row(11)])]);
     let mut stored = original.clone();
     aggregate(&mut stored, "x_total", Some(MetricType::Counter), 101).unwrap();
     check(&original, &stored, MetricType::Counter);
@@ -143,7 +148,7 @@ fn histograms_get_the_coarsest_schema_and_keep_their_greatest_exemplar() {
     let fine = [sample(1, &[1.0, 1.0, 1.0]), sample(1, &[2.0, 3.0, 4.0]), sample(1, &[9.0, 1.0, 9.0])];
     let coarse = [sample(0, &[5.0]), sample(0, &[105.0]), Sample::Exemplar(2.0), Sample::Exemplar(1.0)];
     let mut stored =
-        Stored::from([("a".to_owned(), each_minute(fine)), ("b".to_owned(), each_minute(coarse))]);
+        RowsBySeries::from([("a".to_owned(), each_minute(fine)), ("b".to_owned(), each_minute(coarse))]);
     aggregate(&mut stored, "x", None, 101).unwrap();
     assert_eq!([&stored[""][1].1, &stored[""][2].1], [&Sample::Exemplar(2.0), &sample(0, &[113.0, 12.0])]);
 }
@@ -163,7 +168,7 @@ fn groups_that_cannot_be_added_are_skipped() {
         ("x", "a", histograms(vec![histogram(8, &[1.0; 4000])]), Skip::TooLarge),
     ] {
         assert_eq!(
-            aggregate(&mut Stored::from([(pod.to_owned(), rows)]), name, None, 101),
+            aggregate(&mut RowsBySeries::from([(pod.to_owned(), rows)]), name, None, 101),
             Err(reason),
             "{name}"
         );

@@ -1,6 +1,6 @@
 //! Finds the groups of a day and the places of their series. It reads only the indexes of blocks.
 
-use super::{Job, Skipped, sparse_ns};
+use super::{Job, SkippedSeries, sparse_ns};
 use crate::block::{Block, sort_key};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
@@ -42,7 +42,7 @@ pub struct Plan {
     pub targets: Vec<Target>,
     /// Series of the groups, including the sums themselves, in the order in which they are added and written.
     pub series: Vec<PlannedSeries>,
-    pub skipped: Skipped,
+    pub skipped: SkippedSeries,
     pub lease: Lease,
 }
 
@@ -64,7 +64,7 @@ type Pass = fn(&mut Planner, usize, &Block) -> Result<()>;
 /// [`base::ErrorKind::Limit`] if the plan needs more than `limit_bytes`, and errors of reading blocks.
 pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<Plan> {
     let lease = ByteBudget::new("label aggregation", limit_bytes).lease(0)?;
-    let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: Skipped::default(), lease };
+    let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: SkippedSeries::default(), lease };
     let (known, fingerprints, paired_names) = Default::default();
     let mut planner = Planner { job: job.clone(), plan, known, fingerprints, paired_names };
     for pass in [Planner::find_series as Pass, Planner::find_places] {

@@ -2,7 +2,7 @@
 
 use super::plan::{Plan, PlannedSeries};
 use super::read::read;
-use super::{Job, Skipped};
+use super::{Job, SkippedSeries};
 use crate::block::{BlockBuilder, BlockMeta, Downsampling, LABEL_BYTES_MAX, build};
 use crate::compact::MergeError;
 use crate::engine::Engine;
@@ -29,7 +29,7 @@ pub struct Output {
     pub metas: Vec<BlockMeta>,
     /// Number of series that sums replace.
     pub replaced: usize,
-    pub skipped: Skipped,
+    pub skipped: SkippedSeries,
 }
 
 /// The group that is being added.

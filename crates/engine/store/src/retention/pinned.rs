@@ -10,7 +10,7 @@ use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
 use crate::retention_rules::RowRetention;
 use base::{ErrorKind, Result};
-use hashbrown::{HashMap, HashSet};
+use hashbrown::HashSet;
 use model::{BoxFuture, PinnedRows, ScanStats, Tenant};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -158,9 +158,6 @@ impl Engine {
         Ok(Some(remaining_bytes))
     }
 }
-
-/// Blocks that have nothing to remove, by name, with their tenant and the hash of their pins and rules.
-pub type TrimmedBlocks = HashMap<String, (Tenant, u64)>;
 
 /// Returns the ordinals of the streams that have expired rows, and of those that may keep rows.
 fn choose_streams(

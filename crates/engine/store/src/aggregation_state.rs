@@ -1,0 +1,25 @@
+//! The progress of label aggregation, and the facts that it gets from outside the store.
+
+use aggregation::{Day, DeclaredTypes};
+use base::Result;
+use hashbrown::HashMap;
+use model::{BoxFuture, Tenant};
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+/// Returns those of the given labels on which an access policy of the tenant depends.
+pub type PolicyLabels =
+    Arc<dyn Fn(Tenant, Vec<String>) -> BoxFuture<'static, Result<Vec<String>>> + Send + Sync>;
+
+/// Returns the types that the sources of a tenant's metrics have declared.
+pub type ReadMetricTypes = Arc<dyn Fn(Tenant) -> BoxFuture<'static, Result<DeclaredTypes>> + Send + Sync>;
+
+/// State of the aggregation of one store.
+#[derive(Default)]
+pub struct AggregationState {
+    /// Nothing is aggregated before this is set.
+    pub policy_labels: OnceLock<PolicyLabels>,
+    pub metric_types: OnceLock<ReadMetricTypes>,
+    /// Hash of the conditions under which each day was looked at.
+    pub finished: tokio::sync::Mutex<HashMap<Tenant, BTreeMap<Day, u64>>>,
+}
