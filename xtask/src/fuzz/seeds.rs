@@ -56,6 +56,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
         "incident_file" => &[Files("crates/serve/incident/src/file", ".trefoil")],
+        "ingest_rule" => &[Tests("crates/serve/ingest_control"), Manual],
         "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),

@@ -33,10 +33,17 @@ pub fn within<T>(bytes: usize, work: impl FnOnce() -> T) -> Result<T> {
     }
 }
 
-/// Takes `bytes` from the budget. Returns `false` if it is used up, and the work must stop.
+/// Takes `bytes` from the budget. Returns `false` if the work must stop, because the budget is used up or the job is cancelled.
 pub fn spend(bytes: usize) -> bool {
-    BYTES_LEFT.set(BYTES_LEFT.get().map(|left| left.saturating_sub(bytes)));
-    BYTES_LEFT.get() != Some(0)
+    let Some(left) = BYTES_LEFT.get() else { return true };
+    let left = if base::pool::is_cancelled() { 0 } else { left.saturating_sub(bytes) };
+    BYTES_LEFT.set(Some(left));
+    left > 0
+}
+
+/// Like [`spend`], for `count` texts of `bytes` each. A function whose result can be far larger than its arguments calls it first.
+pub(crate) fn reserve(count: usize, bytes: usize) -> Result<()> {
+    if spend(count.saturating_mul(bytes)) { Ok(()) } else { Err(Error::limit("the result is too large")) }
 }
 
 /// Like [`spend`], for the size of `value`.

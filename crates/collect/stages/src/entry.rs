@@ -145,7 +145,10 @@ pub enum Value {
 impl ExtractedValues {
     /// Sets the value `name`.
     pub fn set(&mut self, name: &Arc<str>, value: Value) {
-        self.put(name, Some(value));
+        let bytes = if let Value::Text(text) = &value { text.len() } else { 0 };
+        if processor::text_budget::spend(bytes) {
+            self.put(name, Some(value));
+        }
     }
 
     /// Removes the value `name`.
@@ -162,12 +165,11 @@ impl ExtractedValues {
 
     /// The value `name` as text.
     pub fn text(&self, name: &str) -> Option<Cow<'_, str>> {
-        match self.values.iter().find(|(known, _)| &**known == name) {
-            Some((_, value)) => {
-                value.as_ref().map(Value::text).filter(|text| processor::text_budget::spend(text.len()))
-            }
+        let text = match self.values.iter().find(|(known, _)| &**known == name) {
+            Some((_, value)) => value.as_ref().map(Value::text),
             None => self.labels.get(name).map(Cow::Borrowed),
-        }
+        };
+        text.filter(|text| processor::text_budget::spend(text.len()))
     }
 
     /// The value `name` as a number. A duration such as `1.5s` counts in seconds.

@@ -44,7 +44,9 @@ impl Stage for Logfmt {
         let Some(text) = text_of(&entry, &self.source) else { return Some(entry) };
         let mut found = Vec::new();
         each_pair(&text, |key, value| {
-            let names = self.fields.iter().filter(|(field, _)| field == key);
+            let names = self.fields.iter().filter(|(field, _)| {
+                field == key && processor::text_budget::spend(size_of::<String>() + value.len())
+            });
             found.extend(names.map(|(_, name)| (name.clone(), value.clone())));
             if self.further.as_ref().is_some_and(|regex| regex.is_match(key.as_bytes())) {
                 found.push((Arc::from(key), value));
@@ -163,7 +165,9 @@ impl Stage for Regex {
             let bytes = captures.get(group).map_or(&[][..], |found| found.as_bytes());
             Value::Text(String::from_utf8_lossy(bytes).into_owned())
         };
-        let found: Vec<_> = self.groups.iter().map(|(group, name)| (name, value(*group))).collect();
+        let found = self.groups.iter().map(|(group, name)| (name, value(*group)));
+        let found: Vec<_> =
+            found.take_while(|(_, value)| processor::text_budget::spend(value.text().len())).collect();
         for (name, value) in found {
             if self.sets_labels && !value.text().is_empty() {
                 entry.labels.set(name, &value.text());

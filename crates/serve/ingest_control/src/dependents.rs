@@ -128,6 +128,16 @@ fn queries_of(group: &Group) -> Vec<Query> {
     queries.collect()
 }
 
+/// Parses `text` as a query of a dashboard with variables. For fuzzing.
+pub fn parse_untrusted_query(text: &str) {
+    let (name, location, part) = Default::default();
+    let place = Place { kind: Kind::Dashboard, name, location, part };
+    let query = Query { place, text: text.to_owned(), language: None, variables: Some(Arc::default()) };
+    for selector in variables::selectors(&query, Signal::Sample).unwrap_or_default() {
+        let _ = spans::behind_span_metric(&selector);
+    }
+}
+
 fn out_of_time() -> Error {
     Error::unavailable("the time of the preview has run out")
 }

@@ -7,5 +7,6 @@ mod preview;
 mod store;
 pub mod text;
 
+pub use dependents::parse_untrusted_query;
 pub use preview::{Preview, READ_BYTES_MAX, Report};
 pub use store::{Edit, FOLDER, IngestRuleStore, Peers, RuleList};

@@ -6,6 +6,7 @@ mod pieces;
 pub(crate) mod trial;
 
 use crate::dependents::{self, Dependents};
+use crate::store::TEXT_BYTES;
 use base::{ByteBudget, Error, Lease, Pool, Result};
 use collisions::Collisions;
 use dashboards::TenantDashboards;
@@ -128,6 +129,13 @@ impl Preview {
     }
 
     async fn report(&self) -> Result<Report> {
+        let text_bytes = serde_json::json!(self.rules).to_string().len() as u64;
+        if !TEXT_BYTES.allows(text_bytes) {
+            return Err(Error::limit(format!(
+                "the rules have {text_bytes} bytes, and a tenant can store {}; shorten them",
+                TEXT_BYTES.value
+            )));
+        }
         let (mut rules, key) = (self.rules.clone(), self.hash_key.clone());
         rules.iter_mut().for_each(|rule| rule.disabled = false);
         let compile = move || {

@@ -6,7 +6,7 @@
 mod edit;
 mod peers;
 
-pub use edit::Edit;
+pub use edit::{Edit, TEXT_BYTES};
 pub use peers::Peers;
 
 use base::{Clock, Error, ErrorKind, Result};

@@ -3,6 +3,7 @@
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
 use crate::checks;
 use crate::plan::{Plan, PlanEnd};
+use base::pool::check_cancelled;
 use base::{Error, Result};
 use indexmap::IndexMap;
 use ingest::spans::AttributeTruncater;
@@ -134,6 +135,7 @@ impl<'a> Evaluation<'a> {
     ) -> Result<()> {
         let mut later_plan = None;
         loop {
+            check_cancelled()?;
             let plan: &Plan = later_plan.as_ref().unwrap_or(plan);
             for index in &plan.changed_by {
                 self.effect(*index).changed_rows += stream.row_count;
@@ -236,6 +238,7 @@ impl<'a> Evaluation<'a> {
         common_labels: Option<&Labels>,
         row: RowRef<'_>,
     ) -> Result<Option<RowChange>> {
+        check_cancelled()?;
         let mut change = match common_labels.map_or(Ok(None), |_| self.rules[index].change_row(context, row))
         {
             Ok(Some(change)) => change,

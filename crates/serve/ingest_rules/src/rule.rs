@@ -68,6 +68,17 @@ impl IngestRule {
     /// [`base::ErrorKind::Invalid`] for an unknown key or a value of the wrong type.
     pub fn read(keys: Value) -> Result<Self> {
         let name = keys["name"].as_str().unwrap_or_default().to_owned();
+        if keys["selector"].is_object() {
+            return Err(named_error(
+                &name,
+                &"the selector must be a string; put it in single quotes, as in '{}'",
+            ));
+        }
+        // The reader's errors do not name the key.
+        for (key, value) in keys.as_object().into_iter().flatten() {
+            config::yaml::read::<Self>(json!({key: value}))
+                .map_err(|error| named_error(&name, &format!("{key}: {error}")))?;
+        }
         config::yaml::read(keys).map_err(|error| named_error(&name, &error))
     }
 

@@ -31,6 +31,7 @@ impl RuleSet {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         let mut set = Self { rules: PerSignal::default(), count: rules.len(), id };
         for (position, rule) in rules.iter().enumerate() {
+            base::pool::check_cancelled()?;
             let compiled =
                 CompiledRule::new(position, rule, key).map_err(|error| named_error(&rule.name, &error))?;
             if !rule.disabled {
@@ -61,7 +62,7 @@ impl RuleSet {
     /// Applies the rules to `batch`. Changed rows must stay within `limits`.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Limit`] if the rules make the batch many times as large.
+    /// [`base::ErrorKind::Limit`] if the rules make the batch many times as large, and the cancellation of the compute job.
     pub fn apply(&self, batch: &Batch, limits: &Limits) -> Result<RuleOutcome> {
         let mut evaluation = Evaluation::new(&self.rules[batch.signal()], self.count, batch, limits);
         for stream in batch.streams() {

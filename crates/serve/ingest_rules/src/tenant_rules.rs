@@ -6,7 +6,7 @@ use crate::plan::PlanCache;
 use crate::rule::{IngestRule, configured_rules, rule_settings};
 use crate::rule_set::RuleSet;
 use base::metrics::{Counter, Metric, Registry};
-use base::{Error, Result};
+use base::{Error, Pool, Result};
 use model::{Batch, BoxFuture, Limits, Signal, Tenant};
 use quick_cache::sync::Cache;
 use std::sync::{Arc, OnceLock};
@@ -73,6 +73,7 @@ pub struct ActiveRules {
     /// Signal and name of each rule.
     names: Vec<(String, String)>,
     counters: Vec<[Counter; 4]>,
+    pool: OnceLock<Pool>,
 }
 
 impl TenantRules {
@@ -141,6 +142,7 @@ impl TenantRules {
         Ok(Arc::new(ActiveRules {
             set: RuleSet::compile(&rules, &self.key.for_tenant(tenant))?,
             plans: self.plans.get_or_init(Arc::default).clone(),
+            pool: OnceLock::new(),
             counters: rules.iter().map(counters).collect(),
             names: rules.into_iter().map(|rule| (rule.signal, rule.name)).collect(),
         }))
@@ -163,6 +165,11 @@ impl ActiveRules {
     /// The compiled rules.
     pub fn set(&self) -> &RuleSet {
         &self.set
+    }
+
+    /// The tenant's own sibling of the `shared` pool. Other tenants do not wait for a slow rule that runs there.
+    pub fn pool(&self, shared: &Pool) -> &Pool {
+        self.pool.get_or_init(|| shared.sibling())
     }
 
     /// Like [`RuleSet::apply`], but remembers what the labels of each stream decide.

@@ -278,6 +278,44 @@ fn results_beyond_a_limit_are_rejected_with_the_name_of_the_rule() {
 }
 
 #[test]
+fn functions_that_multiply_a_text_stop_at_the_budget() {
+    let (long, numbers) = ("k".repeat(30_000), ["1"; 1000].join(","));
+    let list = format!(r#"{{"{long}":[{numbers}]}}"#);
+    let map = serde_json::Value::from_iter((0..1000).map(|at| (at.to_string(), "v"))).to_string();
+    let xml = format!(r#"{{"xml":"<a>{}</a>"}}"#, "<b/>".repeat(200));
+    for (line, statement) in [
+        (&list, "flatten(log.cache)".to_owned()),
+        (&map, format!(r#"replace_all_matches(log.cache, "*", "{long}")"#)),
+        (&map, format!(r#"replace_all_patterns(log.cache, "value", "v", "v", SHA256, "%s{long}")"#)),
+        (&xml, r#"set(log.body, GetXML(log.cache["xml"], "//b[//b[//b]]"))"#.to_owned()),
+    ] {
+        let rule =
+            format!("action: transform, statements: ['set(log.cache, ParseJSON(log.body))', '{statement}']");
+        let outcome =
+            apply(&[&rule], &batch(Signal::Line, &[("a=b", line, ""), ("a=b", r#"{"a":"v"}"#, "")]));
+        assert!(outcome.rejected.reason.contains("handles more than"), "{statement:.60}");
+        assert_eq!(outcome.batch.row_count(), 1);
+    }
+}
+
+#[test]
+fn rules_stop_when_nobody_waits_for_their_result() {
+    let set = compile(Signal::Line, &["action: mask, values: [email]"]).unwrap();
+    let (sender, events) = std::sync::mpsc::channel();
+    let job = base::Pool::new(1).unwrap().run(move || {
+        sender.send(None).unwrap();
+        while !base::pool::is_cancelled() {
+            std::thread::yield_now();
+        }
+        let result = set.apply(&batch(Signal::Line, &[("a=b", "text", "")]), &Limits::default());
+        sender.send(result.err().map(|error| error.kind())).unwrap();
+    });
+    events.recv().unwrap();
+    drop(job);
+    assert_eq!(events.recv().unwrap(), Some(ErrorKind::Cancelled));
+}
+
+#[test]
 fn invalid_and_impure_rules_are_rejected_by_name() {
     let expect = |signal, text: &str, expected: &str| {
         let error = compile(signal, &[text]).err().expect(text).to_string();
@@ -320,6 +358,8 @@ fn invalid_and_impure_rules_are_rejected_by_name() {
         (Signal::Line, "action: transform, statements: ['set(log.time, Now())']", "function Now"),
         (Signal::Line, "action: drop, rate: 0.5", "has no key rate"),
         (Signal::Line, "action: drop, filter: a", "filter"),
+        (Signal::Line, "selector: {}, action: drop", "in single quotes"),
+        (Signal::Line, "action: mask, fields: password", "fields: invalid type"),
         (Signal::Line, "action: mask", "needs fields or"),
         (Signal::Line, "action: sample, rate: 10", "the rate is 10"),
         (Signal::Line, "selector: '', action: drop", "it is empty"),

@@ -111,6 +111,44 @@ async fn only_admins_change_rules_and_each_change_is_audited() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn rules_are_read_as_windows_saves_them_and_previews_limit_their_size() {
+    let mut server = TokenServer::new("", "");
+    server.process.start().await;
+    let admin = server.member_of("t").await;
+    let text = format!("\u{feff}{MASK}description: Größe\n").replace('\n', "\r\n");
+    let wide = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+    for body in [wide(u16::to_le_bytes), wide(u16::to_be_bytes), text.clone().into_bytes()] {
+        let answer = admin.request(Method::PUT, &format!("{RULES}/mail")).body(body).send().await.unwrap();
+        assert!(answer.text().await.unwrap().contains(r#""description":"Größe""#));
+    }
+    let long = format!("{MASK}description: {}", "x".repeat(256 << 10));
+    assert!(admin.send(Method::POST, PREVIEW, long).await.1.contains("a tenant can store"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_rule_does_not_hold_up_the_pushes_of_other_tenants() {
+    let mut server = TokenServer::new("threads: 1", "");
+    server.process.start().await;
+    let (slow, other) = (server.member_of("slow").await, server.member_of("other").await);
+    let stage = json!({"template": {"source": "a", "template": "{{ range until 100000 }}{{ end }}"}});
+    let rule = json!({"name": "slow", "signal": "logs", "selector": "{}", "action": "parse", "stages": vec![stage; 1000]});
+    expect(200, &slow, Method::POST, RULES, &rule.to_string()).await;
+    expect(200, &other, Method::POST, RULES, MASK).await;
+    // This compiles the rule, so that the push below starts at once.
+    slow.push(json!({"app": "a"}), &[]).await;
+    let lines = vec!["text".to_owned(); 1000];
+    let other_pushes = async {
+        for _ in 0..10 {
+            assert_eq!(other.push(json!({"app": "a"}), &lines).await.0, 204);
+        }
+    };
+    tokio::select! {
+        answer = slow.push(json!({"app": "a"}), &lines) => panic!("the rule is not slow: {answer:?}"),
+        done = tokio::time::timeout(std::time::Duration::from_secs(60), other_pushes) => done.unwrap(),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_preview_shows_a_restricted_reader_nothing_of_other_teams() {
     let mut server = TokenServer::new(
         "audit_tenant: audit, audit_queries: true, hidden_fields: {mail: {values: [email]}}",

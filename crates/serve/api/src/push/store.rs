@@ -177,13 +177,14 @@ pub async fn decode<R: AdmittedRows>(
     push: &Arc<Push>,
     mut lease: BodyLease,
 ) -> Result<(DecodedPush<R>, BodyLease), PushError> {
-    let reads_rows = push.rules.as_ref().is_some_and(|rules| rules.set().reads_rows(R::SIGNAL));
-    if push.body.len() <= INLINE_BYTES_MAX && !reads_rows {
+    let row_rules = push.rules.as_ref().filter(|rules| rules.set().reads_rows(R::SIGNAL));
+    if push.body.len() <= INLINE_BYTES_MAX && row_rules.is_none() {
         return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
     let (context_of_task, push) = (context.clone(), push.clone());
     let decode = move || Ok((decode_with_rules(&context_of_task, &push, &mut lease)?, lease));
-    context.pool().run(decode).await.map_err(HttpError::from)?
+    let pool = row_rules.map_or(context.pool(), |rules| rules.pool(context.pool()));
+    pool.run(decode).await.map_err(HttpError::from)?
 }
 
 fn decode_with_rules<R: AdmittedRows>(
@@ -192,6 +193,10 @@ fn decode_with_rules<R: AdmittedRows>(
     lease: &mut BodyLease,
 ) -> Result<DecodedPush<R>, PushError> {
     let rows = R::decode(context, push, lease)?;
+    if push.rules.is_some() {
+        // The rules of many tenants can run at the same time, and for long.
+        lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
+    }
     let after_rules = push.rules.as_ref().map(|rules| {
         let batch = rows.batch().clone();
         rules.apply(&if push.is_backfill { batch.into_backfill() } else { batch }, &push.limits)

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 /// Size of all rules of a tenant as JSON.
-const TEXT_BYTES: Limit = Limit::fixed(256 << 10);
+pub const TEXT_BYTES: Limit = Limit::fixed(256 << 10);
 
 /// Attempts of a change that other writers overtake.
 const ATTEMPTS: usize = 16;

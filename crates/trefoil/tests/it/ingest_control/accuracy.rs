@@ -86,7 +86,21 @@ async fn stored(client: &Client, signal: &str, range: &str) -> [f64; 3] {
     }
     // The APIs of Prometheus and Tempo have no sizes. The sums before a rule do not depend on it.
     let rule = format!("{{name: all, signal: {signal}, selector: '{{}}', action: drop}}");
-    amounts(&expect(200, client, Method::POST, &format!("{PREVIEW}?{range}"), &rule).await["before"], "rows")
+    let [_, bytes, streams] = amounts(
+        &expect(200, client, Method::POST, &format!("{PREVIEW}?{range}"), &rule).await["before"],
+        "rows",
+    );
+    let length = |list: &Value| list.as_array().unwrap().len() as f64;
+    if signal == "traces" {
+        // Each trace has one span.
+        let found =
+            expect(200, client, Method::GET, &format!("/api/search?q=%7B%7D&limit=4000&{range}"), "").await;
+        return [length(&found["traces"]), bytes, streams];
+    }
+    let found =
+        expect(200, client, Method::GET, "/api/v1/query?query=%7Bpod=~%22.%2B%22%7D%5B2d%5D", "").await;
+    let series = found["data"]["result"].as_array().unwrap();
+    [series.iter().map(|one| length(&one["values"])).sum(), bytes, series.len() as f64]
 }
 
 #[tokio::test(flavor = "multi_thread")]

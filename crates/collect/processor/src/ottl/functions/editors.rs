@@ -185,6 +185,7 @@ fn flatten<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
     }
     let resolves_conflicts = call.flag(3, false, ctx)?;
     call.change_map(ctx, |map, _| {
+        text_budget::reserve(map.len(), prefix.len())?;
         let mut flat = Flattener { resolves_conflicts, ..Flattener::default() };
         for pair in std::mem::take(map) {
             let key = lossy(pair.key);
@@ -208,13 +209,14 @@ struct Flattener<'a> {
 impl<'a> Flattener<'a> {
     fn add(&mut self, key: String, value: AnyValue<'a>, depth: i64) {
         match value {
+            _ if !text_budget::spend(key.len()) => {}
             AnyValue::Map(pairs) if depth > 0 => {
-                for pair in pairs {
+                for pair in pairs.into_iter().take_while(|_| text_budget::spend(0)) {
                     self.add(format!("{key}.{}", lossy(pair.key)), pair.value, depth - 1);
                 }
             }
             AnyValue::Array(items) if depth > 0 => {
-                for (at, item) in items.into_iter().enumerate() {
+                for (at, item) in items.into_iter().enumerate().take_while(|_| text_budget::spend(0)) {
                     // Equal keys get numbers of their own.
                     let key = if self.resolves_conflicts { key.clone() } else { format!("{key}.{at}") };
                     self.add(key, item, depth - 1);
@@ -277,6 +279,12 @@ impl<'a> Replacement<'a> {
         Ok(Self { text: call.text(at, ctx)?, function, format: call.text_or(at + 2, "%s", ctx)? })
     }
 
+    /// Approximate size of the new text, without the groups that it refers to.
+    fn bytes(&self) -> usize {
+        const HASH_BYTES_MAX: usize = 128;
+        self.text.len() + self.function.map_or(0, |_| self.format.len() + HASH_BYTES_MAX)
+    }
+
     fn finish(&self, text: Vec<u8>) -> Vec<u8> {
         match self.function {
             Some(function) => {
@@ -310,7 +318,7 @@ impl<'a> Replacement<'a> {
             has_match = true;
             out.extend_from_slice(&text[end..whole.start()]);
             let mut new = Vec::new();
-            text_budget::spend(self.text.len() + references * whole.len()).then_some(())?;
+            text_budget::spend(self.bytes() + references * whole.len()).then_some(())?;
             regex.expand(self.text.as_bytes(), &captures, &mut new);
             out.extend(self.finish(new));
             end = whole.end();
@@ -329,7 +337,8 @@ impl<'a> Replacement<'a> {
     fn of_value(&self, pattern: &GoRegex, old: Value<'a>) -> Option<Value<'a>> {
         let Value::Any(AnyValue::String(old)) = &old else { return None };
         let new = || self.finish(self.text.as_bytes().to_vec());
-        pattern.is_match(old).then(|| Value::Any(AnyValue::String(new().into())))
+        (pattern.is_match(old) && text_budget::spend(self.bytes()))
+            .then(|| Value::Any(AnyValue::String(new().into())))
     }
 }
 

@@ -5,6 +5,7 @@ use crate::data::UniquePairs;
 use crate::ottl::call::{Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use crate::text_budget;
 use base::{Error, Result};
 use wire::otlp::value::AnyValue;
 
@@ -191,6 +192,7 @@ fn elf(block: &str) -> Result<Pairs> {
             let mut entry = Pairs::default();
             let mut fields = quoted_fields(line).into_iter();
             for name in &names {
+                text_budget::reserve(1, name.len() + size_of::<AnyValue<'_>>())?;
                 let field: &str = fields.next().unwrap_or("-");
                 set(&mut entry, name, text(field));
             }

@@ -5,6 +5,7 @@ use crate::data::UniquePairs;
 use crate::ottl::call::{Argument, Call, Expression, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use crate::text_budget;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
 use std::collections::HashMap;
@@ -185,6 +186,7 @@ fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
     if let Some(captures) = grok.regex.compiled().captures(text.as_bytes()) {
         for (at, name) in grok.regex.group_names().iter().enumerate() {
             let (Some(name), Some(found)) = (name, captures.get(at)) else { continue };
+            text_budget::reserve(1, found.len())?;
             let found = String::from_utf8_lossy(found.as_bytes()).into_owned();
             // A group with a name of its own stands in the pattern as it is.
             let own =

@@ -6,6 +6,7 @@ use crate::formats::{Quotes, csv_fields, key_value_pairs};
 use crate::ottl::call::{Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{Value, lossy};
+use crate::text_budget;
 use base::{Error, Result};
 use wire::otlp::value::{AnyValue, KeyValue};
 
@@ -56,6 +57,7 @@ fn parse_pairs<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Valu
 fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let mut map = call.map(0, ctx)?;
     let (delimiter, between) = (call.text_or(1, "=", ctx)?, call.text_or(2, " ", ctx)?);
+    text_budget::reserve(map.len(), delimiter.len() + between.len())?;
     if call.flag(3, false, ctx)? {
         map.sort_by(|left, right| left.key.cmp(&right.key));
     }

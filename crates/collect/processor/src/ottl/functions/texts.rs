@@ -5,6 +5,7 @@ use crate::ottl::call::{Call, Function};
 use crate::ottl::compare::is_equal;
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::{Value, lossy};
+use crate::text_budget;
 use base::{Error, Result};
 use template::{Context as TemplateContext, PRINT_FUNCTIONS, Regexes};
 use wire::otlp::value::{AnyValue, KeyValue, from_base64, put_base64};
@@ -49,12 +50,15 @@ pub const FUNCTIONS: &[Function] = &[
     }),
     function("Split", "target delimiter", |call, ctx| {
         let (text, delimiter) = (call.text(0, ctx)?, call.text(1, ctx)?);
-        let part = |part: &str| AnyValue::String(part.as_bytes().to_vec().into());
-        let parts = match delimiter.is_empty() {
+        let part = |part: &str| {
+            text_budget::reserve(1, size_of::<AnyValue<'_>>())?;
+            Ok(AnyValue::String(part.as_bytes().to_vec().into()))
+        };
+        let parts: Result<Vec<_>> = match delimiter.is_empty() {
             true => text.chars().map(|letter| part(&letter.to_string())).collect(),
             false => text.split(&*delimiter).map(part).collect(),
         };
-        Ok(Value::Any(AnyValue::Array(parts)))
+        Ok(Value::Any(AnyValue::Array(parts?)))
     }),
     function("Substring", "target start length utf8_safe?", substring),
     function("IsMatch", "target ~pattern", |call, ctx| {
@@ -157,9 +161,7 @@ fn push_literal(regex: &mut String, letter: char) {
 
 fn concat<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
     let (values, delimiter) = (call.list(0, ctx)?, call.text(1, ctx)?);
-    if !crate::text_budget::spend(values.len() * delimiter.len()) {
-        return Err(Error::limit("Concat: the result is too large"));
-    }
+    text_budget::reserve(values.len(), delimiter.len())?;
     let text = |value: &AnyValue<'_>| match value {
         AnyValue::Empty => "<nil>".to_owned(),
         AnyValue::Bytes(bytes) => base::hex::encode(bytes),
@@ -235,6 +237,7 @@ fn extract_patterns<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result
         for (at, name) in regex.group_names().iter().enumerate() {
             let Some(name) = name.as_ref().filter(|name| !name.is_empty()) else { continue };
             let value = captures.get(at).map_or(&b""[..], |found| found.as_bytes()).to_vec();
+            text_budget::reserve(1, value.len())?;
             pairs.push(KeyValue { key: name.as_bytes().into(), value: AnyValue::String(value.into()) });
         }
     }

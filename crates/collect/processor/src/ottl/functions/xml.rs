@@ -8,6 +8,7 @@ use crate::data::UniquePairs;
 use crate::ottl::call::{Call, Function};
 use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
+use crate::text_budget;
 use base::{Error, Result};
 use path::{Match, Path};
 use std::collections::HashMap;
@@ -32,7 +33,8 @@ pub const FUNCTIONS: &[Function] = &[
     }),
     function("GetXML", "target xpath", |call, ctx| {
         let (tree, found) = select(call, ctx, "/")?;
-        Ok(Value::text(found.into_iter().map(|found| tree.text_of(&found)).collect::<String>()))
+        let texts = found.into_iter().map(|found| tree.text_of(&found));
+        Ok(Value::text(texts.take_while(|text| text_budget::spend(text.len())).collect::<String>()))
     }),
     function("RemoveXML", "target xpath", |call, ctx| {
         let (mut tree, found) = select(call, ctx, "/")?;
@@ -71,6 +73,7 @@ pub const FUNCTIONS: &[Function] = &[
         let (mut tree, found) = select(call, ctx, "/")?;
         for element in elements_within(&tree, found) {
             if tree.has_elements(element) {
+                text_budget::reserve(tree.children(element).len(), name.len())?;
                 tree.wrap_texts(element, &name);
             }
         }

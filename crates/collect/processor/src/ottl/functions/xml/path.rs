@@ -2,6 +2,7 @@
 //! values and parts of texts.
 
 use super::tree::{Content, ROOT, Tree, local};
+use crate::text_budget;
 use base::{Error, Result};
 
 /// Steps of a path and of the conditions in it.
@@ -104,6 +105,10 @@ impl Path {
 
 impl Step {
     fn from(&self, tree: &Tree, node: usize) -> Vec<Match> {
+        // Nested conditions visit a node exponentially often.
+        if !text_budget::spend(size_of::<Match>() + tree.children(node).len()) {
+            return Vec::new();
+        }
         let attributes = |is_wanted: &dyn Fn(&str) -> bool| -> Vec<Match> {
             let Content::Element(_, attributes) = tree.content(node) else { return Vec::new() };
             let names = attributes.iter().map(|(name, _)| name).filter(|name| is_wanted(name));

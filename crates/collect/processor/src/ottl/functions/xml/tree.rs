@@ -1,6 +1,7 @@
 //! A document of XML as a tree that can be changed.
 
 use super::path::Match;
+use crate::text_budget;
 use base::{Error, Result};
 use quick_xml::XmlVersion;
 use quick_xml::escape::escape;
@@ -143,7 +144,7 @@ impl Tree {
     /// A node with all nodes in it.
     pub fn descendants(&self, node: usize) -> Vec<usize> {
         let (mut found, mut open) = (Vec::new(), vec![node]);
-        while let Some(node) = open.pop() {
+        while let Some(node) = open.pop().filter(|_| text_budget::spend(size_of::<usize>())) {
             found.push(node);
             open.extend(self.nodes[node].children.iter().rev());
         }
