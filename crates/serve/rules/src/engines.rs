@@ -129,8 +129,14 @@ impl Engines {
     pub(crate) fn recording(&self) -> Self {
         let Some(recorder) = &self.recorder else { return self.clone() };
         let stores = self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy));
-        let joined = query::join::Stores::new(stores, self.pool.clone(), self.clock.clone());
-        Self { logs: joined.logs(), metrics: joined.metrics(), traces: joined.traces(), ..self.clone() }
+        let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
+        Self {
+            stores,
+            logs: joined.logs(),
+            metrics: joined.metrics(),
+            traces: joined.traces(),
+            ..self.clone()
+        }
     }
 
     pub(crate) fn policy(&self) -> &Policy {

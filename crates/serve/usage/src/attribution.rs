@@ -80,7 +80,7 @@ impl Attribution {
         }
     }
 
-    fn labels(&self, by: Dimension) -> &[String] {
+    pub fn labels(&self, by: Dimension) -> &[String] {
         match by {
             Dimension::Service | Dimension::Pattern => &self.service,
             Dimension::Team => &self.team,

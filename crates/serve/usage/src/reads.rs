@@ -1,5 +1,6 @@
 //! The selectors that were read, with the last time for each kind of reader.
 
+mod awaited;
 mod matching;
 
 use crate::attribution::{METRIC_LABEL, names_owner};

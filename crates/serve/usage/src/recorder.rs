@@ -84,12 +84,12 @@ impl Recorder {
 }
 
 /// Whether `matcher` asks for particular values, unlike `=~".+"` and all exclusions.
-fn is_specific(matcher: &Matcher) -> bool {
+pub fn is_specific(matcher: &Matcher) -> bool {
     match matcher.op {
         MatchOp::Equal => !matcher.value.is_empty(),
         // An expression that accepts two unrelated words is meant to accept any.
         MatchOp::Regex => {
-            !matcher.value.is_empty() && !["qzjx_0", "wvky_9"].iter().all(|word| matcher.matches(word))
+            !matcher.value.is_empty() && !["qzjx", "wvky_9"].iter().all(|word| matcher.matches(word))
         }
         MatchOp::NotEqual | MatchOp::NotRegex => false,
     }
@@ -116,7 +116,9 @@ impl RecordingSelect {
 impl Select for RecordingSelect {
     fn select(&self, selection: Selection) -> RunStream {
         let signal = selection.signal;
-        if selection.matchers.iter().any(is_specific) {
+        // An alert on all lines or spans depends on each service. A rule on all metrics only counts series.
+        let is_needed = self.reader == Reader::Rule && signal != Signal::Sample;
+        if is_needed || selection.matchers.iter().any(is_specific) {
             let conditions =
                 selection.matchers.iter().map(|one| [one.name.as_str(), one.op.text(), &one.value]);
             self.record(&selection.tenant, signal, conditions);

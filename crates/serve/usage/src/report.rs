@@ -191,6 +191,13 @@ fn warnings(source: &Source, request: &ReportRequest, start_ns: i64) -> Vec<Stri
             Period(source.lifetime_ns())
         ));
     }
+    let is_recent = |log: &&ReadLog| log.since_ms > (source.now_ns - DAY_NS) / MS_NS;
+    if let Some(log) = request.reads.as_deref().filter(|_| request.is_detailed).filter(is_recent) {
+        warnings.push(format!(
+            "Reads are known only since {}, so data that is in daily use can look unread.",
+            rfc3339((log.since_ms / 1000).saturating_mul(SECOND_NS))
+        ));
+    }
     if let Some(until_ms) = request.reads.as_ref().and_then(|log| log.widened_until_ms) {
         warnings.push(format!(
             "There were too many different selectors, so reads until {} may count for their whole metric or service.",

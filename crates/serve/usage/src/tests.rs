@@ -180,6 +180,17 @@ async fn a_proposed_retention_is_shorter_and_spares_exceptions() {
 }
 
 #[tokio::test]
+async fn nothing_is_proposed_for_the_service_of_the_audit_log() {
+    let fixture = Fixture::new();
+    fixture.push(&[("service_name", "trefoil"), ("job", "trefoil/alerts")], &[(MARCH_NS, "a".into())]).await;
+    let row = fixture.report(Dimension::Service).await.rows.remove(0);
+    assert_eq!(
+        (row.queries.len(), row.proposals.retention.len(), row.proposals.ingest_rules.len()),
+        (1, 0, 0)
+    );
+}
+
+#[tokio::test]
 async fn months_count_each_line_once_and_outlive_it() {
     let mut fixture = Fixture::new();
     fixture.limits.retention_period = Period(3 * DAY_NS);

@@ -150,6 +150,35 @@ async fn reads_are_told_apart_and_survive_a_restart() {
 }
 
 #[tokio::test]
+async fn data_that_an_alert_waits_for_is_read() {
+    let (_server, client) = start("", "").await;
+    let alert = ("fromalert", "true");
+    ask(&client, "/api/v1/query", r#"count({__name__=~".+"})"#, alert).await;
+    ask(&client, "/api/v1/query", r#"shop{code="500"}"#, alert).await;
+    ask(&client, "/api/v1/query", r#"up{job="nightly"}"#, DASHBOARD).await;
+    ask(&client, "/api/v1/query", r#"bank{code="500"}"#, BY_HAND).await;
+    assert_eq!(rows(&client, "by=metric").await, ["bank 1", "shop 1 rule", "up 2 dashboard"]);
+    assert_eq!(rows(&client, "by=metric&service=bank").await, ["bank 1", "up 1"]);
+    assert_eq!(rows(&client, "signal=metrics").await, ["bank 2", "shop 2 rule"]);
+    for (selector, expected) in [
+        (r#"{container="proxy"}"#, ["bank 2", "shop 2"]),
+        (r#"{app="shop", stream="stderr"}"#, ["bank 2", "shop 2 rule"]),
+        (r#"{level="fatal"}"#, ["bank 2 rule", "shop 2 rule"]),
+    ] {
+        ask(&client, LOGQL, selector, alert).await;
+        assert_eq!(rows(&client, "").await, expected);
+    }
+    assert!(text(&client, USAGE).await.contains("can look unread"));
+    let group =
+        json!({"name": "g", "interval": "1s", "rules": [{"alert": "New", "expr": "trefoil_new_errors"}]});
+    assert_eq!(client.send(Method::POST, "/config/v1/rules/a", group.to_string()).await.0, 202);
+    eventually("the rule reads all spans", async || {
+        rows(&client, "signal=traces").await == ["bank 1 rule", "shop 1 rule"]
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_restricted_reader_sees_and_marks_only_its_own_usage() {
     let (server, client) = start("hidden_fields: {private: {fields: [team], values: [email]}}", "").await;
     let team = server

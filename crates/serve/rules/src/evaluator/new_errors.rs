@@ -59,7 +59,8 @@ impl GroupEvaluator {
         data_ns: i64,
     ) -> Result<Vec<ResultSample>> {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Vec::new()) };
-        let (state, engines) = (state.new_errors.get_or_insert_default(), &self.environment.engines);
+        let (state, engines) =
+            (state.new_errors.get_or_insert_default(), self.environment.engines.recording());
         state.news =
             engines.new_errors(&self.group.key.tenant, &self.scope, &mut state.watch, data_ns).await?;
         let labels = state.news.iter().map(|news| {

@@ -2,6 +2,7 @@
 
 use super::Row;
 use super::tally::Tally;
+use crate::attribution::METRIC_LABEL;
 use crate::source::Source;
 use base::unit::DAY_NS;
 use model::labels::GoQuoted;
@@ -53,11 +54,16 @@ pub fn add(tally: &Tally, rows: &mut [Row]) {
         if is_masked(&row.name) || selectors.iter().any(|text| is_masked(text)) {
             continue;
         }
-        row.proposals.ingest_rules =
-            row.queries.iter().map(|query| ingest_rule(signal, row, query)).collect();
+        let streams = &tally.groups[row.group].streams;
+        if signal == Signal::Line && streams.iter().any(is_server_log) {
+            continue;
+        }
+        if !streams.iter().all(is_generated_metric) {
+            row.proposals.ingest_rules =
+                row.queries.iter().map(|query| ingest_rule(signal, row, query)).collect();
+        }
         if row.service.is_none()
-            && let Some((priority, days)) =
-                shorter_retention(source, &rules, &tally.groups[row.group].streams)
+            && let Some((priority, days)) = shorter_retention(source, &rules, streams)
         {
             let period = format!("{days}d");
             let entry =
@@ -65,6 +71,17 @@ pub fn add(tally: &Tally, rows: &mut [Row]) {
             row.proposals.retention = selectors.iter().map(entry).collect();
         }
     }
+}
+
+/// The server's logs share their service with the audit log, which a proposal must not shorten even if the reader cannot see it.
+fn is_server_log(labels: &Labels) -> bool {
+    labels.get("service_name") == Some("trefoil")
+}
+
+/// Ingest rules do not apply to the metrics that the server writes.
+fn is_generated_metric(labels: &Labels) -> bool {
+    let name = labels.get(METRIC_LABEL).unwrap_or_default();
+    ["traces_spanmetrics_", "traces_service_graph_", "ALERTS"].iter().any(|start| name.starts_with(start))
 }
 
 /// Writes a selector in the query language of `signal`.

@@ -90,7 +90,19 @@ impl Tally {
         let streams: Vec<_> =
             groups.flat_map(|(at, group)| group.streams.iter().map(move |labels| (labels, at))).collect();
         let reads = match &self.request.reads {
-            Some(log) => log.of_groups(self.source.signal, &streams, self.groups.len(), &mut self.lease)?,
+            Some(log) => {
+                let (signal, groups) = (self.source.signal, self.groups.len());
+                let awaited = log.awaited(signal, &self.attribution, self.request.by, &self.scope())?;
+                self.lease.grow(awaited.held_bytes as u64)?;
+                let mut reads = log.of_groups(signal, &streams, groups, &mut self.lease)?;
+                for (reads, more) in
+                    reads.iter_mut().zip(awaited.of_groups(signal, &streams, groups, &mut self.lease)?)
+                {
+                    // Both logs can have the same read.
+                    reads.merge(Reads { count: more.count.saturating_sub(reads.count), ..more });
+                }
+                reads
+            }
             None => vec![Reads::default(); self.groups.len()],
         };
         let row = |(name, group): (String, usize)| {
@@ -100,6 +112,12 @@ impl Tally {
         };
         let rows = self.positions.drain().map(row);
         Ok(rows.filter(|row| !self.request.only_unread || row.last_read.count == 0).collect())
+    }
+
+    /// The labels that the filters and the reader's policy test.
+    fn scope(&self) -> Vec<&str> {
+        let of_filters = self.request.filters.iter().flat_map(|(by, _)| self.attribution.labels(*by));
+        of_filters.chain(self.permitted.iter().flatten().map(|one| &one.name)).map(String::as_str).collect()
     }
 
     pub fn total(&self) -> Row {

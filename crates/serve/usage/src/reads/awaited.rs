@@ -1,0 +1,53 @@
+//! Rules and dashboards wait for streams that appear only during a failure, such as `requests_total{code="500"}`. Their selectors
+//! match nothing now, but would never match again if somebody dropped the metric or the service.
+
+use super::{ReadLog, Reads, Selector, compile};
+use crate::attribution::{Attribution, Dimension, METRIC_LABEL, names_owner};
+use crate::recorder::is_specific;
+use base::Result;
+use model::{DETECTED_LEVEL, Signal};
+
+const LEVEL_LABELS: [&str; 4] = ["level", DETECTED_LEVEL, "severity", "severity_text"];
+
+impl ReadLog {
+    /// Returns the reads of rules without the matchers that choose within a row of a report. Rows of metrics get those of dashboards
+    /// too. Matchers on `scope`, the labels that limit the report, always stay.
+    pub(crate) fn awaited(
+        &self,
+        signal: Signal,
+        attribution: &Attribution,
+        by: Dimension,
+        scope: &[&str],
+    ) -> Result<Self> {
+        let names = |by, label: &str| attribution.labels(by).iter().any(|name| name == label);
+        let (is_by_metric, mut log) = (by == Dimension::Metric, Self::default());
+        for (selector, reads) in self.selectors.iter().filter(|(one, _)| one.signal == signal) {
+            let reads =
+                Reads { query_ms: None, dashboard_ms: reads.dashboard_ms.filter(|_| is_by_metric), ..*reads };
+            if reads.last_ms().is_none() {
+                continue;
+            }
+            base::pool::check_cancelled()?;
+            let names_row = |label: &str| {
+                label == METRIC_LABEL
+                    || names(by, label)
+                    || (!is_by_metric && names(Dimension::Service, label))
+            };
+            let has_row =
+                compile(&selector.matchers)?.iter().any(|one| names_row(&one.name) && is_specific(one));
+            let stays = |label: &str| match has_row {
+                true => {
+                    names_row(label)
+                        || (!is_by_metric && (names_owner(label) || names(Dimension::Team, label)))
+                }
+                false => signal != Signal::Line || !LEVEL_LABELS.contains(&label),
+            };
+            let mut matchers = selector.matchers.clone();
+            matchers.retain(|[label, ..]| stays(label) || scope.contains(&label.as_str()));
+            if matchers.len() < selector.matchers.len() {
+                log.add(Selector { signal, matchers, policy: selector.policy.clone() }, reads);
+            }
+        }
+        Ok(log)
+    }
+}
