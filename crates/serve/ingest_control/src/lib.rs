@@ -2,11 +2,9 @@
 
 #![deny(missing_docs)]
 
-mod dependents;
 mod preview;
 mod store;
 pub mod text;
 
-pub use dependents::parse_untrusted_query;
-pub use preview::{Preview, READ_BYTES_MAX, Report};
+pub use preview::{Preview, READ_BYTES_MAX, Report, parse_untrusted_query};
 pub use store::{Edit, FOLDER, IngestRuleStore, Peers, RuleList};

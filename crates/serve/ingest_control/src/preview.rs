@@ -1,15 +1,18 @@
 //! The preview of ingest rules: stored rows go through the engine of pushes, and the results are compared with them.
 
 mod collisions;
-pub(crate) mod example;
+mod dependents;
+mod example;
 mod pieces;
-pub(crate) mod trial;
+mod trial;
 
-use crate::dependents::{self, Dependents};
+pub use dependents::parse_untrusted_query;
+
 use crate::store::TEXT_BYTES;
 use base::{ByteBudget, Error, Lease, Pool, Result};
 use collisions::Collisions;
 use dashboards::TenantDashboards;
+use dependents::Dependents;
 use example::Example;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use ingest_rules::{HashKey, IngestRule, RuleSet};
@@ -124,7 +127,7 @@ impl Preview {
     }
 
     /// End of a step that begins now.
-    pub(crate) fn step_deadline(&self) -> Instant {
+    fn step_deadline(&self) -> Instant {
         Instant::now() + self.timeout() / 5
     }
 
@@ -231,7 +234,7 @@ impl Preview {
     }
 
     /// Lists streams, with the lease on their memory.
-    pub(crate) async fn streams(&self, matchers: &[Matcher]) -> Result<(Vec<StreamStats>, Lease)> {
+    async fn streams(&self, matchers: &[Matcher]) -> Result<(Vec<StreamStats>, Lease)> {
         let streams = self.store.streams(self.selection(matchers, self.range).stream_query()).await?;
         let lease = self.memory.lease(streams.iter().map(StreamStats::held_bytes).sum())?;
         Ok((streams, lease))
@@ -348,4 +351,4 @@ fn too_slow() -> Error {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
