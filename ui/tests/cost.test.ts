@@ -93,7 +93,12 @@ test('overviews do not count as reading, and an unread service leads to a rule',
   await page.getByText('Lines: 20 →').waitFor()
   await page.getByText('<b>chatty</b> step').first().waitFor()
   await button(page, 'Save').click()
-  await page.getByRole('listitem').filter({ hasText: '{service_name="chatty"}' }).getByText('Edit').waitFor()
+  await page
+    .getByRole('listitem')
+    .filter({ hasText: 'service_name="chatty"' })
+    .filter({ hasText: 'team="shop"' })
+    .getByText('Edit')
+    .waitFor()
   expectNoErrors(page)
 })
 
