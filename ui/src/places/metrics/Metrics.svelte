@@ -362,9 +362,11 @@
   }
   .toolbar {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
     gap: 4px;
     padding: 0 12px 4px;
+    white-space: nowrap;
   }
   .result {
     flex: 1;
@@ -390,6 +392,7 @@
       display: none;
     }
     .toolbar {
+      flex-wrap: nowrap;
       overflow-x: auto;
     }
   }

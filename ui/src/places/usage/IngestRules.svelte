@@ -19,6 +19,7 @@
   import { agoText } from '../../state/time'
   import IngestRuleEditor from './IngestRuleEditor.svelte'
   import { TEMPLATES } from './ruleText'
+  import { actionText } from './texts'
 
   const list = ask((signal) => (void route.nowMs, fetchIngestRules(signal)))
   const rules = $derived(list.data?.rules ?? [])
@@ -47,7 +48,7 @@
 {#snippet definition(rule: IngestRule, text = '')}
   <details>
     <summary>
-      <strong>{rule.name}</strong> · {rule.action}
+      <strong>{rule.name}</strong> · {actionText(rule)}
       {rule.signal}
       {#if rule.disabled}· <span class="level-warn">disabled</span>{/if}
       {#if rule.description}· <span class="dim">{rule.description}</span>{/if}

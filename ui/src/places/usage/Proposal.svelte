@@ -6,7 +6,7 @@
   import { go, href } from '../../state/route.svelte'
   import IngestRuleEditor from './IngestRuleEditor.svelte'
   import { retentionText, yamlText } from './ruleText'
-  import { readsOf, rowTitle } from './texts'
+  import { actionText, readsOf, rowTitle } from './texts'
 
   let { row, usage, close }: { row: UsageRow; usage: Usage; close: () => void } = $props()
 
@@ -32,14 +32,15 @@
         <h3>Keep it for a shorter time</h3>
         <p>
           Recent data stays available, and older data is deleted. An operator adds this to the configuration file, where
-          it applies to all tenants, or puts the entry into this tenant's runtime overrides.
+          it applies to all tenants, or puts the entry into this tenant's runtime overrides. An override replaces the
+          whole list, so it must repeat the existing entries.
         </p>
         <ConfigText text={retentionText(retention)} />
       {/if}
       {#if ingestRules.length > 0}<h3>Store less of it with an ingest rule</h3>{/if}
       {#each ingestRules as rule, at (at)}
         <div class="row">
-          <code class="gap">{rule.action} {rule.selector}</code>
+          <code class="gap">{actionText(rule)} {rule.selector}</code>
           <button class="button" onclick={() => (draft = yamlText(rule))}>Preview rule</button>
         </div>
       {/each}

@@ -100,8 +100,8 @@
     {#if usage.readsSinceMs === null}
       Reads are not recorded, because <code>trefoil.usage_record_reads</code> is off.
     {:else}
-      Reads have been recorded since {dateText(usage.readsSinceMs, route.utc)}. Home, lists of names and selectors that
-      match everything do not count as reading.
+      Reads have been recorded since {dateText(usage.readsSinceMs, route.utc)}. Home, lists of names and queries that
+      select everything do not count as reading.
     {/if}
   </p>
   <UsageTable {usage} />

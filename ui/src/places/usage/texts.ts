@@ -1,5 +1,6 @@
 // Names and figures of the page Usage.
 
+import type { IngestRule } from '../../api/ingestRules'
 import type { Usage, UsageRow } from '../../api/usage'
 import { percentText, shortCount } from '../../state/units'
 
@@ -18,6 +19,9 @@ export function growthText(now: number, before: number): string {
   if (change >= 9) return `×${shortCount(now / before)}`
   return Math.abs(change) < 0.001 ? '0 %' : (change > 0 ? '+' : '−') + percentText(Math.abs(change))
 }
+
+export const actionText = ({ action, rate }: IngestRule): string =>
+  rate === undefined ? action : `keep ${percentText(rate)} of`
 
 export function rowTitle({ name }: UsageRow, { by, teamLabel }: Usage): string {
   if (name) return name
