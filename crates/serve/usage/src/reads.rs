@@ -107,6 +107,18 @@ pub struct ReadLog {
     pub(crate) held_bytes: usize,
 }
 
+/// Whether `matcher` asks for particular values, unlike `=~".+"` and all exclusions.
+pub fn is_specific(matcher: &Matcher) -> bool {
+    match matcher.op {
+        MatchOp::Equal => !matcher.value.is_empty(),
+        // An expression that accepts two unrelated words is meant to accept any.
+        MatchOp::Regex => {
+            !matcher.value.is_empty() && !["qzjx", "wvky_9"].iter().all(|word| matcher.matches(word))
+        }
+        MatchOp::NotEqual | MatchOp::NotRegex => false,
+    }
+}
+
 impl ReadLog {
     /// Most memory of a log, which is enough for about 20,000 selectors.
     pub(crate) const BYTES_MAX: usize = 8 << 20;

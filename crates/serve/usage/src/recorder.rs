@@ -1,13 +1,12 @@
 //! Records the selectors of queries in memory, until they are saved.
 
 use crate::attribution::{Condition, names_owner};
-use crate::reads::{ReadLog, Reader, Reads, Selector};
+use crate::reads::{ReadLog, Reader, Reads, Selector, is_specific};
 use base::unit::MS_NS;
 use base::{Clock, Result};
 use futures_util::TryStreamExt as _;
 use model::{
-    BoxFuture, Estimate, MatchOp, Matcher, Predicate, RunStream, Select, Selection, Signal, StreamQuery,
-    StreamStats, Tenant,
+    BoxFuture, Estimate, Predicate, RunStream, Select, Selection, Signal, StreamQuery, StreamStats, Tenant,
 };
 use parking_lot::Mutex;
 use policy::Policy;
@@ -80,18 +79,6 @@ impl Recorder {
             log.add(selector, Reads::one(reader, now_ms));
             log.trim(ReadLog::BYTES_MAX);
         });
-    }
-}
-
-/// Whether `matcher` asks for particular values, unlike `=~".+"` and all exclusions.
-pub fn is_specific(matcher: &Matcher) -> bool {
-    match matcher.op {
-        MatchOp::Equal => !matcher.value.is_empty(),
-        // An expression that accepts two unrelated words is meant to accept any.
-        MatchOp::Regex => {
-            !matcher.value.is_empty() && !["qzjx", "wvky_9"].iter().all(|word| matcher.matches(word))
-        }
-        MatchOp::NotEqual | MatchOp::NotRegex => false,
     }
 }
 

@@ -1,9 +1,8 @@
 //! Rules and dashboards wait for streams that appear only during a failure, such as `requests_total{code="500"}`. Their selectors
 //! match nothing now, but would never match again if somebody dropped the metric or the service.
 
-use super::{ReadLog, Reads, Selector, compile};
+use super::{ReadLog, Reads, Selector, compile, is_specific};
 use crate::attribution::{Attribution, Dimension, METRIC_LABEL, names_owner};
-use crate::recorder::is_specific;
 use base::Result;
 use model::{DETECTED_LEVEL, Signal};
 
