@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-31e4247df6c7";
+pub const VERSION: &str = "v-79005e2ccdb4";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
