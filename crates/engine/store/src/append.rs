@@ -12,11 +12,14 @@
 //! - Nothing waits between log and head. A request that is cancelled therefore either has its rows in the
 //!   head or was not acknowledged. In the second case its record may be in the log, and a replay may bring
 //!   the rows back. If the client sends them again, they are removed as duplicates.
+//! - A record that other nodes copy always reaches the head, even if its request is cancelled. Only a flush of that head lets
+//!   them remove their copies, and delete requests wait for that.
 //! - Other nodes get the record as soon as it is written, so that all logs sync at the same time. The gate does not wait for
 //!   them, because a flush does not need them.
 
 use crate::engine::Engine;
 use crate::flush::FlushReason;
+use crate::head::Reservation;
 use crate::tenant::TenantState;
 use base::{Error, ErrorKind, Result};
 use model::{Ack, Batch, IngestionPolicies, LogCopy, RejectReason};
@@ -94,10 +97,39 @@ impl Engine {
                 self.head_budget.reserve(cost, self.config.tuning.append_timeout.duration()).await?
             }
         };
+        let Some((written, copied)) = self.start_copying(&batch) else {
+            return self.log_and_insert(tenant, batch, reservation, None).await.map(drop);
+        };
+        let (engine, owner) = (self.clone(), tenant.clone());
+        let inserting = task::spawn_job("append", async move {
+            engine.log_and_insert(&owner, batch, reservation, Some(written)).await
+        });
+        let position = inserting.await.map_err(|e| Error::bug("an append panicked").with_source(e))??;
+        match copied.await.map_err(|e| Error::bug("copying a record panicked").with_source(e))? {
+            Err(error) if error.kind() == ErrorKind::Unavailable && self.accepts_blocks() => {
+                self.write_record(tenant, position).await?;
+                if let Some(peers) = self.peers.get() {
+                    // Nodes that cannot be told now must not delay the push. They are told later.
+                    let shared = peers.share_entry(self.signal, self.catalogue.state().sequence);
+                    let _ = tokio::time::timeout(SHARE_TIMEOUT, shared).await;
+                }
+                Ok(())
+            }
+            copied => copied,
+        }
+    }
+
+    /// Writes `batch` to the log and then to the head, and returns the position of its record.
+    async fn log_and_insert(
+        &self,
+        tenant: &TenantState,
+        batch: Batch,
+        reservation: Reservation,
+        written: Option<oneshot::Sender<Position>>,
+    ) -> Result<Position> {
         let gate = tenant.gate.read().await;
         let head = tenant.active();
         head.begin_append(self.last_position());
-        let (written, copied) = self.start_copying(&batch).unzip();
         let position = self.log(tenant, &batch, written).await.inspect_err(|error| {
             if error.kind() == ErrorKind::Unavailable {
                 self.wal_rejected_record.store(true, Ordering::Relaxed);
@@ -114,19 +146,7 @@ impl Engine {
         if head.held_bytes() >= self.flush_bytes || self.head_budget.should_flush() {
             self.wake.notify_one();
         }
-        let Some(copied) = copied else { return Ok(()) };
-        match copied.await.map_err(|e| Error::bug("copying a record panicked").with_source(e))? {
-            Err(error) if error.kind() == ErrorKind::Unavailable && self.accepts_blocks() => {
-                self.write_record(tenant, position).await?;
-                if let Some(peers) = self.peers.get() {
-                    // Nodes that cannot be told now must not delay the push. They are told later.
-                    let shared = peers.share_entry(self.signal, self.catalogue.state().sequence);
-                    let _ = tokio::time::timeout(SHARE_TIMEOUT, shared).await;
-                }
-                Ok(())
-            }
-            copied => copied,
-        }
+        Ok(position)
     }
 
     fn accepts_blocks(&self) -> bool {

@@ -28,7 +28,7 @@ mod shard;
 mod shard_order;
 mod stream_lists;
 
-pub use budget::HeadBudget;
+pub use budget::{HeadBudget, Reservation};
 pub use run::Run;
 pub use shard::{RunView, StreamView};
 

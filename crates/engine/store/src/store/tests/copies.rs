@@ -1,6 +1,7 @@
 //! Rows of which other nodes take no copies.
 
 use super::*;
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use model::LogCopy;
 
@@ -63,4 +64,36 @@ async fn rows_without_copies_are_stored_although_the_client_is_gone() {
     wait(&|| tenant.heads().frozen.is_some() || is_stored()).await;
     pushing.abort();
     wait(&is_stored).await;
+}
+
+/// Other nodes that take every copy.
+struct Followers(tokio::sync::mpsc::Sender<LogCopy>);
+
+impl Replicate for Followers {
+    fn is_needed(&self) -> bool {
+        true
+    }
+
+    fn copy(&self, copy: LogCopy) -> BoxFuture<'_, Result<()>> {
+        Box::pin(std::future::ready(self.0.try_send(copy).map_err(|_| Error::bug("too many copies"))))
+    }
+
+    fn accepts_blocks(&self) -> bool {
+        false
+    }
+}
+
+#[tokio::test]
+async fn a_flush_covers_the_copies_of_a_cancelled_append() {
+    let setup = TestSetup::new();
+    let (store, (sender, mut copies)) = (setup.open().await, tokio::sync::mpsc::channel(1));
+    store.set_replicate(Arc::new(Followers(sender)));
+    assert!(store.append(batch("a", &[(1, "row")])).now_or_never().is_none());
+    let LogCopy { segment, sequence, .. } =
+        tokio::time::timeout(Duration::from_secs(30), copies.recv()).await.unwrap().unwrap();
+    drop(store.engine.tenant(&Tenant::single()).gate.write().await);
+    store.flush(None).await.unwrap();
+    let catalogue = &store.engine.catalogue;
+    let position = wal::Position { segment, sequence };
+    assert!(catalogue.state().is_stored(&catalogue.writer(), &Tenant::single(), position));
 }
