@@ -282,12 +282,12 @@ fn functions_that_multiply_a_text_stop_at_the_budget() {
     let (long, numbers) = ("k".repeat(30_000), ["1"; 1000].join(","));
     let list = format!(r#"{{"{long}":[{numbers}]}}"#);
     let map = serde_json::Value::from_iter((0..1000).map(|at| (at.to_string(), "v"))).to_string();
-    let xml = format!(r#"{{"xml":"<a>{}</a>"}}"#, "<b/>".repeat(200));
+    let xml = format!(r#"{{"xml":"{}{}"}}"#, "<b>".repeat(100), "</b>".repeat(100));
     for (line, statement) in [
         (&list, "flatten(log.cache)".to_owned()),
         (&map, format!(r#"replace_all_matches(log.cache, "*", "{long}")"#)),
         (&map, format!(r#"replace_all_patterns(log.cache, "value", "v", "v", SHA256, "%s{long}")"#)),
-        (&xml, r#"set(log.body, GetXML(log.cache["xml"], "//b[//b[//b]]"))"#.to_owned()),
+        (&xml, r#"set(log.body, GetXML(log.cache["xml"], "//b[.//b[.//b[.//b]]]"))"#.to_owned()),
     ] {
         let rule =
             format!("action: transform, statements: ['set(log.cache, ParseJSON(log.body))', '{statement}']");

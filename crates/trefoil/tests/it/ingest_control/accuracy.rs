@@ -94,7 +94,8 @@ async fn stored(client: &Client, signal: &str, range: &str) -> [f64; 3] {
     if signal == "traces" {
         // Each trace has one span.
         let found =
-            expect(200, client, Method::GET, &format!("/api/search?q=%7B%7D&limit=4000&{range}"), "").await;
+            expect(200, client, Method::GET, &format!("/tempo/api/search?q=%7B%7D&limit=4000&{range}"), "")
+                .await;
         return [length(&found["traces"]), bytes, streams];
     }
     let found =
