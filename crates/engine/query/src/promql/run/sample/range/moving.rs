@@ -94,17 +94,21 @@ impl MovingWindows<'_> {
         let never_decreases = is_counter && is_continuous(self.samples);
         // Samples of a scraped series mostly have the same places in each window, and the extrapolation takes five divisions.
         let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
+        let mut was_at_cut = false;
         self.each(
             #[inline(always)]
             |window| {
                 count(window);
                 let samples = self.samples.get(window.start..window.end).unwrap_or_default();
                 let [first, .., last] = samples else { return };
-                if !window.is_repeated {
+                // The extrapolation at a cut of label aggregation fits no other window, even with the same places.
+                let is_at_cut = may_be_cut(first.0, last.0);
+                let is_outdated = std::mem::replace(&mut was_at_cut, is_at_cut) || is_at_cut;
+                if !window.is_repeated || is_outdated {
                     let before_ns = window.end_ns.saturating_sub(self.range_ns);
                     let places =
                         (first.0.wrapping_sub(before_ns), window.end_ns.wrapping_sub(last.0), samples.len());
-                    if places != known_places || before_ns == i64::MIN || may_be_cut(first.0, last.0) {
+                    if places != known_places || before_ns == i64::MIN || is_outdated {
                         let sampled =
                             SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
                         (known_places, extrapolation) =
