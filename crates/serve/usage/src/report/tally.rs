@@ -5,7 +5,7 @@ use crate::attribution::Attribution;
 use crate::reads::Reads;
 use crate::source::{Source, Volume};
 use base::{Lease, Result};
-use model::{Labels, Matcher, StreamStats, TimeRange};
+use model::{Labels, Matcher, Signal, StreamStats, TimeRange};
 use std::collections::{BTreeSet, HashMap};
 
 /// Approximate memory of a stream in a tally, besides its labels.
@@ -100,6 +100,10 @@ impl Tally {
                 {
                     // Both logs can have the same read.
                     reads.merge(Reads { count: more.count.saturating_sub(reads.count), ..more });
+                }
+                // How often a query selects lines or spans depends on what it has found, also in other teams' data.
+                if signal != Signal::Sample && !self.source.policy.selectors().is_empty() {
+                    reads.iter_mut().for_each(|reads| reads.count = reads.count.min(1));
                 }
                 reads
             }
