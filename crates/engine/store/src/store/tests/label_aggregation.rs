@@ -281,6 +281,10 @@ async fn deletes_policies_retention_rules_and_pins_keep_their_labels() {
 #[tokio::test(flavor = "multi_thread")]
 async fn downsampling_spares_pins_and_works_before_and_after_aggregation() {
     let metrics = Metrics::new().await;
+    // An hour of downsampled samples with restarts is too little to recognize a counter without its metadata.
+    metrics.store.set_metric_types(Arc::new(|_| {
+        Box::pin(async { Ok([("requests_total".to_owned(), crate::MetricType::Counter)].into()) })
+    }));
     let before = metrics.points(QUERIES[1].0, 30, MINUTE_NS).await;
     let rule =
         DownsamplingRule { selector: String::new(), after: Period(DAY_NS), interval: Period(HOUR_NS / 12) };
