@@ -12,8 +12,8 @@
 //! - Nothing waits between log and head. A request that is cancelled therefore either has its rows in the
 //!   head or was not acknowledged. In the second case its record may be in the log, and a replay may bring
 //!   the rows back. If the client sends them again, they are removed as duplicates.
-//! - A record that other nodes copy always reaches the head, even if its request is cancelled. Only a flush of that head lets
-//!   them remove their copies, and delete requests wait for that.
+//! - A record that other nodes copy reaches the head even if its request is cancelled. Only a flush of that head lets them remove
+//!   their copies, and delete requests wait for that. After a failed sync, the copies stay until later rows of the tenant are flushed.
 //! - Other nodes get the record as soon as it is written, so that all logs sync at the same time. The gate does not wait for
 //!   them, because a flush does not need them.
 
