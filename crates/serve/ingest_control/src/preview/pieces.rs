@@ -1,7 +1,7 @@
 //! The sample of a preview. All stored runs are laid end to end, by stream and time, and this line is divided into equal steps of
 //! bytes. One run of each step is read, and an even share of its rows stands for the step.
 //!
-//! So the cost does not grow with the tenant. Windows of time over all streams would decode a page of every stream for each window,
+//! The cost does not grow with the tenant. Windows of time over all streams would decode a page of every stream for each window,
 //! and would miss bursts.
 
 use model::stream::fingerprint;
