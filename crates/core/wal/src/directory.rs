@@ -5,7 +5,7 @@ use crate::inventory::Inventory;
 use crate::segment::{HEADER_BYTES, Header, Position, RECORD_HEADER_BYTES};
 use base::disk::DiskSpace;
 use base::{Error, Result};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};
@@ -59,6 +59,8 @@ pub struct Directory {
     reach: Mutex<Position>,
     /// Lock on a directory that was created again while the log was open.
     new_lock: Mutex<Option<File>>,
+    /// Whether this log holds the lock of the directory. Afterwards the files may belong to another log.
+    is_locked: RwLock<bool>,
 }
 
 impl Directory {
@@ -93,6 +95,7 @@ impl Directory {
             inventory: Mutex::new(inventory),
             reach: Mutex::new(Position { segment, sequence: 0 }),
             new_lock: Mutex::default(),
+            is_locked: RwLock::new(true),
         };
         if directory.next_segment() > directory.newest().unwrap_or(0).saturating_add(1) {
             directory.advance_reach(Position { segment: directory.next_segment(), sequence: 0 });
@@ -170,8 +173,19 @@ impl Directory {
         Ok(!lost.is_empty())
     }
 
-    /// Releases the lock that [`Directory::accept_losses`] has taken.
+    /// Runs `change` while no other log can open the directory. All threads but the writer's change files through it.
+    ///
+    /// # Errors
+    /// Errors of `change`, or that the log is closed.
+    pub fn while_locked<T>(&self, change: impl FnOnce(&Self) -> io::Result<T>) -> io::Result<T> {
+        let is_locked = self.is_locked.read();
+        if *is_locked { change(self) } else { Err(io::Error::other("the log is closed")) }
+    }
+
+    /// Waits for the changes of other threads, rejects later ones, and releases the lock that
+    /// [`Directory::accept_losses`] has taken.
     pub fn unlock(&self) {
+        *self.is_locked.write() = false;
         self.new_lock.lock().take();
     }
 

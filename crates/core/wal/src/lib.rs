@@ -213,7 +213,7 @@ impl Wal {
                 let path = directory.path().display();
                 let failed = format!("cannot remove segments from wal directory {path}");
                 directory
-                    .remove_before(position.segment)
+                    .while_locked(|directory| directory.remove_before(position.segment))
                     .map_err(|e| Error::unavailable(failed).with_source(e))
             });
             removed
@@ -232,7 +232,9 @@ impl Wal {
             let directory = Arc::clone(&self.0.directory);
             let removed = task::spawn_blocking_job("wal_cleanup", move || {
                 let failed = format!("cannot delete files in wal directory {}", directory.path().display());
-                directory.remove_spares().map_err(|e| Error::unavailable(failed).with_source(e))
+                directory
+                    .while_locked(Directory::remove_spares)
+                    .map_err(|e| Error::unavailable(failed).with_source(e))
             });
             removed
                 .await
@@ -268,7 +270,9 @@ impl Wal {
             let directory = Arc::clone(&self.0.directory);
             let accepted = task::spawn_blocking_job("wal_cleanup", move || {
                 let failed = format!("cannot repair wal directory {}", directory.path().display());
-                directory.accept_losses().map_err(|e| Error::unavailable(failed).with_source(e))
+                directory
+                    .while_locked(Directory::accept_losses)
+                    .map_err(|e| Error::unavailable(failed).with_source(e))
             });
             accepted
                 .await

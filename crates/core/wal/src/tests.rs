@@ -66,6 +66,22 @@ async fn records_are_read_again_while_the_log_is_open() {
 }
 
 #[tokio::test]
+async fn a_closed_log_leaves_the_files_to_the_next_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let (closed, _) = Wal::open(dir.path(), options(Sync::Always)).unwrap();
+    let mut kept = Vec::new();
+    for number in 0..40 {
+        let record = payload(&format!("record {number}"));
+        kept.push((closed.append(record.clone()).await.unwrap(), record));
+    }
+    closed.close().await;
+    let (_next, replay) = Wal::open(dir.path(), options(Sync::Always)).unwrap();
+    assert_eq!(closed.truncate_before(kept[39].0).await.unwrap_err().kind(), ErrorKind::Unavailable);
+    assert_eq!(closed.remove_spares().await.unwrap_err().kind(), ErrorKind::Unavailable);
+    assert_eq!(drain(replay), kept);
+}
+
+#[tokio::test]
 async fn appended_records_are_replayed_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path().join("made/by/the/log");

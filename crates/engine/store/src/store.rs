@@ -259,6 +259,8 @@ impl Store {
                 }
             }
             self.engine.enter_phase(Phase::Closed);
+            // A truncation that has begun would fail on a closed log.
+            drop(self.engine.truncating.lock().await);
             self.engine.wal.close().await;
             self.engine.copies.close().await;
         })
