@@ -1,0 +1,1 @@
+//! Plans and runs the import of Loki's and Tempo's buckets.

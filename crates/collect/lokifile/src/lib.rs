@@ -1,0 +1,1 @@
+//! Decodes the chunks, indexes and delete requests in Loki's bucket.

@@ -1,0 +1,1 @@
+//! Parses StatsD and DogStatsD, and aggregates their metrics.

@@ -1,0 +1,1 @@
+//! Decodes the blocks in Tempo's bucket.

@@ -1,0 +1,1 @@
+//! Writes log lines, samples and spans as Parquet, on request and daily.

@@ -1,0 +1,1 @@
+//! Decodes InfluxDB's line protocol.

@@ -1,0 +1,1 @@
+//! Decodes Elasticsearch's `_bulk`, JSON lines and Splunk HEC.

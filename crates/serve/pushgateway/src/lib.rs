@@ -1,0 +1,1 @@
+//! Keeps the groups of the Pushgateway's API, and samples them.
