@@ -338,6 +338,15 @@ limits! {
         max_dashboards_size_bytes: ByteSize = ByteSize(1 << 30) => first,
         /// Maximum number of agents in the list of a tenant; 0 disables the limit.
         max_agents_count: usize = 20_000 => first,
+        /// Maximum number of groups that a tenant keeps through the Pushgateway API; 0 disables the limit.
+        pushgateway_max_groups_count: usize = 10_000 => first,
+        /// Maximum size of one push to the Pushgateway API, before and after decompression.
+        pushgateway_max_push_size_bytes: ByteSize = ByteSize(4 << 20) => first,
+        /// Time between two samples of a series in a Pushgateway group. Values below 100ms count as 100ms. Keep it below the lookback
+        /// of queries.
+        pushgateway_sample_interval: Period = Period(MINUTE_NS / 4) => first,
+        /// Time after its last push at which a Pushgateway group is deleted; 0 keeps groups until a client deletes them.
+        pushgateway_group_expiry: Period = Period(0) => first,
         /// Maximum number of requests per second that create or change rule groups, silences, dashboards or other objects, for each kind of
         /// object and each node; 0 disables the limit. A burst can have the requests of a minute.
         object_change_rate: f64 = 200.0 => first,

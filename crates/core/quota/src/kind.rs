@@ -32,6 +32,8 @@ pub enum ObjectKind {
     Agent,
     /// The report of an agent about its scrape targets.
     TargetReport,
+    /// A group of metrics that was pushed to the Pushgateway API.
+    PushGroup,
     /// A request for the detail that agents keep.
     DetailRequest,
     /// A request to delete rows.
@@ -97,7 +99,7 @@ pub struct ObjectLimits {
 
 impl ObjectKind {
     /// All kinds, in the order of their declaration.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::RuleGroup,
         Self::RuleAlert,
         Self::IngestRule,
@@ -110,6 +112,7 @@ impl ObjectKind {
         Self::Dashboard,
         Self::Agent,
         Self::TargetReport,
+        Self::PushGroup,
         Self::DetailRequest,
         Self::DeleteRequest,
         Self::Pin,
@@ -143,6 +146,7 @@ impl ObjectKind {
             Self::Dashboard => ("dashboard", "dashboards"),
             Self::Agent => ("agent", "agents"),
             Self::TargetReport => ("target_report", "target reports"),
+            Self::PushGroup => ("pushgateway_group", "Pushgateway groups"),
             Self::DetailRequest => ("detail_request", "requests for detail"),
             Self::DeleteRequest => ("delete_request", "delete requests"),
             Self::Pin => ("pin", "pins"),
@@ -191,6 +195,11 @@ impl ObjectKind {
             ),
             Self::Agent => (Some(limit!(limits.max_agents_count)), Limit::fixed(32 << 10), reports),
             Self::TargetReport => (Some(limit!(limits.max_agents_count)), large, reports),
+            Self::PushGroup => (
+                Some(limit!(limits.pushgateway_max_groups_count)),
+                limit!(limits.pushgateway_max_push_size_bytes, bytes),
+                reports,
+            ),
             Self::DetailRequest => (Some(Limit::fixed(32)), small, changes),
             Self::DeleteRequest => (Some(Limit::fixed(1000)), large, changes),
             Self::Pin => (Some(limit!(limits.max_pins_count)), Limit::fixed(16 << 10), changes),

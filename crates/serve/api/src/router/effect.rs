@@ -35,6 +35,7 @@ impl Effect {
                 ObjectKind::Alert | ObjectKind::Agent | ObjectKind::TargetReport | ObjectKind::Deployment => {
                     Permission::Push
                 }
+                ObjectKind::PushGroup => Permission::Push,
                 // Whoever may silence alerts may also change who gets them.
                 ObjectKind::Silence
                 | ObjectKind::Acknowledgement
