@@ -228,6 +228,8 @@ settings! {
         max_inflight_bytes: ByteSize = ByteSize(0),
         /// Secret key of ingest rules with the action `hash`: at least 16 bytes, and the same on all nodes. Changing it changes all hashes.
         ingest_rules_hash_key: Secret = Secret::default(),
+        /// Version of Elasticsearch that `/elasticsearch` reports. Some senders reject a server that is older than they are.
+        elasticsearch_version: String = "8.19.0".to_owned(),
         /// Addresses of the ports for OTLP, and additional ports for spans of Jaeger and Zipkin.
         receivers: ReceiversConfig,
         /// Deduplication of high-availability (HA) Prometheus replicas, for tenants with `limits_config.accept_ha_samples`.

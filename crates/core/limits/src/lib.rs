@@ -136,6 +136,25 @@ limits! {
         ]) => first,
         /// Maximum depth in JSON lines at which a level is searched.
         log_level_from_json_max_depth: usize = 2 => first,
+        /// Fields that can hold the message of a document from Elasticsearch's `_bulk`, JSON lines or Splunk HEC; the first one present
+        /// wins. A document without any is stored whole, as JSON.
+        document_message_fields: Vec<String> = strings(&[
+            "message", "msg", "log", "_msg", "MESSAGE", "Message", "body", "Body", "body.text", "line", "message.msg",
+        ]) => first,
+        /// Fields that can hold the time of such a document; the first valid one wins. Without any, the time of arrival is used.
+        document_time_fields: Vec<String> = strings(&["@timestamp", "_time", "timestamp", "time", "ts", "timereported", "date"]) => first,
+        /// Fields of such a document from which the label `service_name` is taken; the first one present wins.
+        document_service_fields: Vec<String> = strings(&[
+            "service.name", "service_name", "resource.attributes.service.name", "service", "app", "application", "app_name", "appname",
+            "kubernetes.labels.app", "kubernetes.container_name", "kubernetes.container.name", "container_name", "programname",
+            "program", "SYSLOG_IDENTIFIER", "_sourcetype", "_index",
+        ]) => first,
+        /// Fields of such a document that become labels, each as `field` or `label=field`; the first one present wins for each label.
+        /// Other fields become structured metadata.
+        document_label_fields: Vec<String> = strings(&[
+            "index=_index", "sourcetype=_sourcetype", "host=_host", "host=host.name", "host=hostname", "host=fromhost",
+            "namespace=kubernetes.namespace_name", "namespace=kubernetes.namespace",
+        ]) => first,
         /// Labels that every log stream must have.
         enforced_labels: Vec<String> = Vec::new() => first,
         /// Reject all log pushes until this time (RFC 3339). Empty: accept them.

@@ -16,7 +16,7 @@ pub mod paths;
 pub use answer::{Answer, AnswerBody, AnswerFormat, PushOutcome, SampleCounts};
 pub use decode::{lines, spans};
 pub use error::PushError;
-pub use format::{BodyFormat, MessageFormat, unpack};
+pub use format::{BodyFormat, MessageFormat, compression, unpack};
 
 use model::Signal;
 

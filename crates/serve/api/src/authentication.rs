@@ -4,8 +4,10 @@ use crate::client_address::ClientAddress;
 use crate::context::{Access, Context};
 use crate::cookies::Cookie;
 use crate::error::HttpError;
+use crate::params::Params;
 use auth::Principal;
 use auth::token::{Rejection, Token, credentials};
+use axum::extract::MatchedPath;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::Config;
 use http::request::Parts;
@@ -52,6 +54,9 @@ impl From<Rejection> for HttpError {
 /// # Errors
 /// The request has no valid credentials, or they cannot be checked now.
 pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Caller, Rejection> {
+    if let Some(authorization) = authorization_of_protocol(request) {
+        set_authorization(&mut request.headers, authorization);
+    }
     let access = context.access();
     let Some(sign_in) = &access.sign_in else { return by_header(access, &request.headers).await };
     // A token of this server is an explicit choice. Other credentials in the header may be meant for the proxy.
@@ -67,6 +72,21 @@ pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Call
     let encoded = BASE64_STANDARD.encode(serde_json::to_vec(&proof).unwrap_or_default());
     set_authorization(&mut request.headers, format!("{NODE_SCHEME}{encoded}"));
     by_proof(sign_in, proof).await
+}
+
+/// The header `Authorization` for credentials in a form that only the protocol of the endpoint has.
+fn authorization_of_protocol(request: &Parts) -> Option<String> {
+    let endpoint = request.extensions.get::<MatchedPath>()?.as_str();
+    if endpoint.contains("/services/collector") {
+        // Splunk documents this placeholder as the user name.
+        let (_, secret) = credentials(&request.headers).filter(|(user, _)| user == "x")?;
+        return Some(format!("Bearer {secret}"));
+    }
+    if !endpoint.contains("/influx/") || request.headers.contains_key(header::AUTHORIZATION) {
+        return None;
+    }
+    let params = Params::parse(request.uri.query()?).ok().filter(|params| !params.get("p").is_empty())?;
+    Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{}:{}", params.get("u"), params.get("p")))))
 }
 
 /// Finds the sender by the header `Authorization` alone.

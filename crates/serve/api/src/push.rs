@@ -15,6 +15,7 @@ pub mod lines;
 mod samples;
 mod spans;
 mod store;
+pub mod upload;
 
 pub use wire::port::{BodyFormat, MessageFormat, PushError};
 
@@ -28,7 +29,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
-use http::{HeaderValue, header};
+use http::{HeaderMap, HeaderValue, header};
 use wire::port::paths::Paths;
 use wire::port::{Answer, AnswerFormat, Protocol, PushOutcome};
 
@@ -69,8 +70,13 @@ async fn receive(
     let mut body = body::read(context, body).await?;
     let (format, message) = protocol.read(&parts.headers, body.bytes)?;
     body.bytes = message;
-    let policy = parts.headers.get("x-loki-ingestion-policy").and_then(|name| name.to_str().ok());
+    let policy = named_policy(&parts.headers);
     store::store(context, protocol.signal(), tenant, format, body, is_backfill, policy).await
+}
+
+/// The ingestion policy that the sender names.
+fn named_policy(headers: &HeaderMap) -> Option<&str> {
+    headers.get("x-loki-ingestion-policy")?.to_str().ok()
 }
 
 /// The response with `answer`. Clients can ask for errors in JSON instead of plain text.

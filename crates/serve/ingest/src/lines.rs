@@ -15,7 +15,7 @@ mod stream_cache;
 pub use decode::{LinePush, decode};
 pub use level::LevelDetector;
 pub use policy_rates::{PolicyRates, TenantStreams, totals_by_policy};
-pub use rejections::{LineRejectReason, LineRejections, LineTotals, count_discarded};
+pub use rejections::{LineRejectReason, LineRejections, LineTotals, RejectionListener, count_discarded};
 pub use stream_cache::{StreamCache, StreamLookup};
 
 use crate::RateLimit;
@@ -118,9 +118,22 @@ impl<'a> LineAdmission<'a> {
     /// # Errors
     /// Errors of [`admit`].
     pub fn add(&mut self, push: &Push<'_>, lookup: Option<&StreamLookup<'_>>) -> Result<()> {
+        self.add_reporting(push, lookup, &mut |_, _, _| ())
+    }
+
+    /// Like [`LineAdmission::add`], for protocols that answer with a status for each line.
+    ///
+    /// # Errors
+    /// Errors of [`admit`].
+    pub fn add_reporting(
+        &mut self,
+        push: &Push<'_>,
+        lookup: Option<&StreamLookup<'_>>,
+        on_rejected: RejectionListener<'_>,
+    ) -> Result<()> {
         for stream in push.streams() {
             self.streams += 1;
-            self.admission.stream(push, stream, lookup, &mut self.batch)?;
+            self.admission.stream(push, stream, lookup, &mut self.batch, on_rejected)?;
         }
         Ok(())
     }

@@ -179,7 +179,10 @@ fn loki(headers: &HeaderMap, json: MessageFormat) -> Result<BodyFormat, PushErro
 }
 
 /// Compression by the names that the OpenTelemetry Collector uses.
-fn compression(headers: &HeaderMap) -> Result<Option<Encoding>, PushError> {
+///
+/// # Errors
+/// 400 for any other `Content-Encoding`.
+pub fn compression(headers: &HeaderMap) -> Result<Option<Encoding>, PushError> {
     Ok(match text(headers, header::CONTENT_ENCODING).as_ref() {
         "" | "identity" => None,
         "gzip" => Some(Encoding::Gzip),

@@ -35,6 +35,8 @@ pub struct PushBody {
 pub struct BodyLease {
     lease: Lease,
     budget: ByteBudget,
+    /// Bytes that another lease holds for the same push.
+    sibling_bytes: u64,
 }
 
 impl BodyLease {
@@ -42,14 +44,20 @@ impl BodyLease {
     fn new(context: &Context) -> Result<Self, PushError> {
         let budget = context.push_memory().clone();
         let lease = budget.lease(0).map_err(|_| busy())?;
-        Ok(Self { lease, budget })
+        Ok(Self { lease, budget, sibling_bytes: 0 })
+    }
+
+    /// Makes an empty lease for the same push. A push for which both together can never fit gets 413, and is not repeated in vain.
+    pub(super) fn sibling(&self) -> Result<Self, PushError> {
+        let lease = self.budget.lease(0).map_err(|_| busy())?;
+        Ok(Self { lease, budget: self.budget.clone(), sibling_bytes: self.lease.bytes() })
     }
 
     /// Takes from the budget what a body of `bytes` needs as it was sent.
     ///
     /// # Errors
     /// 413 for a body that can never fit, 503 while other pushes take too much of the budget.
-    fn reserve_body(&mut self, bytes: u64) -> Result<(), PushError> {
+    pub(super) fn reserve_body(&mut self, bytes: u64) -> Result<(), PushError> {
         let Some(more) = bytes.checked_sub(self.lease.bytes()).filter(|more| *more > 0) else {
             return Ok(());
         };
@@ -78,7 +86,7 @@ impl BodyLease {
     /// # Errors
     /// 413 when the whole budget is too small, 503 when it has fewer left.
     pub fn grow(&mut self, bytes: u64) -> Result<(), PushError> {
-        let needed_bytes = self.lease.bytes().saturating_add(bytes);
+        let needed_bytes = (self.lease.bytes() + self.sibling_bytes).saturating_add(bytes);
         if needed_bytes > self.budget.limit_bytes() {
             return Err(never_fits(needed_bytes, self.budget.limit_bytes()));
         }

@@ -2,13 +2,14 @@
 
 mod metrics;
 
-use ingest::lines::{LinePush, decode};
+use ingest::lines::{AdmissionContext, LineAdmission, LinePush, decode};
 
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::PushError;
 use crate::push::body::BodyLease;
 use crate::push::store::{AdmittedRows, Push, scaled_bytes};
+use crate::push::upload::Decoder;
 use http::StatusCode;
 use ingest::RateLimit;
 use ingest::lines::{
@@ -31,10 +32,28 @@ pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) 
     }
 }
 
+/// Begins the admission of lines of `push` whose batch will have about `batch_bytes`.
+pub(super) fn admission<'a>(context: &'a Context, push: &'a Push, batch_bytes: usize) -> LineAdmission<'a> {
+    let context = AdmissionContext {
+        tenant: &push.tenant,
+        limits: &push.limits,
+        policies: &push.policies,
+        streams: &context.admission().streams,
+        now_ns: push.received_ns,
+        is_backfill: push.is_backfill,
+    };
+    LineAdmission::new(context, batch_bytes)
+}
+
 impl AdmittedRows for AdmittedLines {
     const SIGNAL: Signal = Signal::Line;
 
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
+        if let Some(Decoder::Lines(decode)) = &push.decoder {
+            let mut admission = admission(context, push, push.input_bytes);
+            decode(&mut admission)?;
+            return Ok(admission.finish());
+        }
         let bytes_max = context.config().distributor.max_decompressed_size.0;
         decode(&LinePush {
             format: push.format.clone(),

@@ -112,7 +112,8 @@ impl AdmittedRows for DecodedSamples {
                 format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
             });
         }
-        match replica {
+        // Only a body can be held and decoded later.
+        match replica.filter(|_| push.decoder.is_none()) {
             Some(replica) if replica.is_accepted => fill_gap(context, push, &replica).await,
             Some(replica) => {
                 context.admission().standby.hold(&push.tenant, &replica, push.received_ns, push.body.clone());
@@ -140,7 +141,7 @@ impl AdmittedRows for DecodedSamples {
 fn fill_gap<'a>(context: &'a Context, push: &'a Push, replica: &'a RequestReplica) -> BoxFuture<'a, ()> {
     let store = async |body| {
         let body = body::complete(context, body)?;
-        let push = Arc::new(Push { body: body.bytes, ..push.clone() });
+        let push = Arc::new(Push { input_bytes: body.bytes.len(), body: body.bytes, ..push.clone() });
         let (mut decoded, _lease) = store::decode::<DecodedSamples>(context, &push, body.lease).await?;
         decoded.rows.admitted.replica = None;
         append(context, &push, decoded).await

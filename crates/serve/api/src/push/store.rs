@@ -1,6 +1,7 @@
 //! The way of a push from its body to the store, the same for all signals.
 
 use super::body::{BodyLease, PushBody};
+use super::upload::Decoder;
 use super::{BodyFormat, PushError};
 use crate::context::Context;
 use crate::error::HttpError;
@@ -33,6 +34,10 @@ pub struct Push {
     pub format: BodyFormat,
     /// The body as sent.
     pub body: Bytes,
+    /// Takes the place of `format` and `body`.
+    pub decoder: Option<Decoder>,
+    /// Size of `body`, or of the message that `decoder` reads.
+    pub input_bytes: usize,
     pub tenant: Tenant,
     /// Limits of the tenant.
     pub limits: Arc<Limits>,
@@ -44,6 +49,42 @@ pub struct Push {
     pub received_ns: i64,
     /// Whether the rows were written long ago and are loaded now. They can then have any age and rate.
     pub is_backfill: bool,
+}
+
+impl Push {
+    /// A push without a body that arrives now. `policy` is the ingestion policy that the sender names.
+    ///
+    /// # Errors
+    /// The policies or ingest rules of the tenant cannot be loaded.
+    pub async fn new(
+        context: &Context,
+        signal: Signal,
+        tenant: &Tenant,
+        format: BodyFormat,
+        policy: Option<&str>,
+    ) -> Result<Self, PushError> {
+        let limits = context.limits()(tenant);
+        let named = policy
+            .filter(|_| signal == Signal::Line)
+            .and_then(|name| IngestionPolicies::named(name, &limits));
+        let policies = named.map_or_else(|| super::lines::mapped_policies(signal, &limits), Ok)?;
+        let rules = match &context.services().tenant_rules {
+            Some(rules) => rules.get(tenant, signal, &limits).await.map_err(HttpError::from)?,
+            None => None,
+        };
+        Ok(Self {
+            format,
+            body: Bytes::new(),
+            decoder: None,
+            input_bytes: 0,
+            tenant: tenant.clone(),
+            limits: context.admission().sender_clock.correct(limits),
+            policies,
+            rules,
+            received_ns: context.clock().now_ns(),
+            is_backfill: false,
+        })
+    }
 }
 
 /// A push after admission and ingest rules. Only [`decode`] makes one, so no protocol can reach [`append`] without the rules.
@@ -106,28 +147,23 @@ pub async fn store(
     is_backfill: bool,
     policy: Option<&str>,
 ) -> Result<PushOutcome, PushError> {
-    let limits = context.limits()(tenant);
-    let named =
-        policy.filter(|_| signal == Signal::Line).and_then(|name| IngestionPolicies::named(name, &limits));
-    let policies = named.map_or_else(|| super::lines::mapped_policies(signal, &limits), Ok)?;
-    let rules = match &context.services().tenant_rules {
-        Some(rules) => rules.get(tenant, signal, &limits).await.map_err(HttpError::from)?,
-        None => None,
-    };
-    let push = Arc::new(Push {
-        format,
-        body: body.bytes,
-        tenant: tenant.clone(),
-        limits: context.admission().sender_clock.correct(limits),
-        policies,
-        rules,
-        received_ns: context.clock().now_ns(),
-        is_backfill,
-    });
+    let push = Push::new(context, signal, tenant, format, policy).await?;
+    let push = Push { input_bytes: body.bytes.len(), body: body.bytes, is_backfill, ..push };
+    store_push(context, signal, push, body.lease).await
+}
+
+/// Like [`store`], for a prepared push.
+pub async fn store_push(
+    context: &Context,
+    signal: Signal,
+    push: Push,
+    lease: BodyLease,
+) -> Result<PushOutcome, PushError> {
+    let push = Arc::new(push);
     match signal {
-        Signal::Line => store_rows::<AdmittedLines>(context, push, body.lease).await,
-        Signal::Sample => store_rows::<DecodedSamples>(context, push, body.lease).await,
-        Signal::Span => store_rows::<AdmittedSpans>(context, push, body.lease).await,
+        Signal::Line => store_rows::<AdmittedLines>(context, push, lease).await,
+        Signal::Sample => store_rows::<DecodedSamples>(context, push, lease).await,
+        Signal::Span => store_rows::<AdmittedSpans>(context, push, lease).await,
     }
 }
 
@@ -178,7 +214,7 @@ pub async fn decode<R: AdmittedRows>(
     mut lease: BodyLease,
 ) -> Result<(DecodedPush<R>, BodyLease), PushError> {
     let row_rules = push.rules.as_ref().filter(|rules| rules.set().reads_rows(R::SIGNAL));
-    if push.body.len() <= INLINE_BYTES_MAX && row_rules.is_none() {
+    if push.input_bytes <= INLINE_BYTES_MAX && row_rules.is_none() {
         return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
     let (context_of_task, push) = (context.clone(), push.clone());
@@ -260,7 +296,8 @@ async fn append_within_rate<R: AdmittedRows>(
         if !refused.is_empty() {
             // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
             let others = batch.without_streams(&refused);
-            if !others.is_empty() {
+            // Lines that get their times from the server would be stored twice if another node took the retry.
+            if !others.is_empty() && !matches!(push.decoder, Some(Decoder::Lines(_))) {
                 context.stores()[signal].append.append(others).await.map_err(HttpError::from)?;
             }
             return Err(rows.above_rate(context, push));

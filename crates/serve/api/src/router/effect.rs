@@ -9,6 +9,8 @@ use quota::{Action, ObjectKind};
 pub enum Effect {
     /// Changes nothing.
     Reads,
+    /// Pushes rows, which admission limits, or answers the handshake that precedes such a push.
+    Pushes,
     /// Creates or changes objects of a tenant, within the limits of their kind.
     Stores(ObjectKind),
     /// Deletes or ends such objects.
@@ -27,6 +29,7 @@ impl Effect {
     pub fn permission(self) -> Permission {
         match self {
             Self::Reads | Self::ManagesSessions => Permission::Read,
+            Self::Pushes => Permission::Push,
             Self::Tries(permission) | Self::Operates(permission) => permission,
             Self::Stores(kind) | Self::Removes(kind) => match kind {
                 ObjectKind::RuleGroup | ObjectKind::RuleAlert | ObjectKind::AlertmanagerConfig => {
@@ -59,7 +62,7 @@ impl Effect {
     /// The limits on size and rate that apply to a request.
     pub fn limits(self) -> Option<(ObjectKind, Action)> {
         match self {
-            Self::Reads | Self::Operates(_) | Self::ManagesSessions => None,
+            Self::Reads | Self::Pushes | Self::Operates(_) | Self::ManagesSessions => None,
             Self::Stores(kind) => Some((kind, Action::Store)),
             Self::Removes(kind) => Some((kind, Action::Remove)),
             Self::Tries(_) => Some((ObjectKind::Preview, Action::Store)),

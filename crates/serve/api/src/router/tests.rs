@@ -24,6 +24,9 @@ const READ_BY_POST: [&str; 4] = ["/api/v1/read", "/noise/replay", "/mcp", "/tool
 /// Ends of the paths at which a tenant acts on its stores. They store no object. All others that operate are for administrators.
 const OPERATED_BY_TENANTS: [&str; 2] = ["/flush/tenant", "/admin/tsdb/snapshot"];
 
+/// Starts of the paths that push rows.
+const PUSHED_BELOW: [&str; 4] = ["/elasticsearch", "/jsonline", "/services/collector", "/influx"];
+
 fn context(limits: Limits) -> Context {
     let quotas = Quotas::new(limits.fixed(), u64::MAX, Clock::manual(0), Default::default());
     let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::inline());
@@ -77,6 +80,8 @@ fn no_endpoint_changes_something_without_a_declared_limit() {
         let is_among = |paths: &[&str]| paths.iter().any(|path| row.path.ends_with(path));
         let is_declared = match row.effect {
             Reads => row.has_get_handler || is_among(&READ_BY_POST),
+            // Admission has the limits of rows.
+            Effect::Pushes => PUSHED_BELOW.iter().any(|start| row.path.starts_with(start)),
             Operates(permission) => permission == Permission::Admin || is_among(&OPERATED_BY_TENANTS),
             Effect::ManagesSessions => sign_in::endpoints().rows().iter().any(|own| own.path == row.path),
             Stores(_) | Removes(_) | Tries(_) => row.method != Method::GET,
@@ -84,7 +89,10 @@ fn no_endpoint_changes_something_without_a_declared_limit() {
         assert!(is_declared, "{row:?} must declare the kind of objects that it stores or removes");
         let is_data = matches!(
             row.effect,
-            Reads | Tries(Permission::Read) | Stores(Alert | Agent | TargetReport | Deployment)
+            Reads
+                | Effect::Pushes
+                | Tries(Permission::Read)
+                | Stores(Alert | Agent | TargetReport | Deployment)
         );
         assert_eq!(
             row.effect.audit_kind().is_none(),

@@ -462,17 +462,20 @@ pub fn tenants_text(tenants: &[Tenant]) -> String {
     format!("the tenant{} {}", if names.len() > 1 { "s" } else { "" }, names.join(", "))
 }
 
-/// User name and secret in the header `Authorization`. The user name is empty with `Bearer`.
+/// User name and secret in the header `Authorization`. The user name is empty if the header has only a secret.
 pub fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
     let (scheme, value) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
     let value = value.trim();
-    if scheme.eq_ignore_ascii_case("bearer") {
-        return Some((String::new(), value.to_owned()));
+    let pair = |text: &str| text.split_once(':').map(|(user, secret)| (user.to_owned(), secret.to_owned()));
+    let decoded_pair = || pair(&String::from_utf8(BASE64_STANDARD.decode(value).ok()?).ok()?);
+    let alone = || (String::new(), value.to_owned());
+    match scheme.to_ascii_lowercase().as_str() {
+        "bearer" => Some(alone()),
+        "basic" => decoded_pair(),
+        // The schemes of InfluxDB and Splunk.
+        "token" | "splunk" => Some(pair(value).unwrap_or_else(alone)),
+        // Clients of Elasticsearch encode an id and a key, or pass on a text that they take to be encoded.
+        "apikey" => Some(decoded_pair().unwrap_or_else(alone)),
+        _ => None,
     }
-    if !scheme.eq_ignore_ascii_case("basic") {
-        return None;
-    }
-    let decoded = String::from_utf8(BASE64_STANDARD.decode(value).ok()?).ok()?;
-    let (user, password) = decoded.split_once(':')?;
-    Some((user.to_owned(), password.to_owned()))
 }

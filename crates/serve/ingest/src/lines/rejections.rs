@@ -4,10 +4,13 @@ use base::metrics::{Metric, Registry};
 use http::StatusCode;
 use model::Tenant;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// Reason why a line was not stored. Each is a value of the label `reason` in metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LineRejectReason {
+    /// An item of a push of JSON documents cannot be decoded.
+    InvalidDocument,
     /// The stream has no labels.
     MissingLabels,
     /// The stream has more than `max_label_names_per_series` labels.
@@ -50,6 +53,7 @@ impl LineRejectReason {
     /// Value of the label `reason`.
     pub fn as_str(self) -> &'static str {
         match self {
+            Self::InvalidDocument => "invalid_document",
             Self::MissingLabels => "missing_labels",
             Self::MaxLabelNames => "max_label_names_per_series",
             Self::LabelNameTooLong => "label_name_too_long",
@@ -74,6 +78,9 @@ impl LineRejectReason {
 
 /// Reason and error text of a rejected line or stream.
 pub type LineRejection = (LineRejectReason, String);
+
+/// Receives the positions of rejected lines in their stream, with status and text.
+pub type RejectionListener<'a> = &'a mut dyn FnMut(Range<usize>, StatusCode, &str);
 
 /// A number of lines and their size.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

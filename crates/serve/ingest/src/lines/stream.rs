@@ -3,7 +3,9 @@
 use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
 use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, write_canonical};
-use crate::lines::rejections::{LineRejectReason, LineRejection, LineRejections, LineTotals};
+use crate::lines::rejections::{
+    LineRejectReason, LineRejection, LineRejections, LineTotals, RejectionListener,
+};
 use crate::lines::stream_cache::{CachedStream, StreamCache, StreamLookup};
 use crate::lines::{AdmissionContext, AdmittedLines, PushTotals};
 use http::StatusCode;
@@ -112,6 +114,7 @@ impl<'a> StreamAdmission<'a> {
         stream: &PushStream<'_>,
         lookup: Option<&StreamLookup<'_>>,
         batch: &mut BatchBuilder,
+        on_rejected: RejectionListener<'_>,
     ) -> base::Result<()> {
         if stream.entry_count() == 0 {
             return Ok(());
@@ -130,15 +133,18 @@ impl<'a> StreamAdmission<'a> {
         match (checked, self.blocked(policy)) {
             (Err((reason, text)), _) => {
                 let rejected = self.count_rejected_stream(push, stream);
+                on_rejected(0..stream.entry_count(), StatusCode::BAD_REQUEST, &text);
                 self.rejections.add(reason, rejected, text);
             }
             (Ok(_), Some((reason, text))) => {
                 let rejected = self.count_rejected_stream(push, stream);
                 let status = StatusCode::from_u16(self.limits.block_ingestion_status_code);
-                self.rejections.block(reason, rejected, status.unwrap_or(StatusCode::FORBIDDEN), text);
+                let status = status.unwrap_or(StatusCode::FORBIDDEN);
+                on_rejected(0..stream.entry_count(), status, &text);
+                self.rejections.block(reason, rejected, status, text);
             }
             (Ok(checked), None) => {
-                self.lines(push, stream, &checked, batch)?;
+                self.lines(push, stream, &checked, batch, on_rejected)?;
                 batch.end_stream_with_fingerprint(checked.labels(), checked.fingerprint());
             }
         }
@@ -207,13 +213,14 @@ impl<'a> StreamAdmission<'a> {
         stream: &PushStream<'_>,
         checked: &CachedStream,
         batch: &mut BatchBuilder,
+        on_rejected: RejectionListener<'_>,
     ) -> base::Result<()> {
         let (labels, label_level) = (checked.labels(), checked.level());
         let mut timestamps = self.limits.increment_duplicate_timestamp.then(TimestampIncrementer::default);
         let mut shared_bytes = SharedBytes::default();
         let mut shared: &[MetadataPair<'_>] = &[];
         self.shared.fill(&[])?;
-        for entry in push.entries(stream) {
+        for (at, entry) in push.entries(stream).enumerate() {
             let size = LineSize {
                 text: entry.line.len() as u64,
                 metadata: counted_bytes(entry.metadata) + shared_bytes.get(entry.shared_metadata),
@@ -225,6 +232,7 @@ impl<'a> StreamAdmission<'a> {
                 if reason == LineRejectReason::TooNew {
                     self.rejections.future_ns = Some(entry.ts_ns);
                 }
+                on_rejected(at..at + 1, StatusCode::BAD_REQUEST, &text);
                 self.rejections.add(reason, LineTotals { lines: 1, bytes: size.text + size.metadata }, text);
                 continue;
             }

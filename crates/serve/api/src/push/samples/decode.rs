@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::push::body::BodyLease;
 use crate::push::store::Push;
+use crate::push::upload::Decoder;
 use crate::push::{MessageFormat, PushError};
 use ingest::samples::{AdmittedSamples, SampleAdmission};
 use model::{LabelsRef, Limits};
@@ -43,6 +44,13 @@ pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<D
     }
     if config.ha_tracker.enable_ha_tracker {
         admission = admission.with_ha_tracker(&state.ha_tracker);
+    }
+    if let Some(Decoder::Samples(decode)) = &push.decoder {
+        decode(&mut admission)?;
+        return Ok(DecodedSamples {
+            admitted: admission.finish(),
+            untranslatable: RejectedPoints::default(),
+        });
     }
     // Samples are small, so a request may have no more bytes after decompression than before.
     let bytes_max = config.max_recv_msg_size.0.min(config.max_decompressed_size.0);
