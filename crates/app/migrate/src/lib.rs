@@ -18,6 +18,7 @@
 //! | `runtime_file` | limits of single tenants |
 //! | `product` | tables of Loki, Mimir, Tempo, Prometheus and Alertmanager |
 //! | `storage` | ways in which files name an object store |
+//! | `source_stores` | the stores of Loki and Tempo, for imports |
 //! | `scraping` | sections that are those of Prometheus |
 //! | `limits` | checks of limits |
 //! | `web_config` | the file of `--web.config.file` |
@@ -46,6 +47,7 @@ mod scraping;
 mod server;
 #[cfg(test)]
 mod server_mutations;
+pub mod source_stores;
 mod spelling;
 mod storage;
 mod tree;

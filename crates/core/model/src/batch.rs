@@ -35,6 +35,8 @@ pub struct Batch {
     /// Not encoded: it only matters for admission.
     is_backfill: bool,
     /// Not encoded, either.
+    is_import: bool,
+    /// Not encoded, either.
     leaders: u64,
     row_count: u64,
     /// The whole batch, header included.
@@ -77,6 +79,7 @@ impl Batch {
             signal,
             received_ns,
             is_backfill,
+            is_import: false,
             leaders,
             row_count,
             bytes,
@@ -117,6 +120,17 @@ impl Batch {
     #[must_use]
     pub fn into_backfill(self) -> Self {
         Self { is_backfill: true, ..self }
+    }
+
+    /// Whether the rows come from the storage of another system. Their streams do not become active, and tails do not show them.
+    pub fn is_import(&self) -> bool {
+        self.is_import
+    }
+
+    /// Marks the rows as imported, which includes [`Batch::into_backfill`].
+    #[must_use]
+    pub fn into_import(self) -> Self {
+        Self { is_backfill: true, is_import: true, ..self }
     }
 
     /// Number of nodes over which the streams of the tenant are spread. Each of them has to keep its part of the tenant's limits.

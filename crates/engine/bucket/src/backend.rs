@@ -49,8 +49,8 @@ pub enum Conflicts {
 /// Opens a kind of storage if the configuration names a bucket of it.
 type Open = fn(&Config) -> Result<Option<Backend>>;
 
-/// All kinds of storage. The first that the configuration names is used; there is always a local directory.
-const STORES: &[Open] = &[s3::open, azure::open, gcs::open, directory::open];
+/// All kinds of object stores. The first that the configuration names is used, otherwise a local directory.
+const STORES: &[Open] = &[s3::open, azure::open, gcs::open];
 
 /// Opens the storage that `config` names. Sends no request.
 ///
@@ -59,7 +59,14 @@ const STORES: &[Open] = &[s3::open, azure::open, gcs::open, directory::open];
 /// directory cannot be created.
 pub fn open(config: &Config) -> Result<Backend> {
     let found = STORES.iter().find_map(|open| open(config).transpose());
-    found.unwrap_or_else(|| Err(Error::bug("there is no local directory")))
+    found.unwrap_or_else(|| directory::open_at(&config.block_directory()))
+}
+
+/// Like [`open`], but the local directory is `chunks_directory`, and is not created.
+pub fn open_existing(config: &Config) -> Result<Backend> {
+    let found = STORES.iter().find_map(|open| open(config).transpose());
+    let path = std::path::Path::new(&config.common.storage.filesystem.chunks_directory);
+    found.unwrap_or_else(|| directory::open_existing(path))
 }
 
 /// An empty backend in memory, for tests. It counts as remote, so that tests take the same path as S3.

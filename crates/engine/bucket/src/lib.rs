@@ -29,6 +29,7 @@ mod metrics;
 mod outage;
 mod peer_caches;
 pub mod ranges;
+mod read_only;
 mod repairs;
 mod request;
 mod temporary_files;
@@ -41,6 +42,7 @@ pub use documents::{Document, Documents};
 pub use fault_injection::Connection;
 pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
+pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
 pub use write_failures::WriteFailure;
 

@@ -18,6 +18,10 @@ use model::{Batch, IngestionPolicies, IngestionPolicy, Limits, RejectReason, Rej
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
+/// Age at arrival up to which a replayed row makes its stream active. The write-ahead log does not mark imported batches, and their
+/// streams must not use up the limit after a restart.
+const REPLAYED_AGE_MAX_NS: i64 = base::unit::HOUR_NS;
+
 /// Active streams of a tenant.
 #[derive(Debug, Default)]
 pub struct Admission {
@@ -164,6 +168,10 @@ impl Admission {
         now_ns: i64,
     ) -> AdmissionResult {
         let (mut admitted, streams) = (AdmissionResult::default(), batch.streams().enumerate());
+        // A year of history has far more streams than are ever active together, and must not lock out the live ones.
+        if batch.is_import() {
+            return admitted;
+        }
         if !policies.any(|own| own.limits_streams()) {
             self.admit_streams(batch, streams, (limits, &IngestionPolicy::default()), now_ns, &mut admitted);
             return admitted;
@@ -225,7 +233,9 @@ impl Admission {
     pub fn register(&self, batch: &Batch, policies: &IngestionPolicies) -> u64 {
         let mut groups = self.groups.lock();
         let mut created = 0;
-        for stream in batch.streams() {
+        let recent_ns = batch.received_ns().saturating_sub(REPLAYED_AGE_MAX_NS);
+        for stream in batch.streams().filter(|stream| stream.row_headers().any(|row| row.ts_ns >= recent_ns))
+        {
             let ActiveStreams { streams, shares, .. } =
                 group_of(&mut groups, policies.of_stream(stream.labels));
             let last_ns = batch.received_ns();

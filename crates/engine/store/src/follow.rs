@@ -55,8 +55,11 @@ impl Followers {
         Box::pin(FollowStream { queue, missed })
     }
 
-    /// Sends `batch` to the followers of its tenant.
+    /// Sends `batch` to the followers of its tenant, unless it is imported.
     pub fn publish(&self, batch: &Batch) {
+        if batch.is_import() {
+            return;
+        }
         let followers = self.followers.read();
         let mut has_closed = false;
         for follower in followers.iter().filter(|follower| follower.tenant == *batch.tenant()) {

@@ -122,6 +122,10 @@ struct ObservedAppend {
 
 impl Append for ObservedAppend {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
+        // Imports would fill the queue, and push out the recent lines of which patterns are made.
+        if batch.is_import() {
+            return self.append.append(batch);
+        }
         Box::pin(async move {
             let ack = self.append.append(batch.clone()).await?;
             let rejected: Vec<_> = ack.rejected.iter().map(|rejected| rejected.stream).collect();

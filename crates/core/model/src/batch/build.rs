@@ -183,6 +183,7 @@ impl BatchBuilder {
             signal: self.signal,
             received_ns: self.received_ns,
             is_backfill: false,
+            is_import: false,
             leaders: 1,
             row_count: self.row_count,
             bytes: buffer_pool::into_bytes(self.bytes),

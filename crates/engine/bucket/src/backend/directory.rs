@@ -2,22 +2,23 @@
 
 use super::{Backend, Conflicts};
 use base::{Error, Result};
-use config::Config;
 use object_store::local::LocalFileSystem;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Opens the directory of blocks. There is always one.
-pub fn open(config: &Config) -> Result<Option<Backend>> {
-    open_at(&config.block_directory()).map(Some)
+fn failed(action: &str, path: &Path) -> Error {
+    Error::unavailable(format!("cannot {action} the bucket directory {}", path.display()))
 }
 
 /// Opens the directory `path`, and creates it if there is none.
 pub fn open_at(path: &Path) -> Result<Backend> {
-    let failed =
-        |action: &str| Error::unavailable(format!("cannot {action} the bucket directory {}", path.display()));
-    std::fs::create_dir_all(path).map_err(|e| failed("create").with_source(e))?;
-    let store = LocalFileSystem::new_with_prefix(path).map_err(|e| failed("open").with_source(e))?;
+    std::fs::create_dir_all(path).map_err(|e| failed("create", path).with_source(e))?;
+    open_existing(path)
+}
+
+/// Opens the directory `path`, which must exist.
+pub fn open_existing(path: &Path) -> Result<Backend> {
+    let store = LocalFileSystem::new_with_prefix(path).map_err(|e| failed("open", path).with_source(e))?;
     Ok(Backend {
         // The write-ahead log is truncated after a put, so the object must survive a power failure.
         store: Arc::new(store.with_fsync(true)),
