@@ -269,6 +269,8 @@ settings! {
     pub struct QueryRangeConfig {
         /// Round start and end of metric range queries to multiples of the step.
         align_queries_with_step: bool = true,
+        /// Keep results of parts of queries in memory, so that a repeated query does not compute them again.
+        cache_results: bool = true,
         /// Accepted for compatibility and without effect, as `limits_config.shard_aggregations`.
         shard_aggregations: String = String::new(),
     }

@@ -160,7 +160,8 @@ async fn count(
         Some(ResultKey::new(&selection, &state.blocks(&selection.tenant, selection.range)))
     };
     // No other query has the same hint, and its values must not outlive their query.
-    let known_key = if is_stored && !has_hint { key() } else { None };
+    let is_cacheable = engine.config.query_range.cache_results && is_stored && !has_hint;
+    let known_key = if is_cacheable { key() } else { None };
     if let Some(counted) = known_key.as_ref().and_then(|key| engine.result_cache.get(key)) {
         lease.grow(held_bytes(&counted))?;
         return Ok((counted, lease));
