@@ -17,5 +17,5 @@ libfuzzer_sys::fuzz_target!(|pages: &[u8]| {
     file.resize(PAGE_BYTES, 0);
     file.extend_from_slice(pages);
     file.resize(file.len().next_multiple_of(PAGE_BYTES), 0);
-    agent::import::bolt::pairs(&file);
+    wire::bolt::pairs(&file);
 });

@@ -1,7 +1,5 @@
 //! Positions of other agents, which are taken over at the first start. Promtail's file is also kept up to date for a way back.
 
-pub mod bolt;
-
 use crate::source::file::{FilePosition, OldPositions};
 use base::{Error, Result};
 use config::yaml;
@@ -11,6 +9,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use wire::bolt;
 use wire::otlp::value::from_base64;
 
 /// Name of Alloy's files with positions. Each component has one in a folder of its own.

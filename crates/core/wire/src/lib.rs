@@ -7,6 +7,7 @@
 #![deny(missing_docs)]
 
 pub mod agents;
+pub mod bolt;
 pub mod decode_budget;
 pub mod decompress;
 pub mod error;

@@ -1,4 +1,4 @@
-//! Reads files of bbolt, the database in which the OpenTelemetry Collector keeps positions.
+//! Reads files of bbolt, the database in which the OpenTelemetry Collector keeps positions and Loki keeps delete requests.
 //!
 //! A file is an array of pages. The first two tell where the tree of buckets begins; the newer valid one counts. Pages of a tree have branches
 //! with the numbers of others, or leaves with keys and values. The value of a bucket is the place of its own tree.
