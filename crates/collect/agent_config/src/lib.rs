@@ -13,6 +13,7 @@ mod processors;
 mod reference;
 mod sources;
 mod stages;
+mod statsd;
 mod typed_sources;
 
 pub use clients::*;
@@ -27,6 +28,7 @@ pub use processors::*;
 pub use reference::reference_page;
 pub use sources::*;
 pub use stages::*;
+pub use statsd::StatsdConfig;
 pub use typed_sources::SourceConfig;
 
 use base::setting::{Setting, settings};
@@ -73,6 +75,10 @@ settings! {
         probes: ProbesConfig,
         /// Additional probes, with the keys of `probes`.
         probes_jobs: Vec<ProbesConfig> = Vec::new(),
+        /// Listeners for StatsD and DogStatsD.
+        statsd: StatsdConfig,
+        /// Additional listeners, with the keys of `statsd`.
+        statsd_jobs: Vec<StatsdConfig> = Vec::new(),
         /// Programs whose metrics are scraped, with the keys of Prometheus.
         prometheus: MetricSourcesConfig,
         /// Objects of the Prometheus operator that say what is scraped.
@@ -259,6 +265,7 @@ pub const ITEMS: &[(&str, &[Setting])] = &[
     ("container_groups", ContainerGroupConfig::SETTINGS),
     ("host_metrics_jobs", HostMetricsConfig::SETTINGS),
     ("container_metrics_jobs", ContainerMetricsConfig::SETTINGS),
+    ("statsd_jobs", StatsdConfig::SETTINGS),
     ("probes_jobs", ProbesConfig::SETTINGS),
     ("probes.targets", ProbeTargetConfig::SETTINGS),
     ("probes.modules", ProbeModuleConfig::SETTINGS),
