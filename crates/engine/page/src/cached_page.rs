@@ -20,6 +20,7 @@ pub struct CachedPage {
     parts: Mutex<Vec<Part>>,
     values: Mutex<HashMap<CacheKey, CachedValue>>,
     held_bytes: AtomicU64,
+    skips_specific: bool,
 }
 
 /// A decoded value and its size in memory.
@@ -100,6 +101,11 @@ impl<T: HeapSize> HeapSize for Option<T> {
 }
 
 impl CachedPage {
+    /// An empty entry. Values that depend on the time range or the filters of a request are kept only if it `caches_results`.
+    pub fn new(caches_results: bool) -> Self {
+        Self { skips_specific: !caches_results, ..Self::default() }
+    }
+
     /// Parts of `ranges` of the body that are not cached.
     pub fn missing(&self, ranges: &[Range<u64>]) -> Vec<Range<u64>> {
         let parts = self.parts.lock();
@@ -138,6 +144,9 @@ impl CachedPage {
     pub fn insert<T: Any + Send + Sync + HeapSize>(&self, key: CacheKey, value: T) -> Arc<T> {
         let bytes = (value.heap_bytes() + size_of::<T>()) as u64;
         let value = Arc::new(value);
+        if self.skips_specific && key.is_specific() {
+            return value;
+        }
         let mut values = self.values.lock();
         if key.is_specific() && values.keys().filter(|key| key.is_specific()).count() >= SPECIFIC_ENTRIES_MAX
         {

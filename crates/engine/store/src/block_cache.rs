@@ -42,6 +42,8 @@ pub struct BlockCache {
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
     /// Directories, segments and label summaries of key indexes.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
+    /// Whether pages keep the outcomes of filters, too.
+    caches_results: bool,
     metrics: PageCacheMetrics,
 }
 
@@ -57,7 +59,7 @@ type PageKey = (Arc<str>, u32);
 
 /// Cached page. It grows while queries read more of its sections, so its weight at the last insertion is
 /// stored as well.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct WeighedPage {
     /// Sections that were read so far, as stored and decoded.
     pub page: Arc<CachedPage>,
@@ -138,19 +140,28 @@ where
 
 impl BlockCache {
     /// Creates a cache over `bucket` with the sizes in `memory`.
-    pub fn new(bucket: Bucket, memory: &MemoryPlan, registry: &Registry) -> Self {
+    pub fn new(bucket: Bucket, memory: &MemoryPlan, caches_results: bool, registry: &Registry) -> Self {
         let blocks = undivided_cache(memory.table_cache_bytes);
         let key_bytes = memory.filter_cache_bytes / KEY_SHARE;
         let keys = Arc::new(undivided_cache(key_bytes));
         let filters = undivided_cache(memory.filter_cache_bytes - key_bytes);
         let pages = page_cache(memory.page_cache_bytes);
         let (blocks, filters, pages) = (Arc::new(blocks), Arc::new(filters), Arc::new(pages));
-        Self { bucket, blocks, filters, pages, keys, metrics: PageCacheMetrics::new(registry) }
+        Self {
+            bucket,
+            blocks,
+            filters,
+            pages,
+            keys,
+            caches_results,
+            metrics: PageCacheMetrics::new(registry),
+        }
     }
 
     /// Cached page number `position` of `block`. Empty if the page was not read before.
     pub fn cached_page(&self, block: &Block, position: u32) -> WeighedPage {
-        self.pages.get(&(block.name().clone(), position)).unwrap_or_default()
+        let empty = || WeighedPage { page: Arc::new(CachedPage::new(self.caches_results)), weight: 0 };
+        self.pages.get(&(block.name().clone(), position)).unwrap_or_else(empty)
     }
 
     /// Puts a page back that [`BlockCache::cached_page`] returned, if it has grown.

@@ -73,7 +73,8 @@ impl SharedResources {
     ) -> Self {
         let memory = config.memory_plan();
         let head_budget = HeadBudget::new(memory.head_bytes);
-        let block_cache = BlockCache::new(bucket.clone(), &memory, &registry);
+        let block_cache =
+            BlockCache::new(bucket.clone(), &memory, config.query_range.cache_results, &registry);
         let result_cache = ResultCache::new(memory.result_cache_bytes, &registry);
         let flush_permits = Arc::new(Semaphore::new(FLUSH_PERMITS));
         let compaction_memory = ByteBudget::new("compaction", COMPACTION_MEMORY_BYTES);

@@ -126,3 +126,10 @@ fn flags_of_promtail_are_translated() {
         ["agent", "--set=server.http_listen_port=9081", "--server=http://a", "--stdin", "--dry-run", "x.log"]
     );
 }
+
+#[test]
+fn flags_turn_the_result_cache_off() {
+    for flag in ["-querier.cache-results=false", "-query-frontend.cache-results=false"] {
+        assert_eq!(translated(&[flag]), ["--loki-flag=query_range.cache_results=false"]);
+    }
+}

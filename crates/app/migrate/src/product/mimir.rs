@@ -95,6 +95,7 @@ pub const KEYS: &Table<'_> = &[
     ("ingester", NOT_NEEDED),
     ("ingester_client", NOT_NEEDED),
     ("store_gateway", NOT_NEEDED),
+    ("frontend.cache_results", used_as("query_range.cache_results")),
     ("frontend", NOT_NEEDED),
     ("frontend_worker", NOT_NEEDED),
     ("query_scheduler", NOT_NEEDED),

@@ -218,3 +218,13 @@ fn limits_of_tempos_tenants_lose_their_groups() {
     });
     assert_eq!(translate_limits(&limits).file, expected);
 }
+
+#[test]
+fn the_result_cache_can_be_turned_off() {
+    for file in [
+        "{schema_config: {}, query_range: {cache_results: false}}",
+        "{blocks_storage: {}, frontend: {cache_results: false}}",
+    ] {
+        assert_eq!(translated(file)["query_range"]["cache_results"], false, "{file}");
+    }
+}

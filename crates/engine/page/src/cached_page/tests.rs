@@ -32,6 +32,19 @@ fn few_subsets_of_rows_are_cached() {
     assert_eq!(page.held_bytes() - before, (full - before) / 8);
 }
 
+#[test]
+fn columns_are_cached_even_if_results_are_not() {
+    let fields = FieldProjection::new(model::fields::LineFormat::Json, Vec::new());
+    let (column, result) = (CacheKey::Fields(fields.clone()), CacheKey::FieldsOfRows(fields, 1));
+    for caches_results in [true, false] {
+        let page = CachedPage::new(caches_results);
+        page.insert(column.clone(), vec![1u32]);
+        assert_eq!(*page.insert(result.clone(), vec![2u32]), [2]);
+        assert!(page.get::<Vec<u32>>(&column).is_some());
+        assert_eq!(page.get::<Vec<u32>>(&result).is_some(), caches_results);
+    }
+}
+
 proptest! {
     /// Compares with a flag for each byte.
     #[test]
