@@ -17,7 +17,7 @@ use model::{Ack, Batch, BoxFuture, Limits, Signal};
 use std::sync::Arc;
 use wire::port::PushOutcome;
 
-static SAMPLES_RECEIVED: Metric = Metric::counter(
+pub(super) static SAMPLES_RECEIVED: Metric = Metric::counter(
     "cortex_distributor_received_samples_total",
     "Samples and native histograms in requests, before any check.",
     &["user"],

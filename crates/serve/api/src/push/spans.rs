@@ -83,7 +83,9 @@ impl AdmittedRows for AdmittedSpans {
 
     async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let Self { batch, mut rejected, .. } = self;
-        count_in_metrics(context, &batch, ack).await?;
+        if !push.is_import {
+            count_in_metrics(context, &batch, ack).await?;
+        }
         let mut stored = batch.row_count();
         for (stream, reason) in ack.rejected_streams(&batch) {
             let (reason, limit) = match reason {

@@ -49,6 +49,8 @@ pub struct Push {
     pub received_ns: i64,
     /// Whether the rows were written long ago and are loaded now. They can then have any age and rate.
     pub is_backfill: bool,
+    /// Whether the rows come from the storage of another system.
+    pub is_import: bool,
 }
 
 impl Push {
@@ -83,6 +85,7 @@ impl Push {
             rules,
             received_ns: context.clock().now_ns(),
             is_backfill: false,
+            is_import: false,
         })
     }
 }
@@ -304,6 +307,7 @@ async fn append_within_rate<R: AdmittedRows>(
         }
     }
     let batch = if push.is_backfill { batch.into_backfill() } else { batch };
+    let batch = if push.is_import { batch.into_import() } else { batch };
     let ack = context.stores()[signal].append.append(batch).await.map_err(HttpError::from)?;
     rows.finish(context, push, &ack).await
 }
