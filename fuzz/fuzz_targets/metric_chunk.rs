@@ -5,7 +5,7 @@ use wire::prometheus::chunk::{ChunkSamples, FLOATS, decode, encode_floats};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Some((encoding, data)) = bytes.split_first() else { return };
-    if let Ok(ChunkSamples::Floats(floats)) = decode(encoding % 4, data)
+    if let Ok(ChunkSamples::Floats(floats)) = decode(encoding % 7, data)
         && floats.len() < 1000
         && floats.is_sorted_by_key(|(ts_ms, _)| *ts_ms)
     {

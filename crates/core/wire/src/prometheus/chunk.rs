@@ -3,7 +3,9 @@
 
 mod bits;
 mod histogram;
+mod start_time;
 mod xor;
+mod xor2;
 
 use crate::error::WireError;
 use model::sample::Histogram;
@@ -16,6 +18,12 @@ pub const FLOATS: u8 = 1;
 const HISTOGRAMS: u8 = 2;
 /// Number of the encoding of native histograms with float counts.
 const FLOAT_HISTOGRAMS: u8 = 3;
+/// Number of the XOR2 encoding of floats, which may have start timestamps.
+const FLOATS_XOR2: u8 = 4;
+/// Number of the encoding of native histograms with integer counts and start timestamps.
+const HISTOGRAMS_WITH_START: u8 = 5;
+/// Number of the encoding of native histograms with float counts and start timestamps.
+const FLOAT_HISTOGRAMS_WITH_START: u8 = 6;
 
 /// Most samples that Prometheus puts into a chunk; readers expect chunks of this size.
 pub const SAMPLES_PER_CHUNK: usize = 120;
@@ -37,14 +45,17 @@ pub enum ChunkSamples {
 /// Decodes a chunk.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] for damaged bytes and for encodings that only experimental versions write.
+/// [`base::ErrorKind::Invalid`] for damaged bytes and for unknown encodings.
 pub fn decode(encoding: u8, data: &[u8]) -> Result<ChunkSamples, WireError> {
     match encoding {
         FLOATS => xor::decode(data).map(ChunkSamples::Floats),
-        HISTOGRAMS => histogram::decode(data, true).map(ChunkSamples::Histograms),
-        FLOAT_HISTOGRAMS => histogram::decode(data, false).map(ChunkSamples::Histograms),
+        HISTOGRAMS => histogram::decode(data, true, false).map(ChunkSamples::Histograms),
+        FLOAT_HISTOGRAMS => histogram::decode(data, false, false).map(ChunkSamples::Histograms),
+        FLOATS_XOR2 => xor2::decode(data).map(ChunkSamples::Floats),
+        HISTOGRAMS_WITH_START => histogram::decode(data, true, true).map(ChunkSamples::Histograms),
+        FLOAT_HISTOGRAMS_WITH_START => histogram::decode(data, false, true).map(ChunkSamples::Histograms),
         other => Err(WireError::invalid(format!(
-            "chunks of the encoding {other} cannot be read; 1 (floats), 2 and 3 (histograms) can"
+            "chunks of the encoding {other} cannot be read; 1 and 4 (floats) and 2, 3, 5 and 6 (histograms) can"
         ))),
     }
 }

@@ -60,13 +60,18 @@ impl<'a> BitReader<'a> {
         Err(WireError::invalid("a chunk has a number that is too long"))
     }
 
-    /// Length of the next number of variable length.
-    fn number_bits(&mut self) -> Result<u32, WireError> {
+    /// Counts the ones of a prefix, which ends with a zero or after `max` ones.
+    pub fn ones(&mut self, max: usize) -> Result<usize, WireError> {
         let mut ones = 0;
-        while ones < 8 && self.bit()? {
+        while ones < max && self.bit()? {
             ones += 1;
         }
-        Ok(NUMBER_BITS[ones])
+        Ok(ones)
+    }
+
+    /// Length of the next number of variable length.
+    fn number_bits(&mut self) -> Result<u32, WireError> {
+        Ok(NUMBER_BITS[self.ones(8)?])
     }
 
     /// A signed number of variable length.

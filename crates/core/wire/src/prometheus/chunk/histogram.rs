@@ -1,6 +1,7 @@
 //! Native histograms. All of a chunk have the same buckets.
 
 use super::bits::BitReader;
+use super::start_time;
 use super::xor::XorState;
 use crate::error::WireError;
 use crate::histogram::{SCHEMA_MAX, SCHEMA_MIN, reduce_resolution};
@@ -51,9 +52,18 @@ enum Counts {
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for damaged bytes.
-pub fn decode(data: &[u8], is_integer: bool) -> Result<Vec<(i64, Histogram)>, WireError> {
+pub fn decode(
+    data: &[u8],
+    is_integer: bool,
+    has_start_times: bool,
+) -> Result<Vec<(i64, Histogram)>, WireError> {
     let mut reader = BitReader::new(data);
-    let (total, flags) = (reader.bits(16)?, reader.bits(8)?);
+    let (reset, total, start_header) = if has_start_times {
+        (reader.bits(2)?, reader.bits(14)?, reader.bits(8)?)
+    } else {
+        let total = reader.bits(16)?;
+        (reader.bits(8)? >> 6, total, 0)
+    };
     if total == 0 {
         return Ok(Vec::new());
     }
@@ -78,7 +88,8 @@ pub fn decode(data: &[u8], is_integer: bool) -> Result<Vec<(i64, Histogram)>, Wi
                 counts.read_buckets(&mut reader)?;
             }
         }
-        let hint = match flags >> 6 {
+        start_time::skip(&mut reader, start_header, at)?;
+        let hint = match reset {
             0b11 => ResetHint::Gauge,
             // The header is about the first histogram and the chunk before. The others follow without a reset.
             _ if at > 0 => ResetHint::NotReset,

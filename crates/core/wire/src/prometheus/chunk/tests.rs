@@ -11,7 +11,7 @@ fn bytes_of_prometheus() {
     assert_eq!(data[12..14], [0x98, 0x75], "15000 as varint");
     assert_eq!(decode(FLOATS, &data).unwrap(), ChunkSamples::Floats(samples.to_vec()));
     assert!(decode(FLOATS, &data[..13]).is_err());
-    assert!(decode(4, &data).is_err());
+    assert!(decode(7, &data).is_err());
 }
 
 #[test]
@@ -98,7 +98,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_survived(encoding in 1u8..4, data in prop::collection::vec(any::<u8>(), 0..100)) {
+    fn any_bytes_are_survived(encoding in 1u8..7, data in prop::collection::vec(any::<u8>(), 0..100)) {
         let _ = decode(encoding, &data);
     }
 }

@@ -23,19 +23,26 @@ impl XorState {
 
     /// Reads the next value.
     pub fn read(&mut self, reader: &mut BitReader<'_>) -> Result<f64, WireError> {
-        if reader.bit()? {
-            if reader.bit()? {
-                self.leading = reader.bits(5)? as u32;
-                let length = match reader.bits(6)? as u32 {
-                    0 => 64,
-                    length => length,
-                };
-                let trailing = 64u32.checked_sub(self.leading + length);
-                self.trailing = trailing.ok_or_else(|| WireError::invalid("a chunk has an invalid value"))?;
-            }
-            let changed = reader.bits(64 - self.leading - self.trailing)?;
-            self.bits ^= changed << self.trailing;
+        if !reader.bit()? {
+            return Ok(f64::from_bits(self.bits));
         }
+        let has_window = reader.bit()?;
+        self.read_change(reader, has_window)
+    }
+
+    /// Reads the bits that changed. They follow their position and length if `has_window`, and reuse the last ones otherwise.
+    pub fn read_change(&mut self, reader: &mut BitReader<'_>, has_window: bool) -> Result<f64, WireError> {
+        if has_window {
+            self.leading = reader.bits(5)? as u32;
+            let length = match reader.bits(6)? as u32 {
+                0 => 64,
+                length => length,
+            };
+            let trailing = 64u32.checked_sub(self.leading + length);
+            self.trailing = trailing.ok_or_else(|| WireError::invalid("a chunk has an invalid value"))?;
+        }
+        let changed = reader.bits(64 - self.leading - self.trailing)?;
+        self.bits ^= changed << self.trailing;
         Ok(f64::from_bits(self.bits))
     }
 }
@@ -69,10 +76,7 @@ pub fn decode(data: &[u8]) -> Result<Vec<(i64, f64)>, WireError> {
 }
 
 fn time_change(reader: &mut BitReader<'_>) -> Result<i64, WireError> {
-    let mut ones = 0;
-    while ones < 4 && reader.bit()? {
-        ones += 1;
-    }
+    let ones = reader.ones(4)?;
     reader.signed(TIME_BITS[ones])
 }
 

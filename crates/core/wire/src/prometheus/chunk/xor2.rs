@@ -1,0 +1,66 @@
+//! Floats in the XOR2 encoding, where time and value share one prefix and stale markers have a code of their own.
+
+use super::bits::BitReader;
+use super::start_time;
+use super::xor::XorState;
+use crate::error::WireError;
+use model::sample::{STALE_BITS, is_stale};
+use model::varint::unzigzag;
+
+/// Decodes the samples of a chunk.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for damaged bytes.
+pub fn decode(data: &[u8]) -> Result<Vec<(i64, f64)>, WireError> {
+    let mut reader = BitReader::new(data);
+    let (count, start_header) = (reader.bits(16)?, reader.bits(8)?);
+    let mut samples = Vec::new();
+    // The state holds the last value that was not a stale marker.
+    let (mut ts_ms, mut delta, mut state) = (0i64, 0i64, XorState::default());
+    for at in 0..count {
+        let (change, value) = match at {
+            0 => {
+                ts_ms = unzigzag(reader.varint()?);
+                let value = reader.float()?;
+                if !is_stale(value) {
+                    state = XorState::new(value);
+                }
+                (0, value)
+            }
+            1 => (reader.varint()? as i64, read_value(&mut reader, &mut state)?),
+            _ => read_sample(&mut reader, &mut state)?,
+        };
+        delta = delta.wrapping_add(change);
+        ts_ms = ts_ms.wrapping_add(delta);
+        start_time::skip(&mut reader, start_header, at)?;
+        samples.push((ts_ms, value));
+    }
+    Ok(samples)
+}
+
+/// Reads the change of the interval between samples, and the value.
+fn read_sample(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<(i64, f64), WireError> {
+    let width: u32 = match reader.ones(5)? {
+        0 => return Ok((0, f64::from_bits(state.bits))),
+        1 => {
+            let has_window = reader.bit()?;
+            return Ok((0, state.read_change(reader, has_window)?));
+        }
+        2 => 13,
+        3 => 20,
+        4 => 64,
+        _ => return Ok((0, f64::from_bits(STALE_BITS))),
+    };
+    // This is two's complement, whereas `BitReader::signed` takes the lowest number for the highest.
+    let change = ((reader.bits(width)? << (64 - width)) as i64) >> (64 - width);
+    Ok((change, read_value(reader, state)?))
+}
+
+fn read_value(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<f64, WireError> {
+    match reader.ones(3)? {
+        0 => Ok(f64::from_bits(state.bits)),
+        1 => state.read_change(reader, false),
+        2 => state.read_change(reader, true),
+        _ => Ok(f64::from_bits(STALE_BITS)),
+    }
+}
