@@ -12,6 +12,7 @@
 //! | `ruler.rs` | sections about recording and alerting rules |
 //! | `alerting.rs` | receivers of alerts outside of this server |
 //! | `reports.rs` | dashboards that are sent by mail |
+//! | `export.rs` | the daily export of Parquet files |
 //! | `kafka.rs` | consumers and producers of Kafka |
 //! | `operator.rs` | scrape jobs from the objects of the Prometheus operator |
 //! | `scrape.rs` | scraping of targets, and servers that get all samples |
@@ -42,6 +43,7 @@ pub mod cloud;
 pub mod cluster;
 mod conversions;
 pub mod discovery;
+pub mod export;
 pub mod headers;
 pub mod kafka;
 pub mod keys;

@@ -3,6 +3,7 @@
 use crate::access::{HiddenFieldsConfig, LbacConfig, RoleBindingConfig};
 use crate::alerting::{AlertingConfig, AlertmanagerConfig};
 use crate::cluster::{MemberlistConfig, RingConfig};
+use crate::export::DailyExportConfig;
 use crate::kubernetes::KubernetesObjectsConfig;
 use crate::receivers::ReceiversConfig;
 use crate::reports::ReportsConfig;
@@ -344,6 +345,8 @@ settings! {
         /// Time between two saves of recorded reads and monthly usage to the bucket, at least `1s`. Other nodes see a read after this
         /// time, and a crash loses the reads of this time.
         usage_save_interval: Period = Period(10 * MINUTE_NS),
+        /// Daily export of all data as Parquet files.
+        daily_export: DailyExportConfig,
         /// Sign-in of people.
         sign_in: SignInConfig,
         /// Roles of the people who sign in. Each entry has a `role` and `groups` or `users`, and may have `tenants`, `folders`,

@@ -31,6 +31,7 @@ pub mod query_result;
 pub mod recent;
 pub mod reduction;
 pub mod row;
+mod row_shard;
 pub mod run_rows;
 pub mod run_stats;
 pub mod sample;
@@ -71,6 +72,7 @@ pub use recent::{
 };
 pub use reduction::{Reduction, TimeGrid};
 pub use row::{DETECTED_LEVEL, RowColumns, RowRef};
+pub use row_shard::RowShard;
 pub use run_rows::{NumberBodies, NumberTemplate, ReducedBodies, ReducedRows, RowsRef, RunRows};
 pub use sample::{FLOAT_BODY_BYTES, decode_float, float_body};
 pub use select::{

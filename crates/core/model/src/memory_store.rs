@@ -263,7 +263,11 @@ impl Follower {
 
 impl Select for MemoryStore {
     fn select(&self, selection: Selection) -> RunStream {
-        Box::pin(futures_util::stream::iter(self.runs(&selection).into_iter().map(Ok)))
+        let mut runs = self.runs(&selection);
+        if let Some(excluded) = crate::RowShard::excluded_rows(&selection) {
+            runs = runs.into_iter().filter_map(|run| run.without(std::slice::from_ref(&excluded))).collect();
+        }
+        Box::pin(futures_util::stream::iter(runs.into_iter().map(Ok)))
     }
 
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {

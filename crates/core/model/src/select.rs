@@ -8,6 +8,7 @@ use crate::filter::Predicate;
 use crate::matcher::Matcher;
 use crate::projection::Projection;
 use crate::reduction::Reduction;
+use crate::row_shard::RowShard;
 use crate::run_rows::RunRows;
 pub use crate::run_stats::RunStats;
 pub use crate::scan_stats::{ScanCounts, ScanStats};
@@ -248,6 +249,8 @@ pub struct Selection {
     /// At most this many rows are needed, nearest to the start of the read direction. A hint: the store may return more. Of
     /// rows with the time of the last one needed, it returns all, because it does not know which streams come first.
     pub row_limit: Option<usize>,
+    /// Restricts the selection to the rows of one shard. Requires complete rows, without a reduction or a row limit.
+    pub shard: Option<RowShard>,
     /// Memory that the selection may use.
     pub budget: ByteBudget,
     /// Counters of the work done, updated while the selection runs.
@@ -271,6 +274,7 @@ impl Selection {
             direction: Direction::Forward,
             limit_hint: None,
             row_limit: None,
+            shard: None,
             budget,
             stats: Arc::default(),
             completeness: Completeness::REQUIRED,

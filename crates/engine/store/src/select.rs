@@ -64,6 +64,11 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
     if let Err(error) = engine.check_ready() {
         return Box::pin(futures_util::stream::iter([Err(error)]));
     }
+    // Deletions apply before rows wait for the merge, so the rows of other shards take no memory there.
+    let deletions: Deletions = match model::RowShard::excluded_rows(&selection) {
+        Some(excluded) => deletions.iter().cloned().chain([excluded]).collect(),
+        None => deletions,
+    };
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
     let scan = ::task::spawn_job("scan", async move {
         let errors = sender.clone();

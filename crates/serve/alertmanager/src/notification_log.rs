@@ -355,6 +355,7 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
         fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
+        shard: None,
         budget: ByteBudget::new("notifications", READ_BYTES_MAX),
         stats: Arc::default(),
         completeness: model::Completeness::REQUIRED,

@@ -314,6 +314,7 @@ impl Engines {
                         fields: Vec::new(),
                         limit_hint: Some(1),
                         row_limit: Some(1),
+                        shard: None,
                         budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
                         stats: Arc::default(),
                         completeness: model::Completeness::REQUIRED,

@@ -74,6 +74,7 @@ pub fn noise<'a>(
             fields: Vec::new(),
             limit_hint: None,
             row_limit: None,
+            shard: None,
             budget: memory.clone(),
             stats: std::sync::Arc::default(),
             completeness: model::Completeness::REQUIRED,

@@ -448,6 +448,7 @@ impl CountMessage {
             direction,
             limit_hint: None,
             row_limit: None,
+            shard: None,
             budget,
             stats,
             completeness: Completeness::REQUIRED,

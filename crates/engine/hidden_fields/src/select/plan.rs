@@ -61,6 +61,7 @@ impl ReadPlan {
             limit_hint: wanted.limit_hint,
             // Other nodes get no hints, and would count rows that fail them.
             row_limit: wanted.row_limit.filter(|_| keeps_all_rows && !pushed.iter().any(Predicate::is_hint)),
+            shard: wanted.shard,
             predicates: pushed,
             budget: wanted.budget.clone(),
             stats: Arc::default(),

@@ -14,11 +14,13 @@ mod range_aggregation;
 mod request;
 mod result_stages;
 mod root;
+mod scan;
 mod split_pipeline;
 mod subquery;
 mod table;
 
 pub use request::{Cursor, InstantQuery, PartialResults, QueryOutcome, RangeQuery};
+pub use scan::LineScan;
 
 use super::parse;
 use super::plan::{MetricPlan, Node, Plan};

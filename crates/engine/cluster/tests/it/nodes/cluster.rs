@@ -230,6 +230,7 @@ pub fn selection(direction: Direction) -> Selection {
         fields: Vec::new(),
         limit_hint: None,
         row_limit: None,
+        shard: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
         completeness: model::Completeness::REQUIRED,

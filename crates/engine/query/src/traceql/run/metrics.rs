@@ -21,7 +21,9 @@ mod newer_versions;
 mod partial_series;
 mod span_aggregate;
 
+pub(super) use accumulate::version_prefilters;
 pub(crate) use span_aggregate::NIL;
+pub(super) use span_aggregate::{is_local_pipeline, local_condition, selects_only_prefiltered};
 
 use super::{TraceEngine, TraceQueryStats};
 use crate::shared::eval::operand_memory::operand_bytes;

@@ -20,6 +20,7 @@ fn selection() -> Selection {
         fields: Vec::new(),
         limit_hint: None,
         row_limit: Some(1),
+        shard: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
         completeness: model::Completeness::REQUIRED,

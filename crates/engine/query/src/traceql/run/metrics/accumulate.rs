@@ -292,7 +292,7 @@ impl SpanAccumulation<'_> {
 /// Returns prefilters for all versions of the spans in `range` that pass any of `prefilters`. They have the same predicates. A
 /// span may have been sent several times. Only its last version counts, and that may not pass. The versions have the same start
 /// and stream, so they are found by their time. The lease is on the memory of the times.
-async fn version_prefilters(
+pub(in crate::traceql::run) async fn version_prefilters(
     fetcher: &SpanFetcher<'_>,
     prefilters: Vec<Prefilter>,
     range: TimeRange,

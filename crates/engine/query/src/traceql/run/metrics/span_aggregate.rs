@@ -263,7 +263,7 @@ impl SpanAggregate {
 }
 
 /// Whether each single span decides if the pipeline selects it.
-pub(super) fn is_local_pipeline(pipeline: &Pipeline) -> bool {
+pub fn is_local_pipeline(pipeline: &Pipeline) -> bool {
     pipeline.stages.iter().all(|stage| match stage {
         Stage::Spansets(expr) => are_all_filters(expr, &is_span_local),
         Stage::By(expr) => is_span_local(expr),
@@ -273,7 +273,7 @@ pub(super) fn is_local_pipeline(pipeline: &Pipeline) -> bool {
 }
 
 /// Condition of the spans that a pipeline selects of which [`is_local_pipeline`] is true.
-pub(super) fn local_condition(pipeline: &Pipeline) -> FieldExpr {
+pub fn local_condition(pipeline: &Pipeline) -> FieldExpr {
     let join = |op, left, right| FieldExpr::Binary(Box::new(FieldBinary { op, left, right }));
     let conditions = pipeline.stages.iter().filter_map(|stage| match stage {
         Stage::Spansets(expr) => Some(any_filter(expr)),
@@ -296,7 +296,7 @@ fn any_filter(expr: &SpansetExpr) -> FieldExpr {
 }
 
 /// Whether every span that `pipeline` selects passes a prefilter itself. Otherwise only another span of its trace may pass.
-pub(super) fn selects_only_prefiltered(pipeline: &Pipeline) -> bool {
+pub fn selects_only_prefiltered(pipeline: &Pipeline) -> bool {
     match pipeline.stages.first() {
         Some(Stage::Spansets(expr)) => are_all_filters(expr, &|_| true),
         _ => true,
