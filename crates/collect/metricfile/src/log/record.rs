@@ -34,6 +34,9 @@ pub fn decode(record: &[u8]) -> Result<Record> {
         2 => Record::Floats(samples(&mut reader, |reader| reader.f64())?),
         7 | 9 => Record::Histograms(samples(&mut reader, |reader| histogram(reader, true))?),
         8 | 10 => Record::Histograms(samples(&mut reader, |reader| histogram(reader, false))?),
+        11 => Record::Floats(samples_with_start(&mut reader, |reader| reader.f64())?),
+        12 => Record::Histograms(samples_with_start(&mut reader, |reader| histogram(reader, true))?),
+        13 => Record::Histograms(samples_with_start(&mut reader, |reader| histogram(reader, false))?),
         _ => Record::Other,
     })
 }
@@ -64,6 +67,24 @@ fn samples<T>(
     while !reader.rest.is_empty() {
         let id = first_id.wrapping_add(reader.signed_varint()? as u64);
         let ts_ms = first_ms.wrapping_add(reader.signed_varint()?);
+        found.push((id, ts_ms, value(reader)?));
+    }
+    Ok(found)
+}
+
+/// Reads samples and skips their start timestamps. A series is the difference to the previous one, a time to the first one.
+fn samples_with_start<T>(
+    reader: &mut Reader<'_>,
+    mut value: impl FnMut(&mut Reader<'_>) -> Result<T>,
+) -> Result<Vec<(u64, i64, T)>> {
+    let mut found: Vec<(u64, i64, T)> = Vec::new();
+    while !reader.rest.is_empty() {
+        let id = found.last().map_or(0, |last| last.0).wrapping_add(reader.signed_varint()? as u64);
+        let ts_ms = found.first().map_or(0, |first| first.1).wrapping_add(reader.signed_varint()?);
+        // The markers 0 and 1 stand for no start timestamp and for the previous one.
+        if found.is_empty() || reader.byte()? > 1 {
+            reader.signed_varint()?;
+        }
         found.push((id, ts_ms, value(reader)?));
     }
     Ok(found)
