@@ -197,7 +197,7 @@ pub(super) fn key_values<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<Ve
     Ok(out)
 }
 
-fn any_value<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<AnyValue<'a>, WireError> {
+pub(super) fn any_value<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<AnyValue<'a>, WireError> {
     if depth > DEPTH_MAX {
         return Err(reader.error("ReadValue", "exceeded max depth"));
     }

@@ -123,7 +123,8 @@ pub fn put_value(out: &mut Vec<u8>, value: &Value) {
     }
 }
 
-fn put_fixed64(out: &mut Vec<u8>, number: u32, value: u64) {
+/// Appends the field `number` with eight bytes, unless `value` is zero.
+pub fn put_fixed64(out: &mut Vec<u8>, number: u32, value: u64) {
     if value != 0 {
         varint::put(out, u64::from(number) << 3 | 1);
         out.extend(value.to_le_bytes());

@@ -2,11 +2,12 @@
 
 use crate::error::WireError;
 use crate::go_json::Reader;
-use crate::otlp::json::{key_values, list, number};
+use crate::otlp::json::{any_value, key_values, list, number};
 use crate::otlp::traces::{
-    DecodedTraces, RejectedSpans, SpanBuilder, add_scope, enum_number, to_attributes, to_text,
+    DecodedTraces, RejectedSpans, SpanBuilder, add_scope, enum_number, to_attributes, to_text, to_value,
 };
 use base::hex;
+use model::attribute::Value;
 use model::labels::GoQuoted;
 use model::span::{Event, InstrumentationScope, Link, Resource, SPAN_KINDS, STATUS_CODES, Span};
 
@@ -32,6 +33,14 @@ pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
         }
     }
     Ok(traces)
+}
+
+/// Decodes a single `AnyValue`.
+///
+/// # Errors
+/// The errors of [`traces`].
+pub fn attribute_value(text: &[u8]) -> Result<Value, WireError> {
+    any_value(&mut Reader::new(text), 0).map(to_value)
 }
 
 fn resource_spans(reader: &mut Reader<'_>, traces: &mut DecodedTraces) -> Result<(), WireError> {
