@@ -21,35 +21,53 @@ fn optional(limit: u64) -> usize {
     if limit == 0 { usize::MAX } else { limit as usize }
 }
 
-/// Checks `new` labels as far as they exceed the `old` ones, since scrapes have limits of their own.
-pub fn labels(signal: Signal, limits: &Limits, old: LabelsRef<'_>, new: LabelsRef<'_>) -> Result<()> {
+/// The properties of labels that limits apply to. Plans keep them, because a series is checked with each of its samples.
+#[derive(Clone, Copy)]
+pub struct LabelMeasures {
+    /// The number of labels, and the bytes of the longest name and of the longest value.
+    sizes: [usize; 3],
+    /// `None` without a metric name.
+    is_info_metric: Option<bool>,
+}
+
+impl LabelMeasures {
+    pub fn new(signal: Signal, labels: LabelsRef<'_>) -> Self {
+        let sizes =
+            labels.pairs().fold([0; 3], |[count, name_bytes, value_bytes]: [usize; 3], (name, value)| {
+                let is_counted = signal != Signal::Line || name != SERVICE_NAME.as_bytes();
+                [count + usize::from(is_counted), name_bytes.max(name.len()), value_bytes.max(value.len())]
+            });
+        Self { sizes, is_info_metric: labels.get("__name__").map(|name| name.ends_with("_info")) }
+    }
+}
+
+/// Checks `new` labels and their `measures` as far as they exceed the `old` ones, since scrapes have limits of their own.
+pub fn labels(
+    signal: Signal,
+    limits: &Limits,
+    old: LabelsRef<'_>,
+    new: LabelsRef<'_>,
+    measures: LabelMeasures,
+) -> Result<()> {
     let (setting, count_max) = match signal {
         Signal::Span => return Ok(()),
         Signal::Line => {
             log_labels(limits, old, new)?;
             ("max_label_names_per_series", limits.max_label_names_per_series)
         }
-        Signal::Sample => match new.get("__name__") {
+        Signal::Sample => match measures.is_info_metric {
             None => return Err(Error::invalid("a series has no label __name__")),
-            Some(name) if name.ends_with("_info") => {
-                ("max_label_names_per_info_series", limits.max_label_names_per_info_series)
-            }
-            Some(_) => ("max_label_names_per_metric_series", limits.max_label_names_per_metric_series),
+            Some(true) => ("max_label_names_per_info_series", limits.max_label_names_per_info_series),
+            Some(false) => ("max_label_names_per_metric_series", limits.max_label_names_per_metric_series),
         },
-    };
-    let measure = |labels: LabelsRef<'_>| {
-        labels.pairs().fold([0; 3], |[count, name_bytes, value_bytes]: [usize; 3], (name, value)| {
-            let is_counted = signal != Signal::Line || name != SERVICE_NAME.as_bytes();
-            [count + usize::from(is_counted), name_bytes.max(name.len()), value_bytes.max(value.len())]
-        })
     };
     let bounds = [
         ("the number of labels", setting, count_max),
         ("the length of a label name", "max_label_name_length", limits.max_label_name_length),
         ("the length of a label value", "max_label_value_length", limits.max_label_value_length),
     ];
-    for (at, (size, (subject, setting, limit))) in measure(new).into_iter().zip(bounds).enumerate() {
-        if size > limit && size > measure(old)[at] {
+    for (at, (size, (subject, setting, limit))) in measures.sizes.into_iter().zip(bounds).enumerate() {
+        if size > limit && size > LabelMeasures::new(signal, old).sizes[at] {
             return at_most(subject, size, setting, limit);
         }
     }

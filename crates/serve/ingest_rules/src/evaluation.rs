@@ -1,7 +1,7 @@
 //! Applies the rules of one signal to the streams of a batch.
 
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
-use crate::checks;
+use crate::checks::{self, LabelMeasures};
 use crate::plan::{Plan, PlanEnd};
 use base::pool::check_cancelled;
 use base::{Error, Result};
@@ -145,7 +145,9 @@ impl<'a> Evaluation<'a> {
             match (plan.end, progress.relabelled_by) {
                 (PlanEnd::Keep, None) => self.keep(stream),
                 (PlanEnd::Keep, Some(index)) => {
-                    match checks::labels(self.batch.signal(), self.limits, original, labels) {
+                    let signal = self.batch.signal();
+                    let measures = plan.measures.unwrap_or_else(|| LabelMeasures::new(signal, labels));
+                    match checks::labels(signal, self.limits, original, labels, measures) {
                         Ok(()) => {
                             self.grow(
                                 index,

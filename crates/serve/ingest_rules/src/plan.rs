@@ -2,6 +2,7 @@
 //! selectors for it would cost as much as storing it.
 
 use crate::action::CompiledRule;
+use crate::checks::LabelMeasures;
 use model::{Labels, LabelsRef, Tenant};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -16,13 +17,15 @@ const WAYS: usize = 4;
 const PLANS_BYTES: u64 = 32 << 20;
 
 /// Bytes of a cached plan besides its labels, approximately.
-const PLAN_BYTES: usize = 160;
+const PLAN_BYTES: usize = 192;
 
 /// Effects of rules on a whole stream. Rules are named by their index among those of the signal.
 #[derive(Default)]
 pub struct Plan {
     /// New labels, if a rule has changed them.
     pub labels: Option<Labels>,
+    /// Measures of `labels`, if they are known.
+    pub measures: Option<LabelMeasures>,
     pub changed_by: Vec<usize>,
     pub end: PlanEnd,
     /// Whether no rule affects a stream with these labels, whatever its rows are.
@@ -62,6 +65,7 @@ impl Plan {
                 None => return Self { end: PlanEnd::Drop(index), ..plan },
                 Some(new) if new.as_ref() == current => {}
                 Some(new) => {
+                    plan.measures = Some(LabelMeasures::new(rule.signal, new.as_ref()));
                     plan.labels = Some(new);
                     plan.changed_by.push(index);
                 }

@@ -105,7 +105,8 @@ impl RuleSet {
         let plan = Plan::new(&self.rules[Signal::Sample], 0, tenant, labels, false);
         matches!(plan.end, PlanEnd::Drop(_))
             || plan.labels.is_some_and(|new| {
-                checks::labels(Signal::Sample, limits, LabelsRef::EMPTY, new.as_ref()).is_ok()
+                let measures = checks::LabelMeasures::new(Signal::Sample, new.as_ref());
+                checks::labels(Signal::Sample, limits, LabelsRef::EMPTY, new.as_ref(), measures).is_ok()
             })
     }
 }
