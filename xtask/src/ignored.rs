@@ -42,6 +42,7 @@ const NEEDS: &[(&str, When)] = &[
     ("Prometheus' test scripts", When::ByHand),
     ("a Kubernetes API server", When::ByHand),
     ("a control group of 1 GB", When::ByHand),
+    ("an optimised program in TREFOIL_BINARY", When::ByHand),
     ("the program of a new release", When::ByHand),
     ("three nodes of Apache Kafka", When::ByHand),
     ("a long run: cargo x kafka", When::ByHand),

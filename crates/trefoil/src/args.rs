@@ -2,6 +2,7 @@
 
 mod cluster;
 mod diagnose;
+mod import;
 mod incident;
 mod rules;
 mod token;
@@ -10,6 +11,7 @@ use base::unit::ByteSize;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 pub use cluster::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 pub use diagnose::{DiagnoseOptions, FindingsFormat};
+pub use import::ImportOptions;
 pub use incident::{IncidentOptions, McpOptions, OpenOptions};
 pub use rules::{
     RulesBackfillOptions, RulesCommand, RulesEvalOptions, RulesImportOptions, RulesNoiseOptions,
@@ -98,7 +100,7 @@ pub enum Command {
     Tail(TailOptions),
     /// Load log files with their original timestamps: `trefoil load /var/log old.tar.gz --label env=prod`
     Load(LoadOptions),
-    /// Import metrics of Prometheus, Mimir, Thanos or VictoriaMetrics: `trefoil import /var/lib/prometheus`
+    /// Import the data of Loki, Tempo, Prometheus, Mimir, Thanos or VictoriaMetrics: `trefoil import --loki loki.yaml`
     Import(ImportOptions),
     /// Push log lines with the current time, from a pipe or files: `tail -F app.log | trefoil push - --label app=shop`
     Push(PushOptions),
@@ -291,7 +293,7 @@ pub struct AgentStatusOptions {
 }
 
 /// Address and credentials of a server.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, Default, ClapArgs)]
 pub struct ConnectionOptions {
     /// Address of the server: a URL, host and port, or a port of this host
     #[arg(long, env = "LOKI_ADDR", default_value = "http://127.0.0.1:3100", global = true)]
@@ -690,32 +692,6 @@ pub struct LoadOptions {
     /// Encoding of the text, such as `windows-1252` [default: detected]
     #[arg(long)]
     pub encoding: Option<String>,
-    /// Print neither progress nor summary
-    #[arg(long, short)]
-    pub quiet: bool,
-}
-
-/// `trefoil import`
-#[derive(Clone, Debug, ClapArgs)]
-pub struct ImportOptions {
-    /// Data directories of Prometheus, blocks, OpenMetrics files, and exports of VictoriaMetrics
-    #[arg(required = true)]
-    pub paths: Vec<PathBuf>,
-    #[command(flatten)]
-    #[allow(missing_docs)]
-    pub connection: ConnectionOptions,
-    /// Label of all series, as `name=value`; can be repeated
-    #[arg(long, short)]
-    pub label: Vec<String>,
-    /// Skip samples before this time: `-30d`, `2026-12-01` or Unix time [default: the start of the server's retention period]
-    #[arg(long, allow_hyphen_values = true)]
-    pub from: Option<String>,
-    /// Skip samples from this time on, in the same forms
-    #[arg(long, allow_hyphen_values = true)]
-    pub to: Option<String>,
-    /// Also import data that an earlier run has imported
-    #[arg(long)]
-    pub again: bool,
     /// Print neither progress nor summary
     #[arg(long, short)]
     pub quiet: bool,

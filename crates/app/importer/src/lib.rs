@@ -1,1 +1,132 @@
-//! Plans and runs the import of Loki's and Tempo's buckets.
+//! Plans and runs the import of Loki's and Tempo's buckets. docs/design/import.md has the reasons.
+//!
+//! ```text
+//! location ─▶ loki, tempo ─▶ plan and jobs ─▶ workers ─▶ output ─▶ server
+//!                 ▲                                         │
+//!                 └───────────────── state ◀────────────────┘
+//! ```
+
+mod location;
+mod loki;
+mod output;
+mod plan;
+mod progress;
+mod retention;
+mod source;
+mod state;
+mod target;
+mod workers;
+
+pub use loki::{DeleteSource, Detection, LokiOptions};
+pub use plan::{Amount, Plan, Problems, TenantPlan};
+pub use progress::{Progress, Totals};
+pub use target::{Server, TenantChoice};
+
+use base::Result;
+use futures_util::future::LocalBoxFuture;
+use model::Signal;
+use source::{Context, Jobs};
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// The program that wrote the bucket.
+pub enum Product {
+    Loki(LokiOptions),
+    Tempo,
+}
+
+/// Settings of an import.
+pub struct Options {
+    pub product: Product,
+    /// A folder, the URL of a bucket, or the product's configuration file.
+    pub location: String,
+    /// Whether environment variables are replaced in the configuration file.
+    pub expand_env: bool,
+    /// An empty list selects all tenants.
+    pub tenants: Vec<TenantChoice>,
+    /// Tenant on the server, if only one is imported.
+    pub org_id: Option<String>,
+    /// Time range in Unix nanoseconds.
+    pub range: Range<i64>,
+    /// Uncompressed bytes per second; 0 means no limit.
+    pub rate_bytes: u64,
+    pub workers: usize,
+    /// Directory of the state and of temporary files.
+    pub state_directory: PathBuf,
+    /// Whether the state of earlier runs is discarded.
+    pub again: bool,
+}
+
+impl Options {
+    /// Returns the path of the server's endpoint.
+    fn path(&self) -> String {
+        format!("/trefoil/api/v1/import/{}", self.signal().name())
+    }
+
+    fn signal(&self) -> Signal {
+        match self.product {
+            Product::Loki(_) => Signal::Line,
+            Product::Tempo => Signal::Span,
+        }
+    }
+}
+
+/// An import that is planned, and has sent no data yet.
+pub struct Import {
+    pub plan: Plan,
+    context: Context,
+    jobs: Jobs,
+}
+
+impl Import {
+    /// Reads what the bucket holds, and asks `server` what it accepts.
+    ///
+    /// # Errors
+    /// The bucket or the server cannot be used, tenants would be merged, or delete requests cannot be applied.
+    pub fn plan(
+        options: Options,
+        server: Arc<dyn Server>,
+        progress: Arc<Progress>,
+    ) -> LocalBoxFuture<'static, Result<Self>> {
+        Box::pin(async move {
+            let location = location::Location::open(&options)?;
+            Self::plan_in(Context::new(options, location, server, progress)?).await
+        })
+    }
+
+    async fn plan_in(context: Context) -> Result<Self> {
+        let (mut plan, jobs) = match &context.options.product {
+            Product::Loki(options) => loki::plan(&context, options).await?,
+            Product::Tempo => return Err(base::Error::bug("TEMPO")),
+        };
+        plan.notes.extend(std::mem::take(&mut *context.notes.lock()));
+        context.report_planning("");
+        Ok(Self { plan, context, jobs })
+    }
+
+    /// Names the bucket for messages.
+    pub fn source(&self) -> String {
+        self.context.location.address()
+    }
+
+    /// Estimates the duration in seconds.
+    pub fn seconds(&self) -> f64 {
+        self.plan.seconds(&self.context.options, self.context.bucket().is_local())
+    }
+
+    /// Sends the data. The [`Progress`] has the result.
+    ///
+    /// # Errors
+    /// The import was stopped, or the bucket or the server kept failing.
+    pub fn run(self) -> LocalBoxFuture<'static, Result<()>> {
+        Box::pin(async move {
+            let count = self.plan.workers(&self.context.options);
+            self.context.state.begin()?;
+            workers::run(&self.context, self.jobs, count).await
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

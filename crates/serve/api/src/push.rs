@@ -9,6 +9,7 @@ mod backfill;
 pub(crate) mod body;
 pub mod deployment;
 mod headroom;
+pub mod import;
 pub(crate) mod jaeger_udp;
 pub mod kafka;
 pub mod lines;

@@ -7,6 +7,7 @@
 mod admission;
 mod clean_path;
 mod effect;
+mod imports;
 mod methods;
 mod sign_in;
 mod table;
@@ -68,7 +69,9 @@ fn push_endpoints() -> Router<Context> {
 
 /// Events that are stored as log lines.
 fn event_endpoints() -> Table {
-    Table::new().route("/trefoil/api/v1/deployments", post(push::deployment::report, Stores(Deployment)))
+    Table::new()
+        .merge(imports::endpoints())
+        .route("/trefoil/api/v1/deployments", post(push::deployment::report, Stores(Deployment)))
 }
 
 /// The ingest rules of a tenant.

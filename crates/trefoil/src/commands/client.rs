@@ -6,6 +6,7 @@ use crate::output;
 use crate::terminal::{Colors, clear_progress};
 use anyhow::{Context, Result, anyhow, bail};
 use config::client::{ClientOptions, TlsClientConfig};
+use futures_util::future::BoxFuture;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, StatusCode, Upgraded};
 use std::collections::BTreeSet;
@@ -70,6 +71,11 @@ impl Client {
             warnings: Mutex::default(),
             is_incomplete: AtomicBool::new(false),
         })
+    }
+
+    /// A client for `url` that sends none of the credentials and headers of the command line.
+    pub fn of_other_server(url: &str) -> Result<Self> {
+        Self::new(&ConnectionOptions { addr: url.to_owned(), ..ConnectionOptions::default() })
     }
 
     /// Address of the server, without a slash at its end.
@@ -257,6 +263,34 @@ impl Client {
             "start a server with `trefoil`, or set the address with --addr or LOKI_ADDR"
         };
         anyhow!("no response from {}; {advice} ({cause})", self.base_url)
+    }
+}
+
+impl importer::Server for Client {
+    fn address(&self) -> String {
+        let (scheme, rest) = self.base_url.split_once("://").unwrap_or_default();
+        format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default())
+    }
+
+    fn request<'a>(
+        &'a self,
+        tenant: &'a str,
+        path: &'a str,
+        body: Option<bytes::Bytes>,
+    ) -> BoxFuture<'a, base::Result<(u16, String)>> {
+        let url = format!("{}{path}", self.base_url);
+        let request = match body {
+            Some(body) => self.uploads.post(url).header("content-type", "application/x-protobuf").body(body),
+            None => self.uploads.get(url),
+        };
+        let request = self.with_credentials(request).header("x-scope-orgid", tenant);
+        Box::pin(async move {
+            let failed = |error: reqwest::Error| {
+                base::Error::unavailable(format!("no response from {} ({})", self.address(), cause(&error)))
+            };
+            let response = request.send().await.map_err(failed)?;
+            Ok((response.status().as_u16(), response.text().await.map_err(failed)?))
+        })
     }
 }
 

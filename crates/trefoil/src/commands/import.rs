@@ -1,5 +1,6 @@
-//! `trefoil import`: brings metrics in as other programs have stored them.
+//! `trefoil import`: brings metrics in as other programs have stored them. Logs and traces are in `history`.
 
+mod history;
 mod positions;
 mod reader;
 
@@ -9,7 +10,7 @@ use super::time::parse_time;
 use super::upload::{push_body, stop_signal};
 use crate::args::ImportOptions;
 use crate::terminal::{Colors, ProgressBar, count_text, time_text};
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 use base::unit::{MS_NS, Period};
 use futures_util::{StreamExt as _, stream};
 use metricfile::Source;
@@ -44,11 +45,15 @@ struct SentSummary {
 
 /// Runs `trefoil import`.
 pub async fn run(options: ImportOptions) -> Result<()> {
+    if let Some(location) = options.loki.as_ref().or(options.tempo.as_ref()) {
+        return history::run(&options, location).await;
+    }
     let client = Client::new(&options.connection)?;
     let labels = if options.label.is_empty() { Labels::default() } else { parse_labels(&options.label, "")? };
     let mut sources = Vec::new();
     for path in &options.paths {
-        sources.extend(metricfile::find(path)?);
+        let with_hint = |error| anyhow!("{error}. For logs and traces, use --loki or --tempo");
+        sources.extend(metricfile::find(path).map_err(with_hint)?);
     }
     let (from_ms, to_ms) = time_range(&client, &options).await?;
     let target = format!(

@@ -62,7 +62,10 @@ impl ProgressBar {
         // Too little progress gives no useful estimate.
         let remaining = if share > 0.02 {
             let elapsed = self.started.elapsed().as_secs_f64();
-            format!("{:.0}s left", elapsed / share - elapsed)
+            format!(
+                "{} left",
+                super::duration_text(((elapsed / share - elapsed).ceil().max(1.0) * 1e9) as i64)
+            )
         } else {
             String::new()
         };

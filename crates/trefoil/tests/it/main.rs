@@ -27,6 +27,7 @@ mod deletes;
 mod detail;
 mod diagnosis;
 mod earlier_release;
+mod import_loki;
 mod incident_file;
 mod ingest_control;
 mod ingest_rule_paths;

@@ -25,7 +25,8 @@ const READ_BY_POST: [&str; 4] = ["/api/v1/read", "/noise/replay", "/mcp", "/tool
 const OPERATED_BY_TENANTS: [&str; 2] = ["/flush/tenant", "/admin/tsdb/snapshot"];
 
 /// Starts of the paths that push rows.
-const PUSHED_BELOW: [&str; 4] = ["/elasticsearch", "/jsonline", "/services/collector", "/influx"];
+const PUSHED_BELOW: [&str; 5] =
+    ["/trefoil/api/v1/import/", "/elasticsearch", "/jsonline", "/services/collector", "/influx"];
 
 fn context(limits: Limits) -> Context {
     let quotas = Quotas::new(limits.fixed(), u64::MAX, Clock::manual(0), Default::default());
@@ -56,7 +57,13 @@ async fn ask(router: &Router, row: &Row, tenant: &Tenant, body: Body) -> (u16, S
 
 /// Paths in the table of endpoints, as they are written there.
 fn paths() -> Vec<&'static str> {
-    let table = concat!(include_str!("../router.rs"), include_str!("sign_in.rs"));
+    let table = concat!(
+        include_str!("../router.rs"),
+        include_str!("imports.rs"),
+        include_str!("influx.rs"),
+        include_str!("log_pushes.rs"),
+        include_str!("sign_in.rs")
+    );
     let rows = table.split(".route(").skip(1).map(str::trim_start);
     let queries = rows.filter_map(|row| row.strip_prefix('"')?.split('"').next());
     let pushes = paths::HTTP.iter().chain([&paths::GRPC]).copied().flatten().map(|(path, _)| *path);

@@ -2,7 +2,7 @@
 
 use metricfile::{Source, SourceKind};
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// Positions in sources for one server and tenant.
 pub struct Positions {
@@ -18,7 +18,7 @@ pub struct Positions {
 impl Positions {
     /// The positions for `target`. With `again` it begins anew.
     pub fn open(target: &str, again: bool) -> Self {
-        Self::at(state_file(), target, again)
+        Self::at(state_directory().map(|directory| directory.join("import.json")), target, again)
     }
 
     fn at(path: Option<PathBuf>, target: &str, again: bool) -> Self {
@@ -62,10 +62,11 @@ impl Positions {
     }
 }
 
-fn state_file() -> Option<PathBuf> {
+/// Returns the directory in which imports keep their progress.
+pub fn state_directory() -> Option<PathBuf> {
     let directory = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let state = directory("XDG_STATE_HOME").or_else(|| Some(directory("HOME")?.join(".local/state")))?;
-    Some(state.join(Path::new("trefoil/import.json")))
+    Some(state.join("trefoil"))
 }
 
 #[cfg(test)]

@@ -1,0 +1,108 @@
+//! Finds the buckets that a folder, a URL or a configuration file names.
+
+use crate::{Options, Product};
+use base::{Error, Result};
+use bucket::ReadOnlyBucket;
+use config::storage::{Secret, StorageConfig};
+use migrate::source_stores;
+use serde_json::Value;
+use std::path::Path;
+
+/// The storage of the old system.
+pub struct Location {
+    /// At least one. Loki can have several.
+    pub buckets: Vec<ReadOnlyBucket>,
+    /// The configuration file, or null.
+    pub file: Value,
+}
+
+impl Location {
+    pub fn open(options: &Options) -> Result<Self> {
+        let (text, mut file) = (options.location.as_str(), Value::Null);
+        let stores = if Path::new(text).is_file() {
+            file = migrate::read_yaml(Path::new(text), options.expand_env)
+                .map_err(|error| Error::invalid(format!("{error:#}")))?;
+            let stores = match options.product {
+                Product::Loki(_) => source_stores::of_loki(&file),
+                Product::Tempo => source_stores::of_tempo(&file).map(|store| vec![store]),
+            };
+            let sections = [&file["common"]["storage"], &file["storage_config"], &file["storage"]];
+            if !options.expand_env && sections.iter().any(|section| section.to_string().contains("${")) {
+                return Err(Error::invalid(format!(
+                    "the storage settings in {text} have variables; add --expand-env"
+                )));
+            }
+            stores.map_err(|error| Error::invalid(format!("cannot use {text}: {error:#}")))?
+        } else {
+            vec![parse(text)?]
+        };
+        let buckets = stores.into_iter().map(|store| open(store, options)).collect::<Result<Vec<_>>>()?;
+        if !(1..=usize::from(u8::MAX)).contains(&buckets.len()) {
+            return Err(Error::invalid(format!(
+                "{text} names {} buckets, but must name 1 to 255",
+                buckets.len()
+            )));
+        }
+        Ok(Self { buckets, file })
+    }
+
+    pub fn address(&self) -> String {
+        self.buckets.iter().map(ReadOnlyBucket::address).collect::<Vec<_>>().join(" and ")
+    }
+}
+
+fn open(mut store: StorageConfig, options: &Options) -> Result<ReadOnlyBucket> {
+    // The address identifies the state, so it must not depend on the working directory.
+    if let Ok(path) = Path::new(&store.filesystem.chunks_directory).canonicalize() {
+        let state = std::path::absolute(&options.state_directory).unwrap_or_default();
+        let existing = state.ancestors().find_map(|ancestor| ancestor.canonicalize().ok());
+        if existing.is_some_and(|state| state.starts_with(&path)) {
+            let (state, path) = (state.display(), path.display());
+            return Err(Error::invalid(format!(
+                "the state directory {state} lies within {path}, which must not change; set --state-dir"
+            )));
+        }
+        store.filesystem.chunks_directory = path.display().to_string();
+    }
+    ReadOnlyBucket::open(&store)
+}
+
+/// Parses a folder or a URL.
+pub fn parse(text: &str) -> Result<StorageConfig> {
+    let mut store = StorageConfig::default();
+    let (scheme, rest) = text.split_once("://").unwrap_or(("file", text));
+    if scheme == "file" {
+        std::fs::metadata(rest).map_err(|error| Error::invalid(format!("cannot open {rest}: {error}")))?;
+        rest.clone_into(&mut store.filesystem.chunks_directory);
+        return Ok(store);
+    }
+    // The URL may hold a secret, so the error does not repeat it.
+    let invalid = || {
+        Error::invalid(
+            "the source must be a folder, a configuration file, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
+             azure://CONTAINER/PREFIX; credentials and endpoints of URLs come from the environment, such as AWS_ENDPOINT_URL",
+        )
+    };
+    let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+    if bucket.is_empty() || bucket.contains([':', '@']) || rest.contains('?') {
+        return Err(invalid());
+    }
+    prefix.clone_into(&mut store.object_store.storage_prefix);
+    match scheme {
+        "s3" => {
+            bucket.clone_into(&mut store.s3.bucketnames);
+            // Few services besides Amazon's have a host name for each bucket.
+            store.s3.s3forcepathstyle = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]
+                .iter()
+                .any(|name| std::env::var_os(name).is_some());
+        }
+        "gs" | "gcs" => bucket.clone_into(&mut store.gcs.bucket_name),
+        "azure" | "az" => {
+            bucket.clone_into(&mut store.azure.container_name);
+            store.azure.connection_string =
+                Secret::new(std::env::var("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default());
+        }
+        _ => return Err(invalid()),
+    }
+    Ok(store)
+}

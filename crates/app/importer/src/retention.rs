@@ -1,0 +1,51 @@
+//! The time before which a retention deletes the data of a stream.
+
+use base::Result;
+use base::unit::Period;
+use model::limits::StreamRetention;
+use model::{LabelsRef, RowSelector, Signal};
+use std::cmp::Reverse;
+
+/// The retention of a tenant at one moment.
+#[derive(Debug)]
+pub struct Retention {
+    /// The first rule that matches applies.
+    rules: Vec<(RowSelector, i64)>,
+    default_ns: i64,
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self { rules: Vec::new(), default_ns: i64::MIN }
+    }
+}
+
+impl Retention {
+    pub fn new(signal: Signal, period: Period, mut rules: Vec<StreamRetention>, now_ns: i64) -> Result<Self> {
+        let oldest_ns =
+            |period: Period| if period.ns() > 0 { now_ns.saturating_sub(period.ns()) } else { i64::MIN };
+        rules.sort_by_key(|rule| (Reverse(rule.priority), rule.period));
+        let parse = |rule: &StreamRetention| {
+            Ok((query::parse_row_selector(signal, &rule.selector)?, oldest_ns(rule.period)))
+        };
+        Ok(Self { rules: rules.iter().map(parse).collect::<Result<_>>()?, default_ns: oldest_ns(period) })
+    }
+
+    /// Returns the oldest time that any stream keeps.
+    pub fn oldest_ns(&self) -> i64 {
+        self.rules.iter().map(|(_, oldest_ns)| *oldest_ns).fold(self.default_ns, i64::min)
+    }
+
+    /// Returns the oldest time that any row of a stream keeps.
+    pub fn oldest_ns_of(&self, labels: LabelsRef<'_>) -> i64 {
+        let mut result_ns = i64::MAX;
+        for (selector, oldest_ns) in self.rules.iter().filter(|(selector, _)| selector.matches_stream(labels))
+        {
+            result_ns = result_ns.min(*oldest_ns);
+            if selector.rows.is_empty() {
+                return result_ns;
+            }
+        }
+        result_ns.min(self.default_ns)
+    }
+}

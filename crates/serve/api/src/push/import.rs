@@ -1,0 +1,131 @@
+//! `/trefoil/api/v1/import/logs` and `/trefoil/api/v1/import/traces`: data that another system has admitted and stored before, as
+//! `trefoil import` sends it.
+
+use crate::context::Context;
+use crate::error::{HttpError, HttpResult};
+use crate::push::store::{Push, store_push};
+use crate::push::{BodyFormat, MessageFormat, PushError, backfill, body};
+use crate::tenant::Tenants;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Response};
+use base::unit::ByteSize;
+use http::{StatusCode, Uri, header};
+use model::{Limits, Signal, Tenant};
+use serde_json::{Value, json};
+use std::sync::{Arc, Mutex, PoisonError};
+use wire::decompress::Encoding;
+
+/// Results of [`import_limits`] that are kept.
+const DERIVED_LIMITS_MAX: usize = 64;
+
+/// Limits of a tenant, whether labels are detected, and the limits of its imports.
+type DerivedLimits = (Arc<Limits>, bool, Arc<Limits>);
+
+/// Describes what the server does with imports of the tenant.
+pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri) -> HttpResult {
+    let (tenant, signal) = (tenants.single()?, signal_of(&uri));
+    let push = begin(&context, signal, tenant).await?;
+    let (limits, compactor) = (&*push.limits, &context.config().compactor);
+    let mut notes = Vec::new();
+    if push.rules.is_some() {
+        notes.push(format!("The ingest rules of the tenant {tenant} also apply to imported data."));
+    }
+    if signal == Signal::Line && limits.max_line_size.0 > 0 {
+        let action = if limits.max_line_size_truncate { "truncates" } else { "rejects" };
+        notes.push(format!("The server {action} log lines above {} (max_line_size).", limits.max_line_size));
+    }
+    if signal == Signal::Span && limits.ingestion_max_attribute_bytes.0 > 0 {
+        let size = limits.ingestion_max_attribute_bytes;
+        notes.push(format!("The server truncates attributes above {size} (ingestion_max_attribute_bytes)."));
+    }
+    if compactor.retention_sizes().iter().any(|size| size.0 > 0) {
+        notes.push("The server has a retention by size, which deletes the oldest data first.".to_owned());
+    }
+    let mut description = json!({
+        "tenant": tenant.as_str(),
+        "now_ns": push.received_ns,
+        "discover_service_name": limits.discover_service_name,
+        "notes": notes,
+    });
+    if compactor.retention_enabled {
+        description["retention_period"] = json!(signal.retention_period(limits));
+        description["retention_stream"] = json!(signal.stream_retention(limits));
+    }
+    Ok(json_response(&description))
+}
+
+/// Stores the body, and answers with the number of rejected rows.
+pub async fn receive(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
+    let (parts, content) = request.into_parts();
+    let signal = signal_of(&parts.uri);
+    let mut push = begin(&context, signal, tenants.single()?).await?;
+    let content = body::read(&context, content).await.map_err(http_error)?;
+    let is_verbatim =
+        parts.uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "detection=off"));
+    push.limits = import_limits(&push.limits, !is_verbatim);
+    push.input_bytes = content.bytes.len();
+    push.body = content.bytes;
+    let outcome = store_push(&context, signal, push, content.lease).await.map_err(http_error)?;
+    match outcome.error {
+        Some(error) if error.status != StatusCode::BAD_REQUEST => Err(http_error(error)),
+        error => {
+            let error = error.map(|error| String::from_utf8_lossy(&error.text).into_owned());
+            Ok(json_response(&json!({"rejected": outcome.rejected, "error": error})))
+        }
+    }
+}
+
+fn signal_of(uri: &Uri) -> Signal {
+    if uri.path().ends_with("/traces") { Signal::Span } else { Signal::Line }
+}
+
+async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult<Push> {
+    let format = match signal {
+        Signal::Span => BodyFormat { compression: Some(Encoding::Snappy), message: MessageFormat::OtlpProto },
+        _ => BodyFormat { compression: None, message: MessageFormat::LokiProto },
+    };
+    let push = Push::new(context, signal, tenant, format, None).await.map_err(http_error)?;
+    if !backfill::allows_backfill(&push.limits, context.config().auth_enabled) {
+        return Err(HttpError::new(
+            StatusCode::CONFLICT,
+            format!(
+                "the limit backfill is {:?}; set it to \"always\" in limits_config or in the overrides of the tenant {tenant} \
+                 for the time of the import",
+                push.limits.backfill
+            ),
+        ));
+    }
+    Ok(Push { is_backfill: true, is_import: true, ..push })
+}
+
+/// Returns `limits` without those whose effect depends on how rows are divided into pushes, or on how often they are sent. Equal
+/// calls share one result, because the cache of streams compares limits by their address and keeps them alive.
+fn import_limits(limits: &Arc<Limits>, detects: bool) -> Arc<Limits> {
+    static DERIVED: Mutex<Vec<DerivedLimits>> = Mutex::new(Vec::new());
+    let mut derived = DERIVED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = derived.iter().find(|known| Arc::ptr_eq(&known.0, limits) && known.1 == detects) {
+        return known.2.clone();
+    }
+    let mut changed = Limits::clone(limits);
+    changed.increment_duplicate_timestamp = false;
+    changed.max_bytes_per_trace = ByteSize(0);
+    // Loki adds `detected_level` after it has counted the entries.
+    let entries = &mut changed.max_structured_metadata_entries_count;
+    *entries = entries.saturating_add(usize::from(*entries > 0));
+    if !detects {
+        changed.discover_service_name.clear();
+        changed.discover_log_levels = false;
+    }
+    let changed = Arc::new(changed);
+    derived.truncate(DERIVED_LIMITS_MAX - 1);
+    derived.insert(0, (limits.clone(), detects, changed.clone()));
+    changed
+}
+
+fn http_error(error: PushError) -> HttpError {
+    HttpError::new(error.status, error.message())
+}
+
+fn json_response(value: &Value) -> Response {
+    ([(header::CONTENT_TYPE, "application/json")], value.to_string()).into_response()
+}

@@ -1,0 +1,15 @@
+//! The endpoints of `trefoil import`.
+
+use super::POST;
+use super::effect::Effect::Pushes;
+use super::methods::on;
+use super::table::Table;
+use crate::push::import;
+use http::Method;
+
+pub fn endpoints() -> Table {
+    let methods = || on(&[Method::GET], import::describe, Pushes).and(POST, import::receive, Pushes);
+    Table::new()
+        .route("/trefoil/api/v1/import/logs", methods())
+        .route("/trefoil/api/v1/import/traces", methods())
+}
