@@ -66,6 +66,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "label_policy" => &[Tests("crates/serve/auth/src/label_policy")],
         "token_file" => &[Files("crates/serve/auth/src/token/golden", ".json")],
         "log_file" => &[Tests("crates/collect/logfile")],
+        "log_protocols" => &[Tests("crates/serve/log_protocols")],
         "logql" => &[Scripts("tests/scripts/logql"), Tests("crates/engine/query/src/logql")],
         "logql_pipeline" => {
             &[Scripts("tests/scripts/logql/eval"), Tests("crates/engine/query/src/logql/run")]

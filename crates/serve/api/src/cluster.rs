@@ -62,6 +62,12 @@ pub trait Cluster: Send + Sync {
         self.forward(role, request)
     }
 
+    /// The position of this process among the members with `role`, and their number.
+    fn position(&self, role: Role) -> (usize, usize) {
+        let _ = role;
+        (0, 1)
+    }
+
     /// All members, ordered by name, this node included.
     fn members(&self) -> Vec<MemberInfo>;
 

@@ -23,6 +23,7 @@ use config::Config;
 use fleet::agents::AgentRegistry;
 use fleet::targets::TargetRegistry;
 use ingest::AdmissionState;
+use log_protocols::RepeatTracker;
 use model::{Append, Follow, Operate, PerSignal, Select, Tenant, TenantLimits};
 use quota::Quotas;
 use std::collections::HashMap;
@@ -150,6 +151,7 @@ struct Inner {
     parts: ContextParts,
     stores: PerSignal<GuardedStore>,
     push_memory: ByteBudget,
+    repeats: RepeatTracker,
     agents: AgentRegistry,
     targets: TargetRegistry,
     slow_queries: Arc<SlowQueries>,
@@ -163,6 +165,7 @@ impl Context {
         Self(Arc::new(Inner {
             stores: parts.core.stores.clone().map(GuardedStore::from),
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
+            repeats: RepeatTracker::new(parts.core.clock.now_ns(), rand::random()),
             targets: TargetRegistry::new(parts.core.quotas.clone(), parts.core.clock.now_ns() / MS_NS),
             agents: AgentRegistry::new(parts.core.quotas.clone()),
             slow_queries: Arc::default(),
@@ -240,6 +243,11 @@ impl Context {
     /// Memory for the bodies of all pushes.
     pub(crate) fn push_memory(&self) -> &ByteBudget {
         &self.0.push_memory
+    }
+
+    /// Tells repeated documents from retries.
+    pub(crate) fn repeats(&self) -> &RepeatTracker {
+        &self.0.repeats
     }
 
     /// Scrape targets that agents report to this process.

@@ -8,13 +8,17 @@
 mod backfill;
 pub(crate) mod body;
 pub mod deployment;
+mod documents;
+pub(crate) mod elasticsearch;
 mod headroom;
 pub mod import;
 pub(crate) mod jaeger_udp;
+pub(crate) mod json_lines;
 pub mod kafka;
 pub mod lines;
 mod samples;
 mod spans;
+pub(crate) mod splunk;
 mod store;
 pub mod upload;
 
@@ -44,8 +48,8 @@ pub(crate) fn endpoints(paths: Paths) -> Router<Context> {
             let format = AnswerFormat::new(*protocol, request.headers());
             let result = receive(&context, *protocol, tenants, request).await;
             let error = result.as_ref().map_or_else(Some, |outcome| outcome.error.as_ref());
-            if let Some(error) = error.filter(|error| error.status.is_server_error()) {
-                tracing::warn!(status = error.status.as_u16(), error = error.message(), "push failed");
+            if let Some(error) = error {
+                log_failure(error);
             }
             response(format.answer(result))
         };
@@ -73,6 +77,13 @@ async fn receive(
     body.bytes = message;
     let policy = named_policy(&parts.headers);
     store::store(context, protocol.signal(), tenant, format, body, is_backfill, policy).await
+}
+
+/// Logs `error` if it is a failure of the server.
+fn log_failure(error: &PushError) {
+    if error.status.is_server_error() {
+        tracing::warn!(status = error.status.as_u16(), error = error.message(), "push failed");
+    }
 }
 
 /// The ingestion policy that the sender names.

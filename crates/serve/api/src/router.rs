@@ -8,6 +8,7 @@ mod admission;
 mod clean_path;
 mod effect;
 mod imports;
+mod log_pushes;
 mod methods;
 mod sign_in;
 mod table;
@@ -645,6 +646,7 @@ fn tables(context: &Context) -> (Table, Table) {
     let endpoints = of_role(Role::Distributor, event_endpoints().merge(ingest_rule_endpoints()))
         .merge(of_role(Role::Querier, query_endpoints(context, &queue)))
         .merge(of_role(Role::Ruler, ruler_endpoints(context, &queue)))
+        .merge(log_pushes::endpoints(context))
         .merge(web_endpoints())
         .merge(grafana_endpoints())
         .merge(sign_in::endpoints())

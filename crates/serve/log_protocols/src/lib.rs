@@ -1,1 +1,23 @@
-//! Decodes Elasticsearch's `_bulk`, JSON lines and Splunk HEC.
+//! Decodes Elasticsearch's `_bulk`, JSON lines and Splunk HEC, without I/O. docs/design/log-protocols.md has the reasons.
+//!
+//! A request is a list of *items*. The decoder of its protocol passes each to a [`DocumentsBuilder`], which makes a log line of it by a
+//! [`FieldMapping`], or notes in [`Rejections`] why it cannot. [`RepeatTracker`] then gives equal lines distinct times.
+
+mod documents;
+pub mod elasticsearch;
+mod fields;
+mod json;
+pub mod json_lines;
+mod mapping;
+mod rejections;
+mod repeats;
+pub mod splunk;
+mod time;
+
+pub use documents::{Documents, DocumentsBuilder, Line, Stream};
+pub use mapping::FieldMapping;
+pub use rejections::{Rejection, Rejections};
+pub use repeats::{Arrival, RepeatTracker, Unacknowledged};
+
+#[cfg(test)]
+mod tests;

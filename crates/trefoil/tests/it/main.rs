@@ -39,6 +39,7 @@ mod kubernetes_objects;
 mod label_aggregation;
 mod label_lists;
 mod load;
+mod log_protocols;
 mod metrics;
 mod object_flood;
 mod object_stores;

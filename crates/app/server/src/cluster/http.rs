@@ -107,6 +107,12 @@ impl Cluster for HttpCluster {
         Box::pin(self.forward_to(owner.into_iter().collect(), role, request))
     }
 
+    fn position(&self, role: Role) -> (usize, usize) {
+        let (view, own) = (self.members.view(), self.members.own().name.clone());
+        let peers = view.members().iter().filter(|status| status.member.roles.contains(&role));
+        (peers.clone().filter(|status| status.member.name < own).count(), peers.count())
+    }
+
     fn members(&self) -> Vec<MemberInfo> {
         let view = self.members.view();
         let info = |status: &MemberStatus| {

@@ -1,7 +1,7 @@
 //! Records from topics of Kafka. They go the way of a push, with the limits of their tenant.
 
 use crate::context::Context;
-use crate::push::{BodyFormat, PushError, backfill, body, store};
+use crate::push::{BodyFormat, PushError, backfill, body, lines, store};
 use config::TextMap;
 use http::StatusCode;
 use kafka::{Delivery, Handler};
@@ -29,13 +29,8 @@ impl KafkaReceiver {
     /// Leaves 429, after which records are tried again, only where waiting helps. Streams beyond the limit on their number are dropped,
     /// or one sender would stop a partition for all others.
     fn settle(mut outcome: PushOutcome) -> Result<PushOutcome, PushError> {
-        let (bytes, burst_bytes) = (outcome.rate_limited_bytes, outcome.burst_bytes);
-        if bytes > burst_bytes {
-            let text = format!(
-                "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"
-            );
-            return Err(PushError::new(StatusCode::PAYLOAD_TOO_LARGE, text));
-        }
+        lines::check_burst(&outcome)?;
+        let bytes = outcome.rate_limited_bytes;
         if let Some(error) = &mut outcome.error {
             error.status = if bytes > 0 { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::BAD_REQUEST };
         }

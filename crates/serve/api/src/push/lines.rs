@@ -32,6 +32,21 @@ pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) 
     }
 }
 
+/// Checks that waiting can help the streams that their rate limit has rejected.
+///
+/// # Errors
+/// 413 for a stream that exceeds its burst.
+pub(super) fn check_burst(outcome: &PushOutcome) -> Result<(), PushError> {
+    let (bytes, burst_bytes) = (outcome.rate_limited_bytes, outcome.burst_bytes);
+    if bytes > burst_bytes {
+        let text = format!(
+            "a stream has {bytes} bytes at once, more than per_stream_rate_limit_burst of {burst_bytes}; raise it"
+        );
+        return Err(PushError::new(StatusCode::PAYLOAD_TOO_LARGE, text));
+    }
+    Ok(())
+}
+
 /// Begins the admission of lines of `push` whose batch will have about `batch_bytes`.
 pub(super) fn admission<'a>(context: &'a Context, push: &'a Push, batch_bytes: usize) -> LineAdmission<'a> {
     let context = AdmissionContext {

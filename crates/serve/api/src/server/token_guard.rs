@@ -11,12 +11,13 @@ use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use config::Config;
-use http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use sessions::settings::external_url;
 use wire::port::{AnswerFormat, grpc, paths};
 
 /// Ends of the paths that anybody may call, because load balancers and pods that end send no token. They tell nothing about data.
-const PROBES: [&str; 3] = ["/ready", "/-/healthy", "/cluster/status"];
+const PROBES: [&str; 5] =
+    ["/ready", "/collector/health", "/collector/health/1.0", "/-/healthy", "/cluster/status"];
 
 /// Makes browsers ask their user for a tenant and its token.
 const CHALLENGE: HeaderValue = HeaderValue::from_static("Basic realm=\"Trefoil\"");
@@ -32,8 +33,11 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
     if let Some(client) = ForwardedFor::of(request.extensions(), request.headers(), load_balancers) {
         request.extensions_mut().insert(client);
     }
+    let is_options = request.method() == Method::OPTIONS;
     let is_public = |endpoint: &str| {
-        PROBES.iter().any(|probe| endpoint.ends_with(probe)) || router::is_public(config, endpoint)
+        PROBES.iter().any(|probe| endpoint.ends_with(probe))
+            || router::is_public(config, endpoint)
+            || (is_options && endpoint.contains("/services/collector"))
     };
     if request.extensions().get::<MatchedPath>().map(MatchedPath::as_str).is_some_and(is_public) {
         return next.run(request).await;

@@ -1,0 +1,154 @@
+//! The part that Elasticsearch's `_bulk`, JSON lines and Splunk HEC share: stores documents, and finds out which were rejected.
+
+use super::upload::Upload;
+use super::{PushError, TenantsResult, lines};
+use crate::context::Context;
+use crate::error::HttpError;
+use crate::params::Params;
+use axum::extract::Request;
+use axum::response::{IntoResponse as _, Response};
+use config::Role;
+use http::{StatusCode, header};
+use ingest::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
+use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, Rejections, Unacknowledged};
+use model::Signal;
+use std::sync::Arc;
+use wire::WireError;
+
+/// A decoded request.
+pub struct DocumentPush {
+    pub upload: Upload,
+    pub documents: Arc<Documents>,
+    /// The handler acknowledges the lines unless the sender will repeat them.
+    pub lines: Unacknowledged,
+}
+
+impl DocumentPush {
+    /// Reads `request` with `decode`. `repeats_body` says that a retry of this sender has exactly the same body.
+    ///
+    /// # Errors
+    /// The errors of authorization, of [`Upload::read`] and of `decode`; 400 for invalid parameters.
+    pub async fn read<T: Send + 'static>(
+        context: &Context,
+        tenants: TenantsResult,
+        request: Request,
+        repeats_body: bool,
+        decode: impl FnOnce(&[u8], &Params, &mut DocumentsBuilder<'_>) -> Result<T, WireError> + Send + 'static,
+    ) -> Result<(Self, T), PushError> {
+        let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
+        let mut upload = Upload::read(context, &tenant, &parts.headers, body).await?;
+        let params = Params::parse(parts.uri.query().unwrap_or_default())?;
+        let mapping = FieldMapping::new(&upload.limits, &|name| params.get(name))?;
+        let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
+        let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
+        let work = move |message: &[u8]| -> Result<(Documents, Unacknowledged, T), WireError> {
+            let mut builder = DocumentsBuilder::new(&mapping, bytes_max);
+            let decoded = decode(message, &params, &mut builder)?;
+            let mut documents = builder.build();
+            let repeated_body: &[u8] = if repeats_body { message } else { &[] };
+            let lines = repeats
+                .assign_times(&mut documents, Arrival { tenant: &tenant, now_ns, node, repeated_body });
+            Ok((documents, lines, decoded))
+        };
+        let (documents, lines, decoded) = upload.compute(work).await??;
+        upload.reserve(documents.memory_bytes as u64)?;
+        Ok((Self { upload, documents: Arc::new(documents), lines }, decoded))
+    }
+
+    /// Stores the lines, and returns the items that no retry would help.
+    ///
+    /// # Errors
+    /// The request is too large, or the sender shall repeat all of it. Some lines may be stored; their retries get the same times.
+    pub async fn store(&self, context: &Context) -> Result<Rejections, PushError> {
+        let invalid = self.documents.rejections.count();
+        if invalid > 0 {
+            let totals = LineTotals { lines: invalid as u64, bytes: 0 };
+            count_discarded(
+                context.registry(),
+                &self.upload.tenant,
+                "",
+                LineRejectReason::InvalidDocument,
+                totals,
+            );
+        }
+        if self.documents.streams.is_empty() {
+            return Ok(self.documents.rejections.clone());
+        }
+        let documents = self.documents.clone();
+        let (outcome, rejections) =
+            self.upload.store_lines(move |_, admission| admit(&documents, admission)).await?;
+        lines::check_burst(&outcome)?;
+        if let Some(error) = outcome.error.filter(|error| is_temporary(error.status)) {
+            return Err(error);
+        }
+        if let Some((_, blocked)) =
+            rejections.errors().find(|(_, rejection)| is_temporary(status(rejection.status)))
+        {
+            return Err(PushError::new(status(blocked.status), blocked.reason.as_bytes()));
+        }
+        if outcome.rejected > (rejections.count() - invalid) as u64 {
+            return self.add_rejections_of_rules(context, rejections).await;
+        }
+        Ok(rejections)
+    }
+
+    /// Ingest rules only count the lines that they reject. They have no state, so a second run with each line alone finds those lines.
+    async fn add_rejections_of_rules(
+        &self,
+        context: &Context,
+        mut rejections: Rejections,
+    ) -> Result<Rejections, PushError> {
+        let push = self.upload.push(Signal::Line).await?;
+        let Some(rules) = push.rules.clone() else { return Ok(rejections) };
+        let (context_of_job, rules_of_job, documents) =
+            (context.clone(), rules.clone(), self.documents.clone());
+        let find = move || -> base::Result<Rejections> {
+            for stream in &documents.streams {
+                for line in &stream.lines {
+                    let mut admission = lines::admission(&context_of_job, &push, 0);
+                    admission.add(&documents.push(stream, std::slice::from_ref(line)), None)?;
+                    let batch = admission.finish().batch;
+                    let batch = if push.is_backfill { batch.into_backfill() } else { batch };
+                    let rejected = rules_of_job.set().apply(&batch, &push.limits)?.rejected;
+                    if rejected.rows > 0 {
+                        rejections.add(line.item, StatusCode::BAD_REQUEST.as_u16(), &rejected.reason);
+                    }
+                }
+            }
+            Ok(rejections)
+        };
+        let found = rules.pool(context.pool()).run(find).await;
+        found.flatten().map_err(|error| HttpError::from(error).into())
+    }
+}
+
+fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Result<Rejections, WireError> {
+    let mut rejections = documents.rejections.clone();
+    for stream in &documents.streams {
+        let push = documents.push(stream, &stream.lines);
+        let added = admission.add_reporting(&push, None, &mut |positions, status, reason| {
+            stream.lines[positions]
+                .iter()
+                .for_each(|line| rejections.add(line.item, status.as_u16(), reason));
+        });
+        added.map_err(|error| WireError::invalid(error.to_string()))?;
+    }
+    Ok(rejections)
+}
+
+/// Whether a retry can succeed after `status`.
+pub fn is_temporary(status: StatusCode) -> bool {
+    status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error()
+}
+
+/// The status of a rejected item.
+pub fn status(code: u16) -> StatusCode {
+    StatusCode::from_u16(code).unwrap_or(StatusCode::BAD_REQUEST)
+}
+
+pub fn json_response(status: StatusCode, body: impl Into<Vec<u8>>) -> Response {
+    let body: Vec<u8> = body.into();
+    super::upload::with_retry_after(
+        (status, [(header::CONTENT_TYPE, "application/json")], body).into_response(),
+    )
+}

@@ -1,0 +1,165 @@
+//! Elasticsearch's API for adding documents, below `/elasticsearch`.
+
+use super::documents::{DocumentPush, is_temporary, json_response, status};
+use super::{PushError, TenantsResult, body, log_failure};
+use crate::context::Context;
+use axum::body::{Body, Bytes};
+use axum::extract::{Path, Request, State};
+use axum::middleware::Next;
+use axum::response::Response;
+use base::unit::MS_NS;
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use log_protocols::Rejection;
+use log_protocols::elasticsearch::{Action, Endpoint, Sender, bulk_answer, decode_bulk, error_answer};
+
+/// Elasticsearch's clients show this header to their users.
+const NO_EFFECT: HeaderValue = HeaderValue::from_static(
+    "299 Trefoil \"Templates, policies, index settings and ingest pipelines have no effect in Trefoil\"",
+);
+
+/// Answers the root, at which senders ask for the version.
+pub async fn root(context: State<Context>, tenants: TenantsResult, request: Request) -> Response {
+    call(context, tenants, Path(String::new()), request).await
+}
+
+/// Answers any other path.
+pub async fn call(
+    State(context): State<Context>,
+    tenants: TenantsResult,
+    Path(path): Path<String>,
+    request: Request,
+) -> Response {
+    let sender = sender(request.headers());
+    answer(&context, tenants, &path, sender, request).await.unwrap_or_else(|error| {
+        log_failure(&error);
+        let needs_503 =
+            matches!(sender, Sender::GoClient | Sender::ItemRetrier) || error.status.is_server_error();
+        let status = if needs_503 && is_temporary(error.status) {
+            StatusCode::SERVICE_UNAVAILABLE
+        } else {
+            error.status
+        };
+        json_response(status, error_answer(status.as_u16(), &error.message()).to_string())
+    })
+}
+
+/// Middleware of the node to which the sender is connected, which need not be the one that answers.
+pub async fn adapt_to_sender(request: Request, next: Next) -> Response {
+    let sender = sender(request.headers());
+    let mut response = next.run(request).await;
+    // Clients talk to no server without it.
+    response.headers_mut().insert("x-elastic-product", HeaderValue::from_static("Elasticsearch"));
+    if sender == Sender::Rsyslog && is_temporary(response.status()) {
+        // rsyslog drops its batch after any complete answer.
+        let failure = Err::<Bytes, _>(std::io::Error::other("the answer is cut off so that rsyslog retries"));
+        *response.body_mut() = Body::from_stream(futures_util::stream::iter([failure]));
+        response.headers_mut().remove(header::CONTENT_LENGTH);
+    }
+    response
+}
+
+fn sender(headers: &HeaderMap) -> Sender {
+    Sender::new(&|name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default())
+}
+
+async fn answer(
+    context: &Context,
+    tenants: TenantsResult,
+    path: &str,
+    sender: Sender,
+    request: Request,
+) -> Result<Response, PushError> {
+    let tenants = tenants?;
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+    let mut warns = request.uri().query().is_some_and(|query| query.contains("pipeline="));
+    let mut response = match Endpoint::new(is_read, path, &context.config().distributor.elasticsearch_version)
+    {
+        Endpoint::Bulk(index) => bulk(context, Ok(tenants), index, sender, request).await?,
+        Endpoint::Document(action) => document(context, Ok(tenants), action, request).await?,
+        Endpoint::Handshake(answer) => json_response(StatusCode::OK, answer.to_string()),
+        Endpoint::Setup(answer) => {
+            // Most clients read the answer only after they have sent everything.
+            body::read(context, request.into_body()).await?;
+            warns = true;
+            json_response(StatusCode::OK, answer.to_string())
+        }
+        Endpoint::Unsupported => {
+            let text = format!(
+                "{} /{path} is not supported: Trefoil only ingests documents here; query them with LogQL",
+                request.method()
+            );
+            return Err(PushError::bad_request(text));
+        }
+    };
+    if warns {
+        response.headers_mut().insert(header::WARNING, NO_EFFECT);
+    }
+    Ok(response)
+}
+
+async fn bulk(
+    context: &Context,
+    tenants: TenantsResult,
+    index: String,
+    sender: Sender,
+    request: Request,
+) -> Result<Response, PushError> {
+    let read = DocumentPush::read(
+        context,
+        tenants,
+        request,
+        sender == Sender::FluentBit,
+        move |body, _, documents| decode_bulk(body, &index, documents),
+    );
+    let (push, actions) = read.await?;
+    let stored = push.store(context).await;
+    let took_ms = (context.clock().now_ns() - push.upload.received_ns).max(0) / MS_NS;
+    let answer = match stored {
+        Ok(rejections) => {
+            let is_repeated = matches!(sender, Sender::FluentBit | Sender::Telegraf)
+                && rejections.errors().next().is_some();
+            let answer = push
+                .upload
+                .compute(move |_| bulk_answer(&actions, sender, took_ms, &|item| rejections.get(item)))
+                .await?;
+            if !is_repeated {
+                push.lines.acknowledge();
+            }
+            answer
+        }
+        Err(error) if sender == Sender::ItemRetrier && is_temporary(error.status) => {
+            log_failure(&error);
+            let first = Rejection { status: 429, reason: error.message().into() };
+            let other = Rejection { status: 429, reason: "see the first item".into() };
+            push.upload
+                .compute(move |_| {
+                    bulk_answer(&actions, sender, took_ms, &|item| {
+                        Some(if item == 0 { &first } else { &other })
+                    })
+                })
+                .await?
+        }
+        // Fluent Bit would drop items with 429 if another one succeeded.
+        Err(error) => return Err(error),
+    };
+    Ok(json_response(StatusCode::OK, answer))
+}
+
+async fn document(
+    context: &Context,
+    tenants: TenantsResult,
+    action: Action,
+    request: Request,
+) -> Result<Response, PushError> {
+    let answer = action.answer();
+    let (push, ()) = DocumentPush::read(context, tenants, request, false, move |body, _, documents| {
+        action.apply(body, documents)
+    })
+    .await?;
+    let rejections = push.store(context).await?;
+    push.lines.acknowledge();
+    match rejections.get(0) {
+        Some(rejection) => Err(PushError::new(status(rejection.status), rejection.reason.as_bytes())),
+        None => Ok(json_response(StatusCode::CREATED, answer.to_string())),
+    }
+}

@@ -1,0 +1,28 @@
+//! `POST /jsonline`
+
+use super::documents::{DocumentPush, status};
+use super::upload::with_retry_after;
+use super::{PushError, TenantsResult};
+use crate::context::Context;
+use crate::error::HttpError;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Response};
+use http::StatusCode;
+use log_protocols::json_lines::decode;
+
+/// Stores each line of the body.
+pub async fn push(State(context): State<Context>, tenants: TenantsResult, request: Request) -> Response {
+    match store(&context, tenants, request).await {
+        Ok(()) => StatusCode::OK.into_response(),
+        Err(error) => with_retry_after(HttpError::new(error.status, error.message()).into_response()),
+    }
+}
+
+async fn store(context: &Context, tenants: TenantsResult, request: Request) -> Result<(), PushError> {
+    let (push, ()) =
+        DocumentPush::read(context, tenants, request, false, |body, _, documents| decode(body, documents))
+            .await?;
+    let rejections = push.store(context).await?;
+    push.lines.acknowledge();
+    rejections.summary("line").map_or(Ok(()), |(code, text)| Err(PushError::new(status(code), text)))
+}

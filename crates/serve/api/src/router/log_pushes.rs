@@ -1,0 +1,41 @@
+//! The endpoints of Elasticsearch, JSON lines and Splunk HEC.
+
+use super::effect::Effect::Pushes;
+use super::methods::{on, post};
+use super::table::Table;
+use crate::cluster::on_role;
+use crate::context::Context;
+use crate::push::{elasticsearch, json_lines, splunk};
+use crate::tenant::Audience::AnyPolicy;
+use axum::middleware::from_fn;
+use config::Role;
+use http::Method;
+
+const GET: &[Method] = &[Method::GET];
+
+pub fn endpoints(context: &Context) -> Table {
+    let on_distributor = |table: Table| {
+        table.admit(AnyPolicy).map(|router| on_role(context.cluster(), Role::Distributor, router))
+    };
+    let of_elasticsearch = Table::new()
+        .route("/elasticsearch", on(GET, elasticsearch::root, Pushes))
+        .route("/elasticsearch/", on(GET, elasticsearch::root, Pushes))
+        .route(
+            "/elasticsearch/{*path}",
+            on(&[Method::GET, Method::POST, Method::PUT], elasticsearch::call, Pushes),
+        );
+    let event = || post(splunk::event, Pushes).and(&[Method::OPTIONS], splunk::options, Pushes);
+    let others = Table::new()
+        .route("/jsonline", post(json_lines::push, Pushes))
+        .route("/services/collector", event())
+        .route("/services/collector/event", event())
+        .route("/services/collector/event/1.0", event())
+        .route("/services/collector/raw", post(splunk::raw, Pushes))
+        .route("/services/collector/raw/1.0", post(splunk::raw, Pushes))
+        .route("/services/collector/ack", post(splunk::ack, Pushes));
+    on_distributor(of_elasticsearch)
+        .map(|router| router.route_layer(from_fn(elasticsearch::adapt_to_sender)))
+        .merge(on_distributor(others))
+        .route("/services/collector/health", on(GET, splunk::health, Pushes))
+        .route("/services/collector/health/1.0", on(GET, splunk::health, Pushes))
+}

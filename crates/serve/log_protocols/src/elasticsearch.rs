@@ -1,0 +1,185 @@
+//! Elasticsearch's requests that add documents, and their answers.
+
+mod endpoint;
+mod sender;
+
+pub use endpoint::Endpoint;
+pub use sender::Sender;
+
+use crate::documents::{Content, DocumentsBuilder, Envelope, ID_FIELD};
+use crate::json;
+use crate::rejections::Rejection;
+use base::Error;
+use serde_json::{Value, json};
+use wire::WireError;
+use wire::json_text::{put_array, put_integer, put_key, put_string};
+
+/// Elasticsearch's own limits.
+const INDEX_BYTES_MAX: usize = 255;
+const ID_BYTES_MAX: usize = 512;
+
+/// The instruction that precedes a document.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Action {
+    operation: &'static str,
+    index: Vec<u8>,
+    id: Vec<u8>,
+}
+
+impl Action {
+    fn new(index: &str, id: &str) -> Self {
+        Self { operation: "index", index: index.into(), id: id.into() }
+    }
+
+    /// Reads a line such as `{"create": {"_index": "logs"}}`.
+    fn parse(line: &[u8], default_index: &str) -> Option<Self> {
+        let (mut count, mut member) = (0_usize, None);
+        json::members(line, &mut |name, value| (count, member) = (count + 1, Some((name, value)))).ok()?;
+        let (name, value) = member.filter(|_| count == 1)?;
+        let operation =
+            ["index", "create", "update", "delete"].into_iter().find(|word| *word.as_bytes() == *name)?;
+        let mut action = Self { operation, ..Self::new(default_index, "") };
+        let read = json::members(value.raw, &mut |name, value| match &*name {
+            b"_index" => action.index = value.text().into_owned(),
+            b"_id" => action.id = value.text().into_owned(),
+            _ => {}
+        });
+        read.ok().map(|()| action)
+    }
+
+    /// Adds `document` as an item.
+    ///
+    /// # Errors
+    /// The request takes too much memory.
+    pub fn apply(&self, document: &[u8], documents: &mut DocumentsBuilder<'_>) -> Result<(), WireError> {
+        let problem = match (self.operation, self.index.len(), self.id.len()) {
+            ("update" | "delete", ..) => format!(
+                "{} is not supported, because log lines do not change; use index or create",
+                self.operation
+            ),
+            (_, len, _) if len > INDEX_BYTES_MAX => {
+                format!("_index has {len} bytes, more than {INDEX_BYTES_MAX}")
+            }
+            (.., len) if len > ID_BYTES_MAX => format!("_id has {len} bytes, more than {ID_BYTES_MAX}"),
+            _ => {
+                let fields = [("_index", without_date(&self.index)), (ID_FIELD, &self.id)];
+                return documents
+                    .add(Envelope { fields: &fields, ..Envelope::default() }, Content::Document(document));
+            }
+        };
+        documents.end_item(Err(Error::invalid(problem)))
+    }
+
+    /// The answer to a request with only this action, which has succeeded. Typed clients need all of its members.
+    pub fn answer(&self) -> Value {
+        json!({
+            "_index": String::from_utf8_lossy(&self.index), "_id": String::from_utf8_lossy(&self.id), "_version": 1, "result": "created",
+            "_shards": {"total": 1, "successful": 1, "failed": 0}, "_seq_no": 0, "_primary_term": 1,
+        })
+    }
+}
+
+/// `index` without an end such as `-2026.01.31`, which would make new streams each day.
+fn without_date(index: &[u8]) -> &[u8] {
+    let is_separator = |byte: &u8| b"-._".contains(byte);
+    let is_date = |end: &[u8]| match end {
+        [first, b'2', b'0', b'0'..=b'9', b'0'..=b'9', rest @ ..]
+            if is_separator(first) && rest.len() >= 3 =>
+        {
+            rest.iter().all(|byte| byte.is_ascii_digit() || is_separator(byte))
+        }
+        _ => false,
+    };
+    (1..index.len()).find(|at| is_date(&index[*at..])).map_or(index, |at| &index[..at])
+}
+
+/// Adds each action in the `body` of a `_bulk` request as an item, and returns the actions.
+///
+/// # Errors
+/// The request takes too much memory.
+pub fn decode_bulk(
+    body: &[u8],
+    default_index: &str,
+    documents: &mut DocumentsBuilder<'_>,
+) -> Result<Vec<Action>, WireError> {
+    let (mut lines, mut actions) = (json::lines(body).peekable(), Vec::new());
+    while let Some(line) = lines.find(|line| !line.trim_ascii().is_empty()) {
+        let parsed = Action::parse(line, default_index);
+        // A missing or extra line must not turn all later actions into documents.
+        let is_document = |line: &&[u8]| !begins_like_action(line) || Action::parse(line, "").is_none();
+        let has_document = parsed.as_ref().is_none_or(|action| action.operation != "delete");
+        let document = lines.next_if(|line| has_document && is_document(line));
+        match &parsed {
+            Some(action) => action.apply(document.unwrap_or_default(), documents)?,
+            None => documents.end_item(Err(Error::invalid(
+                r#"expected an action such as {"create": {"_index": "logs"}}"#,
+            )))?,
+        }
+        let action = parsed.unwrap_or_else(|| Action::new("", ""));
+        // The answer repeats both.
+        documents.charge(2 * (action.index.len() + action.id.len()))?;
+        actions.push(action);
+    }
+    Ok(actions)
+}
+
+/// Whether `line` can be an action with no keys but Elasticsearch's. A document may have the single field `index` or `update`, too.
+fn begins_like_action(line: &[u8]) -> bool {
+    let mut parts = line.split(|byte| *byte == b'"').skip(1).step_by(2);
+    matches!(parts.next(), Some(b"index" | b"create" | b"update" | b"delete"))
+        && matches!(parts.next(), None | Some(b"_index" | b"_id" | b"_type"))
+}
+
+fn error_type(status: u16) -> &'static str {
+    match status {
+        401 | 403 => "security_exception",
+        429 | 500.. => "es_rejected_execution_exception",
+        _ => "illegal_argument_exception",
+    }
+}
+
+/// The answer to a request that has failed as a whole.
+pub fn error_answer(status: u16, reason: &str) -> Value {
+    let kind = error_type(status);
+    json!({"error": {"root_cause": [{"type": kind, "reason": reason}], "type": kind, "reason": reason}, "status": status})
+}
+
+/// The answer to a `_bulk` request. `rejection` returns that of an item.
+pub fn bulk_answer<'a>(
+    actions: &[Action],
+    sender: Sender,
+    took_ms: i64,
+    rejection: &dyn Fn(usize) -> Option<&'a Rejection>,
+) -> Vec<u8> {
+    let has_errors = (0..actions.len()).filter_map(rejection).any(|rejection| rejection.status >= 300);
+    // Fluent Bit searches an answer that exceeds its buffer for exactly this order of members.
+    let mut out = format!(r#"{{"took":{took_ms},"errors":{has_errors},"items":"#).into_bytes();
+    put_array(&mut out, actions.iter().enumerate(), |out, (item, action)| {
+        let rejection = rejection(item);
+        out.push(b'{');
+        put_key(out, action.operation);
+        out.extend_from_slice(br#"{"status":"#);
+        put_integer(out, rejection.map_or(201, |rejection| rejection.status));
+        if sender != Sender::FluentBit {
+            put_text(out, "_index", &action.index);
+            put_text(out, "_id", &action.id);
+            if rejection.is_none() {
+                put_text(out, "result", b"created");
+            }
+        }
+        if let Some(rejection) = rejection.filter(|rejection| rejection.status >= 300) {
+            out.extend_from_slice(br#","error":{"#);
+            put_text(out, "type", error_type(rejection.status).as_bytes());
+            put_text(out, "reason", rejection.reason.as_bytes());
+            out.push(b'}');
+        }
+        out.extend_from_slice(b"}}");
+    });
+    out.push(b'}');
+    out
+}
+
+fn put_text(out: &mut Vec<u8>, key: &str, text: &[u8]) {
+    put_key(out, key);
+    put_string(out, text);
+}

@@ -1,0 +1,82 @@
+//! The paths below `/elasticsearch`, and the answers to the requests with which senders begin.
+
+use super::Action;
+use serde_json::{Value, json};
+
+/// The meaning of a request.
+#[derive(Debug, PartialEq)]
+pub enum Endpoint {
+    /// `_bulk`, with the index of actions that name none.
+    Bulk(String),
+    /// The body is one document.
+    Document(Action),
+    /// A question about the server, with its answer.
+    Handshake(Value),
+    /// Creates a template, a policy, a pipeline or an index. It is acknowledged with a warning, and has no effect.
+    Setup(Value),
+    Unsupported,
+}
+
+impl Endpoint {
+    /// The endpoint at `path` of a server that reports `version`. `is_read` holds for GET and HEAD.
+    pub fn new(is_read: bool, path: &str, version: &str) -> Self {
+        let parts: Vec<&str> = path.trim_matches('/').splitn(3, '/').collect();
+        if is_read {
+            return handshake(&parts, version).map_or(Self::Unsupported, Self::Handshake);
+        }
+        let is_type = |name: &str| !name.starts_with('_') || matches!(name, "_doc" | "_create");
+        match parts[..] {
+            ["_bulk"] => Self::Bulk(String::new()),
+            ["_refresh"] | [_, "_refresh"] => {
+                handshake(&parts, version).map_or(Self::Unsupported, Self::Handshake)
+            }
+            ["_template" | "_index_template" | "_component_template" | "_data_stream", _]
+            | ["_ilm", "policy", _]
+            | ["_ingest", "pipeline", _] => Self::Setup(json!({"acknowledged": true})),
+            [index, ..] if index.is_empty() || index.starts_with('_') => Self::Unsupported,
+            [index] => {
+                Self::Setup(json!({"acknowledged": true, "shards_acknowledged": true, "index": index}))
+            }
+            [index, "_bulk"] | [index, _, "_bulk"] => Self::Bulk(index.to_owned()),
+            [index, kind] if is_type(kind) => Self::Document(Action::new(index, "")),
+            [index, kind, id] if is_type(kind) && id != "_search" && !id.ends_with("/_update") => {
+                Self::Document(Action::new(index, id))
+            }
+            _ => Self::Unsupported,
+        }
+    }
+}
+
+/// Every template, policy and index is said to exist, so that senders do not upload their own.
+fn handshake(parts: &[&str], version: &str) -> Option<Value> {
+    let license = || json!({"uid": "trefoil", "type": "basic", "mode": "basic", "status": "active"});
+    Some(match *parts {
+        [""] => json!({
+            "name": "trefoil", "cluster_name": "trefoil", "cluster_uuid": "trefoil",
+            "version": {
+                "number": version, "build_flavor": "default", "build_type": "tar", "build_hash": "unknown",
+                "build_date": "2025-01-01T00:00:00Z", "build_snapshot": false, "lucene_version": "9.12.0",
+                "minimum_wire_compatibility_version": "7.17.0", "minimum_index_compatibility_version": "7.0.0",
+            },
+            // Clients of version 7 compare it.
+            "tagline": "You Know, for Search",
+        }),
+        ["_license"] | ["_xpack", "license"] => json!({"license": license()}),
+        ["_xpack"] => {
+            json!({"license": license(), "features": {"ilm": {"available": true, "enabled": true}}})
+        }
+        ["_cluster", "health", ..] => {
+            json!({"cluster_name": "trefoil", "status": "green", "timed_out": false, "number_of_nodes": 1})
+        }
+        ["_cat", "health"] => json!([{"cluster": "trefoil", "status": "green"}]),
+        // The address of a node could not have the prefix of the path.
+        ["_nodes", ..] => json!({"cluster_name": "trefoil", "nodes": {}}),
+        ["_refresh"] | [_, "_refresh"] => json!({"_shards": {"total": 1, "successful": 1, "failed": 0}}),
+        ["_index_template", ..] => json!({"index_templates": []}),
+        ["_component_template", ..] => json!({"component_templates": []}),
+        ["_data_stream", ..] => json!({"data_streams": []}),
+        ["_template" | "_alias", ..] | ["_ilm", "policy", ..] | ["_ingest", "pipeline", ..] => json!({}),
+        [index] if !index.starts_with('_') => json!({}),
+        _ => return None,
+    })
+}

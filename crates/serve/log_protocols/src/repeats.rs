@@ -1,0 +1,184 @@
+//! Tells real repeats of a log line from retries.
+//!
+//! The store keeps equal rows once, and senders of these protocols often have times in whole seconds. So lines of a stream that have the
+//! same time get successive nanoseconds. The times of lines whose request has failed are remembered, and given to their retries.
+
+use crate::documents::Documents;
+use base::unit::{MINUTE_NS, MS_NS};
+use foldhash::HashMap;
+use foldhash::quality::FixedState;
+use model::Tenant;
+use std::collections::BTreeSet;
+use std::hash::BuildHasher as _;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Entries in each of the two generations of a table. All four take about 12 MB when they are full.
+const GENERATION_ENTRIES: usize = 100_000;
+
+/// Least time for which a line waits for its retry. Much later, an equal line without a time is more likely a new one.
+const RETRY_NS: i64 = 5 * MINUTE_NS;
+
+const US_NS: i64 = 1000;
+
+/// The circumstances of a request.
+#[derive(Clone, Copy, Debug)]
+pub struct Arrival<'a> {
+    pub tenant: &'a Tenant,
+    pub now_ns: i64,
+    /// Position of this node among those that take pushes, and their number.
+    pub node: (usize, usize),
+    /// The body if its sender repeats it unchanged, so that no other request is taken for its retry. Otherwise empty.
+    pub repeated_body: &'a [u8],
+}
+
+/// The state of one process, for all tenants.
+#[derive(Clone)]
+pub struct RepeatTracker {
+    hasher: FixedState,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    entries_max: usize,
+    /// The next offset by the hash of stream and time; the newer generation first.
+    offsets: [HashMap<u64, i64>; 2],
+    /// For each generation, the latest time whose offsets may have begun at 0.
+    latest_ns: [i64; 2],
+    /// Lines up to this time may have got offsets that are forgotten.
+    horizon_ns: i64,
+    /// Random source of the first offset of such lines.
+    salt: u64,
+    /// Hash and time of the lines that wait for a retry; the newer generation first.
+    waiting: [BTreeSet<(u64, i64)>; 2],
+    waiting_since_ns: i64,
+}
+
+/// The lines of a request in progress. Dropped without an acknowledgement, as when the client hangs up, they wait for their retry.
+pub struct Unacknowledged {
+    tracker: RepeatTracker,
+    lines: Vec<(u64, i64)>,
+}
+
+impl Unacknowledged {
+    /// Notes that the sender will not repeat the lines.
+    pub fn acknowledge(mut self) {
+        self.lines.clear();
+    }
+}
+
+impl Drop for Unacknowledged {
+    fn drop(&mut self) {
+        if !self.lines.is_empty() {
+            let mut state = self.tracker.lock();
+            self.lines.iter().for_each(|line| state.remember(*line));
+        }
+    }
+}
+
+impl RepeatTracker {
+    /// The tracker of a process that starts at `now_ns`. `seed` is random.
+    pub fn new(now_ns: i64, seed: u64) -> Self {
+        let hasher = FixedState::with_seed(seed);
+        let state = State {
+            entries_max: GENERATION_ENTRIES,
+            horizon_ns: now_ns,
+            salt: hasher.hash_one(now_ns),
+            ..State::default()
+        };
+        Self { hasher, state: Arc::new(Mutex::new(state)) }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Gives each line the time with which it is stored.
+    pub fn assign_times(&self, documents: &mut Documents, arrival: Arrival<'_>) -> Unacknowledged {
+        let body = self.hasher.hash_one(arrival.repeated_body);
+        let arrival_ns = arrival.now_ns - arrival.now_ns.rem_euclid(MS_NS);
+        let mut lines = Vec::new();
+        self.lock().expire(arrival.now_ns);
+        for stream in &mut documents.streams {
+            let labels = self.hasher.hash_one((arrival.tenant.as_str(), &stream.labels));
+            // Other requests get the lock in between.
+            for part in stream.lines.chunks_mut(256) {
+                let mut state = self.lock();
+                // An id is stored with its line, and so tells it from others.
+                for line in part.iter_mut().filter(|line| !line.has_id || line.ts_ns.is_none()) {
+                    let hash = self.hasher.hash_one((
+                        labels,
+                        body,
+                        line.ts_ns,
+                        &documents.bytes[line.bytes.clone()],
+                    ));
+                    let sent_ns = line.ts_ns.unwrap_or(arrival_ns);
+                    let ts_ns = state.take_waiting(hash).unwrap_or_else(|| {
+                        let key = self.hasher.hash_one((labels, sent_ns));
+                        sent_ns.saturating_add(state.next_offset(key, sent_ns, arrival))
+                    });
+                    line.ts_ns = Some(ts_ns);
+                    match line.has_id {
+                        true => state.remember((hash, ts_ns)),
+                        false => lines.push((hash, ts_ns)),
+                    }
+                }
+            }
+        }
+        Unacknowledged { tracker: self.clone(), lines }
+    }
+}
+
+impl State {
+    /// The nanoseconds to add to the next line with `sent_ns` in a stream, whose hash together is `key`.
+    fn next_offset(&mut self, key: u64, sent_ns: i64, arrival: Arrival<'_>) -> i64 {
+        if self.offsets[0].len() >= self.entries_max {
+            self.offsets.swap(0, 1);
+            self.offsets[0].clear();
+            self.horizon_ns = self.horizon_ns.max(self.latest_ns[1]);
+            self.latest_ns[1] = self.latest_ns[0];
+            self.salt = FixedState::with_seed(self.salt).hash_one(key);
+        }
+        self.latest_ns[0] = self.latest_ns[0].max(sent_ns.min(arrival.now_ns));
+        let (position, nodes) = (arrival.node.0 as i64, arrival.node.1.max(1) as i64);
+        let first = || {
+            // A process may begin at 0 only where no other can have done so, nor will after a restart.
+            if nodes == 1 && self.horizon_ns < sent_ns && sent_ns <= arrival.now_ns {
+                return 0;
+            }
+            let unit_ns = [MS_NS, US_NS].into_iter().find(|unit_ns| sent_ns % unit_ns == 0).unwrap_or(0);
+            // The first quarter is left to a process that has begun at 0, and the last to the lines that follow.
+            unit_ns / 4 + self.salt.checked_rem(unit_ns as u64 / 2).unwrap_or(0) as i64
+        };
+        let [newer, older] = &mut self.offsets;
+        let next = newer.entry(key).or_insert_with(|| older.get(&key).copied().unwrap_or_else(first));
+        // Each node has its own remainder, so nodes need not agree on anything else.
+        let offset = *next + (position - *next).rem_euclid(nodes);
+        *next = offset + 1;
+        offset
+    }
+
+    fn take_waiting(&mut self, hash: u64) -> Option<i64> {
+        self.waiting.iter_mut().rev().find_map(|lines| {
+            let line = *lines.range((hash, i64::MIN)..=(hash, i64::MAX)).next()?;
+            lines.remove(&line).then_some(line.1)
+        })
+    }
+
+    fn remember(&mut self, line: (u64, i64)) {
+        if self.waiting[0].len() >= self.entries_max {
+            self.waiting[1] = std::mem::take(&mut self.waiting[0]);
+        }
+        self.waiting[0].insert(line);
+    }
+
+    fn expire(&mut self, now_ns: i64) {
+        for _ in 0..(now_ns.saturating_sub(self.waiting_since_ns) / RETRY_NS).min(2) {
+            self.waiting[1] = std::mem::take(&mut self.waiting[0]);
+            self.waiting_since_ns = now_ns;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

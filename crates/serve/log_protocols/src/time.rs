@@ -1,0 +1,33 @@
+//! Times in the fields of documents.
+
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
+
+/// Digits of Unix nanoseconds since September 2001.
+const NS_DIGITS: usize = 19;
+
+/// Parses ISO 8601, in UTC if it has no offset, or Unix time in seconds, milliseconds, microseconds or nanoseconds.
+pub fn parse_ns(text: &[u8]) -> Option<i64> {
+    let text = std::str::from_utf8(text).ok()?;
+    if text.as_bytes().get(13) == Some(&b':') {
+        let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
+        return i64::try_from(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_nanosecond()).ok();
+    }
+    match text.contains(['e', 'E']) {
+        true => unix_ns(&text.parse::<f64>().ok()?.to_string()),
+        false => unix_ns(text),
+    }
+}
+
+/// Reads the digits themselves, because a float would round them. Numbers of other lengths are durations or counters.
+fn unix_ns(text: &str) -> Option<i64> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let digits = whole.bytes().chain(fraction.bytes());
+    if !matches!(whole.len(), 10 | 13 | 16 | NS_DIGITS) || !digits.clone().all(|digit| digit.is_ascii_digit())
+    {
+        return None;
+    }
+    let mut padded = digits.chain(std::iter::repeat(b'0')).take(NS_DIGITS);
+    padded.try_fold(0_i64, |ns, digit| ns.checked_mul(10)?.checked_add(i64::from(digit - b'0')))
+}
