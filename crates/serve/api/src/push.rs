@@ -12,6 +12,7 @@ mod documents;
 pub(crate) mod elasticsearch;
 mod headroom;
 pub mod import;
+pub mod influx;
 pub(crate) mod jaeger_udp;
 pub(crate) mod json_lines;
 pub mod kafka;

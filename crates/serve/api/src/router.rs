@@ -8,6 +8,7 @@ mod admission;
 mod clean_path;
 mod effect;
 mod imports;
+mod influx;
 mod log_pushes;
 mod methods;
 mod sign_in;
@@ -72,6 +73,7 @@ fn push_endpoints() -> Router<Context> {
 fn event_endpoints() -> Table {
     Table::new()
         .merge(imports::endpoints())
+        .merge(influx::endpoints())
         .route("/trefoil/api/v1/deployments", post(push::deployment::report, Stores(Deployment)))
 }
 

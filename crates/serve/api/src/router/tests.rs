@@ -57,8 +57,12 @@ async fn ask(router: &Router, row: &Row, tenant: &Tenant, body: Body) -> (u16, S
 
 /// Paths in the table of endpoints, as they are written there.
 fn paths() -> Vec<&'static str> {
-    let table =
-        concat!(include_str!("../router.rs"), include_str!("log_pushes.rs"), include_str!("sign_in.rs"));
+    let table = concat!(
+        include_str!("../router.rs"),
+        include_str!("influx.rs"),
+        include_str!("log_pushes.rs"),
+        include_str!("sign_in.rs")
+    );
     let rows = table.split(".route(").skip(1).map(str::trim_start);
     let queries = rows.filter_map(|row| row.strip_prefix('"')?.split('"').next());
     let pushes = paths::HTTP.iter().chain([&paths::GRPC]).copied().flatten().map(|(path, _)| *path);

@@ -1,0 +1,20 @@
+//! The rows of InfluxDB's API. Senders make all of these calls with the token that they push with.
+
+use super::effect::Effect::Pushes;
+use super::methods::{on, post};
+use super::table::Table;
+use crate::push::influx::{health, ping, query, ready, write_v1, write_v2};
+use http::Method;
+
+const GET: &[Method] = &[Method::GET];
+const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
+
+pub fn endpoints() -> Table {
+    Table::new()
+        .route("/influx/write", post(write_v1, Pushes))
+        .route("/influx/api/v2/write", post(write_v2, Pushes))
+        .route("/influx/query", on(GET_OR_POST, query, Pushes))
+        .route("/influx/ping", on(GET, ping, Pushes))
+        .route("/influx/health", on(GET, health, Pushes))
+        .route("/influx/ready", on(GET, ready, Pushes))
+}
