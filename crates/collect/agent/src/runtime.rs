@@ -17,6 +17,7 @@ use crate::source::file::OldPositions;
 use crate::source::plan::repeated;
 use crate::source::probes;
 use crate::source::push::memory::PushMemory;
+use crate::source::statsd::StatsdReceivers;
 use crate::stage::{LineMetrics, StageContext};
 use crate::status::{self, AgentStatus, ClientStatus};
 use agent_config::{AgentConfig, ClientConfig, DetailConfig};
@@ -66,6 +67,7 @@ pub struct Agent {
     clients: Mutex<Vec<Arc<Mutex<ClientStatus>>>>,
     served_prober: Mutex<Option<Arc<probe::Prober>>>,
     own_prober: probes::OwnProber,
+    statsd_receivers: StatsdReceivers,
     push_memory: PushMemory,
     is_stopping: AtomicBool,
 }
@@ -147,6 +149,7 @@ impl Agent {
                 clients: Mutex::default(),
                 served_prober: Mutex::default(),
                 own_prober: probes::OwnProber::default(),
+                statsd_receivers: StatsdReceivers::default(),
                 push_memory: PushMemory::default(),
                 is_stopping: AtomicBool::new(false),
             });

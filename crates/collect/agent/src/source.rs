@@ -28,6 +28,7 @@ mod receiver_creator;
 pub mod samples;
 pub mod scrape;
 pub mod series_writer;
+pub mod statsd;
 pub mod stop;
 pub mod syslog;
 
@@ -62,6 +63,7 @@ const KINDS: &[Kind] = &[
     Kind::Section("host_metrics", host::plans),
     Kind::Section("container_metrics", containers::plans),
     Kind::Section("probes", probes::plans),
+    Kind::Section("statsd", statsd::plans),
     Kind::Section("scraper", scrape::plans),
     Kind::Section("kubernetes_state", kubernetes_state::plans),
     Kind::Section("prometheus_operator", operator::plans),

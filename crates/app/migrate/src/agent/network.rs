@@ -197,7 +197,10 @@ impl Writer<'_> {
             }
             Kind::Exporter(key, settings) => {
                 let mut settings = settings.clone();
-                if let Some(to) = self.send_to(&self.routes.next[name].clone(), part.kind.signals()) {
+                if *key == "statsd" {
+                    // The route has no clients for logs, because Alloy does not pass on the events of DogStatsD.
+                    settings["send_to"] = self.named(&self.routes.next[name].clone());
+                } else if let Some(to) = self.send_to(&self.routes.next[name].clone(), part.kind.signals()) {
                     settings["send_to"] = to["metrics"].clone();
                 }
                 self.translation.add_section(key, &format!("{key}_jobs"), settings);

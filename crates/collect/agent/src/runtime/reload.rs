@@ -109,6 +109,7 @@ impl Agent {
             programs,
             push_memory: self.push_memory.clone(),
             own_prober: self.own_prober.clone(),
+            statsd_receivers: self.statsd_receivers.clone(),
         };
         let keeps_running = |plan: &SourcePlan| {
             let has_same_route = has_same_graph

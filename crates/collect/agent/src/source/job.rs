@@ -7,6 +7,7 @@ use super::limits::LineLimits;
 use super::probes::OwnProber;
 use super::push::memory::PushMemory;
 use super::series_writer::SampleOutput;
+use super::statsd::StatsdReceivers;
 use crate::entry::{Entry, SourceId};
 use crate::graph::{Graph, GraphInput, Turn};
 use crate::held::{self, HeldLines};
@@ -58,6 +59,8 @@ pub struct JobContext {
     pub push_memory: PushMemory,
     /// Modules for Probe objects.
     pub own_prober: OwnProber,
+    /// Sockets and series of StatsD, which outlive a reload.
+    pub statsd_receivers: StatsdReceivers,
 }
 
 #[cfg(test)]
@@ -86,6 +89,7 @@ impl JobContext {
             programs: Programs::Any,
             push_memory: PushMemory::default(),
             own_prober: OwnProber::default(),
+            statsd_receivers: StatsdReceivers::default(),
             job_names: Arc::new(vec!["test".to_owned()]),
             registry: base::metrics::Registry::default(),
         }

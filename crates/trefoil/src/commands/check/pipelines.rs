@@ -76,6 +76,9 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
             for containers in config.container_sections() {
                 add("containers".to_owned(), String::new(), containers.send_to.as_ref());
             }
+            for statsd in config.statsd_sections() {
+                add("StatsD".to_owned(), String::new(), statsd.send_to.as_ref());
+            }
             for probes in config.probe_sections().filter(|probes| probes.has_targets()) {
                 add("probes".to_owned(), String::new(), probes.send_to.as_ref());
             }

@@ -71,6 +71,7 @@ pub fn section(block: &Block, values: &Values<'_>) -> Option<Exporter> {
         "unix" => ("host_metrics", host(&keys), host_filters(&keys)),
         "cadvisor" => ("container_metrics", containers(&keys), container_filters(&keys)),
         "blackbox" => ("probes", probes(block, values), Vec::new()),
+        "statsd" => ("statsd", statsd(&keys), Vec::new()),
         _ => return None,
     };
     Some(Exporter { key, section, filters })
@@ -153,6 +154,27 @@ fn container_filters(keys: &Keys) -> Vec<Value> {
     let dropped =
         CONTAINER_GROUPS.iter().filter(|(group, _)| named.iter().any(|name| name == group) != includes);
     dropped.map(|(_, names)| drop_metrics(&format!("container_(?:{names})"))).collect()
+}
+
+fn statsd(keys: &Keys) -> Value {
+    // Alloy's series expire only by the `ttl` of their mappings.
+    let mut section = json!({"listen_udp": ":9125", "listen_tcp": ":9125", "ttl": "0s", "labels": {"job": "integrations/statsd"}});
+    let same = [
+        "listen_udp",
+        "listen_tcp",
+        "listen_unixgram",
+        "unix_socket_mode",
+        "mapping_config_path",
+        "read_buffer",
+    ];
+    for (key, value) in keys.renamed(&same) {
+        section[key] = value;
+    }
+    for style in ["dogstatsd", "influxdb", "librato", "signalfx"] {
+        keys.only(&format!("parse_{style}_tags"), &true.into(), NO_SETTING);
+    }
+    keys.only("relay_addr", &"".into(), NO_SETTING);
+    section
 }
 
 fn probes(block: &Block, values: &Values<'_>) -> Value {

@@ -12,6 +12,7 @@ const CONNECTIONS: &str = "the agent has its own limits and timeouts for connect
 const COLLECTOR_OFF: &str = "its collector is off unless it is named, and the agent refuses that name";
 const NO_DAEMON: &str = "the agent reads cgroups and the runtime's files, not the runtime's API";
 const NO_HTTP: &str = "the agent measures these targets itself, without an HTTP request";
+const NO_QUEUE: &str = "the agent adds up values as they arrive, without a queue";
 const NOT_OF_LISTENERS: &str = "Alloy does not apply it to a listener either";
 const METADATA: &str = "it is about the help texts and types of metrics, and changes no sample";
 
@@ -125,6 +126,17 @@ const COMPONENTS: &[(&str, Harmless)] = &[
         ],
     ),
     (
+        "prometheus.exporter.statsd",
+        &[
+            ("cache_size", CACHE),
+            ("cache_type", CACHE),
+            ("event_flush_interval", NO_QUEUE),
+            ("event_flush_threshold", NO_QUEUE),
+            ("event_queue_size", NO_QUEUE),
+            ("relay_packet_length", "nothing is relayed"),
+        ],
+    ),
+    (
         "prometheus.exporter.unix",
         &[
             ("include_exporter_metrics", OWN),
@@ -199,7 +211,7 @@ pub const BUILT_IN_SCRAPE: Harmless = &[
     ("job_name", "the targets of exporters have a job label of their own, as in Alloy"),
     ("metrics_path", NO_HTTP),
     ("scheme", NO_HTTP),
-    ("scrape_classic_histograms", "these exporters have no histograms"),
+    ("scrape_classic_histograms", "these exporters have no native histograms"),
     ("scrape_native_histograms", "these exporters have no histograms"),
     ("scrape_protocols", NO_HTTP),
     ("scrape_timeout", NO_HTTP),

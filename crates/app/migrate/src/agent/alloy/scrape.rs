@@ -126,6 +126,16 @@ fn add_exporter(name: String, exporter: Exporter, scrape: &Keys, mut next: Next,
     {
         section["timeout"] = timeout;
     }
+    if key == "statsd" {
+        section["honor_labels"] = scrape.take("honor_labels").unwrap_or_else(|| false.into());
+        for key in ["scrape_native_histograms", "convert_classic_histograms_to_nhcb"] {
+            scrape.only(
+                key,
+                &false.into(),
+                "the agent makes only classic histograms from StatsD; remove the key",
+            );
+        }
+    }
     if !filters.is_empty() {
         let step = format!("filters of {name}");
         network.add(step.clone(), Kind::Step("relabel", filters.into()), next);

@@ -639,3 +639,22 @@ loki.write "a" { endpoint { url = "http://127.0.0.1:9/loki/api/v1/push" } }
     let limited = translate(&text.replace("= 0", "= 5"), "").unwrap();
     assert!(crate::effect::check(&limited.effects).is_err());
 }
+
+#[test]
+fn the_statsd_exporter_keeps_its_defaults_and_sends_no_events() {
+    let text = r#"
+prometheus.exporter.statsd "a" { listen_tcp = "" }
+prometheus.scrape "a" {
+    targets      = prometheus.exporter.statsd.a.targets
+    honor_labels = true
+    forward_to   = [prometheus.remote_write.a.receiver]
+}
+prometheus.remote_write "a" { endpoint { url = "http://127.0.0.1:9/api/v1/push" } }
+"#;
+    let settings = Value::Object(translate(text, "n1").unwrap().settings);
+    let statsd = agent_config::AgentConfig::from_value(settings.clone()).unwrap().statsd;
+    assert_eq!((statsd.listen_udp.as_str(), statsd.listen_tcp.as_str()), (":9125", ""));
+    assert!(statsd.honor_labels && statsd.ttl.is_zero());
+    assert!(statsd.send_to.is_some_and(|to| to.logs.is_empty() && to.metrics.len() == 1));
+    check(settings);
+}
