@@ -56,6 +56,8 @@ fn origins(target: &str) -> &'static [Origin] {
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
         "incident_file" => &[Files("crates/serve/incident/src/file", ".trefoil")],
+        "influx" => &[Tests("crates/serve/influx")],
+        "statsd" => &[Tests("crates/collect/statsd")],
         "ingest_rule" => &[Tests("crates/serve/ingest_control"), Manual],
         "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
         "key_index" => &[

@@ -20,10 +20,10 @@ for word in released held; do
 done"#;
 
 /// An agent that finds only the programs in its folder. Dropping it sends SIGKILL.
-struct Agent(Child);
+pub struct Agent(pub Child);
 
 impl Agent {
-    fn start(folder: &Path, config: &Value) -> Self {
+    pub fn start(folder: &Path, config: &Value) -> Self {
         std::fs::write(folder.join("agent.yaml"), config.to_string()).unwrap();
         let mut command = trefoil(&["agent", "--config.file", "agent.yaml"]);
         let log = std::fs::File::create(folder.join("log")).unwrap();
@@ -49,7 +49,7 @@ fn install(folder: &Path, name: &str, script: &str) {
     std::fs::set_permissions(folder.join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
 }
 
-async fn wait_for(text: &str, read: impl AsyncFn() -> String) {
+pub async fn wait_for(text: &str, read: impl AsyncFn() -> String) {
     let started = Instant::now();
     while !read().await.contains(text) {
         assert!(started.elapsed() < Duration::from_secs(60), "{text:?} is not in {:?}", read().await);

@@ -29,6 +29,7 @@ mod diagnosis;
 mod earlier_release;
 mod import_loki;
 mod incident_file;
+mod influx;
 mod ingest_control;
 mod ingest_rule_paths;
 mod ingestion_policies;
@@ -60,6 +61,7 @@ mod sign_in;
 mod signals;
 mod slos;
 mod snapshot;
+mod statsd;
 mod suite;
 mod targets;
 #[cfg(debug_assertions)]
