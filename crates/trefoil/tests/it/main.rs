@@ -28,6 +28,7 @@ mod detail;
 mod diagnosis;
 mod earlier_release;
 mod import_loki;
+mod import_loki_golden;
 mod incident_file;
 mod influx;
 mod ingest_control;
