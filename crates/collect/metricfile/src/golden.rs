@@ -3,7 +3,7 @@
 use crate::series::SeriesPart;
 use crate::{Source, SourceKind, find};
 use model::Labels;
-use model::sample::{Buckets, Histogram, ResetHint};
+use model::sample::{Buckets, Histogram, ResetHint, STALE_BITS};
 use std::path::{Path, PathBuf};
 
 const START_MS: i64 = 1_700_000_000_000;
@@ -126,4 +126,54 @@ fn exports_of_victoriametrics() {
     assert_eq!(json.iter().map(|(part, _)| part.floats.len()).sum::<usize>(), 131 + 300 + 300 + 50);
     let parts = |found: Vec<(SeriesPart, u64)>| found.into_iter().map(|(part, _)| part).collect::<Vec<_>>();
     assert_eq!(parts(native), parts(json));
+}
+
+/// The series in `xor2`, which the storage library of Prometheus 3.13 wrote with XOR2 and start timestamps. By the label
+/// `start`, these are absent, constant, the previous time, changing now and then, or beginning late.
+fn expected_with_start_times() -> Vec<SeriesPart> {
+    // The changes of the interval lie on both sides of each limit of their encodings.
+    let changes =
+        [0, 0, 0, 0, 1, -1, 4095, -4096, 4096, -4097, 0, 0, 0, 524_287, -524_288, 524_288, -524_289];
+    let (mut parts, stale) = (Vec::new(), f64::from_bits(STALE_BITS));
+    for name in ["floats", "fractions", "integers"] {
+        for start in 0..5 {
+            let labels = Labels::from_pairs([("__name__", name), ("start", start.to_string().as_str())]);
+            let mut part = SeriesPart { labels, floats: Vec::new(), histograms: Vec::new() };
+            let (mut ts_ms, mut interval_ms, is_integer) = (START_MS, 15_000, name == "integers");
+            for at in 0..140 {
+                interval_ms += changes[at % changes.len()];
+                ts_ms += interval_ms;
+                let x = at as f64;
+                if name == "floats" {
+                    let values = [1.0, (x / 3.0).floor(), x * x / 7.0, -(x % 5.0), x % 2.0 * 1e300];
+                    part.floats.push((ts_ms, if at % 11 == start { stale } else { values[start] }));
+                } else if at < 24 {
+                    let positive = Buckets { spans: vec![(2, 2)], counts: vec![1.0 + x, 2.0 + x] };
+                    let counts = histogram(true, positive, Buckets::default());
+                    part.histograms.push((ts_ms, Histogram { sum: 1.5 * x, is_integer, ..counts }));
+                } else if at == 24 {
+                    part.histograms
+                        .push((ts_ms, Histogram { sum: stale, is_integer, ..Histogram::default() }));
+                }
+            }
+            parts.push(part);
+        }
+    }
+    parts
+}
+
+#[test]
+fn a_block_and_a_log_with_xor2_and_start_timestamps() {
+    let sources = find(&golden("xor2")).unwrap();
+    let log = Source { kind: SourceKind::Log { from_ms: i64::MIN }, ..sources[1].clone() };
+    for source in [&sources[0], &log] {
+        let found = read(source, 0);
+        assert_eq!(found.len(), 15);
+        assert_eq!(found[14].0.histograms[3].1.reset_hint, ResetHint::Gauge);
+        for ((part, _), expected) in found.into_iter().zip(expected_with_start_times()) {
+            assert!(part.floats.iter().all(|(_, value)| !value.is_nan() || value.to_bits() == STALE_BITS));
+            // Texts are compared, because NaN is not equal to itself.
+            assert_eq!(format!("{:?}", without_hints(part)), format!("{expected:?}"));
+        }
+    }
 }
