@@ -95,6 +95,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "stack_trace" => {
             &[Files("crates/serve/exceptions/src/tests", ".txt"), Tests("crates/serve/exceptions")]
         }
+        "tempo_block" => &[Files("crates/collect/tempofile/golden", ".json")],
         "traceql" => &[Scripts("tests/scripts/traceql"), Tests("crates/engine/query/src/traceql")],
         "wal_segment" => {
             &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]

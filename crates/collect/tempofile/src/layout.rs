@@ -1,0 +1,210 @@
+//! Finds the columns of each OTLP field. All differences between the versions are decided here.
+
+use crate::footer::Leaf;
+use crate::meta::{BlockMeta, Version};
+use crate::rows::{ColumnId, List};
+use base::{Error, Result};
+
+const RESOURCE: &str = "rs.Resource";
+const SCOPE: &str = "rs.ss.Scope";
+const SPAN: &str = "rs.ss.Spans";
+const EVENT: &str = "rs.ss.Spans.Events";
+const LINK: &str = "rs.ss.Spans.Links";
+
+/// Group, column and key of the attributes that have fixed columns before vParquet5.
+const FIXED_COLUMNS: [(&str, &str, &str); 11] = [
+    (RESOURCE, "Cluster", "cluster"),
+    (RESOURCE, "Namespace", "namespace"),
+    (RESOURCE, "Pod", "pod"),
+    (RESOURCE, "Container", "container"),
+    (RESOURCE, "K8sClusterName", "k8s.cluster.name"),
+    (RESOURCE, "K8sNamespaceName", "k8s.namespace.name"),
+    (RESOURCE, "K8sPodName", "k8s.pod.name"),
+    (RESOURCE, "K8sContainerName", "k8s.container.name"),
+    (SPAN, "HttpMethod", "http.method"),
+    (SPAN, "HttpUrl", "http.url"),
+    (SPAN, "HttpStatusCode", "http.status_code"),
+];
+
+/// The columns of a field of an OTLP message.
+pub enum Field {
+    /// A text, bytes or an integer.
+    Scalar(ColumnId),
+    /// A time in Unix nanoseconds.
+    Time(ColumnId),
+    /// A time in nanoseconds since the start of the span.
+    Offset(ColumnId),
+    Message(Message),
+    Messages(List, Message),
+    /// The links of vParquet3: protobuf with a link in each field.
+    EncodedLinks(ColumnId),
+    Attributes(Attributes),
+    /// The attribute `service.name`, which is absent if it is empty.
+    ServiceName(ColumnId),
+    /// An attribute with a fixed or dedicated column. `depth` is the number of lists around its owner.
+    Attribute {
+        key: String,
+        column: ColumnId,
+        depth: i16,
+    },
+}
+
+/// Fields with their numbers in OTLP.
+pub type Message = Vec<(u32, Field)>;
+
+/// A general list of attributes.
+pub struct Attributes {
+    /// The first column has the keys.
+    pub list: List,
+    /// Number of lists around the keys.
+    pub depth: i16,
+    pub is_array: Option<ColumnId>,
+    /// One column for each type of value.
+    pub typed: Vec<ColumnId>,
+    /// Columns with an `AnyValue` in JSON or protobuf.
+    pub encoded: Vec<ColumnId>,
+}
+
+pub struct Layout {
+    /// Position in the schema of each column that is read.
+    pub leaves: Vec<usize>,
+    pub trace_id: ColumnId,
+    pub resources: List,
+    pub resource: Message,
+    pub scopes: List,
+    pub scope: Message,
+    /// The first column has the start times.
+    pub spans: List,
+    /// All fields but the trace id and the start time.
+    pub span: Message,
+}
+
+impl Layout {
+    pub fn new(meta: &BlockMeta, schema: &[Leaf]) -> Result<Self> {
+        let names = schema.iter().map(Leaf::name).collect();
+        let mut builder = Builder { meta, version: meta.version()?, names, leaves: Vec::new() };
+        let trace_id = builder.column("", "TraceID")?;
+        let (resources, resource) = (builder.leaves.len(), builder.resource()?);
+        let (scopes, scope) = (builder.leaves.len(), builder.scope()?);
+        let (spans, span) = (builder.column(SPAN, "StartTimeUnixNano")?, builder.span()?);
+        let end = builder.leaves.len();
+        Ok(Self {
+            leaves: builder.leaves,
+            trace_id,
+            resources: resources..end,
+            resource,
+            scopes: scopes..end,
+            scope,
+            spans: spans..end,
+            span,
+        })
+    }
+}
+
+/// Numbers the columns in the order of its calls, so the columns of a list are consecutive.
+struct Builder<'a> {
+    meta: &'a BlockMeta,
+    version: Version,
+    names: Vec<String>,
+    leaves: Vec<usize>,
+}
+
+impl Builder<'_> {
+    fn column(&mut self, group: &str, name: &str) -> Result<ColumnId> {
+        let path = if group.is_empty() { name.to_owned() } else { format!("{group}.{name}") };
+        let leaf = self.names.iter().position(|name| *name == path);
+        self.leaves.push(leaf.ok_or_else(|| Error::corrupt(format!("the column {path} is missing")))?);
+        Ok(self.leaves.len() - 1)
+    }
+
+    fn columns(&mut self, group: &str, names: &[&str]) -> Result<Vec<ColumnId>> {
+        names.iter().map(|name| self.column(group, name)).collect()
+    }
+
+    fn scalars(&mut self, group: &str, fields: &[(u32, &str)]) -> Result<Message> {
+        fields.iter().map(|(number, name)| Ok((*number, Field::Scalar(self.column(group, name)?)))).collect()
+    }
+
+    fn resource(&mut self) -> Result<Message> {
+        let mut fields = vec![(1, Field::ServiceName(self.column(RESOURCE, "ServiceName")?))];
+        fields.extend(self.attributes(RESOURCE, "resource", 1, 1)?);
+        Ok(fields)
+    }
+
+    fn scope(&mut self) -> Result<Message> {
+        let mut fields = self.scalars(SCOPE, &[(1, "Name"), (2, "Version")])?;
+        if self.version != Version::V3 {
+            fields.extend(self.attributes(SCOPE, "scope", 2, 3)?);
+        }
+        Ok(fields)
+    }
+
+    fn span(&mut self) -> Result<Message> {
+        let mut fields = self.scalars(
+            SPAN,
+            &[(2, "SpanID"), (3, "TraceState"), (4, "ParentSpanID"), (5, "Name"), (6, "Kind")],
+        )?;
+        fields.push((8, Field::Offset(self.column(SPAN, "DurationNano")?)));
+        fields.extend(self.attributes(SPAN, "span", 3, 9)?);
+        fields.extend([(11, self.events()?), (13, self.links()?)]);
+        fields.extend(self.scalars(SPAN, &[(12, "DroppedEventsCount"), (14, "DroppedLinksCount")])?);
+        fields.push((15, Field::Message(self.scalars(SPAN, &[(2, "StatusMessage"), (3, "StatusCode")])?)));
+        Ok(fields)
+    }
+
+    fn events(&mut self) -> Result<Field> {
+        let first = self.leaves.len();
+        let time = match self.version {
+            Version::V3 => Field::Time(self.column(EVENT, "TimeUnixNano")?),
+            Version::V4 | Version::V5 => Field::Offset(self.column(EVENT, "TimeSinceStartNano")?),
+        };
+        let mut fields = vec![(1, time), (2, Field::Scalar(self.column(EVENT, "Name")?))];
+        fields.extend(self.attributes(EVENT, "event", 4, 3)?);
+        Ok(Field::Messages(first..self.leaves.len(), fields))
+    }
+
+    fn links(&mut self) -> Result<Field> {
+        if self.version == Version::V3 {
+            return self.column(SPAN, "Links").map(Field::EncodedLinks);
+        }
+        let first = self.leaves.len();
+        let mut fields = self.scalars(LINK, &[(1, "TraceID"), (2, "SpanID"), (3, "TraceState")])?;
+        fields.extend(self.attributes(LINK, "link", 4, 4)?);
+        Ok(Field::Messages(first..self.leaves.len(), fields))
+    }
+
+    /// Returns the attributes of `group` as the field `number`, and their dropped count as the next field.
+    fn attributes(&mut self, group: &str, scope: &str, depth: i16, number: u32) -> Result<Message> {
+        let mut fields = vec![(number, Field::Attributes(self.general_attributes(group, depth)?))];
+        let mut named = Vec::new();
+        for (kind, prefix) in [("string", "String"), ("int", "Int")] {
+            let names = (1..100).map(|at| format!("DedicatedAttributes.{prefix}{at:02}"));
+            named.extend(names.zip(self.meta.dedicated(scope, kind)));
+        }
+        let fixed = FIXED_COLUMNS.iter().filter(|(owner, ..)| *owner == group);
+        named.extend(fixed.map(|(_, name, key)| ((*name).to_owned(), *key)));
+        for (name, key) in named {
+            // Without its column, the attribute is in the general list.
+            if let Ok(column) = self.column(group, &name) {
+                fields.push((number, Field::Attribute { key: key.to_owned(), column, depth }));
+            }
+        }
+        if (self.version, group) != (Version::V3, RESOURCE) {
+            fields.extend(self.scalars(group, &[(number + 1, "DroppedAttributesCount")])?);
+        }
+        Ok(fields)
+    }
+
+    fn general_attributes(&mut self, owner: &str, depth: i16) -> Result<Attributes> {
+        const TYPED: &[&str] = &["Value", "ValueInt", "ValueDouble", "ValueBool"];
+        let group = &format!("{owner}.Attrs");
+        let key = self.column(group, "Key")?;
+        let (is_array, typed, encoded): (_, &[&str], &[&str]) = match self.version {
+            Version::V3 if owner == EVENT => (None, &[], &["Value"]),
+            Version::V3 => (None, TYPED, &["ValueArray", "ValueKVList"]),
+            Version::V4 | Version::V5 => (Some(self.column(group, "IsArray")?), TYPED, &["ValueUnsupported"]),
+        };
+        let (typed, encoded) = (self.columns(group, typed)?, self.columns(group, encoded)?);
+        Ok(Attributes { list: key..self.leaves.len(), depth: depth + 1, is_array, typed, encoded })
+    }
+}
