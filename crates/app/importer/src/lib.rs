@@ -15,6 +15,7 @@ mod retention;
 mod source;
 mod state;
 mod target;
+mod tempo;
 mod workers;
 
 pub use loki::{DeleteSource, Detection, LokiOptions};
@@ -98,7 +99,7 @@ impl Import {
     async fn plan_in(context: Context) -> Result<Self> {
         let (mut plan, jobs) = match &context.options.product {
             Product::Loki(options) => loki::plan(&context, options).await?,
-            Product::Tempo => return Err(base::Error::bug("TEMPO")),
+            Product::Tempo => tempo::plan(&context).await?,
         };
         plan.notes.extend(std::mem::take(&mut *context.notes.lock()));
         context.report_planning("");

@@ -29,6 +29,7 @@ mod diagnosis;
 mod earlier_release;
 mod import_loki;
 mod import_loki_golden;
+mod import_tempo;
 mod incident_file;
 mod influx;
 mod ingest_control;

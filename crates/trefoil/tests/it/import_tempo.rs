@@ -1,0 +1,50 @@
+//! Imports a bucket that a real Tempo wrote, and expects the traces that it returned.
+
+use crate::command_line::run_on;
+use crate::server::Server;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// Describes the spans of each trace, in a fixed order.
+fn traces(protobuf: &[u8]) -> BTreeMap<String, Vec<String>> {
+    let mut traces = BTreeMap::<String, Vec<String>>::new();
+    for scope in wire::otlp::traces::proto::traces(protobuf).unwrap().scopes {
+        let mut origin = scope.origin;
+        origin.resource.attributes.sort_by(|a, b| a.0.cmp(&b.0));
+        for mut span in scope.spans {
+            span.attributes.sort_by(|a, b| a.0.cmp(&b.0));
+            traces.entry(base::hex::encode(&span.trace_id)).or_default().push(format!("{span:?} {origin:?}"));
+        }
+    }
+    traces.values_mut().for_each(|spans| spans.sort());
+    traces
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_formats_arrive_and_replicas_count_once() {
+    let mut server = Server::with_limits("backfill: always");
+    server.add_config("auth_enabled: true\n");
+    server.start().await;
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/tempofile/golden");
+    let [bucket, state] =
+        [golden.join("bucket"), server.dir().join("state")].map(|path| path.display().to_string());
+    run_on(&server, &["import", "--tempo", &bucket, "--state-dir", &state]);
+
+    let client = reqwest::Client::new();
+    for tenant in ["v3", "v4", "v5"] {
+        let expected = traces(&std::fs::read(golden.join(format!("{tenant}.pb"))).unwrap());
+        assert_eq!(expected.len(), 6);
+        let query = [("q", "{} | count_over_time()"), ("start", "1699999000"), ("end", "1700001000")];
+        let request = client.get(format!("{}/api/metrics/query", server.url())).query(&query);
+        let body = request.header("X-Scope-OrgID", tenant).send().await.unwrap().bytes().await.unwrap();
+        let answer: serde_json::Value = serde_json::from_slice(&body).unwrap();
+        assert_eq!(answer["series"][0]["value"], expected.values().flatten().count(), "{answer}");
+        for (id, spans) in expected {
+            let request =
+                client.get(format!("{}/api/traces/{id}", server.url())).header("X-Scope-OrgID", tenant);
+            let response = request.header("Accept", "application/protobuf").send().await.unwrap();
+            let body = response.error_for_status().unwrap().bytes().await.unwrap();
+            assert_eq!(traces(&body)[&id], spans, "{tenant}");
+        }
+    }
+}
