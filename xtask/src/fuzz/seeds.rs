@@ -52,6 +52,9 @@ fn origins(target: &str) -> &'static [Origin] {
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
         "document" => &[Files("crates/engine/bucket/src/documents/golden", "")],
         "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/collect/scrape")],
+        "pushgateway" => {
+            &[Tests("crates/serve/pushgateway"), Files("crates/serve/pushgateway/src/golden", "")]
+        }
         "go_template" => &[Tests("crates/core/template"), Tests("crates/serve/alertmanager")],
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],

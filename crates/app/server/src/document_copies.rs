@@ -9,13 +9,14 @@ use retention::deletes::requests::{PARTS, with_forgotten};
 use std::collections::BTreeSet;
 
 /// Parts of a bucket whose documents are copied as they are. The first part of a document's name is the tenant.
-const FOLDERS: [&str; 9] = [
+const FOLDERS: [&str; 10] = [
     "rules",
     ingest_control::FOLDER,
     "alerts",
     "web",
     "marks",
     "metadata/metrics",
+    pushgateway::FOLDER,
     "sampling",
     "usage",
     pins::FOLDER,

@@ -21,6 +21,7 @@ pub mod older_blocks;
 mod pinning;
 mod process;
 mod process_info;
+mod push_groups;
 mod remote_write;
 mod ruler;
 mod runtime_limits;

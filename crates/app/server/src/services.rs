@@ -137,6 +137,7 @@ pub async fn start(
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
+        pushgateway: crate::push_groups::start(foundation, &core, tenant_rules.clone(), cluster.clone())?,
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),

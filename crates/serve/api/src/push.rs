@@ -17,6 +17,7 @@ pub(crate) mod jaeger_udp;
 pub(crate) mod json_lines;
 pub mod kafka;
 pub mod lines;
+pub(crate) mod pushgateway;
 mod samples;
 mod spans;
 pub(crate) mod splunk;

@@ -21,6 +21,9 @@ const TENANTS_MAX: usize = 1024;
 /// Requests of a tenant about one kind of objects that run at a time. A large one counts as several.
 const TURNS: u32 = 8;
 
+/// The same for small pushes of Pushgateway groups. Those that wait share one write to the bucket, and the budget of pushes has their memory.
+const PUSH_GROUP_TURNS: u32 = 512;
+
 /// Memory of a parsed body, as a multiple of its text.
 const PARSED_FACTOR: u64 = 32;
 
@@ -75,7 +78,10 @@ impl RequestResourcesByTenant {
                 query_memory.part("tenant's request", query_memory.limit_bytes() / 2, TENANT_IS_BUSY);
             Arc::new(RequestResources {
                 memory,
-                turns: ObjectKind::ALL.map(|_| [(); 2].map(|()| Arc::new(Semaphore::new(TURNS as usize)))),
+                turns: ObjectKind::ALL.map(|kind| {
+                    let small = if kind == ObjectKind::PushGroup { PUSH_GROUP_TURNS } else { TURNS };
+                    [small, TURNS].map(|turns| Arc::new(Semaphore::new(turns as usize)))
+                }),
             })
         };
         tenants.entry(tenant.clone()).or_insert_with(new).clone()

@@ -11,6 +11,7 @@ mod imports;
 mod influx;
 mod log_pushes;
 mod methods;
+mod pushgateway;
 mod sign_in;
 mod table;
 
@@ -649,6 +650,7 @@ fn tables(context: &Context) -> (Table, Table) {
         .merge(of_role(Role::Querier, query_endpoints(context, &queue)))
         .merge(of_role(Role::Ruler, ruler_endpoints(context, &queue)))
         .merge(log_pushes::endpoints(context))
+        .merge(pushgateway::endpoints(context))
         .merge(web_endpoints())
         .merge(grafana_endpoints())
         .merge(sign_in::endpoints())

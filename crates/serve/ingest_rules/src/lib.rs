@@ -11,6 +11,7 @@ mod plan;
 mod purity;
 mod rule;
 mod rule_set;
+mod sample_rules;
 mod selector;
 mod tenant_rules;
 

@@ -5,6 +5,7 @@ use crate::hash_key::HashKey;
 use crate::plan::PlanCache;
 use crate::rule::{IngestRule, configured_rules, rule_settings};
 use crate::rule_set::RuleSet;
+use crate::sample_rules::SampleRules;
 use base::metrics::{Counter, Metric, Registry};
 use base::{Error, Pool, Result};
 use model::{Batch, BoxFuture, Limits, Signal, Tenant};
@@ -69,6 +70,7 @@ struct Compilation {
 /// The rules in force for one tenant.
 pub struct ActiveRules {
     set: RuleSet,
+    sample_rules: SampleRules,
     plans: Arc<PlanCache>,
     /// Signal and name of each rule.
     names: Vec<(String, String)>,
@@ -141,6 +143,7 @@ impl TenantRules {
         };
         Ok(Arc::new(ActiveRules {
             set: RuleSet::compile(&rules, &self.key.for_tenant(tenant))?,
+            sample_rules: SampleRules::new(&rules, self.key.for_tenant(tenant)),
             plans: self.plans.get_or_init(Arc::default).clone(),
             pool: OnceLock::new(),
             counters: rules.iter().map(counters).collect(),
@@ -165,6 +168,19 @@ impl ActiveRules {
     /// The compiled rules.
     pub fn set(&self) -> &RuleSet {
         &self.set
+    }
+
+    /// Ids of the rules for metrics. They are the same on all nodes, and may be stored.
+    pub fn sample_rule_ids(&self) -> Vec<u64> {
+        self.sample_rules.ids()
+    }
+
+    /// The rules for metrics that have neither the name nor the content of a rule with the `applied` ids; `None` if there are none.
+    ///
+    /// # Errors
+    /// The errors of [`RuleSet::compile`].
+    pub fn sample_rules_except(&self, applied: &[u64]) -> Result<Option<Arc<RuleSet>>> {
+        self.sample_rules.except(applied)
     }
 
     /// The tenant's own sibling of the `shared` pool. Other tenants do not wait for a slow rule that runs there.

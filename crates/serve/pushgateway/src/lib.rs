@@ -1,1 +1,32 @@
-//! Keeps the groups of the Pushgateway's API, and samples them.
+//! Keeps the groups of the Pushgateway's API, and samples them. `docs/design/pushgateway.md` has the reasons.
+//!
+//! | step | module |
+//! |---|---|
+//! | read the path and the body | `key`, `decode` |
+//! | check limits and apply ingest rules | `admission` |
+//! | change a group, and check it against the others | `group`, `groups` |
+//! | store the changes of a tenant | `stored` |
+//! | write samples and stale markers | `samples`, `worker` |
+//! | run a worker for each tenant of this node | `service` |
+
+mod admission;
+mod decode;
+mod group;
+mod groups;
+mod key;
+mod samples;
+mod service;
+mod stored;
+mod worker;
+
+pub use decode::{PushedFamily, PushedMetrics, Reserve, decode};
+pub use group::{Group, GroupSummary};
+pub use groups::parse_document;
+pub use key::GroupingKey;
+pub use service::{Environment, PushRequest, Pushgateway, work_name};
+
+/// Part of the bucket with one document for each tenant.
+pub const FOLDER: &str = "pushgateway";
+
+#[cfg(test)]
+mod tests;

@@ -49,6 +49,7 @@ mod object_stores;
 mod pins;
 mod process;
 mod protective_keys;
+mod pushgateway;
 mod receiver_guards;
 mod replace_prometheus;
 mod roles;

@@ -36,6 +36,8 @@ pub struct Services {
     pub alertmanager: Option<Arc<AlertmanagerService>>,
     /// Fetches the metrics of other programs.
     pub scraper: Option<Arc<Scraper>>,
+    /// The groups of the Pushgateway's API; `None` unless this process is a distributor.
+    pub pushgateway: Option<Arc<pushgateway::Pushgateway>>,
     /// Objects of Kubernetes that this server cannot use.
     pub rejected_objects: RejectedObjects,
     /// The ingest rules in force.

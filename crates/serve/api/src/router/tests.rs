@@ -99,6 +99,8 @@ fn no_endpoint_changes_something_without_a_declared_limit() {
                 | Effect::Pushes
                 | Tries(Permission::Read)
                 | Stores(Alert | Agent | TargetReport | Deployment)
+                | Stores(ObjectKind::PushGroup)
+                | Removes(ObjectKind::PushGroup)
         );
         assert_eq!(
             row.effect.audit_kind().is_none(),

@@ -1,0 +1,54 @@
+//! The groups of the Pushgateway's API in this process.
+
+use crate::services::Foundation;
+use anyhow::Result;
+use api::cluster::Cluster;
+use api::context::Core;
+use config::Role;
+use ingest_rules::TenantRules;
+use model::Tenant;
+use pushgateway::{Environment, Pushgateway, work_name};
+use std::sync::Arc;
+use store::Phase;
+
+/// Starts the service if this process is a distributor. It samples stored groups when the stores are ready.
+///
+/// # Errors
+/// Errors of [`Pushgateway::new`].
+pub fn start(
+    foundation: &Foundation,
+    core: &Core,
+    rules: Arc<TenantRules>,
+    cluster: Arc<dyn Cluster>,
+) -> Result<Option<Arc<Pushgateway>>> {
+    if !cluster.has_role(Role::Distributor) {
+        return Ok(None);
+    }
+    let service = Pushgateway::new(Environment {
+        bucket: foundation.bucket.clone(),
+        append: core.stores.metrics.append.clone(),
+        admission: core.admission.clone(),
+        rules,
+        limits: core.limits.clone(),
+        quotas: core.quotas.clone(),
+        pool: core.pool.clone(),
+        clock: core.clock.clone(),
+        registry: core.registry.clone(),
+        owns: Box::new(move |tenant: &Tenant| {
+            cluster.is_alone() || cluster.owns(Role::Distributor, &work_name(tenant))
+        }),
+    })?;
+    let (stores, running) = (foundation.stores.clone(), service.clone());
+    task::spawn_restarting("pushgateway", move || {
+        let (mut progress, running) = (stores.startup_progress(), running.clone());
+        async move {
+            while progress.phase() != Phase::Ready {
+                if !progress.changed().await {
+                    return;
+                }
+            }
+            running.run().await;
+        }
+    });
+    Ok(Some(service))
+}

@@ -1,0 +1,182 @@
+//! Takes a push through the checks, the ingest rules and the rate limit of all samples. Each family goes alone, so that a POST can
+//! replace it whatever the rules have done to its names.
+
+use crate::decode::{PushedFamily, Reserve, decode};
+use crate::group::{Family, TIME_METRICS, series_of};
+use crate::key::digest;
+use crate::service::{Environment, PushRequest};
+use base::unit::MS_NS;
+use base::{Error, ErrorKind, Result};
+use ingest::RateLimit;
+use ingest::samples::{MetadataByMetric, SampleAdmission, SampleRejectReason, count_discarded};
+use ingest_rules::{ActiveRules, RuleEffect};
+use model::{LabelsRef, Limits, Signal, Tenant};
+use std::sync::Arc;
+use wire::exposition::{HistogramForm, SampleValue};
+use wire::series::{MetricMetadata, MetricType, Series, SeriesVisitor as _};
+
+const TIME_HELP: [&str; 2] = [
+    "Unix time of the last successful push to the group.",
+    "Unix time of the last failed push to the group.",
+];
+
+/// A push after the ingest rules.
+pub struct AdmittedPush {
+    /// Digest of the grouping key.
+    pub key: String,
+    pub replaces_group: bool,
+    /// Ids of the rules that it has passed.
+    pub rules: Vec<u64>,
+    /// The families of [`TIME_METRICS`], without their values.
+    pub time_metrics: Vec<Family>,
+    /// The families, or the reason for which the push fails.
+    pub families: Result<Vec<Arc<Family>>, String>,
+}
+
+/// The admission of one push.
+pub struct Admission {
+    environment: Arc<Environment>,
+    tenant: Tenant,
+    limits: Arc<Limits>,
+    rules: Option<Arc<ActiveRules>>,
+    now_ns: i64,
+    effects: Vec<RuleEffect>,
+    metadata: MetadataByMetric,
+}
+
+impl Admission {
+    pub async fn new(environment: Arc<Environment>, tenant: Tenant) -> Result<Self> {
+        let (limits, now_ns) = ((environment.limits)(&tenant), environment.clock.now_ns());
+        let rules = environment.rules.get(&tenant, Signal::Sample, &limits).await?;
+        Ok(Self {
+            environment,
+            tenant,
+            limits,
+            rules,
+            now_ns,
+            effects: Vec::new(),
+            metadata: MetadataByMetric::default(),
+        })
+    }
+
+    /// Decodes and admits `request`. An error leaves no trace in the group.
+    pub fn admit(&mut self, request: &PushRequest, reserve: Reserve<'_>) -> Result<AdmittedPush> {
+        let form = match self.limits.native_histograms_ingestion_enabled {
+            true => HistogramForm::Both,
+            false => HistogramForm::Classic,
+        };
+        let mut metrics = decode(&request.key, &request.body, request.is_protobuf.then_some(form), reserve)?;
+        let received = metrics.families.values().map(|family| family.series.len() as u64).sum();
+        self.environment.admission.sample_usage.add(&self.tenant, received, self.now_ns);
+        request.received.add(received as f64);
+        let mut time_metrics = Vec::new();
+        for (name, help) in TIME_METRICS.into_iter().zip(TIME_HELP) {
+            metrics.families.remove(name);
+            let series = [(request.key.series(name), SampleValue::Float(0.0))].into();
+            let pushed = PushedFamily { kind: MetricType::Gauge, help: help.to_owned(), series };
+            time_metrics.push(Family { key: name.to_owned(), ..self.family(name, pushed, reserve)? });
+        }
+        let families: Result<Vec<_>> = match metrics.problem {
+            Some(problem) => Err(Error::invalid(problem)),
+            None => metrics
+                .families
+                .into_iter()
+                .map(|(name, pushed)| self.family(&name, pushed, reserve).map(Arc::new))
+                .collect(),
+        };
+        let families = match families {
+            Err(error) if error.kind() == ErrorKind::Invalid => Err(error.to_string()),
+            other => Ok(other?),
+        };
+        self.take_rate(families.iter().flatten().map(|family| family.series.len() as u64).sum())?;
+        Ok(AdmittedPush {
+            key: request.key.digest(),
+            replaces_group: request.replaces_group,
+            rules: self.rules.as_ref().map(|rules| rules.sample_rule_ids()).unwrap_or_default(),
+            time_metrics,
+            families,
+        })
+    }
+
+    /// Keeps the metadata and counts the effects of the rules, once the push is stored.
+    pub fn finish(self) {
+        self.environment.admission.metric_metadata.put(&self.tenant, self.metadata);
+        if let Some(rules) = self.rules {
+            rules.count(&self.effects);
+        }
+    }
+
+    fn family(&mut self, name: &str, pushed: PushedFamily, reserve: Reserve<'_>) -> Result<Family> {
+        let is_repaired = |labels: LabelsRef<'_>| {
+            self.rules
+                .as_ref()
+                .is_some_and(|rules| rules.set().repairs_series(&self.tenant, labels, &self.limits))
+        };
+        // The decoder has limited the size.
+        let mut admission = SampleAdmission::new(&self.tenant, &self.limits, self.now_ns, usize::MAX)
+            .with_repair_test(&is_repaired);
+        admission.visit_metadata(MetricMetadata {
+            name: name.as_bytes(),
+            kind: pushed.kind,
+            help: pushed.help.as_bytes(),
+            unit: b"",
+        });
+        for (labels, value) in pushed.series {
+            let mut series = Series { labels: labels.as_ref().pairs().collect(), ..Series::default() };
+            match value {
+                SampleValue::Float(value) => series.floats.push((self.now_ns / MS_NS, value)),
+                SampleValue::Histogram(value) => series.histograms.push((self.now_ns / MS_NS, *value)),
+            }
+            admission.visit_series(&series)?;
+        }
+        let admitted = admission.finish();
+        for (reason, samples) in admitted.rejections.samples() {
+            count_discarded(&self.environment.registry, &self.tenant, reason, samples);
+        }
+        if let Some(text) = admitted.rejections.text() {
+            return Err(Error::invalid(text));
+        }
+        self.metadata.extend(admitted.metadata);
+        let mut family = Family {
+            key: digest(name.as_bytes()),
+            kind: pushed.kind as u8,
+            is_relabelled: false,
+            series: Vec::new(),
+        };
+        let Some(rules) = &self.rules else {
+            return Ok(Family { series: series_of(&admitted.batch), ..family });
+        };
+        let outcome = rules.apply(&admitted.batch, &self.limits)?;
+        if outcome.rejected.rows > 0 {
+            return Err(Error::invalid(outcome.rejected.reason));
+        }
+        reserve(outcome.batch.bytes().len().saturating_sub(admitted.batch.bytes().len()) as u64)?;
+        self.effects.resize(outcome.effects.len(), RuleEffect::default());
+        for (sum, effect) in self.effects.iter_mut().zip(&outcome.effects) {
+            sum.dropped_rows += effect.dropped_rows;
+            sum.dropped_bytes += effect.dropped_bytes;
+            sum.changed_rows += effect.changed_rows;
+        }
+        family.replace_series(&outcome);
+        Ok(family)
+    }
+
+    fn take_rate(&self, samples: u64) -> Result<()> {
+        let Self { environment, tenant, limits, .. } = self;
+        let limit =
+            RateLimit { per_second: limits.ingestion_rate, burst: limits.ingestion_burst_size as f64 };
+        let rates = &environment.admission.rates[Signal::Sample];
+        if limit.per_second <= 0.0
+            || rates.try_take(tenant, limit, limit.tokens_of(samples), environment.clock.now_ns())
+        {
+            return Ok(());
+        }
+        count_discarded(&environment.registry, tenant, SampleRejectReason::RateLimited, samples);
+        let text = format!(
+            "a push with {samples} samples exceeds the rate limit of tenant {tenant} (ingestion_rate: {} per second, \
+             ingestion_burst_size: {}); send fewer samples or raise the limits",
+            limit.per_second, limit.burst
+        );
+        Err(Error::new(ErrorKind::Rate, text))
+    }
+}

@@ -1,0 +1,283 @@
+//! Finds the tenants that have groups, and runs a [`Worker`] for each that belongs to this node.
+
+use crate::admission::Admission;
+use crate::group::Group;
+use crate::groups::Change;
+use crate::key::GroupingKey;
+use crate::worker::Worker;
+use base::metrics::{Counter, Registry};
+use base::{Clock, Error, Pool, Result};
+use bucket::{Bucket, ChangeMark, Documents};
+use bytes::Bytes;
+use ingest::AdmissionState;
+use ingest_rules::TenantRules;
+use model::{Append, BoxFuture, Tenant, TenantLimits};
+use parking_lot::Mutex;
+use quota::Quotas;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+/// Time between two checks of the ownership. They need no request.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Requests that wait for the worker of a tenant.
+const QUEUE_LENGTH: usize = 1024;
+
+/// Shortest time between the starts of two writes of a tenant to an object store. It bounds the cost of requests.
+const WRITE_PAUSE: Duration = Duration::from_millis(250);
+
+/// Age of a usable change mark. Other tasks read it more often, so it costs no request.
+const MARK_AGE: Duration = Duration::from_secs(75);
+
+/// Shortest and longest time between two listings of the tenants.
+const LISTING_PAUSE: Duration = Duration::from_secs(10);
+const LISTING_AGE: Duration = Duration::from_secs(6 * 3600);
+
+/// The parts of a server that the groups need.
+pub struct Environment {
+    /// The whole bucket.
+    pub bucket: Bucket,
+    /// The store of metrics.
+    pub append: Arc<dyn Append>,
+    pub admission: Arc<AdmissionState>,
+    pub rules: Arc<TenantRules>,
+    pub limits: TenantLimits,
+    pub quotas: Quotas,
+    pub pool: Pool,
+    pub clock: Clock,
+    pub registry: Registry,
+    /// Tells whether this node samples the groups of a tenant now.
+    pub owns: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
+}
+
+/// A PUT or a POST.
+pub struct PushRequest {
+    pub key: GroupingKey,
+    /// Whether it replaces the whole group, and not only the metrics that it names.
+    pub replaces_group: bool,
+    pub is_protobuf: bool,
+    /// The body after decompression.
+    pub body: Bytes,
+    /// Counts the samples in the body.
+    pub received: Counter,
+}
+
+/// Takes further bytes from a memory budget, and holds them until it is dropped.
+type Memory = Box<dyn FnMut(u64) -> Result<()> + Send>;
+
+enum Request {
+    /// The memory stays with the change, because the client may go away while it waits.
+    Change(Change, Option<Memory>, oneshot::Sender<Result<()>>),
+    List(oneshot::Sender<Result<Vec<Arc<Group>>>>),
+}
+
+/// The groups of all tenants.
+pub struct Pushgateway {
+    environment: Arc<Environment>,
+    documents: Documents,
+    /// The tenants that may have a document, with its version at the last listing.
+    versions: Mutex<HashMap<Tenant, u64>>,
+    workers: Mutex<HashMap<Tenant, mpsc::Sender<Request>>>,
+}
+
+/// Name of the work that one distributor of a cluster does: it keeps and samples the groups of `tenant`.
+pub fn work_name(tenant: &Tenant) -> String {
+    format!("pushgateway;{tenant}")
+}
+
+impl Pushgateway {
+    /// Makes the service. Stored groups are sampled while [`Pushgateway::run`] runs.
+    ///
+    /// # Errors
+    /// The errors of [`Bucket::with_prefix`].
+    pub fn new(environment: Environment) -> Result<Arc<Self>> {
+        Ok(Arc::new(Self {
+            documents: Documents::unwatched(environment.bucket.with_prefix(crate::FOLDER)?),
+            environment: Arc::new(environment),
+            versions: Mutex::default(),
+            workers: Mutex::default(),
+        }))
+    }
+
+    /// Changes a group. When it returns, the group is in the bucket and its first samples are in the store.
+    ///
+    /// # Errors
+    /// An invalid or inconsistent push, a limit, a failure of the bucket or the store, and the errors of `memory`.
+    pub fn push<'a>(
+        self: &'a Arc<Self>,
+        tenant: &'a Tenant,
+        request: PushRequest,
+        mut memory: Memory,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let mut admission = Admission::new(self.environment.clone(), tenant.clone()).await?;
+            let admit = move || (admission.admit(&request, &mut *memory), admission, memory);
+            let (push, admission, memory) = self.environment.pool.run(admit).await?;
+            self.change(tenant, Change::Push(push?), Some(memory)).await?;
+            admission.finish();
+            Ok(())
+        })
+    }
+
+    /// Deletes the group with `key`, if there is one.
+    ///
+    /// # Errors
+    /// A failure of the bucket or the store.
+    pub fn delete(self: &Arc<Self>, tenant: &Tenant, key: &GroupingKey) -> BoxFuture<'static, Result<()>> {
+        self.change(tenant, Change::Delete(key.digest()), None)
+    }
+
+    /// Deletes the group that has `id` in the list, if there is one.
+    ///
+    /// # Errors
+    /// A failure of the bucket or the store.
+    pub fn delete_by_id(self: &Arc<Self>, tenant: &Tenant, id: String) -> BoxFuture<'static, Result<()>> {
+        self.change(tenant, Change::DeleteById(id), None)
+    }
+
+    /// The groups of `tenant`, the last pushed first.
+    ///
+    /// # Errors
+    /// The groups cannot be read from the bucket.
+    pub fn list(self: &Arc<Self>, tenant: &Tenant) -> BoxFuture<'static, Result<Vec<Arc<Group>>>> {
+        let (sender, receiver) = oneshot::channel();
+        self.send(tenant, Some(Request::List(sender)));
+        Box::pin(async move { receiver.await.map_err(|_| no_answer())? })
+    }
+
+    /// Starts the workers of the tenants that belong to this node. Never returns.
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let (mut listed, mut is_failing) = (None, false);
+            loop {
+                let found = self.find_tenants(&mut listed).await;
+                if let (false, Err(error)) = (std::mem::replace(&mut is_failing, found.is_err()), found) {
+                    tracing::warn!(%error, "cannot list the tenants with Pushgateway groups; will try again");
+                }
+                let tenants: Vec<Tenant> = self.versions.lock().keys().cloned().collect();
+                for tenant in tenants.iter().filter(|tenant| (self.environment.owns)(tenant)) {
+                    self.send(tenant, None);
+                }
+                sleep(if is_failing { LISTING_PAUSE } else { TICK }).await;
+            }
+        })
+    }
+
+    /// Lists the documents, unless the change mark is the same as when they were `listed`.
+    async fn find_tenants(&self, listed: &mut Option<(Instant, Option<ChangeMark>)>) -> Result<()> {
+        if listed.as_ref().is_some_and(|(at, _)| at.elapsed() < LISTING_PAUSE) {
+            return Ok(());
+        }
+        let bucket = &self.environment.bucket;
+        let has_mark = bucket.local_directory().is_none() && bucket.outage().is_none();
+        let mark = if has_mark { bucket.change_mark(MARK_AGE).await } else { None };
+        if listed
+            .as_ref()
+            .is_some_and(|(at, known)| mark.is_some() && mark == *known && at.elapsed() < LISTING_AGE)
+        {
+            return Ok(());
+        }
+        let versions = self.documents.versions("").await?.into_iter();
+        self.versions
+            .lock()
+            .extend(versions.filter_map(|(name, version)| Some((Tenant::new(&name).ok()?, version))));
+        *listed = Some((Instant::now(), mark.filter(|_| bucket.outage().is_none())));
+        Ok(())
+    }
+
+    fn change(
+        self: &Arc<Self>,
+        tenant: &Tenant,
+        change: Change,
+        memory: Option<Memory>,
+    ) -> BoxFuture<'static, Result<()>> {
+        let (sender, receiver) = oneshot::channel();
+        self.send(tenant, Some(Request::Change(change, memory, sender)));
+        Box::pin(async move { receiver.await.map_err(|_| no_answer())? })
+    }
+
+    /// Starts the worker of `tenant` unless it runs, and queues `request`.
+    fn send(self: &Arc<Self>, tenant: &Tenant, request: Option<Request>) {
+        let mut workers = self.workers.lock();
+        if workers.get(tenant).is_none_or(mpsc::Sender::is_closed) {
+            let (sender, receiver) = mpsc::channel(QUEUE_LENGTH);
+            workers.insert(tenant.clone(), sender);
+            task::spawn_job("pushgateway_tenant", self.clone().work(tenant.clone(), receiver));
+        }
+        if let (Some(worker), Some(request)) = (workers.get(tenant), request) {
+            // A full queue drops the request, which its caller reports.
+            let _ = worker.try_send(request);
+        }
+    }
+
+    async fn work(self: Arc<Self>, tenant: Tenant, mut queue: mpsc::Receiver<Request>) {
+        let mut worker = Worker::new(self.environment.clone(), self.documents.clone(), tenant.clone());
+        let pause =
+            if self.environment.bucket.local_directory().is_some() { Duration::ZERO } else { WRITE_PAUSE };
+        let mut next_write = Instant::now();
+        loop {
+            let wait = Duration::from_nanos(worker.wait_ns().max(0).unsigned_abs()).min(TICK);
+            if let Ok(Some(first)) = timeout(wait, queue.recv()).await {
+                sleep_until(next_write).await;
+                next_write = Instant::now() + pause;
+                let others = std::iter::from_fn(|| queue.try_recv().ok()).take(QUEUE_LENGTH);
+                let requests = std::iter::once(first).chain(others).collect();
+                answer(&mut worker, requests).await;
+                if worker.stored.version() > 0 || worker.stored.is_in_doubt {
+                    self.versions.lock().entry(tenant.clone()).or_default();
+                }
+            }
+            let version = self.versions.lock().get(&tenant).copied();
+            match version.filter(|_| (self.environment.owns)(&tenant)) {
+                Some(version) if worker.wait_ns() <= 0 => worker.run_round(version).await,
+                None if self.retire(&tenant, &queue) => break,
+                _ => {}
+            }
+        }
+        let has_written = worker.stored.has_written;
+        drop(worker);
+        if has_written {
+            // The new owner may have read the document before the last write.
+            self.environment.bucket.announce_change().await;
+        }
+    }
+
+    /// Removes the worker of `tenant`, unless a request waits for it.
+    fn retire(&self, tenant: &Tenant, queue: &mpsc::Receiver<Request>) -> bool {
+        let mut workers = self.workers.lock();
+        queue.is_empty() && workers.remove(tenant).is_some()
+    }
+}
+
+async fn answer(worker: &mut Worker, requests: Vec<Request>) {
+    let (mut changes, mut clients) = (Vec::new(), Vec::new());
+    for request in requests {
+        match request {
+            Request::List(client) => drop(client.send(worker.list().await)),
+            Request::Change(change, memory, client) => {
+                changes.push(change);
+                clients.push((client, memory));
+            }
+        }
+    }
+    if changes.is_empty() {
+        return;
+    }
+    let results = worker.change(changes.into()).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "cannot change Pushgateway groups");
+        clients.iter().map(|_| Err(Error::new(error.kind(), error.to_string()))).collect()
+    });
+    for ((client, _memory), result) in clients.into_iter().zip(results) {
+        // The client may have gone away.
+        let _ = client.send(result);
+    }
+}
+
+fn no_answer() -> Error {
+    Error::busy(format!(
+        "more than {QUEUE_LENGTH} requests wait for the Pushgateway groups of the tenant; try again later"
+    ))
+}

@@ -1,0 +1,119 @@
+//! The groups of one tenant together with their document.
+
+use crate::group::Family;
+use crate::groups::{Change, Groups};
+use crate::service::Environment;
+use base::unit::MS_NS;
+use base::{Error, Result};
+use bucket::collection::{Frame, Record};
+use bucket::{Collection, Documents, OtherServers};
+use model::Tenant;
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+/// Attempts to write. Two nodes write only while they disagree about the owner of the tenant.
+const ATTEMPTS: usize = 8;
+
+pub struct StoredGroups {
+    environment: Arc<Environment>,
+    documents: Documents,
+    collection: Collection,
+    /// Only the worker uses it. The lock lends it to blocking threads.
+    pub groups: Arc<Mutex<Groups>>,
+    /// The last time at which `groups` were known to equal the document; `None` before they are loaded.
+    pub current_ns: Option<i64>,
+    /// Whether a write has failed, and may be in the bucket all the same.
+    pub is_in_doubt: bool,
+    pub has_written: bool,
+}
+
+/// Changes that are durable.
+pub struct Commit {
+    /// The result of each change.
+    pub results: Vec<Result<()>>,
+    pub new_families: Vec<Arc<Family>>,
+}
+
+impl StoredGroups {
+    pub fn new(environment: Arc<Environment>, documents: Documents, tenant: &Tenant) -> Self {
+        Self {
+            collection: Collection::new(documents.clone(), tenant.as_str(), Frame::JSON_LIST),
+            groups: Arc::new(Mutex::new(Groups::new(tenant.clone(), environment.quotas.clone()))),
+            environment,
+            documents,
+            current_ns: None,
+            is_in_doubt: false,
+            has_written: false,
+        }
+    }
+
+    pub fn version(&self) -> u64 {
+        self.collection.version()
+    }
+
+    /// Reads what others have written.
+    pub async fn refresh(&mut self) -> Result<()> {
+        let update = self.collection.read().await?;
+        if self.environment.bucket.other_servers() != OtherServers::None {
+            // The local copy may lack what the previous owner has acknowledged, and old values must not become new samples.
+            self.documents.check_current()?;
+        }
+        let update = self.with_groups(move |groups| groups.load(&update.content).map(|()| update)).await?;
+        self.collection.advance(update);
+        self.current_ns = Some(self.environment.clock.now_ns());
+        self.is_in_doubt &= self.documents.check_current().is_err();
+        Ok(())
+    }
+
+    /// Applies `changes` in their order, and stores them with one write.
+    pub async fn commit(&mut self, changes: Arc<[Change]>) -> Result<Commit> {
+        let is_own = matches!(&*changes, [Change::Expire(_) | Change::ApplyRules(_)]);
+        for attempt in 0..ATTEMPTS {
+            let is_refreshed = attempt > 0 || self.current_ns.is_none();
+            if is_refreshed {
+                self.refresh().await?;
+            }
+            let (changes, needs_all) = (changes.clone(), self.collection.needs_all_records());
+            let now_ns = self.environment.clock.now_ns();
+            let plan = move |groups: &mut Groups| {
+                let all = if needs_all { groups.records() } else { Vec::new() };
+                let results: Vec<_> =
+                    changes.iter().map(|change| groups.apply(change, now_ns / MS_NS)).collect();
+                (all, results, groups.changed_records())
+            };
+            let (all, results, records) = self.with_groups(plan).await;
+            if records.is_empty() {
+                // Without a write, only a read shows that the answer to a client rests on the newest version.
+                match (is_own, is_refreshed) {
+                    (true, _) => {}
+                    (false, true) => self.documents.check_current()?,
+                    (false, false) => continue,
+                }
+                return Ok(Commit { results, new_families: Vec::new() });
+            }
+            if !is_refreshed && records.iter().all(Record::is_deletion) {
+                // The bucket takes an equal object for an earlier attempt, but another node may have written it, and a push after it.
+                self.with_groups(Groups::roll_back).await;
+                continue;
+            }
+            let written = self.collection.write(&records, &|| Ok(all.clone())).await;
+            self.is_in_doubt = !matches!(written, Ok(true));
+            if !self.is_in_doubt {
+                self.current_ns = Some(now_ns);
+                if !std::mem::replace(&mut self.has_written, true) {
+                    // Other nodes must know of the tenant before they can take it over.
+                    self.environment.bucket.announce_change().await;
+                }
+                return Ok(Commit { results, new_families: self.with_groups(Groups::confirm).await });
+            }
+            self.with_groups(Groups::roll_back).await;
+            written?;
+        }
+        Err(Error::unavailable("another node is changing the Pushgateway groups of the tenant; try again"))
+    }
+
+    async fn with_groups<T: Send + 'static>(&self, job: impl FnOnce(&mut Groups) -> T + Send + 'static) -> T {
+        let groups = self.groups.clone();
+        task::run_blocking(move || job(&mut groups.lock())).await
+    }
+}

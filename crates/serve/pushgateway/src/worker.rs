@@ -1,0 +1,151 @@
+//! All work on the groups of one tenant. It happens in sequence, so that no sample of an old value follows a newer one or a stale marker.
+
+use crate::group::{Family, Group};
+use crate::groups::Change;
+use crate::samples::{RejectedSeries, SampleWriter};
+use crate::service::Environment;
+use crate::stored::{Commit, StoredGroups};
+use base::metrics::Metric;
+use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
+use base::{Error, Result};
+use bucket::Documents;
+use model::{Signal, Tenant};
+use std::sync::Arc;
+
+const INTERVAL_NS_MIN: i64 = 100 * MS_NS;
+
+/// Time after which the document is read again, in case a change by another process was not announced.
+const REFRESH_NS: i64 = 5 * MINUTE_NS;
+
+/// Delay of a round from which on the process may have been paused, while another node owned the tenant.
+const PAUSE_NS: i64 = 3 * SECOND_NS;
+
+static GROUPS: Metric =
+    Metric::gauge("trefoil_pushgateway_groups", "Pushgateway groups that this node samples.", &["tenant"]);
+static FAILURES: Metric = Metric::counter(
+    "trefoil_pushgateway_sampling_failures_total",
+    "Rounds in which Pushgateway groups could not be read, expired or completely sampled.",
+    &["tenant"],
+);
+
+pub struct Worker {
+    environment: Arc<Environment>,
+    tenant: Tenant,
+    pub stored: StoredGroups,
+    samples: SampleWriter,
+    /// Start of the last round of sampling.
+    sampled_ns: i64,
+    is_failing: bool,
+}
+
+impl Worker {
+    pub fn new(environment: Arc<Environment>, documents: Documents, tenant: Tenant) -> Self {
+        Self {
+            stored: StoredGroups::new(environment.clone(), documents, &tenant),
+            samples: SampleWriter::new(environment.clone(), tenant.clone()),
+            environment,
+            tenant,
+            sampled_ns: 0,
+            is_failing: false,
+        }
+    }
+
+    /// The groups, the last pushed first.
+    pub async fn list(&mut self) -> Result<Vec<Arc<Group>>> {
+        if self.stored.current_ns.is_none() {
+            self.stored.refresh().await?;
+        }
+        let mut groups: Vec<_> = self.stored.groups.lock().all().cloned().collect();
+        groups.sort_by_key(|group| std::cmp::Reverse(group.push_time_ms));
+        Ok(groups)
+    }
+
+    /// Stores `changes` and appends their samples. Returns the result of each.
+    pub async fn change(&mut self, changes: Arc<[Change]>) -> Result<Vec<Result<()>>> {
+        // Stale markers must not pile up while the store fails.
+        self.write(Vec::new()).await?;
+        let Commit { mut results, new_families } = self.stored.commit(changes.clone()).await?;
+        let rejected = self.write(new_families).await.map_err(|error| {
+            Error::unavailable(format!("the group is changed, but queries do not show it yet: {error}"))
+        })?;
+        if rejected.series.is_empty() {
+            return Ok(results);
+        }
+        let groups = self.stored.groups.lock();
+        for (change, result) in changes.iter().zip(&mut results).filter(|(_, result)| result.is_ok()) {
+            let Change::Push(push) = change else { continue };
+            let series = groups.get(&push.key).into_iter().flat_map(Group::series);
+            if let count @ 1.. = series.filter(|(labels, _)| rejected.series.contains(labels)).count() {
+                *result = Err(Error::limit(format!(
+                    "the group is stored, but {count} of its series get no samples: {}; send fewer series or raise the limit",
+                    rejected.reason
+                )));
+            }
+        }
+        Ok(results)
+    }
+
+    /// Time until the next round; negative if it is late.
+    pub fn wait_ns(&self) -> i64 {
+        let interval_ns = (self.environment.limits)(&self.tenant).pushgateway_sample_interval.0;
+        interval_ns.max(INTERVAL_NS_MIN) - (self.environment.clock.now_ns() - self.sampled_ns).abs()
+    }
+
+    /// Samples all groups. `listed_version` is the newest version of the document that this node has heard of.
+    pub async fn run_round(&mut self, listed_version: u64) {
+        let (now_ns, is_late) = (self.environment.clock.now_ns(), self.wait_ns() < -PAUSE_NS);
+        self.sampled_ns = now_ns;
+        let is_old = |at_ns: i64| now_ns - at_ns > REFRESH_NS && self.stored.groups.lock().all().len() > 0;
+        let is_outdated = self.stored.current_ns.is_none_or(is_old) || listed_version > self.stored.version();
+        let refreshed = match is_late || is_outdated || self.stored.is_in_doubt {
+            true => self.stored.refresh().await,
+            false => Ok(()),
+        };
+        // During an outage of the bucket nobody can change the groups, so the known ones are still right.
+        let result = match self.stored.current_ns {
+            Some(_) => self.sample().await.and(refreshed),
+            None => refreshed,
+        };
+        let (registry, labels) = (&self.environment.registry, [self.tenant.as_str()]);
+        registry.gauge(&GROUPS, &labels).set(self.stored.groups.lock().all().len() as f64);
+        registry.counter(&FAILURES, &labels).add(f64::from(result.is_err()));
+        if let (false, Err(error)) = (std::mem::replace(&mut self.is_failing, result.is_err()), result) {
+            tracing::warn!(tenant = %self.tenant, %error, "cannot update or sample all Pushgateway groups; will try again");
+        }
+    }
+
+    async fn sample(&mut self) -> Result<()> {
+        let limits = (self.environment.limits)(&self.tenant);
+        let expired = match limits.pushgateway_group_expiry.0 {
+            ..=0 => Ok(()),
+            expiry_ns => self.maintain(Change::Expire((self.sampled_ns - expiry_ns) / MS_NS)).await,
+        };
+        if let Some(rules) = self.environment.rules.get(&self.tenant, Signal::Sample, &limits).await? {
+            self.maintain(Change::ApplyRules(rules)).await?;
+        }
+        let families = self.list().await?.iter().flat_map(|group| group.families()).cloned().collect();
+        let RejectedSeries { series, reason } = self.write(families).await?;
+        match series.len() {
+            0 => expired,
+            count => Err(Error::limit(format!("{count} series get no samples: {reason}"))),
+        }
+    }
+
+    async fn maintain(&mut self, change: Change) -> Result<()> {
+        self.stored.commit(Arc::new([change])).await?.results.into_iter().collect()
+    }
+
+    /// Appends samples of `families`, and the stale markers that are due.
+    async fn write(&mut self, families: Vec<Arc<Family>>) -> Result<RejectedSeries> {
+        let ended = self.stored.groups.lock().ended.clone();
+        let rejected = self.samples.write(families, ended).await?;
+        self.stored.groups.lock().ended = Default::default();
+        Ok(rejected)
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        self.environment.registry.remove(&GROUPS, &[self.tenant.as_str()]);
+    }
+}
