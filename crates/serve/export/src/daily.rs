@@ -1,0 +1,178 @@
+//! Exports each day of each tenant and signal to a bucket. The destination holds all state, so any node can continue.
+
+mod day;
+mod settings;
+
+pub use settings::Settings;
+
+use crate::{Export, Scope};
+use base::budget::Refusal;
+use base::metrics::{Metric, Registry};
+use base::unit::{ByteSize, DAY_NS, Period};
+use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
+use bucket::Bucket;
+use day::{Day, DayFolder, STATE_FOLDER};
+use model::{BoxFuture, Limits, Select, Signal, Tenant, TenantLimits};
+use std::sync::Arc;
+
+static FAILURES: Metric = Metric::counter(
+    "trefoil_daily_export_failures_total",
+    "Failed attempts of the daily export.",
+    &["signal"],
+);
+static ROWS: Metric =
+    Metric::counter("trefoil_daily_export_rows_total", "Rows of the days that were exported.", &["signal"]);
+static PENDING: Metric = Metric::gauge(
+    "trefoil_daily_export_pending_days",
+    "Days that were due but not exported after the last check, summed over tenants.",
+    &["signal"],
+);
+
+/// Failed days of one tenant after which a check goes on to the next tenant. One damaged day must not hold up all others.
+const FAILED_DAYS_MAX: usize = 3;
+
+const TOO_LARGE: Refusal = Refusal { kind: ErrorKind::Limit, advice: "raise trefoil.query_memory" };
+
+/// The server, as the daily export needs it.
+pub trait Node: Send + Sync {
+    /// Whether the node can read all data.
+    fn is_ready(&self) -> bool;
+    /// Whether this node exports `signal`. Two nodes may believe so for a while.
+    fn exports(&self, signal: Signal) -> bool;
+    /// Tenants with data of `signal`. A tenant that is listed late catches up.
+    fn tenants(&self, signal: Signal) -> Vec<Tenant>;
+    /// The store of `signal`, without the rows of delete requests.
+    fn store(&self, signal: Signal) -> Arc<dyn Select>;
+}
+
+/// The daily export of one node.
+pub struct DailyExport {
+    pub settings: Settings,
+    pub destination: Bucket,
+    pub node: Box<dyn Node>,
+    pub limits: TenantLimits,
+    /// Memory of all queries, of which the export takes at most half.
+    pub memory: ByteBudget,
+    pub pool: Pool,
+    pub clock: Clock,
+    pub registry: Registry,
+}
+
+impl DailyExport {
+    /// Exports the days that are due, again and again.
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                while !self.node.is_ready() {
+                    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+                }
+                self.check().await;
+                tokio::time::sleep(self.settings.check_interval.duration()).await;
+            }
+        })
+    }
+
+    async fn check(&self) {
+        for &signal in &self.settings.signals {
+            self.registry.counter(&FAILURES, &[signal.name()]).add(0.0);
+            let pending = if self.node.exports(signal) { self.export_signal(signal).await } else { Ok(0) };
+            match pending {
+                Ok(days) => self.registry.gauge(&PENDING, &[signal.name()]).set(days as f64),
+                Err(error) => {
+                    tracing::error!(signal = signal.name(), %error, "the daily export cannot use its destination; check trefoil.daily_export");
+                    self.registry.counter(&FAILURES, &[signal.name()]).inc();
+                }
+            }
+        }
+    }
+
+    /// Returns the number of days that remain due.
+    async fn export_signal(&self, signal: Signal) -> Result<usize> {
+        let due = self.first_day().await?.0
+            ..Day::at(self.clock.now_ns().saturating_sub(self.settings.delay.ns())).0;
+        let tenants = if self.settings.tenants.is_empty() {
+            self.node.tenants(signal)
+        } else {
+            self.settings.tenants.clone()
+        };
+        let mut pending = 0;
+        for tenant in tenants {
+            let finished = day::finished_days(&self.destination, &tenant, signal).await?;
+            // Retention takes the oldest day first.
+            let days: Vec<Day> = due.clone().map(Day).filter(|day| !finished.contains(day)).collect();
+            let mut failures = 0;
+            for &day in &days {
+                if !self.node.exports(signal) {
+                    return Ok(0);
+                }
+                if failures >= FAILED_DAYS_MAX && days.last() != Some(&day) {
+                    pending += 1;
+                } else if let Err(error) = self.export_day(&tenant, signal, day).await {
+                    tracing::error!(%tenant, signal = signal.name(), %day, %error, "the daily export failed and will be repeated");
+                    self.registry.counter(&FAILURES, &[signal.name()]).inc();
+                    failures += 1;
+                }
+            }
+            pending += failures;
+        }
+        Ok(pending)
+    }
+
+    async fn first_day(&self) -> Result<Day> {
+        // It is written also with `from`, so that a destination that cannot be written shows before a day is due.
+        let name = format!("{STATE_FOLDER}/first_day");
+        let stored = match day::read(&self.destination, &name).await? {
+            Some(stored) => stored,
+            None => {
+                let yesterday = Day::at(self.clock.now_ns() - DAY_NS);
+                self.destination.create(&name, yesterday.to_string().into()).await?;
+                self.destination.get(&name).await?
+            }
+        };
+        let first = self.settings.first_day.or_else(|| Day::parse(String::from_utf8_lossy(&stored).trim()));
+        first.ok_or_else(|| Error::corrupt(format!("{name} holds no date; set trefoil.daily_export.from")))
+    }
+
+    async fn export_day(&self, tenant: &Tenant, signal: Signal, day: Day) -> Result<()> {
+        let limits =
+            Arc::new(Limits { max_querier_bytes_read: ByteSize(0), ..Limits::clone(&(self.limits)(tenant)) });
+        let export = Export::of_all_rows(Scope {
+            tenant: tenant.clone(),
+            signal,
+            range: day.range(),
+            store: self.node.store(signal),
+            limits: limits.clone(),
+            memory: self.memory.part("daily export", self.memory.limit_bytes() / 2, TOO_LARGE),
+            pool: self.pool.clone(),
+        })
+        .await?;
+        let warning = || {
+            let period = shortest_retention(signal, &limits).filter(|_| self.settings.has_retention)?;
+            let text = format!(
+                "the day is older than a retention period of {period}, so some of its data may have been deleted"
+            );
+            (self.clock.now_ns() - day.range().start_ns > period.ns()).then_some(text)
+        };
+        if let Some(manifest) =
+            DayFolder::new(&self.destination, tenant, signal, day).write(&export, &warning).await?
+        {
+            self.registry.counter(&ROWS, &[signal.name()]).add(manifest.rows as f64);
+            tracing::info!(%tenant, signal = signal.name(), %day, rows = manifest.rows, "exported a day");
+            for warning in &manifest.warnings {
+                tracing::warn!(%tenant, signal = signal.name(), %day, %warning, "the daily export may lack data");
+            }
+        }
+        Ok(())
+    }
+}
+
+fn shortest_retention(signal: Signal, limits: &Limits) -> Option<Period> {
+    let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
+    periods
+        .chain([signal.retention_period(limits)])
+        .filter(|period| !period.is_zero())
+        .min_by_key(|period| period.ns())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,174 @@
+use super::*;
+use crate::tests::{FaultyStore, add_lines, column};
+use base::unit::HOUR_NS;
+use config::Config;
+use config::storage::FaultInjectionConfig;
+use model::Selection;
+use model::memory_store::MemoryStore;
+use serde_json::json;
+
+struct TestNode(Arc<dyn Select>, bool);
+
+impl Node for TestNode {
+    fn is_ready(&self) -> bool {
+        true
+    }
+
+    fn exports(&self, signal: Signal) -> bool {
+        self.1 && signal == Signal::Line
+    }
+
+    fn tenants(&self, _: Signal) -> Vec<Tenant> {
+        vec![Tenant::single()]
+    }
+
+    fn store(&self, _: Signal) -> Arc<dyn Select> {
+        self.0.clone()
+    }
+}
+
+fn config(mut section: serde_json::Value) -> Config {
+    section["enabled"] = true.into();
+    section.as_object_mut().unwrap().entry("directory").or_insert("unused".into());
+    let mut config = Config::default();
+    config.trefoil.daily_export = serde_json::from_value(section).unwrap();
+    config.compactor.retention_enabled = true;
+    config.limits_config.retention_period = Period(3 * DAY_NS);
+    config
+}
+
+/// A node that starts `hours` after the beginning of 1970.
+fn node(store: impl Select + 'static, destination: &Bucket, hours: i64) -> DailyExport {
+    let config = config(json!({}));
+    DailyExport {
+        settings: Settings::new(&config).unwrap().unwrap(),
+        destination: destination.clone(),
+        node: Box::new(TestNode(Arc::new(store), true)),
+        limits: Arc::new(move |_| Arc::new(config.limits_config.clone())),
+        memory: ByteBudget::new("test", 1 << 20),
+        pool: Pool::inline(),
+        clock: Clock::manual(hours * HOUR_NS),
+        registry: Registry::default(),
+    }
+}
+
+fn folder(day: i64) -> String {
+    format!("tenant=fake/signal=logs/day={}", Day(day))
+}
+
+async fn lines(bucket: &Bucket, day: i64) -> Vec<String> {
+    let mut files = Vec::new();
+    for object in
+        bucket.list(&folder(day)).await.unwrap().iter().filter(|object| object.name.ends_with(".parquet"))
+    {
+        files.push(bucket.get(&object.name).await.unwrap());
+    }
+    column("line", files)
+}
+
+async fn success(bucket: &Bucket, day: i64) -> Option<serde_json::Value> {
+    let bytes = day::read(bucket, &format!("{}/_SUCCESS", folder(day))).await.unwrap()?;
+    Some(serde_json::from_slice(&bytes).unwrap())
+}
+
+#[tokio::test]
+async fn days_wait_for_the_delay_and_are_caught_up_once() {
+    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    for day in 0..5 {
+        add_lines(&store, day * DAY_NS, 10).await;
+    }
+    let other = Box::new(TestNode(Arc::new(store.clone()), false));
+    DailyExport { node: other, ..node(store.clone(), &bucket, 30) }.check().await;
+    node(store.clone(), &bucket, 50).check().await;
+    assert!(bucket.list("tenant=fake").await.unwrap().is_empty());
+    node(store.clone(), &bucket, 100).check().await;
+    for (day, count) in [(0, 0), (1, 10), (2, 10), (3, 10), (4, 0)] {
+        assert_eq!(lines(&bucket, day).await.len(), count, "day {day}");
+    }
+    assert!(success(&bucket, 1).await.unwrap()["warnings"][0].as_str().unwrap().contains("retention"));
+    assert_eq!(success(&bucket, 2).await.unwrap()["warnings"], json!([]));
+    // Files that a consumer has removed return only when the state of their day is deleted too.
+    add_lines(&store, 3 * DAY_NS, 12).await;
+    for (prefix, count) in [(folder(3).as_str(), 0), ("_trefoil/logs/fake/1970-01-04", 12)] {
+        for object in bucket.list(prefix).await.unwrap() {
+            bucket.delete(&object.name).await.unwrap();
+        }
+        node(store.clone(), &bucket, 100).check().await;
+        assert_eq!(lines(&bucket, 3).await.len(), count);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_day_with_missing_data_is_reported_and_not_published() {
+    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    add_lines(&store, 0, 400).await;
+    let next_day = add_lines(&store, DAY_NS, 4).await;
+    bucket.put("_trefoil/first_day", "1970-01-01".into()).await.unwrap();
+    let fault =
+        |selection: &Selection| selection.range.contains(5 * HOUR_NS).then_some((0, ErrorKind::Unavailable));
+    let node = node(FaultyStore(store, Box::new(fault)), &bucket, 60);
+    node.check().await;
+    assert!(bucket.list("").await.unwrap().iter().all(|object| !object.name.contains("1970-01-01")));
+    assert_eq!(lines(&bucket, 1).await, next_day);
+    assert_eq!(
+        (node.registry.counter(&FAILURES, &["logs"]).get(), node.registry.gauge(&PENDING, &["logs"]).get()),
+        (1.0, 1.0)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn crashes_and_competing_nodes_publish_each_line_once() {
+    let store = MemoryStore::new();
+    let expected = add_lines(&store, 0, 240).await;
+    let latency = Period::seconds(1);
+    let faults = FaultInjectionConfig { hang_percent: 100, hang: latency, ..FaultInjectionConfig::default() };
+    for (requests, crashes) in (0..30).flat_map(|requests| [(requests, true), (requests, false)]) {
+        let bucket = Bucket::faulty_memory(&faults, 0);
+        let [first, second] = [1, 2].map(|seed| node(store.shuffled(seed), &bucket, 30));
+        let mut check = Box::pin(first.check());
+        let has_ended = tokio::time::timeout(latency.duration() * requests, &mut check).await.is_ok();
+        assert!(requests < 29 || has_ended, "the last steps are never interrupted");
+        assert!(requests > 10 || !has_ended);
+        if crashes || has_ended {
+            drop(check);
+            second.check().await;
+        } else {
+            tokio::join!(check, second.check());
+        }
+        assert!(lines(&bucket, 0).await == expected, "{requests} {crashes}");
+        assert!(success(&bucket, 0).await.unwrap()["files"].as_u64().unwrap() > 1);
+        assert_eq!(bucket.list("_trefoil/logs").await.unwrap().len(), 1);
+        assert_eq!(second.registry.counter(&FAILURES, &["logs"]).get(), 0.0);
+    }
+}
+
+#[tokio::test]
+async fn a_stored_manifest_is_published() {
+    let (bucket, manifest) = (Bucket::memory(), r#"{"attempt":"1a","files":1,"rows":7,"warnings":[]}"#);
+    for (name, content) in [("manifest", manifest), ("staged-1a-0", "file")] {
+        bucket.put(&format!("_trefoil/logs/fake/1970-01-01/{name}"), content.into()).await.unwrap();
+    }
+    node(MemoryStore::new(), &bucket, 30).check().await;
+    for (name, content) in [("_SUCCESS", manifest), ("part-00000.parquet", "file")] {
+        assert_eq!(
+            bucket.get(&format!("tenant=fake/signal=logs/day=1970-01-01/{name}")).await.unwrap(),
+            content
+        );
+    }
+}
+
+#[test]
+fn wrong_settings_are_named() {
+    for (section, text) in [
+        (json!({"directory": ""}), "enabled: set exactly one"),
+        (json!({"s3": {"bucketnames": "b"}}), "enabled: set exactly one"),
+        (json!({"signals": ["log"]}), "signals: \"log\""),
+        (json!({"tenants": ["a/b"]}), "tenants: "),
+        (json!({"from": "2026-02-30"}), "from: "),
+        (json!({"check_interval": "0s"}), "check_interval: "),
+        (json!({"delay": "48h"}), "delay: logs are exported"),
+    ] {
+        let error = Settings::new(&config(section)).err().unwrap().to_string();
+        assert!(error.starts_with(&format!("trefoil.daily_export.{text}")), "{error}");
+    }
+}

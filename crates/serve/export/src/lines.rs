@@ -1,0 +1,36 @@
+//! Log lines as rows of a table.
+
+use crate::columns::Columns;
+use crate::table::Table;
+use base::Result;
+use model::Run;
+use query::logql::run::pipeline::{Pipeline, Scratch};
+
+pub const SCHEMA: &str = "message logs {
+    required int64 timestamp (TIMESTAMP(NANOS,true));
+    required binary line (STRING);
+    optional binary line_bytes;
+    required group labels STRING_MAP
+    required group structured_metadata STRING_MAP
+    required group parsed STRING_MAP
+}";
+
+/// Adds the lines of `run` that pass `pipeline`.
+pub fn add(table: &mut Table, run: &Run, pipeline: &Pipeline) -> Result<()> {
+    let (pipeline, mut scratch) = (pipeline.for_stream(&run.stream.labels), Scratch::default());
+    for stored in run.rows.rows() {
+        base::pool::check_cancelled()?;
+        let Some(mut line) = pipeline.line(&mut scratch, stored) else { continue };
+        table.row(|row| {
+            row.integer(stored.ts_ns);
+            // One text that is not UTF-8 would fail every query of its column.
+            let valid = str::from_utf8(line.text());
+            row.text(&valid.map_or_else(|_| String::from_utf8_lossy(line.text()), Into::into));
+            row.optional(1, valid.is_err().then_some(line.text()), Columns::bytes);
+            row.labels(line.stream_labels());
+            row.labels(line.metadata_labels());
+            row.labels(line.parsed_labels());
+        })?;
+    }
+    Ok(())
+}
