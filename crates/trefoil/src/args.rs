@@ -2,11 +2,13 @@
 
 mod cluster;
 mod diagnose;
+mod export;
 mod import;
 mod incident;
 mod rules;
 mod token;
 
+pub use self::export::ExportOptions;
 use base::unit::ByteSize;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 pub use cluster::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
@@ -82,6 +84,8 @@ pub enum Command {
     Backup(BackupOptions),
     /// Copy a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
     Restore(BackupOptions),
+    /// Save all log lines, samples or spans of a query as a Parquet file: `trefoil export '{app="shop"}' --since 24h`
+    Export(ExportOptions),
     /// Save the logs, metrics, traces, alerts and dashboards of services as one file: `trefoil incident checkout --since 30m`
     Incident(IncidentOptions),
     /// Open an incident file in the browser, without its server

@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod completions;
 pub mod diagnose;
 pub mod explain;
+pub mod export;
 pub mod import;
 pub mod incident;
 mod input;

@@ -77,5 +77,6 @@ fn check(config: &Config) -> Result<()> {
             .with_context(|| format!("invalid configuration: kafka_consumers[{at}]"))?;
     }
     api::reports::check(config).context("invalid configuration")?;
+    export::daily::Settings::new(config).context("invalid configuration")?;
     Ok(())
 }

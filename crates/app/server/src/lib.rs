@@ -7,6 +7,7 @@ mod access_labels;
 mod alertmanager;
 mod cluster;
 mod config_source;
+mod daily_export;
 mod deletes;
 mod detail;
 pub mod document_copies;

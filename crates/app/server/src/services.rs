@@ -122,6 +122,7 @@ pub async fn start(
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let access = open_access(foundation, &core, cluster.clone())?;
+    crate::daily_export::start(foundation, &core, cluster.clone())?;
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());

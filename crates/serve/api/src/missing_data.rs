@@ -25,6 +25,9 @@ struct Reasons {
 }
 
 impl MissingData {
+    /// Makes every read fail that may lack data.
+    pub const REJECTED: Self = Self(None);
+
     /// Demand for the reads of the request. Outside of [`answer`] nobody would check the reasons, so reads must be complete there.
     pub fn completeness(&self) -> Completeness {
         self.0.as_ref().map_or(Completeness::REQUIRED, |reasons| reasons.partial.completeness())

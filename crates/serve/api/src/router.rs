@@ -658,6 +658,7 @@ fn tables(context: &Context) -> (Table, Table) {
         .merge(admin_endpoints());
     let incidents = Table::new()
         .route("/trefoil/api/v1/incident", get_or_post(incident_export::export))
+        .route("/trefoil/api/v1/export", get_or_post(trefoil::export::download))
         .admit(AnyPolicy)
         .audit_as(DataRead::Export);
     (endpoints, of_role(Role::Querier, queued(incidents, &queue)).merge(tool_endpoints()))

@@ -6,6 +6,7 @@
 
 mod columns;
 pub mod daily;
+pub mod download;
 mod lines;
 mod output;
 mod piece;
@@ -14,11 +15,11 @@ mod samples;
 mod spans;
 mod table;
 
-pub use output::Sink;
 pub use table::rows_as_text;
 
 use base::{ByteBudget, Error, Pool, Result};
 use model::{BoxFuture, Limits, Select, Selection, Signal, Tenant, TimeRange};
+use output::Sink;
 use query::join::Stores;
 use query::logql::run::LineScan;
 use query::logql::run::pipeline::{Pipeline, PipelineOutput};
@@ -46,19 +47,19 @@ impl Scope {
 
 /// Progress of a running export.
 #[derive(Default)]
-pub struct Progress {
+struct Progress {
     rows: AtomicU64,
     permille: AtomicU64,
 }
 
 impl Progress {
     /// Number of rows so far.
-    pub fn rows(&self) -> u64 {
+    fn rows(&self) -> u64 {
         self.rows.load(Ordering::Relaxed)
     }
 
     /// Part of the time range that was read, from 0 to 1,000.
-    pub fn permille(&self) -> u64 {
+    fn permille(&self) -> u64 {
         self.permille.load(Ordering::Relaxed)
     }
 }
@@ -119,16 +120,11 @@ impl Export {
         Ok(Self { scope, source, progress: Arc::default() })
     }
 
-    /// Counters that [`Export::write`] updates.
-    pub fn progress(&self) -> Arc<Progress> {
-        self.progress.clone()
-    }
-
     /// Writes all rows to `sink`, and reads no faster than the sink takes them.
     ///
     /// # Errors
     /// Errors of the store and the sink, and limits. The file then has no footer, so no reader accepts it.
-    pub fn write<'a>(&'a self, sink: &'a mut dyn Sink) -> BoxFuture<'a, Result<()>> {
+    fn write<'a>(&'a self, sink: &'a mut dyn Sink) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let mut output = output::Output::new(self, sink)?;
             reader::read(self, &mut output).await?;

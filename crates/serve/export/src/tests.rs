@@ -298,3 +298,43 @@ async fn a_failed_export_is_no_parquet_file() {
         assert!(file.bytes.len() > 10_000 && rows_as_text(file.bytes.into()).is_err());
     }
 }
+
+#[tokio::test]
+async fn downloads_end_with_the_file_or_with_the_error() {
+    use crate::download::{Download, FrameReader};
+    use futures_util::TryStreamExt as _;
+    let store = MemoryStore::new();
+    let lines = add_lines(&store, 0, 400).await;
+    let start = async |fails_ns: i64| {
+        let fault = move |selection: &Selection| {
+            selection.range.contains(fails_ns).then_some((0, ErrorKind::Corrupt))
+        };
+        let export =
+            prepare(FaultyStore(store.clone(), Box::new(fault)), Signal::Line, ALL_LINES).await.unwrap();
+        let (download, writing) = Download::new(export, Box::new(()), Box::pin(std::future::pending()));
+        tokio::spawn(writing);
+        download
+    };
+    let delay = Duration::from_secs(600);
+    assert!(start(0).await.file(delay).await.is_err());
+    for (fails_ns, expected) in [(-1, Ok(lines)), (HOUR_NS, Err("injected".to_owned()))] {
+        let check = |file: Result<Vec<u8>>| {
+            assert!(
+                file.map(|file| column("line", [file.into()])).map_err(|error| error.to_string()) == expected
+            )
+        };
+        check(start(fails_ns).await.file(delay).await.unwrap().map_ok(Vec::from).try_concat().await);
+        let frames = start(fails_ns).await.frames().map_ok(Vec::from).try_concat().await.unwrap();
+        for size in [1, 7, usize::MAX] {
+            let mut reader = FrameReader::default();
+            check(
+                frames
+                    .chunks(size)
+                    .map(|chunk| reader.read(chunk))
+                    .collect::<Result<Vec<_>>>()
+                    .map(|parts| parts.concat()),
+            );
+            assert_eq!(reader.header.done, expected.is_ok());
+        }
+    }
+}

@@ -1,5 +1,7 @@
 //! HTTP client for the APIs of Loki, Prometheus and Tempo.
 
+mod streaming;
+
 use super::saved_login;
 use crate::args::ConnectionOptions;
 use crate::output;

@@ -36,6 +36,8 @@ struct Inner {
     slots: Slots,
     state: Mutex<QueueState>,
     readers: Readers,
+    /// The tenants of each running export.
+    exports: Mutex<Vec<String>>,
 }
 
 #[derive(Default)]
@@ -60,7 +62,13 @@ impl QueryQueue {
     pub fn new(context: &Context) -> Self {
         let slots = Slots { count: context.config().querier.max_concurrent.max(1) };
         let (context, state) = (context.clone(), Mutex::default());
-        Self(Arc::new(Inner { context, slots, state, readers: Readers::default() }))
+        Self(Arc::new(Inner {
+            context,
+            slots,
+            state,
+            readers: Readers::default(),
+            exports: Mutex::default(),
+        }))
     }
 
     /// Waits for the turn of `tenants`.
@@ -112,6 +120,42 @@ impl QueryQueue {
     }
 }
 
+/// The slot of an export, which goes on after its handler has returned.
+pub struct ExportSlot(Arc<QuerySlot>);
+
+impl QuerySlot {
+    /// Keeps the slot for an export. Exports take long, so they get only half of the slots, and those of one tenant a quarter.
+    ///
+    /// # Errors
+    /// 429 when too many exports run.
+    pub fn keep_for_export(self: Arc<Self>) -> HttpResult<ExportSlot> {
+        let slots = self.queue.0.slots.count;
+        let (own_max, all_max) = (slots.div_ceil(4), slots.div_ceil(2));
+        let mut exports = self.queue.0.exports.lock();
+        if exports.len() >= all_max
+            || exports.iter().filter(|tenants| **tenants == self.tenants).count() >= own_max
+        {
+            let text = format!(
+                "too many exports are running (limits: {own_max} per tenant, {all_max} in total); wait until one has ended, or raise \
+                 querier.max_concurrent"
+            );
+            return Err(HttpError::new(StatusCode::TOO_MANY_REQUESTS, text));
+        }
+        exports.push(self.tenants.clone());
+        drop(exports);
+        Ok(ExportSlot(self))
+    }
+}
+
+impl Drop for ExportSlot {
+    fn drop(&mut self) {
+        let mut exports = self.0.queue.0.exports.lock();
+        if let Some(at) = exports.iter().position(|tenants| *tenants == self.0.tenants) {
+            exports.swap_remove(at);
+        }
+    }
+}
+
 impl Drop for QuerySlot {
     fn drop(&mut self) {
         let mut state = self.queue.0.state.lock();
@@ -142,11 +186,12 @@ async fn run(queue: QueryQueue, request: Request, next: Next) -> HttpResult {
     let (mut parts, body) = request.into_parts();
     let tenants = Tenants::from_request_parts(&mut parts, &queue.0.context).await?;
     let arrived = Instant::now();
-    let slot = queue.slot(&tenants).await?;
+    let slot = Arc::new(queue.slot(&tenants).await?);
     let limits = limits::strictest(queue.0.context.limits(), &tenants);
     let resources = QueryResources::new(&slot.resources, &limits, &queue.0.readers, &slot.tenants);
     let memory = ReplyMemory(resources.reply_memory.clone());
     parts.extensions.insert(resources.with_queue_time(arrived.elapsed()));
+    parts.extensions.insert(Arc::downgrade(&slot));
     let response = within(limits.query_timeout.duration(), next.run(Request::from_parts(parts, body)));
     let mut response = response.await?;
     response.extensions_mut().insert(memory);

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use usage::Reader;
 
 /// Last segments of the paths that return data. Lists of names, findings and previews read rows too, but nobody asked for those rows.
-const DATA_ENDPOINTS: [&str; 11] = [
+const DATA_ENDPOINTS: [&str; 12] = [
     "query",
     "query_range",
     "query_exemplars",
     "context",
     "tail",
     "federate",
+    "export",
     "read",
     "search",
     "traces",

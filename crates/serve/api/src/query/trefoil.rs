@@ -8,6 +8,7 @@ pub mod detail;
 pub mod documents;
 pub mod errors;
 pub mod evidence;
+pub mod export;
 pub mod fields;
 pub mod findings;
 pub mod marks;

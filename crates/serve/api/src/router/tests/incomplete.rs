@@ -46,6 +46,7 @@ const FAILING: &[&str] = &[
     "/user_stats",
     "/all_user_stats",
     "/usage/csv",
+    "/v1/export",
     "/usage/metrics",
     "/noise",
     "/noise/replay",
@@ -89,6 +90,7 @@ const PARAMS: &[(&str, &str)] = &[
     ("/api/v2/traceMany", "traceIds=1a"),
     ("/api/v2/spans", "serviceName=shop"),
     ("/incident", ""),
+    ("/v1/export", r#"query={app="shop"}"#),
     ("/blind_selectors", "language=promql&query=up"),
     ("", "query=up&match[]=up&label_names[]=job&service=shop"),
 ];

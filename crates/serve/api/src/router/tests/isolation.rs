@@ -111,6 +111,7 @@ async fn answer(
             let file = incident::IncidentFile::decode(&body).unwrap();
             json!({"manifest": file.manifest, "blocks": Value::from_iter(file.blocks.iter().map(|block| text(block)))})
         }
+        (200, "export") => export::rows_as_text(body.to_vec().into()).unwrap().into(),
         (200, "read") => {
             snap::raw::Decoder::new().decompress_vec(&body).unwrap().escape_ascii().to_string().into()
         }

@@ -60,6 +60,16 @@ const PARAMS: &[(&str, &[&str])] = &[
     ("/api/v2/traceMany", &["traceIds={id}"]),
     ("/api/v2/spans", &["serviceName=web"]),
     ("/incident", &["keep_secrets=true&since=10m", "service=web&since=10m"]),
+    (
+        "/v1/export",
+        &[
+            r#"query={app=~".+"} | json"#,
+            r#"query={app=~".+"} |= "first.test""#,
+            "signal=metrics&query=up",
+            "signal=traces&query={}",
+            r#"signal=traces&query={} >> { resource.service.name = "bank" }"#,
+        ],
+    ),
     ("/usage/", &["", "by=metric"]),
     ("/usage", &["", "by=metric", "by=pattern", "signal=traces", "service=bank"]),
     ("/findings", &["since=8m"]),

@@ -1,0 +1,60 @@
+//! The daily export in this process.
+
+use crate::services::Foundation;
+use anyhow::Result;
+use api::cluster::Cluster;
+use api::context::Core;
+use export::daily::{DailyExport, Node, Settings};
+use model::{Operate as _, PerSignal, Select, Signal, Tenant};
+use std::sync::Arc;
+use store::{Maintains, Store};
+
+struct ExportingNode {
+    cluster: Arc<dyn Cluster>,
+    maintains: Maintains,
+    stores: PerSignal<Arc<Store>>,
+    visible_rows: PerSignal<Arc<dyn Select>>,
+}
+
+impl Node for ExportingNode {
+    fn is_ready(&self) -> bool {
+        self.cluster.ready().is_ok() && self.stores.values().iter().all(|store| store.ready().is_ok())
+    }
+
+    fn exports(&self, signal: Signal) -> bool {
+        (self.maintains)(signal)
+    }
+
+    fn tenants(&self, signal: Signal) -> Vec<Tenant> {
+        self.stores[signal].tenants_with_blocks()
+    }
+
+    fn store(&self, signal: Signal) -> Arc<dyn Select> {
+        self.visible_rows[signal].clone()
+    }
+}
+
+/// Starts to export the signals that this node compacts, if the daily export is enabled.
+///
+/// # Errors
+/// Invalid settings.
+pub fn start(foundation: &Foundation, core: &Core, cluster: Arc<dyn Cluster>) -> Result<()> {
+    let Some(settings) = Settings::new(&core.config)? else { return Ok(()) };
+    let export = Arc::new(DailyExport {
+        settings,
+        destination: Settings::open_destination(&core.config, &foundation.bucket)?,
+        node: Box::new(ExportingNode {
+            cluster,
+            maintains: foundation.node.maintenance(),
+            stores: foundation.stores.shared(),
+            visible_rows: core.stores.as_ref().map(|store| store.select.clone()),
+        }),
+        limits: core.limits.clone(),
+        memory: core.query_memory.clone(),
+        pool: core.pool.sibling(),
+        clock: core.clock.clone(),
+        registry: core.registry.clone(),
+    });
+    task::spawn_restarting("daily_export", move || export.clone().run());
+    Ok(())
+}
