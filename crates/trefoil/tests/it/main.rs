@@ -46,6 +46,7 @@ mod log_protocols;
 mod metrics;
 mod object_flood;
 mod object_stores;
+mod parquet_export;
 mod pins;
 mod process;
 mod protective_keys;

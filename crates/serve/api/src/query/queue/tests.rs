@@ -167,3 +167,19 @@ async fn queries_wait_while_their_tenant_is_short_of_memory() {
     drop(running);
     assert_eq!(tenants(&app.started().await), ["a"], "without a running query the next may start");
 }
+
+#[tokio::test]
+async fn exports_keep_their_slots_and_leave_some_to_queries() {
+    let queue = QueryQueue::new(&context(4, 10));
+    let export = |tenant: &str| {
+        let (sender, mut slot) = oneshot::channel();
+        assert!(queue.enqueue(tenant.to_owned(), sender).is_ok());
+        queue.start_queries();
+        Arc::new(slot.try_recv().unwrap()).keep_for_export().ok()
+    };
+    let exports = ["a", "a", "b", "c"].map(export);
+    assert_eq!(exports.each_ref().map(Option::is_some), [true, false, true, false]);
+    assert_eq!(queue.0.state.lock().running, 2);
+    drop(exports);
+    assert!(export("a").is_some());
+}
