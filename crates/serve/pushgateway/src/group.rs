@@ -147,7 +147,8 @@ impl Group {
                 .series
                 .iter_mut()
                 .for_each(|(_, value)| value.0 = float_body(time_ms as f64 / 1000.0).into());
-            families.push(Arc::new(family));
+            // Alerts need these series, so they come first at a limit on active series.
+            families.insert(0, Arc::new(family));
         }
         let replaced: HashSet<&str> = families.iter().map(|family| &*family.key).collect();
         group

@@ -25,7 +25,9 @@ impl GroupingKey {
                 path.len()
             )));
         }
-        let mut segments = path.strip_suffix('/').unwrap_or(path).split('/');
+        // A final slash after a name is an empty value, as the Node client writes it. After a value it means nothing.
+        let ends_with_value = |path: &&str| !path.matches('/').count().is_multiple_of(2);
+        let mut segments = path.strip_suffix('/').filter(ends_with_value).unwrap_or(path).split('/');
         let mut labels = BTreeMap::new();
         while let Some(name) = segments.next() {
             let value = segments.next().ok_or_else(|| {

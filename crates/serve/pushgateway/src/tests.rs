@@ -137,6 +137,7 @@ impl Node {
 fn grouping_keys_are_decoded() {
     for (path, expected) in [
         ("job/a/", json!({"job": "a"})),
+        ("job/a/x//y/", json!({"job": "a", "x": "", "y": ""})),
         ("job@base64/YS9i/x@base64/YQ==/y@base64/=", json!({"job": "a/b", "x": "a", "y": ""})),
         ("job/a%2Fb+c/job/other/x/1/x/2", json!({"job": "a/b+c", "x": "2"})),
         ("job/a/U__a_2e_b__c/1/U__x_y/2", json!({"job": "a", "a.b_c": "1", "U__x_y": "2"})),

@@ -48,6 +48,12 @@ async fn recorded_requests_have_the_effects_that_they_have_in_the_pushgateway() 
         expected = &expected ^ &changed;
         assert_eq!(series(&server).await, expected, "{line}");
     }
+    // An unset variable in a script leaves an empty segment, and curl takes a redirect for success.
+    let request = client.put(format!("{}/metrics/job/sh/host//", server.url())).body("sh_value 2");
+    let answer = request.send().await.unwrap();
+    assert_eq!((answer.status().as_u16(), answer.url().path()), (200, "/metrics/job/sh/host//"));
+    let expected = series(&server).await;
+    assert!(expected.contains("__name__=sh_value,job=sh 2"));
     server.kill();
     // The Go client has pushed this native histogram, which the recording Prometheus does not scrape.
     let query = format!("histogram_count(go_seconds) and timestamp(go_seconds) > {}", now_seconds());

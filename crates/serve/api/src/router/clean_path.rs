@@ -1,7 +1,7 @@
 //! Redirects from paths with empty, `.` or `..` segments to their clean form, as Go's routers do.
 
 use crate::router::not_found;
-use axum::extract::Request;
+use axum::extract::{MatchedPath, Request};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header};
@@ -10,7 +10,10 @@ use http::{HeaderValue, StatusCode, header};
 pub async fn redirect(request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let clean = clean(path);
-    if clean == path {
+    // In a grouping key such segments are values. Clients would take the redirect for a stored push.
+    let has_key =
+        request.extensions().get::<MatchedPath>().is_some_and(|row| row.as_str().contains("/metrics/job"));
+    if clean == path || has_key {
         return next.run(request).await;
     }
     let query = request.uri().query().map_or(String::new(), |query| format!("?{query}"));
