@@ -70,6 +70,9 @@ def random_query(scenario: Scenario, random: Random) -> Json:
             f"{choose(['min', 'max', 'avg'])}_over_time({parsed} | unwrap took [{window}]) by ({group})",
         ]
     )
+    # While a delete request applies, Loki 2.9 hides structured metadata from metric queries.
+    if scenario.major == 2 and "user" in query and not query.startswith("{"):
+        return random_query(scenario, random)
     start, end = sorted(random.sample(range(START + 6 * 3600, START + len(scenario.schemas) * DAY + 1, 3600), 2))
     order = {"limit": choose([7, 100, 100_000]), "direction": choose(["forward", "backward"])}
     return {"query": query, "start": start * NS, "end": end * NS, "step": 3600} | order

@@ -154,9 +154,11 @@ impl<'a> Record<'a> {
         Some(Self { time_ns, line, pair_count, positions: &start[..start.len() - input.len()] })
     }
 
-    fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
+    /// Skips pairs beyond the symbol table. Loki's compactor writes them when it deletes lines, and Loki still returns their lines.
+    fn pairs(&self, symbol_count: usize) -> impl Iterator<Item = (usize, usize)> {
         let mut rest = self.positions;
         std::iter::from_fn(move || Some((take_size(&mut rest)?, take_size(&mut rest)?)))
+            .filter(move |(name, value)| *name.max(value) < symbol_count)
     }
 }
 
@@ -171,13 +173,7 @@ impl MetadataTable {
     /// Checks the limits, and normalizes the names that are new.
     fn prepare(&mut self, record: &Record<'_>) -> Result<()> {
         let mut bytes = 0u64;
-        for (name, value) in record.pairs() {
-            if name.max(value) >= self.names.len() {
-                return Err(Error::corrupt(format!(
-                    "a line refers to the missing symbol {}",
-                    name.max(value)
-                )));
-            }
+        for (name, value) in record.pairs(self.names.len()) {
             bytes += (self.text(name).len() + self.text(value).len()) as u64;
             if self.names[name] == 0 {
                 let normal = wire::label_name::normalize(self.text(name).as_bytes());
@@ -197,8 +193,9 @@ impl MetadataTable {
     /// Replaces `out` with the metadata of a record that `prepare` has accepted. A repeated name keeps its last value.
     fn resolve<'a>(&'a self, record: &Record<'_>, out: &mut Vec<(&'a str, &'a str)>) {
         out.clear();
-        let pairs =
-            record.pairs().map(|(name, value)| (self.text(self.names[name] as usize), self.text(value)));
+        let pairs = record
+            .pairs(self.names.len())
+            .map(|(name, value)| (self.text(self.names[name] as usize), self.text(value)));
         out.extend(pairs.filter(|(_, value)| !value.is_empty()));
         if !out.is_sorted_by(|left, right| left.0 < right.0) {
             out.reverse();

@@ -93,6 +93,20 @@ fn metadata_are_normalized() {
 }
 
 #[test]
+fn a_line_that_refers_to_a_missing_symbol_is_kept() {
+    let metadata = [("a", "b"), ("b", "c"), ("c", "a")];
+    let mut data =
+        write::chunk_data(&[Entry { metadata: &metadata, ..ENTRIES[0] }], Format::default(), 0).unwrap();
+    let (_, end) = section(&data, 2).unwrap();
+    // The table now claims two of its three symbols.
+    data[6] = 2;
+    let new_checksum = checksum(&data[6..end - 4]);
+    data[end - 4..end].copy_from_slice(&new_checksum.to_be_bytes());
+    let object = write::envelope("t", &Labels::default(), &data).unwrap();
+    assert_eq!(read_intact(&object), texts(&[Entry { metadata: &metadata[..1], ..ENTRIES[0] }]));
+}
+
+#[test]
 fn symbols_are_valid_utf8_each_on_its_own() {
     for bytes in [b"\x01\xc3\x01\xa9\x01a", b"\x01\xff\x01\xff\x01a"] {
         let symbols = Symbols::decode(bytes.to_vec(), 0, 3).unwrap();
