@@ -96,7 +96,10 @@ def compact(scenario: Scenario, storage: Json, folder: Path) -> None:
     config["compactor"] |= {"compaction_interval": "5s", "delete_request_cancel_period": "1s"}
     with loki(scenario, config) as port:
         selector = f'{{encoding="{scenario.encodings[0]}"}}'
-        delete(port, TENANTS[0], selector + ' |= "refund"', 0, len(scenario.schemas))
+        # Loki 3 can garble the metadata of a chunk that it rewrites. Its log queries then return each replica of a line, but
+        # its metric queries count one, so no import can match both. Replicas are rewritten only on days without metadata.
+        days = 2 if scenario.major > 2 and scenario.replicas > 1 else len(scenario.schemas)
+        delete(port, TENANTS[0], selector + ' |= "refund"', 0, days)
         delete(port, TENANTS[1], selector, 0.2, 0.9)
         # The compactor leaves a request alone for a minute.
         time.sleep(60)
