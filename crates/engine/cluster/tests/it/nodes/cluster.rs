@@ -35,6 +35,8 @@ pub struct Cluster {
     pub clock: Clock,
     /// Number of logs that each row is written to.
     pub copies: usize,
+    /// Value of `query_range.cache_results` for the nodes that start next.
+    pub caches_results: bool,
     pub nodes: Vec<Machine>,
     _real_time: RealTime,
 }
@@ -88,6 +90,7 @@ impl Cluster {
             bucket: bucket.clone(),
             clock: Clock::manual(NOW_NS),
             copies,
+            caches_results: true,
             nodes: names.iter().map(node).collect(),
             _real_time: RealTime::begin(),
         };
@@ -102,6 +105,7 @@ impl Cluster {
         let node = &mut self.nodes[number];
         let mut config = Config::for_tests();
         config.common.path_prefix = node.dir.path().display().to_string();
+        config.query_range.cache_results = self.caches_results;
         config.tuning.count_piece = ByteSize(3000);
         let limits = Limits { per_stream_rate_limit_burst: ByteSize(1 << 40), ..Limits::default() }.fixed();
         let (bucket, clock) = (node.bucket.clone(), self.clock.clone());

@@ -148,7 +148,7 @@ async fn count_eight_hours(cluster: &Cluster) -> (usize, u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn counts_are_cached_and_never_outdated() {
-    let cluster = Cluster::start(2, 1).await;
+    let mut cluster = Cluster::start(2, 1).await;
     let text = "x".repeat(1000);
     for number in 0..80 {
         let text = format!("{number} {text}");
@@ -168,6 +168,17 @@ async fn counts_are_cached_and_never_outdated() {
     cluster.flush(1).await;
     for _ in 0..2 {
         assert_eq!(count_eight_hours(&cluster).await.0, 81);
+    }
+    // Without the cache, a repeated count reads the blocks again.
+    cluster.caches_results = false;
+    for number in 0..2 {
+        cluster.kill(number);
+        cluster.start_node(number).await;
+    }
+    cluster.notice(&[]);
+    for _ in 0..3 {
+        let (count, blocks) = count_eight_hours(&cluster).await;
+        assert!(count == 81 && blocks >= 8, "{count} rows, {blocks} blocks");
     }
 }
 
