@@ -123,9 +123,18 @@ impl Corpus {
 
 /// Generates about `bytes` of text in `streams` streams. The size of a stream is proportional to 1 / rank.
 pub fn generate(bytes: usize, streams: usize) -> Corpus {
+    generate_with(bytes, streams, base::Clock::System.now_ns(), line::generate)
+}
+
+/// Like [`generate`], for the day before `end_ns` and with the lines that `line_of_kind` makes.
+pub fn generate_with(
+    bytes: usize,
+    streams: usize,
+    end_ns: i64,
+    line_of_kind: fn(&str, &mut Random) -> String,
+) -> Corpus {
     let mut random = Random::default();
     let shares: f64 = (1..=streams).map(|rank| 1.0 / rank as f64).sum();
-    let end_ns = base::Clock::System.now_ns();
     let needles = Needles {
         rare: "QuotaExceededException".to_owned(),
         request: "00c4be5d3a9177f2".to_owned(),
@@ -146,7 +155,7 @@ pub fn generate(bytes: usize, streams: usize) -> Corpus {
         while stream.raw_bytes() < share.max(300) {
             let at = stream.len();
             let needle = needle_line(rank, at, &needles);
-            let text = needle.unwrap_or_else(|| line::generate(kind, &mut random));
+            let text = needle.unwrap_or_else(|| line_of_kind(kind, &mut random));
             let mut trace = traced.then(|| random.next_u64());
             if rank == 2 && at == 11 {
                 trace = u64::from_str_radix(needles.metadata.as_deref().unwrap_or_default(), 16).ok();

@@ -1,13 +1,16 @@
-//! Code that several benchmarks share: generated data, measurements and their output. `cargo x bench` runs the programs in `bin`.
+//! Code that several benchmarks share: generated data, servers, measurements and their output. `cargo x bench` runs the programs in `bin`.
 
 #![cfg(feature = "programs")]
 
 pub mod corpus;
 pub mod line;
+pub mod object_store;
 pub mod page_lines;
 pub mod pushes;
+pub mod queries;
 pub mod row;
 pub mod scrapes;
+pub mod server;
 pub mod shop;
 pub mod usage;
 pub mod write_path;

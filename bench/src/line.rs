@@ -57,6 +57,17 @@ pub fn generate(kind: &str, random: &mut Random) -> String {
     text
 }
 
+/// Generates a line of `kind` that also names a user and a deployment.
+pub fn generate_long(kind: &str, random: &mut Random) -> String {
+    let text = generate(kind, random);
+    let (user, build) = (random.below(50_000), random.below(3));
+    let region = random.choose(&["eu-west-1", "us-east-2", "ap-south-1"]);
+    match text.strip_suffix('}') {
+        Some(open) => format!(r#"{open},"user":"u{user}","region":"{region}","version":"2.14.{build}"}}"#),
+        None => format!("{text} user=u{user} region={region} version=2.14.{build}"),
+    }
+}
+
 fn status(random: &mut Random) -> u16 {
     [200, 200, 200, 204, 304, 404, 500, 502][random.below(8) as usize]
 }

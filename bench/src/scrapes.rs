@@ -30,6 +30,8 @@ enum Kind {
 struct Series {
     /// Encoded labels of remote write.
     labels: Vec<u8>,
+    /// Labels in the second half of the time, if the target is replaced.
+    later_labels: Option<Vec<u8>>,
     kind: Kind,
     target: usize,
     /// Expected growth between two scrapes.
@@ -70,7 +72,13 @@ impl Scrapes {
                 labels.extend(others);
                 labels.sort_unstable();
                 let growth = -random.next().max(1e-9).ln() * 30.0;
-                series.push(Series { labels: encode_labels(&labels), kind, target, growth });
+                series.push(Series {
+                    labels: encode_labels(&labels),
+                    later_labels: None,
+                    kind,
+                    target,
+                    growth,
+                });
             };
             add("up", Kind::Gauge, &[]);
             for cpu in 0..8 {
@@ -111,13 +119,25 @@ impl Scrapes {
         Self { start_ms: past.start_ms + (past.scrapes as i64 - 1) * INTERVAL_MS, ..past }
     }
 
+    /// Scrapes up to `end_ms`, a whole minute. Halfway, a rollout gives every sixth target new series.
+    pub fn with_rollout(targets: usize, minutes: usize, end_ms: i64) -> Self {
+        let mut all = Self::new(targets, minutes);
+        all.start_ms = end_ms - all.scrapes as i64 * INTERVAL_MS;
+        // Labels are sorted, and this name comes last.
+        let version = encode_labels(&[("version", "2")]);
+        for series in all.series.iter_mut().filter(|series| series.target.is_multiple_of(6)) {
+            series.later_labels = Some([&series.labels[..], &version].concat());
+        }
+        all
+    }
+
     /// Number of requests for the samples of all targets at one time.
     pub fn requests_per_scrape(&self) -> usize {
         self.series.len().div_ceil(SERIES_PER_REQUEST)
     }
 
     pub fn series_count(&self) -> usize {
-        self.series.len()
+        self.series.len() + self.series.iter().filter(|series| series.later_labels.is_some()).count()
     }
 
     pub fn sample_count(&self) -> usize {
@@ -147,7 +167,8 @@ impl Scrapes {
                 // about a sample at the start of a window.
                 let delay_ms = 1 + series.target as i64 * 71 % (INTERVAL_MS - 1);
                 let ts_ms = self.start_ms + scrape as i64 * INTERVAL_MS + delay_ms;
-                put_series(&mut body, &series.labels, ts_ms, *value);
+                let later = series.later_labels.as_ref().filter(|_| scrape >= self.scrapes / 2);
+                put_series(&mut body, later.unwrap_or(&series.labels), ts_ms, *value);
             }
             body
         })

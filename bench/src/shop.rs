@@ -1,5 +1,7 @@
 //! Spans of a small shop whose services call each other.
 
+mod wide;
+
 use model::attribute::Value;
 use model::span::{Origin, Span};
 use model::trace::ScopeSpans;
@@ -51,13 +53,19 @@ pub struct SpanCounts {
     pub slow: usize,
     /// Spans of a customer with a ticket.
     pub tickets: usize,
+    /// Traces in which the callers of a payment failed with it.
+    pub cascades: usize,
+    pub services: usize,
 }
 
 /// Generated traces as bodies of OTLP requests.
+#[derive(Default)]
 pub struct Traces {
     pub bodies: Vec<Vec<u8>>,
     /// Id of each trace.
     pub ids: Vec<String>,
+    /// Number of spans of each trace.
+    pub sizes: Vec<usize>,
     pub counts: SpanCounts,
 }
 
@@ -65,17 +73,24 @@ impl Traces {
     /// `count` traces from `start_ns` to `end_ns`. Equal seeds make equal ids.
     pub fn between(start_ns: i64, end_ns: i64, count: usize, seed: u64) -> Self {
         let mut random = Random(seed);
-        let mut traces = Self { bodies: Vec::new(), ids: Vec::new(), counts: SpanCounts::default() };
+        let mut traces = Self::default();
+        traces.counts.services = CALLS.len();
         let mut pending = Vec::new();
         for number in 0..count {
             let at_ns = start_ns + (end_ns - start_ns) / count as i64 * number as i64;
-            pending.extend(trace(number as u64, at_ns, &mut random, &mut traces.counts));
-            traces.ids.extend(pending.last().map(|(_, span)| base::hex::encode(&span.trace_id)));
+            let spans = trace(number as u64, at_ns, &mut random, &mut traces.counts);
+            traces.add_id(&spans);
+            pending.extend(spans);
             if pending.len() >= PUSH_SPANS || number + 1 == count {
                 traces.bodies.push(body(std::mem::take(&mut pending)));
             }
         }
         traces
+    }
+
+    fn add_id(&mut self, spans: &[(usize, Span)]) {
+        self.ids.push(base::hex::encode(&spans[0].1.trace_id));
+        self.sizes.push(spans.len());
     }
 }
 

@@ -86,6 +86,7 @@ class Server:
         config = {
             "server": {**listen, "otlp_http_port": 0, "otlp_grpc_port": 0, "log_level": "warn"},
             "common": {"path_prefix": str(directory / "data")},
+            "query_range": {"cache_results": False},
             "limits_config": {
                 "ingestion_rate_mb": 10000,
                 "ingestion_burst_size_mb": 10000,

@@ -166,7 +166,7 @@ async function storedBytes(url: string, endMs: number): Promise<number> {
 }
 
 test('speed of the logs', async () => {
-  const url = process.env.SERVER ?? (await startServer()).url
+  const url = process.env.SERVER ?? (await startServer(['query_range.cache_results=false'])).url
   const endMs = Date.now()
   const startMs = endMs - RANGE_MS
   if ((await storedBytes(url, endMs)) < BYTES / 2) await fill(url, startMs)

@@ -1,7 +1,8 @@
-//! Queries of the benchmark with their correct results.
+//! Queries of logs with their correct results.
 
-use bench::corpus::{Corpus, Line};
+use crate::corpus::{Corpus, Line};
 use model::Labels;
+use serde_json::Value;
 
 pub struct Query {
     pub name: &'static str,
@@ -22,8 +23,9 @@ pub enum QueryKind {
 }
 
 /// Selector for all streams.
-const ALL_STREAMS: &str = "{kind=~\".+\"}";
-const LIMIT: u64 = 100;
+pub const ALL_STREAMS: &str = "{kind=~\".+\"}";
+/// Most lines of an answer.
+pub const LIMIT: u64 = 100;
 /// Regular expression that ignores case.
 const IGNORE_CASE: &str = "(?i)TIME.?OUT|refuseD";
 /// Regular expression without literals.
@@ -149,11 +151,57 @@ fn newest_lines_query(corpus: &Corpus) -> Query {
     }
 }
 
-fn count_lines(corpus: &Corpus, matches: impl Fn(&Labels, Line<'_>) -> bool) -> u64 {
+pub fn count_lines(corpus: &Corpus, matches: impl Fn(&Labels, Line<'_>) -> bool) -> u64 {
     corpus.lines().filter(|(labels, line)| matches(labels, *line)).count() as u64
 }
 
-fn count_containing(corpus: &Corpus, needle: &str) -> u64 {
+pub fn count_containing(corpus: &Corpus, needle: &str) -> u64 {
     let finder = memchr::memmem::Finder::new(needle);
     count_lines(corpus, |_, line| finder.find(line.text).is_some())
+}
+
+/// Path and parameters of a query. Range queries begin at a multiple of the step, as those of dashboards.
+pub fn request(query: &Query, range_ns: (i64, i64)) -> (&'static str, Vec<(&'static str, String)>) {
+    // The end of a time range is exclusive.
+    let (start_ns, end_ns) = (range_ns.0, range_ns.1 + 1_000_000);
+    let mut params = vec![("query", query.text.clone()), ("limit", "100".to_owned())];
+    let mut range = |start_ns: i64, end_ns: i64| {
+        params.extend([("start", start_ns.to_string()), ("end", end_ns.to_string())]);
+    };
+    let path = match query.kind {
+        QueryKind::Instant => {
+            params.push(("time", end_ns.to_string()));
+            "query"
+        }
+        QueryKind::Lines => {
+            range(start_ns, end_ns);
+            "query_range"
+        }
+        QueryKind::Range(step_seconds) => {
+            let step_ns = i64::from(step_seconds) * 1_000_000_000;
+            let after = |ns: i64| ns.div_euclid(step_ns) * step_ns + step_ns;
+            range(after(start_ns), after(end_ns));
+            params.push(("step", step_seconds.to_string()));
+            "query_range"
+        }
+    };
+    (path, params)
+}
+
+/// Description of a result, and its number of lines or the sum of its numbers.
+pub fn describe(result: &Value) -> (String, f64) {
+    let rows = result.as_array().map(Vec::as_slice).unwrap_or_default();
+    let values = |row: &Value| row["values"].as_array().cloned().unwrap_or_default();
+    if rows.first().is_some_and(|row| row.get("stream").is_some()) {
+        let lines: usize = rows.iter().map(|row| values(row).len()).sum();
+        return (format!("{lines} lines"), lines as f64);
+    }
+    let number = |point: &Value| point[1].as_str().and_then(|text| text.parse::<f64>().ok()).unwrap_or(0.0);
+    let numbers = rows.iter().flat_map(|row| match row.get("value") {
+        Some(point) => vec![number(point)],
+        None => values(row).iter().map(number).collect(),
+    });
+    let numbers: Vec<f64> = numbers.collect();
+    let first = numbers.first().map_or("none".to_owned(), f64::to_string);
+    (format!("{} series, first number {first}", rows.len()), numbers.iter().sum())
 }

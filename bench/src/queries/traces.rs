@@ -1,6 +1,10 @@
 //! Queries of traces, with the number of results that each server must find.
 
-use bench::shop::{CALLS, SpanCounts};
+use super::{elements, length};
+use crate::server::{Kind, Server};
+use crate::shop::SpanCounts;
+use anyhow::Result;
+use serde_json::Value;
 
 /// Most results of a search.
 pub const SEARCH_LIMIT: usize = 20;
@@ -47,11 +51,11 @@ pub const QUERIES: &[Query] = &[
         matches: |counts| counts.failed,
     },
     Query {
-        name: "a condition that no trace fulfils",
+        name: "more than two errors",
         kind: QueryKind::Search,
         traceql: "{ status = error } | count() > 2",
         logsql: Some("status_code:=2 | stats by (trace_id) count() errors | filter errors:>2"),
-        matches: |_| 0,
+        matches: |counts| counts.cascades,
     },
     Query {
         name: "a structural operator",
@@ -74,7 +78,7 @@ pub const QUERIES: &[Query] = &[
         logsql: Some(
             "{\"resource_attr:service.name\"!=\"\"} | stats by (\"resource_attr:service.name\") count() spans",
         ),
-        matches: |_| CALLS.len(),
+        matches: |counts| counts.services,
     },
     Query {
         name: "p99 of an operation",
@@ -84,3 +88,61 @@ pub const QUERIES: &[Query] = &[
         matches: |_| 1,
     },
 ];
+
+impl Query {
+    /// Number of traces or series in a correct answer.
+    pub fn expected(&self, counts: &SpanCounts) -> usize {
+        match self.kind {
+            QueryKind::Search => (self.matches)(counts).min(SEARCH_LIMIT),
+            QueryKind::Series => (self.matches)(counts),
+        }
+    }
+
+    /// Number of traces or series that the query finds in `range_seconds`; `None` if the server has no such self.
+    pub async fn ask(&self, server: &Server, range_seconds: (i64, i64)) -> Result<Option<usize>> {
+        if (server.kind(), self.kind) == (Kind::Tempo, QueryKind::Series) {
+            // Its generator has these only for spans of the last seconds.
+            return Ok(None);
+        }
+        let (start, end) = range_seconds;
+        let mut parameters = vec![("start", start.to_string()), ("end", end.to_string())];
+        match self.kind {
+            QueryKind::Search => parameters.push(("limit", SEARCH_LIMIT.to_string())),
+            QueryKind::Series => parameters.push(("step", "60s".to_owned())),
+        }
+        if server.kind() == Kind::VictoriaTraces {
+            let Some(text) = self.logsql else { return Ok(None) };
+            parameters.push(("query", text.to_owned()));
+            let path = if self.kind == QueryKind::Search {
+                "select/logsql/query"
+            } else {
+                "select/logsql/stats_query_range"
+            };
+            let text = server.get(path, &parameters).await?;
+            return Ok(Some(match self.kind {
+                QueryKind::Search => text.lines().filter(|line| !line.is_empty()).count(),
+                QueryKind::Series => length(&serde_json::from_str::<Value>(&text)?["data"]["result"]),
+            }));
+        }
+        parameters.push(("q", self.traceql.to_owned()));
+        let (path, field) = match self.kind {
+            QueryKind::Search => ("api/search", "traces"),
+            QueryKind::Series => ("api/metrics/query_range", "series"),
+        };
+        let prefix = if server.kind() == Kind::Trefoil { "tempo/" } else { "" };
+        let text = server.get(&format!("{prefix}{path}"), &parameters).await?;
+        Ok(Some(length(&serde_json::from_str::<Value>(&text)?[field])))
+    }
+}
+
+/// Reads a trace, and returns its number of spans.
+pub async fn trace_size(server: &Server, id: &str) -> Result<usize> {
+    let path = match server.kind() {
+        Kind::Trefoil => "tempo/api/traces",
+        Kind::VictoriaTraces => "select/jaeger/api/traces",
+        _ => "api/traces",
+    };
+    let found: Value = serde_json::from_str(&server.get(&format!("{path}/{id}"), &[]).await?)?;
+    let scopes = elements(&found["batches"]).flat_map(|batch| elements(&batch["scopeSpans"]));
+    Ok(scopes.chain(elements(&found["data"])).map(|group| length(&group["spans"])).sum())
+}

@@ -4,12 +4,12 @@
 //! merge, as the background work does. What a server asks by the clock is counted for an hour.
 
 use crate::Options;
-use crate::object_store::Traffic;
 use crate::questions::{Period, Request};
 use crate::server::Server;
 use anyhow::Result;
 use base::unit::DAY_NS;
 use bench::corpus::{self, Corpus};
+use bench::object_store::Traffic;
 use bench::{pushes, scrapes, shop};
 use model::Signal;
 use std::collections::BTreeMap;

@@ -6,7 +6,6 @@
 
 mod bill;
 mod copies;
-mod object_store;
 mod questions;
 mod scale;
 mod server;

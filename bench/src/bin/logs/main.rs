@@ -6,11 +6,11 @@
 //! `docs/design/speed.md`.
 
 mod measure;
-mod queries;
 mod server;
 
 use anyhow::{Context, Result};
 use bench::corpus::Corpus;
+use bench::queries::logs as queries;
 use bench::row::Row;
 use bench::{corpus, pushes, write_path};
 use measure::Yardsticks;
@@ -99,7 +99,7 @@ async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -
         corpus.streams.len(),
         raw as f64 / 1e6
     );
-    let mut server = Server::start(program, "").await?;
+    let mut server = Server::start(program, &[]).await?;
     let yardsticks = bench_storing(&server, corpus).await?;
     let needles = queries::needle_queries(corpus);
     Row::new("restart to ready", "ms", server.restart().await? * 1e3).print();
@@ -125,10 +125,8 @@ async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -
         .print();
     }
     if keep {
-        println!(
-            "the data is kept; start a server with trefoil -config.file={}",
-            server.keep_data().display()
-        );
+        server.process.keep_data();
+        println!("the data is kept; start a server with {}", server.process.command_line());
     }
     Ok(())
 }
@@ -157,7 +155,8 @@ async fn bench_write_path(corpus: &Corpus, lines: &Corpus) -> Result<()> {
 async fn bench_memory_queries(program: &Path, corpus: &Corpus) -> Result<()> {
     println!("\nthe same lines in memory, no block");
     let raw = corpus.raw_bytes() as f64;
-    let server = Server::start(program, "trefoil: {head_memory: 16GB, flush_bytes: 16GB}").await?;
+    let server =
+        Server::start(program, &[("trefoil.head_memory", "16GB"), ("trefoil.flush_bytes", "16GB")]).await?;
     let empty = server.resident_memory_mb()?;
     server.push(corpus).await?;
     let memory = server.resident_memory_mb()? - empty;
@@ -188,7 +187,7 @@ async fn bench_stream_overhead(program: &Path, streams: usize) -> Result<()> {
 
 /// Memory that a server needs for the lines of `corpus`.
 async fn memory_mb_for(program: &Path, corpus: &Corpus) -> Result<f64> {
-    let server = Server::start(program, "").await?;
+    let server = Server::start(program, &[]).await?;
     let empty = server.resident_memory_mb()?;
     server.push(corpus).await?;
     Ok(server.resident_memory_mb()? - empty)
@@ -211,7 +210,7 @@ async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
     let both = pushed.cpu_seconds + flushed.cpu_seconds;
     let times = format!("{:.2} times zstd -1", both / yardsticks.zstd_seconds);
     Row::new("push and flush", "CPU s/GB", both / (raw / 1e9)).with_note(times).print();
-    Row::new("peak memory of the server", "MB", server.peak_memory_mb()?).print();
+    Row::new("peak memory of the server", "MB", server.process.usage()?.peak_memory_mb).print();
     let (objects, bytes) = server.stored_objects()?;
     Row::new("stored, before merging", "MB", bytes as f64 / 1e6)
         .with_note(format!("{objects} objects"))

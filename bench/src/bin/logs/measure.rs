@@ -37,7 +37,7 @@ pub fn yardsticks(corpus: &Corpus) -> Result<Yardsticks> {
     let mut compressor = zstd::bulk::Compressor::new(1)?;
     let mut decompressor = zstd::bulk::Decompressor::new()?;
     let finder = memchr::memmem::Finder::new("no such needle anywhere");
-    let expression = regex::bytes::Regex::new(crate::queries::DIGITS)?;
+    let expression = regex::bytes::Regex::new(bench::queries::logs::DIGITS)?;
     let seconds_since = |started: Instant| started.elapsed().as_secs_f64();
     for stream in &corpus.streams {
         let mut text = Vec::with_capacity(stream.raw_bytes() + stream.len());

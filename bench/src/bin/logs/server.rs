@@ -1,21 +1,18 @@
-//! Runs the release binary as a process and measures its CPU time.
+//! Measures pushes and queries of logs.
 
-use crate::queries::{Query, QueryKind};
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, ensure};
 use bench::corpus::Corpus;
 use bench::pushes;
+use bench::queries::logs::{Query, describe, request};
+use bench::server::{Kind, Launch};
+use bench::usage::{Usage, files_below, size_of_directory};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::time::Instant;
 
-/// A running server. It is killed when this is dropped.
+/// A server whose requests are measured.
 pub struct Server {
-    program: PathBuf,
-    child: Child,
-    dir: tempfile::TempDir,
-    url: String,
-    http: reqwest::Client,
+    pub process: bench::server::Server,
 }
 
 /// Cost of a request.
@@ -31,116 +28,45 @@ pub struct Cost {
     pub result: String,
 }
 
-const CONFIG: &str = "bench.yaml";
 /// Runs of a query with warm caches.
 const WARM_RUNS: u32 = 5;
 
 impl Server {
-    /// Starts a server with an empty data directory. `config` is added to its configuration file.
-    pub async fn start(program: &Path, config: &str) -> Result<Self> {
-        let dir = tempfile::tempdir()?;
-        let port = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
-        let data = dir.path().join("data");
-        std::fs::write(
-            dir.path().join(CONFIG),
-            format!(
-                "server: {{http_listen_address: 127.0.0.1, http_listen_port: {port}, otlp_http_port: 0, otlp_grpc_port: 0, log_level: warn}}\n\
-                 common: {{path_prefix: {}}}\n\
-                 limits_config: {{ingestion_rate_mb: 10000, ingestion_burst_size_mb: 10000, per_stream_rate_limit: 10GB, per_stream_rate_limit_burst: 10GB, max_global_streams_per_user: 0, max_query_series: 10000}}\n\
-                 {config}\n",
-                data.display()
-            ),
-        )?;
-        let child = spawn(program, dir.path())?;
-        let server = Self {
-            program: program.into(),
-            child,
-            dir,
-            url: format!("http://127.0.0.1:{port}"),
-            http: reqwest::Client::new(),
-        };
-        server.wait_until_ready().await?;
-        Ok(server)
-    }
-
-    async fn wait_until_ready(&self) -> Result<()> {
-        const PAUSE: Duration = Duration::from_millis(1);
-        for _ in 0..10_000 {
-            if let Ok(response) = self.http.get(format!("{}/ready", self.url)).send().await
-                && response.status() == 200
-            {
-                return Ok(());
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
-        bail!("the server was not ready within 10 s")
+    /// Starts a server with an empty data directory.
+    pub async fn start(program: &Path, settings: &[(&'static str, &str)]) -> Result<Self> {
+        let launch = Launch::new(Kind::Trefoil, program)?.set("limits_config.max_query_series", 10_000);
+        let launch = settings.iter().fold(launch, |launch, (key, value)| launch.set(key, *value));
+        Ok(Self { process: launch.start().await? })
     }
 
     /// Restarts the server. Returns the seconds until it is ready.
     pub async fn restart(&mut self) -> Result<f64> {
-        let pid = rustix::process::Pid::from_child(&self.child);
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM)?;
-        ensure!(self.child.wait()?.success(), "the server did not shut down cleanly");
+        self.process.stop().await?;
         let started = Instant::now();
-        self.child = spawn(&self.program, self.dir.path())?;
-        self.wait_until_ready().await?;
+        self.process.start_again().await?;
         Ok(started.elapsed().as_secs_f64())
     }
 
-    /// Keeps the data when this is dropped. Returns the configuration file.
-    pub fn keep_data(&mut self) -> PathBuf {
-        self.dir.disable_cleanup(true);
-        self.dir.path().join(CONFIG)
-    }
-
-    /// CPU seconds of all running threads. `schedstat` has a resolution of nanoseconds, `stat` only of 10 ms.
-    /// Threads that have ended do not count.
-    fn cpu_seconds(&self) -> Result<f64> {
-        let mut spent_ns = 0;
-        for thread in std::fs::read_dir(format!("/proc/{}/task", self.child.id()))? {
-            // A thread may end meanwhile.
-            let stat = std::fs::read_to_string(thread?.path().join("schedstat")).unwrap_or_default();
-            spent_ns += stat.split(' ').next().and_then(|ns| ns.parse::<u64>().ok()).unwrap_or(0);
-        }
-        Ok(spent_ns as f64 / 1e9)
-    }
-
-    pub fn peak_memory_mb(&self) -> Result<f64> {
-        self.memory_mb("VmHWM:")
-    }
-
     pub fn resident_memory_mb(&self) -> Result<f64> {
-        self.memory_mb("VmRSS:")
-    }
-
-    fn memory_mb(&self, field: &str) -> Result<f64> {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id()))?;
-        let line =
-            status.lines().find_map(|line| line.strip_prefix(field)).context("memory of the process")?;
-        let kib: f64 = line.trim().trim_end_matches("kB").trim().parse()?;
-        Ok(kib * 1.024 / 1000.0)
+        Ok(self.process.usage()?.memory_mb)
     }
 
     /// Pushes all lines in the order of their timestamps. The requests are created before the measurement,
     /// because agents run on other hosts.
     pub async fn push(&self, corpus: &Corpus) -> Result<Cost> {
         let bodies: Vec<_> = pushes::bodies(corpus).collect();
-        let (started, cpu) = (Instant::now(), self.cpu_seconds()?);
+        let (before, started) = (self.process.usage()?, Instant::now());
         for body in bodies {
-            let push = self.http.post(format!("{}/loki/api/v1/push", self.url));
-            let response = push.header("content-type", "application/x-protobuf").body(body).send().await?;
-            let status = response.status();
-            ensure!(status == 204, "push failed with status {status}: {}", response.text().await?);
+            self.process.push(model::Signal::Line, body).await?;
         }
-        self.cost(started, cpu)
+        self.cost(started, &before)
     }
 
     /// Executes an administrative operation, such as `flush`.
     pub async fn operate(&self, operation: &str) -> Result<Cost> {
-        let (started, cpu) = (Instant::now(), self.cpu_seconds()?);
-        let response = self.http.post(format!("{}/{operation}", self.url)).send().await?;
-        ensure!(response.status() == 204, "{operation} failed with status {}", response.status());
-        self.cost(started, cpu)
+        let (before, started) = (self.process.usage()?, Instant::now());
+        self.process.post(operation).await?;
+        self.cost(started, &before)
     }
 
     /// Runs a query several times and returns the run with the median CPU time.
@@ -157,14 +83,10 @@ impl Server {
 
     /// Runs a query once and checks its result.
     pub async fn query_once(&self, query: &Query, corpus: &Corpus) -> Result<Cost> {
-        let (started, cpu) = (Instant::now(), self.cpu_seconds()?);
+        let (before, started) = (self.process.usage()?, Instant::now());
         let (path, params) = request(query, corpus.range_ns);
-        let request = self.http.get(format!("{}/loki/api/v1/{path}", self.url)).query(&params);
-        let response = request.send().await?;
-        let status = response.status();
-        let text = response.text().await?;
-        let cost = self.cost(started, cpu)?;
-        ensure!(status == 200, "{status}: {text}");
+        let text = self.process.get(&format!("loki/api/v1/{path}"), &params).await?;
+        let cost = self.cost(started, &before)?;
         let body: Value = serde_json::from_str(&text)?;
         let (result, total) = describe(&body["data"]["result"]);
         if let Some(expected) = query.expected {
@@ -175,84 +97,14 @@ impl Server {
         Ok(Cost { result, fetched_bytes: fetched.unwrap_or(0), ..cost })
     }
 
-    fn cost(&self, started: Instant, cpu_before: f64) -> Result<Cost> {
+    fn cost(&self, started: Instant, before: &Usage) -> Result<Cost> {
         let wall_seconds = started.elapsed().as_secs_f64();
-        Ok(Cost { cpu_seconds: self.cpu_seconds()? - cpu_before, wall_seconds, ..Cost::default() })
+        Ok(Cost { cpu_seconds: self.process.usage()?.cpu_since(before), wall_seconds, ..Cost::default() })
     }
 
     /// Number and size of all stored objects.
-    pub fn stored_objects(&self) -> Result<(u64, u64)> {
-        fn walk(dir: &Path) -> std::io::Result<(u64, u64)> {
-            let (mut files, mut bytes) = (0, 0);
-            for entry in std::fs::read_dir(dir)?.flatten() {
-                let metadata = entry.metadata()?;
-                let (more, larger) =
-                    if metadata.is_dir() { walk(&entry.path())? } else { (1, metadata.len()) };
-                (files, bytes) = (files + more, bytes + larger);
-            }
-            Ok((files, bytes))
-        }
-        Ok(walk(&self.dir.path().join("data/bucket"))?)
-    }
-}
-
-fn spawn(program: &Path, dir: &Path) -> Result<Child> {
-    let config = format!("-config.file={}", dir.join(CONFIG).display());
-    let started = Command::new(program).arg(config).stdout(Stdio::null()).spawn();
-    started.with_context(|| {
-        format!("{} cannot be started; build it with cargo build --release", program.display())
-    })
-}
-
-/// Path and parameters of a query. Range queries begin at a multiple of the step, as those of dashboards.
-fn request(query: &Query, range_ns: (i64, i64)) -> (&'static str, Vec<(&'static str, String)>) {
-    // The end of a time range is exclusive.
-    let (start_ns, end_ns) = (range_ns.0, range_ns.1 + 1_000_000);
-    let mut params = vec![("query", query.text.clone()), ("limit", "100".to_owned())];
-    let mut range = |start_ns: i64, end_ns: i64| {
-        params.extend([("start", start_ns.to_string()), ("end", end_ns.to_string())]);
-    };
-    let path = match query.kind {
-        QueryKind::Instant => {
-            params.push(("time", end_ns.to_string()));
-            "query"
-        }
-        QueryKind::Lines => {
-            range(start_ns, end_ns);
-            "query_range"
-        }
-        QueryKind::Range(step_seconds) => {
-            let step_ns = i64::from(step_seconds) * 1_000_000_000;
-            let after = |ns: i64| ns.div_euclid(step_ns) * step_ns + step_ns;
-            range(after(start_ns), after(end_ns));
-            params.push(("step", step_seconds.to_string()));
-            "query_range"
-        }
-    };
-    (path, params)
-}
-
-/// Description of a result, and its number of lines or the sum of its numbers.
-fn describe(result: &Value) -> (String, f64) {
-    let rows = result.as_array().map(Vec::as_slice).unwrap_or_default();
-    let values = |row: &Value| row["values"].as_array().cloned().unwrap_or_default();
-    if rows.first().is_some_and(|row| row.get("stream").is_some()) {
-        let lines: usize = rows.iter().map(|row| values(row).len()).sum();
-        return (format!("{lines} lines"), lines as f64);
-    }
-    let number = |point: &Value| point[1].as_str().and_then(|text| text.parse::<f64>().ok()).unwrap_or(0.0);
-    let numbers = rows.iter().flat_map(|row| match row.get("value") {
-        Some(point) => vec![number(point)],
-        None => values(row).iter().map(number).collect(),
-    });
-    let numbers: Vec<f64> = numbers.collect();
-    let first = numbers.first().map_or("none".to_owned(), f64::to_string);
-    (format!("{} series, first number {first}", rows.len()), numbers.iter().sum())
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+    pub fn stored_objects(&self) -> Result<(usize, u64)> {
+        let bucket = self.process.data().join("bucket");
+        Ok((files_below(&bucket)?.len(), size_of_directory(&bucket)?))
     }
 }

@@ -7,14 +7,14 @@
 mod container;
 mod load;
 mod roles;
-mod server;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use bench::server::{Kind, Launch, Server};
 use bench::{corpus, pushes};
 use container::Container;
 use load::{Client, Rates};
-use server::Server;
 use std::path::PathBuf;
+use std::process::Command;
 use std::time::Duration;
 
 /// Time in which a second tenant sends four times the load.
@@ -87,13 +87,19 @@ async fn main() -> Result<()> {
     }
 }
 
+/// Starts Trefoil with tenants.
+async fn start(command: Command, settings: &[String]) -> Result<Server> {
+    let settings = settings.iter().map(|setting| format!("--set={setting}"));
+    Launch::of_command(Kind::Trefoil, command)?.set("auth_enabled", true).args(settings).start().await
+}
+
 /// Sends the load for the minutes, and then lets the troubles happen while it goes on. Fails if the server is killed, or lacks
 /// a line that it has acknowledged.
 async fn bear_load(options: &Options) -> Result<()> {
     let Options { container_mb, rates, minutes, .. } = *options;
     println!("{container_mb} MB for {rates:?}");
     let container = Container::create(container_mb << 20)?;
-    let mut server = Server::trefoil(&options.trefoil, &options.settings, Some(container)).await?;
+    let mut server = start(container.command(&options.trefoil), &options.settings).await?;
     let (usual, crowd) = (Client::new(server.url(), "usual"), Client::new(server.url(), "crowd"));
     let phases = async {
         let phases = Phases { server: &mut server, usual: &usual, crowd: &crowd };
@@ -136,7 +142,8 @@ impl Phases<'_> {
         let peak = async { tokio::time::timeout(PEAK, crowd.send(rates.times(4))).await.unwrap_or(Ok(())) };
         self.measure("five times the load", peak).await?;
         self.measure("a burst of large pushes", crowd.send_burst()).await?;
-        self.server.kill_and_start().await?;
+        self.server.kill()?;
+        self.server.start_again().await?;
         self.measure("replay after kill -9", wait(QUIET)).await
     }
 
@@ -166,20 +173,23 @@ impl Phases<'_> {
 async fn write(options: &Options, megabytes: usize) -> Result<()> {
     let bodies: Vec<bytes::Bytes> =
         pushes::bodies(&corpus::generate(megabytes << 20, 1067)).map(Into::into).collect();
-    let mut servers = vec![("Trefoil", Server::trefoil(&options.trefoil, &options.settings, None).await?)];
+    let mut servers = vec![("Trefoil", start(Command::new(&options.trefoil), &options.settings).await?)];
     if let Some(program) = &options.victoria_logs {
-        servers.push(("VictoriaLogs", Server::victoria_logs(program).await?));
+        servers.push(("VictoriaLogs", Launch::new(Kind::VictoriaLogs, program)?.start().await?));
     }
     for (name, server) in servers {
         // Tenants of VictoriaLogs are numbers.
         let client = Client::new(server.url(), "1");
         let started = std::time::Instant::now();
         for body in &bodies {
-            client.push(server.push_path(), body.clone()).await?;
+            client.push(server.push_path(model::Signal::Line), body.clone()).await?;
         }
         ensure!(client.take_counts().refused == 0, "{name} refused pushes");
         let seconds = started.elapsed().as_secs_f64();
-        server.flush_and_merge().await?;
+        server.flush().await?;
+        if server.kind() == Kind::Trefoil {
+            server.merge().await?;
+        }
         tokio::time::sleep(QUIET).await;
         let usage = server.usage()?;
         println!(

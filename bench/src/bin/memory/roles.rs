@@ -2,8 +2,8 @@
 
 use crate::container::Container;
 use crate::load::{Client, Rates};
-use crate::server::{Server, free_port};
 use anyhow::{Result, bail, ensure};
+use bench::server::{Server, free_ports};
 use futures_util::future::{select_all, try_join_all};
 use std::path::Path;
 use std::time::Duration;
@@ -45,7 +45,10 @@ pub async fn run(
 ) -> Result<()> {
     println!("one process for each role, {rates:?}");
     let bucket = tempfile::tempdir()?;
-    let mut servers = start(program, settings, bucket.path()).await?;
+    // A container can only be removed after its process, so these are dropped last.
+    let containers = PROCESSES.iter().map(|(_, megabytes)| Container::create(megabytes << 20));
+    let containers = containers.collect::<Result<Vec<_>>>()?;
+    let mut servers = start(program, settings, bucket.path(), &containers).await?;
     let (sender, reader) = (Client::new(servers[0].url(), "usual"), Client::new(servers[1].url(), "usual"));
     sender.send_history(rates.series, history_minutes).await?;
     reader.store_rules(RULES).await?;
@@ -77,22 +80,26 @@ pub async fn run(
 }
 
 /// Starts all processes together, because some are ready only when there is an ingester.
-async fn start(program: &Path, settings: &[String], bucket: &Path) -> Result<Vec<Server>> {
-    let ports = PROCESSES.iter().map(|_| free_port()).collect::<Result<Vec<_>>>()?;
+async fn start(
+    program: &Path,
+    settings: &[String],
+    bucket: &Path,
+    containers: &[Container],
+) -> Result<Vec<Server>> {
+    let ports = free_ports::<{ PROCESSES.len() }>()?;
     let members: Vec<_> = ports.iter().map(|port| format!("\"127.0.0.1:{port}\"")).collect();
     let members = members.join(",");
-    let start_one = async |(number, ((role, megabytes), port)): (usize, (&(&str, u64), &u16))| {
+    let start_one = async |(number, ((role, _), port)): (usize, (&(&str, u64), &u16))| {
         let own = [
             format!("target={role}"),
             format!("common.ring.instance_id={role}-{number}"),
             format!("server.grpc_listen_port={port}"),
-            format!("memberlist.bind_port={}", free_port()?),
+            format!("memberlist.bind_port={}", free_ports::<1>()?[0]),
             format!("memberlist.join_members=[{members}]"),
             format!("common.storage.filesystem.chunks_directory={}", bucket.display()),
             "ruler.poll_interval=5s".to_owned(),
         ];
-        let container = Container::create(megabytes << 20)?;
-        Server::trefoil(program, &[&own, settings].concat(), Some(container)).await
+        crate::start(containers[number].command(program), &[&own, settings].concat()).await
     };
     try_join_all(PROCESSES.iter().zip(&ports).enumerate().map(start_one)).await
 }

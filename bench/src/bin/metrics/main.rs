@@ -3,14 +3,12 @@
 //! `cargo x bench --metrics [--victoria-metrics PATH] [--prometheus PATH]`; see `docs/design/speed.md`.
 
 mod compare;
-mod queries;
 mod real_time;
-mod server;
 
 use anyhow::{Context, Result, bail, ensure};
+use bench::queries::metrics::{Answer, QUERIES, Query};
 use bench::scrapes::Scrapes;
-use queries::{QUERIES, Query};
-use server::{Kind, Server};
+use bench::server::{Kind, Launch, Server};
 use std::path::PathBuf;
 
 /// Runs of a query with warm caches. The one with the median CPU time counts.
@@ -51,7 +49,7 @@ struct Costs {
     kind: Kind,
     /// Name, unit and value of each measurement.
     rows: Vec<(String, &'static str, f64)>,
-    answers: Vec<compare::Answer>,
+    answers: Vec<Answer>,
 }
 
 #[tokio::main]
@@ -83,15 +81,26 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
+async fn start(kind: Kind, program: &std::path::Path) -> Result<Server> {
+    let mut launch = Launch::new(kind, program)?;
+    if kind == Kind::Trefoil {
+        launch = launch.set("limits_config.max_query_series", 100_000);
+    }
+    launch.start().await
+}
+
 async fn measure(kind: Kind, program: &std::path::Path, scrapes: &Scrapes) -> Result<Costs> {
-    let server = Server::start(kind, program).await?;
+    let server = start(kind, program).await?;
     let mut rows = Vec::new();
     let samples = scrapes.sample_count() as f64;
     let before = server.usage()?;
     for body in scrapes.bodies() {
-        server.write(body).await?;
+        server.write(model::Signal::Sample, body).await?;
     }
-    server.finish_writes().await?;
+    if kind == Kind::VictoriaMetrics {
+        // Its queries would miss the newest samples.
+        server.flush().await?;
+    }
     let written = server.usage()?;
     let write_seconds = written.cpu_seconds - before.cpu_seconds;
     rows.push(("write".to_owned(), "us CPU/sample", write_seconds * 1e6 / samples));
@@ -105,7 +114,12 @@ async fn measure(kind: Kind, program: &std::path::Path, scrapes: &Scrapes) -> Re
     for place in ["memory", "storage"] {
         if place == "storage" {
             let before = server.usage()?.cpu_seconds;
-            let stored_bytes = server.flush().await?;
+            server.flush().await?;
+            if kind == Kind::VictoriaMetrics {
+                // Its flush leaves the encoded samples in memory.
+                server.merge().await?;
+            }
+            let stored_bytes = server.stored_bytes().await?;
             let seconds = write_seconds + server.usage()?.cpu_seconds - before;
             rows.push(("write and flush".to_owned(), "us CPU/sample", seconds * 1e6 / samples));
             rows.push(("stored".to_owned(), "B/sample", stored_bytes as f64 / samples));
@@ -121,12 +135,12 @@ async fn measure(kind: Kind, program: &std::path::Path, scrapes: &Scrapes) -> Re
 }
 
 /// Median CPU time of a query, and its answer.
-async fn median(server: &Server, query: &Query, scrapes: &Scrapes) -> Result<(f64, compare::Answer)> {
+async fn median(server: &Server, query: &Query, scrapes: &Scrapes) -> Result<(f64, Answer)> {
     let mut costs = Vec::new();
-    let mut answer = server.query(query, scrapes.range_seconds()).await?;
+    let mut answer = query.ask_recent(server, scrapes.range_seconds().1).await?;
     for _ in 0..RUNS {
         let before = server.usage()?.thread_seconds;
-        answer = server.query(query, scrapes.range_seconds()).await?;
+        answer = query.ask_recent(server, scrapes.range_seconds().1).await?;
         costs.push(server.usage()?.thread_seconds - before);
     }
     costs.sort_unstable_by(f64::total_cmp);

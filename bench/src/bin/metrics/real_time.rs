@@ -1,9 +1,9 @@
 //! Scrapes that arrive in real time while dashboards ask: whether a server keeps up, and whether its memory stays flat.
 
-use crate::queries::{Query, QueryKind};
-use crate::server::{Kind, Server};
 use anyhow::Result;
+use bench::queries::metrics::{Query, QueryKind};
 use bench::scrapes::{INTERVAL, Scrapes};
+use bench::server::{Kind, Server};
 use bench::usage::Usage;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use std::path::Path;
@@ -45,7 +45,7 @@ pub async fn run(program: &Path, targets: usize, minutes: usize) -> Result<()> {
         "{:>8}{:>14}{:>12}{:>12}{:>12}{:>14}",
         "s", "behind, s", "CPU, cores", "memory, MB", "queries", "ms/query"
     );
-    let server = Server::start(Kind::Trefoil, program).await?;
+    let server = crate::start(Kind::Trefoil, program).await?;
     let (progress, started) = (Progress::default(), Instant::now());
     let interval = INTERVAL / scrapes.requests_per_scrape() as u32;
     let send = async {
@@ -54,7 +54,7 @@ pub async fn run(program: &Path, targets: usize, minutes: usize) -> Result<()> {
             async move {
                 let due = started + interval * number as u32;
                 tokio::time::sleep_until(due.into()).await;
-                server.write(body).await?;
+                server.write(model::Signal::Sample, body).await?;
                 progress.requests.fetch_add(1, Relaxed);
                 anyhow::Ok(())
             }
@@ -80,7 +80,7 @@ async fn ask(server: &Server, progress: &Progress) -> Result<()> {
     loop {
         for query in DASHBOARD {
             let (asked, now) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH)?);
-            server.query(query, (0, now.as_secs() as i64)).await?;
+            query.ask_recent(server, now.as_secs() as i64).await?;
             progress.queries.fetch_add(1, Relaxed);
             progress.query_ms.fetch_add(asked.elapsed().as_millis() as usize, Relaxed);
         }

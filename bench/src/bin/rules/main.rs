@@ -4,11 +4,10 @@
 //! Both servers get the samples by remote write, every 15 seconds. CPU time and missed evaluations count after a minute, when
 //! both have started all groups.
 
-mod server;
-
 use anyhow::Result;
+use bench::server::{Kind, Launch, Server};
+use bench::usage::Usage;
 use clap::Parser;
-use server::{Counts, Server};
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -49,21 +48,20 @@ async fn main() -> Result<()> {
     let rules = dir.path().join("rules.yaml");
     std::fs::write(&rules, rule_file(options.rules))?;
     let program = options.trefoil.clone().map_or_else(bench::built_server, Ok)?;
-    let servers = [trefoil(&program, dir.path(), &rules)?, prometheus(dir.path(), &rules)?];
-    let http = reqwest::Client::new();
-    for server in &servers {
-        server.wait_until_ready(&http).await?;
-    }
+    let servers = [
+        start(Kind::Trefoil, &program, &rules).await?,
+        start(Kind::Prometheus, Path::new("prometheus"), &rules).await?,
+    ];
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
     for step in (0..PAST_SAMPLES).rev() {
-        push(&http, &servers, now_s - step * SAMPLE_INTERVAL.as_secs()).await?;
+        push(&servers, now_s - step * SAMPLE_INTERVAL.as_secs()).await?;
     }
     let started = Instant::now();
-    feed(&http, &servers, started, started + WARM_UP).await?;
-    let before = counts(&http, &servers).await?;
+    feed(&servers, started, started + WARM_UP).await?;
+    let before = counts(&servers).await?;
     let measured = Duration::from_secs(60 * options.minutes);
-    feed(&http, &servers, started, started + WARM_UP + measured).await?;
-    let after = counts(&http, &servers).await?;
+    feed(&servers, started, started + WARM_UP + measured).await?;
+    let after = counts(&servers).await?;
     print(&servers, &before, &after, measured);
     Ok(())
 }
@@ -91,40 +89,12 @@ fn rule_file(rules: usize) -> String {
     text
 }
 
-fn trefoil(program: &Path, dir: &Path, rules: &Path) -> Result<Server> {
-    let (port, config) = (server::free_port()?, dir.join("trefoil.yaml"));
-    let text = format!(
-        "server: {{http_listen_address: 127.0.0.1, http_listen_port: {port}, otlp_http_port: 0, otlp_grpc_port: 0, log_level: warn}}\n\
-         common: {{path_prefix: '{}'}}\n\
-         rule_files: ['{}']\n",
-        dir.join("trefoil").display(),
-        rules.display()
-    );
-    std::fs::write(&config, text)?;
-    Server::start(
-        program,
-        &[format!("-config.file={}", config.display())],
-        port,
-        "/api/v1/push",
-        "cortex_prometheus",
-    )
-}
-
-fn prometheus(dir: &Path, rules: &Path) -> Result<Server> {
-    let (port, config) = (server::free_port()?, dir.join("prometheus.yml"));
-    std::fs::write(&config, format!("rule_files: ['{}']\n", rules.display()))?;
-    let args = [
-        format!("--config.file={}", config.display()),
-        format!("--storage.tsdb.path={}", dir.join("prometheus").display()),
-        format!("--web.listen-address=127.0.0.1:{port}"),
-        "--web.enable-remote-write-receiver".to_owned(),
-        "--log.level=warn".to_owned(),
-    ];
-    Server::start(Path::new("prometheus"), &args, port, "/api/v1/write", "prometheus")
+async fn start(kind: Kind, program: &Path, rules: &Path) -> Result<Server> {
+    Launch::new(kind, program)?.set("rule_files", serde_json::json!([rules])).start().await
 }
 
 /// Sends samples until `end`.
-async fn feed(http: &reqwest::Client, servers: &[Server], started: Instant, end: Instant) -> Result<()> {
+async fn feed(servers: &[Server], started: Instant, end: Instant) -> Result<()> {
     loop {
         let steps = started.elapsed().as_secs() / SAMPLE_INTERVAL.as_secs() + 1;
         let next = started + SAMPLE_INTERVAL * u32::try_from(steps)?;
@@ -133,12 +103,12 @@ async fn feed(http: &reqwest::Client, servers: &[Server], started: Instant, end:
             return Ok(());
         }
         sleep_until(next).await;
-        push(http, servers, SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs()).await?;
+        push(servers, SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs()).await?;
     }
 }
 
 /// Sends a sample of each series to all servers.
-async fn push(http: &reqwest::Client, servers: &[Server], now_s: u64) -> Result<()> {
+async fn push(servers: &[Server], now_s: u64) -> Result<()> {
     let names: Vec<_> =
         (0..JOBS.max(INSTANCES)).map(|number| (format!("i{number}"), format!("j{number}"))).collect();
     let mut series = Vec::new();
@@ -157,13 +127,29 @@ async fn push(http: &reqwest::Client, servers: &[Server], now_s: u64) -> Result<
     let body =
         snap::raw::Encoder::new().compress_vec(&wire::prometheus::encode::write_request(&series, &[]))?;
     for server in servers {
-        server.push(http, body.clone()).await?;
+        server.push(model::Signal::Sample, body.clone()).await?;
     }
     Ok(())
 }
 
-async fn counts(http: &reqwest::Client, servers: &[Server; 2]) -> Result<[Counts; 2]> {
-    Ok([servers[0].counts(http).await?, servers[1].counts(http).await?])
+/// Counters of a server at one moment.
+struct Counts {
+    evaluations: f64,
+    failures: f64,
+    missed: f64,
+    usage: Usage,
+}
+
+async fn counts(servers: &[Server; 2]) -> Result<[Counts; 2]> {
+    let read = async |server: &Server, prefix: &str| {
+        anyhow::Ok(Counts {
+            evaluations: server.metric(&format!("{prefix}_rule_evaluations_total")).await?,
+            failures: server.metric(&format!("{prefix}_rule_evaluation_failures_total")).await?,
+            missed: server.metric(&format!("{prefix}_rule_group_iterations_missed_total")).await?,
+            usage: server.usage()?,
+        })
+    };
+    Ok([read(&servers[0], "cortex_prometheus").await?, read(&servers[1], "prometheus").await?])
 }
 
 fn print(servers: &[Server; 2], before: &[Counts; 2], after: &[Counts; 2], measured: Duration) {
@@ -171,16 +157,16 @@ fn print(servers: &[Server; 2], before: &[Counts; 2], after: &[Counts; 2], measu
         "| | evaluations | failed | groups missed | CPU | memory now | at most |\n|---|---|---|---|---|---|---|"
     );
     for ((server, before), after) in servers.iter().zip(before).zip(after) {
-        let cpu = (after.cpu_seconds - before.cpu_seconds) / measured.as_secs_f64();
+        let cpu = after.usage.cpu_since(&before.usage) / measured.as_secs_f64();
         println!(
             "| {} | {} | {} | {} | {:.1} % of a core | {:.0} MB | {:.0} MB |",
-            server.name,
+            server.kind().name(),
             after.evaluations - before.evaluations,
             after.failures - before.failures,
             after.missed - before.missed,
             100.0 * cpu,
-            after.memory_mb,
-            after.peak_memory_mb,
+            after.usage.memory_mb,
+            after.usage.peak_memory_mb,
         );
     }
 }

@@ -2,14 +2,13 @@
 //!
 //! `cargo x bench --traces [--victoria-traces PATH] [--tempo PATH]`; see `docs/design/speed.md`.
 
-mod queries;
 mod real_time;
-mod server;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use bench::queries::traces::{QUERIES, Query, trace_size};
+use bench::server::{Kind, Launch, Server};
 use bench::shop::{SECOND_NS, Traces};
-use queries::{QUERIES, Query, SEARCH_LIMIT};
-use server::{Kind, Server};
+use model::Signal;
 use std::path::{Path, PathBuf};
 
 /// Time over which traces are distributed.
@@ -86,13 +85,25 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
+async fn start(kind: Kind, program: &Path) -> Result<Server> {
+    let mut launch = Launch::new(kind, program)?;
+    if kind == Kind::Trefoil {
+        launch = launch
+            .set("compactor.retention_delete_delay", "0s")
+            .set("limits_config.max_query_series", 10_000);
+    }
+    launch.start().await
+}
+
 async fn measure(kind: Kind, program: &Path, traces: &Traces, range_seconds: (i64, i64)) -> Result<Costs> {
-    let server = Server::start(kind, program).await?;
+    let server = start(kind, program).await?;
     let before = server.usage()?;
     for body in &traces.bodies {
-        server.write(body.clone()).await?;
+        server.write(Signal::Span, body.clone()).await?;
     }
-    let stored_bytes = server.flush().await?;
+    server.flush().await?;
+    server.merge().await?;
+    let stored_bytes = server.stored_bytes().await?;
     let written = server.usage()?;
     let spans = traces.counts.spans as f64;
     let mut rows: Vec<Row> = vec![
@@ -107,16 +118,12 @@ async fn measure(kind: Kind, program: &Path, traces: &Traces, range_seconds: (i6
     let by_id = traces.ids.iter().step_by((traces.ids.len() / TRACES_BY_ID).max(1)).take(TRACES_BY_ID);
     let before = server.usage()?.thread_seconds;
     for id in by_id {
-        server.trace(id).await?;
+        ensure!(trace_size(&server, id).await? > 0, "the trace {id} is missing");
     }
     let seconds = server.usage()?.thread_seconds - before;
     rows.push((format!("{TRACES_BY_ID} traces by id"), "ms CPU", Some(seconds * 1e3)));
     for query in QUERIES {
-        let expected = match query.kind {
-            queries::QueryKind::Search => (query.matches)(&traces.counts).min(SEARCH_LIMIT),
-            queries::QueryKind::Series => (query.matches)(&traces.counts),
-        };
-        let seconds = median(&server, query, range_seconds, expected).await?;
+        let seconds = median(&server, query, range_seconds, query.expected(&traces.counts)).await?;
         rows.push((query.name.into(), "ms CPU", seconds.map(|seconds| seconds * 1e3)));
     }
     rows.push(("peak memory".into(), "MB", Some(server.usage()?.peak_memory_mb)));
@@ -133,7 +140,7 @@ async fn median(
     let mut costs = Vec::new();
     for _ in 0..=RUNS {
         let before = server.usage()?.thread_seconds;
-        let Some(found) = server.query(query, range_seconds).await? else { return Ok(None) };
+        let Some(found) = query.ask(server, range_seconds).await? else { return Ok(None) };
         ensure!(found == expected, "{}: {found} results instead of {expected}", query.name);
         costs.push(server.usage()?.thread_seconds - before);
     }

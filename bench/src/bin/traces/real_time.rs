@@ -1,8 +1,8 @@
 //! Spans that arrive in real time while people search: whether a server keeps up, and whether its memory stays flat.
 
-use crate::queries::QUERIES;
-use crate::server::{Kind, Server};
 use anyhow::Result;
+use bench::queries::traces::QUERIES;
+use bench::server::{Kind, Server};
 use bench::shop::{SECOND_NS, Traces};
 use bench::usage::Usage;
 use std::path::Path;
@@ -33,7 +33,7 @@ pub async fn run(program: &Path, spans_per_second: usize, minutes: usize) -> Res
         "{:>8}{:>14}{:>12}{:>12}{:>12}{:>14}",
         "s", "spans/s", "CPU, cores", "memory, MB", "searches", "ms/search"
     );
-    let server = Server::start(Kind::Trefoil, program).await?;
+    let server = crate::start(Kind::Trefoil, program).await?;
     let (progress, started) = (Progress::default(), Instant::now());
     let end = started + Duration::from_secs(minutes as u64 * 60);
     tokio::select! {
@@ -61,7 +61,7 @@ async fn send(server: &Server, progress: &Progress, spans_per_second: usize, end
         let now_ns = now_ns()?;
         let traces = Traces::between(now_ns - SECOND_NS, now_ns, BATCH_TRACES, seed);
         for body in traces.bodies {
-            server.write(body).await?;
+            server.write(model::Signal::Span, body).await?;
         }
         sent += traces.counts.spans;
         progress.spans.fetch_add(traces.counts.spans, Relaxed);
@@ -73,7 +73,7 @@ async fn send(server: &Server, progress: &Progress, spans_per_second: usize, end
 async fn search(server: &Server, progress: &Progress) -> Result<()> {
     for query in QUERIES.iter().cycle() {
         let (asked, now) = (Instant::now(), now_ns()? / SECOND_NS);
-        server.query(query, (now - SEARCHED_SECONDS, now)).await?;
+        query.ask(server, (now - SEARCHED_SECONDS, now)).await?;
         progress.searches.fetch_add(1, Relaxed);
         progress.search_ms.fetch_add(asked.elapsed().as_millis() as usize, Relaxed);
         tokio::time::sleep(PAUSE).await;
