@@ -4,7 +4,7 @@ use crate::command;
 use std::process::Command;
 
 /// Benchmarks of a server that the first option selects, such as `--metrics`.
-const OF_A_SERVER: &[&str] = &["metrics", "traces", "memory", "policy", "ingest-rules"];
+const OF_A_SERVER: &[&str] = &["peers", "metrics", "traces", "memory", "policy", "ingest-rules"];
 /// Benchmarks of a library that the first option selects.
 const OF_A_LIBRARY: &[&str] =
     &["fields", "line-pages", "push-rate", "sample-pages", "span-pages", "write-stages"];

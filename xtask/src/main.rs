@@ -35,7 +35,7 @@ cargo x kafka [MINUTES]       send rows through Kafka while all programs are kil
 cargo x fuzz [SECONDS] [TARGETS...] run fuzz targets, two side by side, 120 seconds each, and report what they find
 cargo x monitoring            write the dashboard of the Helm chart from the declared metrics
 cargo x signals               count the lines of code that are specific to logs, metrics or traces
-cargo x bench [OPTIONS...]    measure CPU time, memory and storage, compared to yardsticks; or one of --metrics, --traces, --memory, --growth, --bill, --scale
+cargo x bench [OPTIONS...]    measure CPU time, memory and storage, compared to yardsticks; or one of --peers, --metrics, --traces, --memory, --growth, --bill, --scale
                               --trefoil PROGRAM measures another server; for one library: --fields, --line-pages, --push-rate, --sample-pages, --span-pages, --write-stages
 cargo x rules [OPTIONS...]    evaluate ten thousand rules beside a Prometheus, which must be installed
 ";

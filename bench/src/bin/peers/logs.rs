@@ -1,0 +1,143 @@
+//! A day of generated logs beside VictoriaLogs.
+
+use crate::Run;
+use crate::contest::{Contest, SENDERS, check};
+use anyhow::{Context as _, Result};
+use bench::corpus::{self, Corpus};
+use bench::queries::logs::{self, ALL_STREAMS, LIMIT, Query, QueryKind, count_containing, count_lines};
+use bench::server::{Kind, Server};
+use bytes::Bytes;
+use model::Signal;
+use serde_json::Value;
+use std::cell::LazyCell;
+
+const BYTES: usize = 1_000_000_000;
+const STREAMS: usize = 1_075;
+
+pub async fn measure(run: &Run) -> Result<()> {
+    let corpus = corpus::generate_with(run.scaled(BYTES), STREAMS, run.end_ns, bench::line::generate_long);
+    let (lines, megabytes) = (corpus.line_count(), corpus.raw_bytes() / 1_000_000);
+    let title = format!("{lines} lines of {megabytes} MB in {STREAMS} streams over 24 hours");
+    let mut contest = Contest::start(run, "logs", &title, Kind::VictoriaLogs).await?;
+    let bodies = LazyCell::new(|| bench::pushes::bodies(&corpus).map(Bytes::from).collect::<Vec<_>>());
+    contest.ingest(Signal::Line, SENDERS, move |_| bodies.to_vec()).await?;
+    let latencies = latencies_of_failures(&corpus)?;
+    for (name, kind) in [
+        ("count by two JSON fields", QueryKind::Instant),
+        ("newest 100 by two JSON fields", QueryKind::Lines),
+    ] {
+        let ask = async |server: &Server, round: usize| {
+            // Each round has a threshold of its own, so that no cache knows the answer.
+            let least = 800 + round as u64;
+            let filter = Filter {
+                logql: format!(r#"{{kind="json"}} | json | status >= 500 | latency_ms > {least}"#),
+                logsql: format!(r#"{{kind="json"}} status:>=500 latency_ms:>{least}"#),
+                matches: (latencies.len() - latencies.partition_point(|latency| *latency <= least)) as u64,
+            };
+            filter.ask(server, kind, corpus.range_ns).await
+        };
+        contest.warm_and_cold(name, ask).await?;
+    }
+    for (name, kind, filter) in filters(&corpus)? {
+        contest
+            .warm_and_cold(name, async |server, _| filter.ask(server, kind, corpus.range_ns).await)
+            .await?;
+    }
+    contest.finish().await
+}
+
+/// The same selection of lines in both languages.
+struct Filter {
+    logql: String,
+    logsql: String,
+    matches: u64,
+}
+
+impl Filter {
+    async fn ask(&self, server: &Server, kind: QueryKind, range_ns: (i64, i64)) -> Result<()> {
+        let found = match server.kind() {
+            Kind::Trefoil => ask_logql(server, &self.logql, kind, range_ns).await?,
+            _ => ask_logsql(server, &self.logsql, kind, range_ns).await?,
+        };
+        check(found, expected(kind, self.matches))
+    }
+}
+
+/// Number of lines in a correct answer, or the sum of its counts.
+pub fn expected(kind: QueryKind, matches: u64) -> usize {
+    (if kind == QueryKind::Lines { matches.min(LIMIT) } else { matches }) as usize
+}
+
+/// Asks for the newest lines of `filter`, their count, or their volume by app. Returns the number of lines.
+pub async fn ask_logql(
+    server: &Server,
+    filter: &str,
+    kind: QueryKind,
+    (start_ns, end_ns): (i64, i64),
+) -> Result<usize> {
+    let hours = (end_ns - start_ns) / base::unit::HOUR_NS + 1;
+    let text = match kind {
+        QueryKind::Lines => filter.to_owned(),
+        QueryKind::Instant => format!("sum(count_over_time({filter} [{hours}h]))"),
+        QueryKind::Range(step) => format!("sum by (app) (count_over_time({filter} [{step}s]))"),
+    };
+    // A window excludes its start.
+    let (path, parameters) =
+        logs::request(&Query { name: "", text, kind, expected: None }, (start_ns - 1, end_ns));
+    let answer: Value =
+        serde_json::from_str(&server.get(&format!("loki/api/v1/{path}"), &parameters).await?)?;
+    Ok(logs::describe(&answer["data"]["result"]).1 as usize)
+}
+
+async fn ask_logsql(
+    server: &Server,
+    filter: &str,
+    kind: QueryKind,
+    (start_ns, end_ns): (i64, i64),
+) -> Result<usize> {
+    let mut parameters = vec![("start", start_ns.to_string()), ("end", end_ns.to_string())];
+    match kind {
+        QueryKind::Lines => parameters.extend([("query", filter.to_owned()), ("limit", LIMIT.to_string())]),
+        QueryKind::Instant => parameters.push(("query", format!("{filter} | stats count() lines"))),
+        QueryKind::Range(step) => {
+            parameters.push(("query", format!("{filter} | stats by (_time:{step}s, app) count() lines")))
+        }
+    }
+    let answer = server.get("select/logsql/query", &parameters).await?;
+    let lines = |row: &str| -> Result<usize> {
+        let row: Value = serde_json::from_str(row)?;
+        Ok(row["lines"].as_str().map_or(Ok(1), str::parse)?)
+    };
+    answer.lines().map(lines).sum()
+}
+
+fn filters(corpus: &Corpus) -> Result<Vec<(&'static str, QueryKind, Filter)>> {
+    let filter =
+        |logql: &str, logsql: &str, matches| Filter { logql: logql.into(), logsql: logsql.into(), matches };
+    let text = |text: &str| {
+        filter(&format!("{ALL_STREAMS} |= {text:?}"), &format!("{text:?}"), count_containing(corpus, text))
+    };
+    let (needles, app) = (&corpus.needles, r#"{app="nginx-0"}"#);
+    let id = needles.metadata.as_ref().context("the lines have no metadata")?;
+    let of_trace = filter(&format!("{ALL_STREAMS} | trace_id={id:?}"), &format!("trace_id:={id:?}"), 1);
+    let of_app = filter(app, app, count_lines(corpus, |labels, _| labels.get("app") == Some("nginx-0")));
+    Ok(vec![
+        ("a trace id in metadata", QueryKind::Lines, of_trace),
+        ("a rare phrase", QueryKind::Lines, text(&needles.phrase)),
+        ("volume of a text filter", QueryKind::Range(900), text(&needles.common)),
+        ("a request id in the text", QueryKind::Lines, text(&needles.request)),
+        ("newest 100 of an app", QueryKind::Lines, of_app),
+        ("volume of all lines", QueryKind::Range(900), filter(ALL_STREAMS, "*", corpus.line_count() as u64)),
+    ])
+}
+
+/// Latencies in the JSON lines with a status of at least 500, in ascending order.
+fn latencies_of_failures(corpus: &Corpus) -> Result<Vec<u64>> {
+    let mut latencies = Vec::new();
+    for (_, line) in corpus.lines().filter(|(labels, _)| labels.get("kind") == Some("json")) {
+        let fields: Value = serde_json::from_slice(line.text)?;
+        latencies.extend(fields["latency_ms"].as_u64().filter(|_| fields["status"].as_u64() >= Some(500)));
+    }
+    latencies.sort_unstable();
+    Ok(latencies)
+}
