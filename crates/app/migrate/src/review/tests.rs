@@ -270,6 +270,7 @@ fn switches_that_are_open_by_default_need_values() {
         "storage_config.aws.sse_encryption",
         "trefoil.audit_queries",
         "trefoil.cluster_secret",
+        "trefoil.daily_export.s3.sse_encryption",
         "trefoil.enable_admin_api",
         "trefoil.require_token",
     ];
