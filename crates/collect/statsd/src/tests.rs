@@ -77,7 +77,7 @@ mappings:
 - {match: 'a\.(?P<rest>.*)', match_type: regex, name: r, labels: {rest: $rest}, honor_labels: true}
 - {match: a.*, name: "${1}_total", match_metric_type: counter, labels: {k: $1, v: 1}, scale: 2, help: x}
 - {match: a.b, name: specific}
-- {match: t, name: t, timer_type: histogram, histogram_options: {buckets: [1]}}
+- {match: t, name: t, timer_type: histogram, histogram_options: {buckets: [1, .inf]}}
 - {match: q, name: q, summary_options: {quantiles: [{quantile: 1, error: 0.1}], max_age: 30s, buf_cap: 1}}
 - {match: g, name: g, signed_gauges: absolute}
 - {match: "*", action: drop}

@@ -70,7 +70,11 @@ impl Options {
 }
 
 fn buckets(keys: &Keys) -> Option<Vec<f64>> {
-    let mut bounds: Vec<f64> = keys.read("buckets")?;
+    let mut list: Vec<serde_json::Value> = keys.read("buckets")?;
+    // The parser keeps YAML's infinity as text. Every histogram has that bucket anyway.
+    list.pop_if(|last| last.as_str().is_some_and(|text| text.to_ascii_lowercase().ends_with(".inf")));
+    let mut bounds: Vec<f64> =
+        config::yaml::read(list.into()).map_err(|error| keys.refuse("buckets", &error.to_string())).ok()?;
     if !bounds.is_sorted_by(|a, b| a < b) {
         keys.refuse("buckets", "the bounds must increase");
     }
