@@ -98,7 +98,7 @@ impl Query {
         }
     }
 
-    /// Number of traces or series that the query finds in `range_seconds`; `None` if the server has no such self.
+    /// Number of traces or series that the query finds in `range_seconds`; `None` if the server has no such query.
     pub async fn ask(&self, server: &Server, range_seconds: (i64, i64)) -> Result<Option<usize>> {
         if (server.kind(), self.kind) == (Kind::Tempo, QueryKind::Series) {
             // Its generator has these only for spans of the last seconds.
