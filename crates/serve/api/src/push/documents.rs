@@ -11,7 +11,7 @@ use config::Role;
 use http::{StatusCode, header};
 use ingest::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
 use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, Rejections, Unacknowledged};
-use model::Signal;
+use model::{Limits, Signal};
 use std::sync::Arc;
 use wire::WireError;
 
@@ -27,7 +27,7 @@ impl DocumentPush {
     /// Reads `request` with `decode`. `repeats_body` says that a retry of this sender has exactly the same body.
     ///
     /// # Errors
-    /// The errors of authorization, of [`Upload::read`] and of `decode`; 400 for invalid parameters.
+    /// The errors of authorization, of [`Upload::read`] and of `decode`; 400 for invalid parameters, 503 for invalid settings.
     pub async fn read<T: Send + 'static>(
         context: &Context,
         tenants: TenantsResult,
@@ -38,7 +38,7 @@ impl DocumentPush {
         let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
         let mut upload = Upload::read(context, &tenant, &parts.headers, body).await?;
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
-        let mapping = FieldMapping::new(&upload.limits, &|name| params.get(name))?;
+        let mapping = field_mapping(&upload.limits, &params)?;
         let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
         let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
         let work = move |message: &[u8]| -> Result<(Documents, Unacknowledged, T), WireError> {
@@ -120,6 +120,15 @@ impl DocumentPush {
         let found = rules.pool(context.pool()).run(find).await;
         found.flatten().map_err(|error| HttpError::from(error).into())
     }
+}
+
+fn field_mapping(limits: &Limits, params: &Params) -> Result<FieldMapping, PushError> {
+    let mapping = FieldMapping::new(limits, &|name| params.get(name));
+    mapping.map_err(|error| match FieldMapping::new(limits, &|_| "") {
+        Ok(_) => PushError::from(error),
+        // After 400, senders would drop their logs because of a mistake in the server's settings.
+        Err(of_settings) => PushError::new(StatusCode::SERVICE_UNAVAILABLE, of_settings.text()),
+    })
 }
 
 fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Result<Rejections, WireError> {
