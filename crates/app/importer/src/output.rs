@@ -74,7 +74,9 @@ impl Sender {
         }
         let PushResponse { rejected, error } = self.send_with_retries(tenant, body, rows).await?;
         if rejected > 0 && self.rejections.fetch_add(1, Ordering::Relaxed) < SHOWN_REJECTIONS_MAX {
-            let reason: String = error.unwrap_or_default().trim().chars().take(1000).collect();
+            // With `block_ingestion_status_code: 200`, the server discards rows without an error.
+            let error = error.as_deref().unwrap_or("it gave no reason; check block_ingestion_until");
+            let reason: String = error.trim().chars().take(1000).collect();
             (self.progress.warn)(&format!("the server rejected data of the tenant {tenant:?}: {reason}"));
         }
         let mut totals = self.progress.totals.lock();

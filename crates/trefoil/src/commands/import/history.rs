@@ -42,8 +42,11 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
     let import = Import::plan(options, client, progress.clone()).await;
     hide(display).await;
     let import = import.map_err(|error| anyhow!("{error}"))?;
+    let expired = import.plan.total(|tenant| tenant.expired).objects;
     if args.plan || !args.quiet {
         print_plan(&import, nouns);
+    } else if expired > 0 {
+        warn(&format!("left out {} beyond the server's retention", count_text(expired, nouns.object)));
     }
     let problems = &import.plan.problems;
     problems.texts.iter().for_each(|text| warn(text));
