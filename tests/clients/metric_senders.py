@@ -1,7 +1,7 @@
 """The Python clients of InfluxDB and StatsD. The tests in crates/trefoil/tests/it count what arrives.
 
-    metric_senders.py influx PORT TOKEN
-    metric_senders.py statsd PORT SOCKET
+metric_senders.py influx PORT TOKEN
+metric_senders.py statsd PORT SOCKET
 """
 
 import sys
@@ -16,10 +16,7 @@ def influx(port: int, token: str) -> None:
     start_ms = int(time.time() - 60) * 1000
 
     def points(name: str) -> list[dict[str, object]]:
-        return [
-            {"measurement": name, "fields": {"n": n, "message": 'a "b" \\ é'}, "time": start_ms + n}
-            for n in range(100)
-        ]
+        return [{"measurement": name, "fields": {"n": n, "message": 'a "b" \\ é'}, "time": start_ms + n} for n in range(100)]
 
     old = influxdb.InfluxDBClient("127.0.0.1", port, "shop", token, "d", path="influx", gzip=True)
     assert old.ping()
