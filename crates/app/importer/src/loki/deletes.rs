@@ -36,6 +36,15 @@ fn unreadable(place: impl Display, error: impl Display) -> Error {
     ))
 }
 
+/// Whether `other` has a request that `current` lacks, and that was created after all of its own. An older one was cancelled.
+fn has_newer_request(other: &[DeleteRequest], current: &[DeleteRequest]) -> bool {
+    let newest_ns = current.iter().map(|request| request.created_ns).max();
+    let known: BTreeSet<_> = current.iter().map(|request| (&request.tenant, &request.id)).collect();
+    other.iter().any(|request| {
+        Some(request.created_ns) > newest_ns && !known.contains(&(&request.tenant, &request.id))
+    })
+}
+
 /// Whether the compactor has a retention that unindexed chunks must obey.
 fn has_retention(context: &Context, options: &LokiOptions) -> bool {
     let enabled = &context.location.file["compactor"]["retention_enabled"];
@@ -117,20 +126,34 @@ impl<'a> DeleteRequests<'a> {
             objects.retain(|object| {
                 matches!(lokifile::Object::parse(&object.name), lokifile::Object::DeleteRequests)
             });
-            // Beside a SQLite file, the BoltDB file is outdated or a copy.
-            let Some(object) = objects.iter().max_by_key(|object| object.name.contains(".sqlite")) else {
-                continue;
-            };
-            if object.bytes > MAX_DELETE_FILE_BYTES as u64 {
-                return Err(unreadable(
-                    &object.name,
-                    format!("it has more than {MAX_DELETE_FILE_BYTES} bytes"),
-                ));
+            // Beside a SQLite file, the BoltDB file is outdated or a copy, unless Loki has gone back to it.
+            objects.sort_by_key(|object| !object.name.contains(".sqlite"));
+            let mut current: Option<Vec<DeleteRequest>> = None;
+            for object in &objects {
+                if object.bytes > MAX_DELETE_FILE_BYTES as u64 {
+                    return Err(unreadable(
+                        &object.name,
+                        format!("it has more than {MAX_DELETE_FILE_BYTES} bytes"),
+                    ));
+                }
+                let requests =
+                    bucket.get(&object.name).await.and_then(|bytes| lokifile::read_delete_requests(&bytes));
+                let requests = requests.map_err(|error| unreadable(&object.name, error))?;
+                match &current {
+                    None => current = Some(requests),
+                    Some(current) if has_newer_request(&requests, current) => {
+                        return Err(unreadable(
+                            folder,
+                            "the BoltDB file has a newer request than the SQLite file",
+                        ));
+                    }
+                    Some(_) => {}
+                }
             }
-            let requests =
-                bucket.get(&object.name).await.and_then(|bytes| lokifile::read_delete_requests(&bytes));
-            self.requests.extend(requests.map_err(|error| unreadable(&object.name, error))?);
-            self.folders.insert(folder.to_owned());
+            if let Some(requests) = current {
+                self.requests.extend(requests);
+                self.folders.insert(folder.to_owned());
+            }
         }
         Ok(())
     }
@@ -280,3 +303,6 @@ impl Deletes {
             .collect()
     }
 }
+
+#[cfg(test)]
+mod tests;
