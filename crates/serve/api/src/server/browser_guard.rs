@@ -70,8 +70,10 @@ pub async fn refuse_other_sites(
 /// Whether programs that run in browsers send data to `path`.
 fn takes_data(path: &str) -> bool {
     let mut paths = [paths::OTLP_HTTP, paths::ZIPKIN, paths::JAEGER_HTTP].into_iter().flatten();
-    // A grouping key can end like any path.
-    !path.contains("/metrics/job") && paths.any(|(end, _)| path.ends_with(end))
+    // A grouping key, and the index, type and id of a document, can end like any path.
+    !path.contains("/metrics/job")
+        && !path.contains("/elasticsearch/")
+        && paths.any(|(end, _)| path.ends_with(end))
 }
 
 fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
