@@ -69,6 +69,7 @@ fn check(config: &Config) -> Result<()> {
     scrape::Scraper::check(&config.global, &config.scrape_configs).context("invalid configuration")?;
     ingest_rules::RuleSet::check(&config.limits_config, &ingest_rules::HashKey::of_config(config))
         .context("invalid limits_config")?;
+    api::push::check_document_fields(&config.limits_config).context("invalid limits_config")?;
     forward::check(&config.global, &config.remote_write).context("invalid configuration")?;
     auth::token::check_hashes(&config.trefoil.basic_auth_users).context("invalid configuration")?;
     auth::Roles::new(config).context("invalid configuration")?;
@@ -80,3 +81,6 @@ fn check(config: &Config) -> Result<()> {
     export::daily::Settings::new(config).context("invalid configuration")?;
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

@@ -120,7 +120,9 @@ impl RuntimeLimits {
 
 fn check_rules(overrides: &BTreeMap<String, Limits>, key: &HashKey) -> Result<()> {
     overrides.iter().try_for_each(|(tenant, limits)| {
-        RuleSet::check(limits, key).map_err(|error| anyhow::anyhow!("overrides.{tenant}: {error}"))
+        RuleSet::check(limits, key)
+            .and_then(|()| api::push::check_document_fields(limits))
+            .map_err(|error| anyhow::anyhow!("overrides.{tenant}: {error}"))
     })
 }
 

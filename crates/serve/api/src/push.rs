@@ -24,6 +24,7 @@ pub(crate) mod splunk;
 mod store;
 pub mod upload;
 
+pub use documents::check_document_fields;
 pub use wire::port::{BodyFormat, MessageFormat, PushError};
 
 use crate::context::Context;

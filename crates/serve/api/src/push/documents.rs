@@ -27,7 +27,7 @@ impl DocumentPush {
     /// Reads `request` with `decode`. `repeats_body` says that a retry of this sender has exactly the same body.
     ///
     /// # Errors
-    /// The errors of authorization, of [`Upload::read`] and of `decode`; 400 for invalid parameters, 503 for invalid settings.
+    /// The errors of authorization, of [`Upload::read`] and of `decode`; 400 for invalid parameters.
     pub async fn read<T: Send + 'static>(
         context: &Context,
         tenants: TenantsResult,
@@ -38,7 +38,7 @@ impl DocumentPush {
         let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
         let mut upload = Upload::read(context, &tenant, &parts.headers, body).await?;
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
-        let mapping = field_mapping(&upload.limits, &params)?;
+        let mapping = FieldMapping::new(&upload.limits, &|name| params.get(name))?;
         let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
         let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
         let work = move |message: &[u8]| -> Result<(Documents, Unacknowledged, T), WireError> {
@@ -122,13 +122,12 @@ impl DocumentPush {
     }
 }
 
-fn field_mapping(limits: &Limits, params: &Params) -> Result<FieldMapping, PushError> {
-    let mapping = FieldMapping::new(limits, &|name| params.get(name));
-    mapping.map_err(|error| match FieldMapping::new(limits, &|_| "") {
-        Ok(_) => PushError::from(error),
-        // After 400, senders would drop their logs because of a mistake in the server's settings.
-        Err(of_settings) => PushError::new(StatusCode::SERVICE_UNAVAILABLE, of_settings.text()),
-    })
+/// Checks the `document_*` limits. With a wrong one, every push of documents would be rejected.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`], which names the entry.
+pub fn check_document_fields(limits: &Limits) -> base::Result<()> {
+    FieldMapping::new(limits, &|_| "").map(drop).map_err(|error| base::Error::invalid(error.to_string()))
 }
 
 fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Result<Rejections, WireError> {
