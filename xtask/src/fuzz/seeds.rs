@@ -51,18 +51,11 @@ fn origins(target: &str) -> &'static [Origin] {
         ],
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
         "document" => &[Files("crates/engine/bucket/src/documents/golden", "")],
-        "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/collect/scrape")],
-        "pushgateway" => {
-            &[Tests("crates/serve/pushgateway"), Files("crates/serve/pushgateway/src/golden", "")]
-        }
         "go_template" => &[Tests("crates/core/template"), Tests("crates/serve/alertmanager")],
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
         "incident_file" => &[Files("crates/serve/incident/src/file", ".trefoil")],
-        "influx" => &[Tests("crates/serve/influx")],
-        "statsd" => &[Tests("crates/collect/statsd")],
         "ingest_rule" => &[Tests("crates/serve/ingest_control"), Manual],
-        "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),
@@ -71,20 +64,12 @@ fn origins(target: &str) -> &'static [Origin] {
         "label_policy" => &[Tests("crates/serve/auth/src/label_policy")],
         "token_file" => &[Files("crates/serve/auth/src/token/golden", ".json")],
         "log_file" => &[Tests("crates/collect/logfile")],
-        "log_protocols" => &[Tests("crates/serve/log_protocols")],
         "logql" => &[Scripts("tests/scripts/logql"), Tests("crates/engine/query/src/logql")],
         "logql_pipeline" => {
             &[Scripts("tests/scripts/logql/eval"), Tests("crates/engine/query/src/logql/run")]
         }
         "long_query" => &[Tests("crates/serve/api/src/long_query")],
-        "loki_push_json" | "stream_labels" => &[Tests("crates/core/wire/src/loki")],
         "metric_file" => &[Files("crates/collect/metricfile/golden", ""), Tests("crates/collect/metricfile")],
-        "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/core/wire/src/otlp")],
-        "otlp_export" | "otlp_records" => &[
-            Files("fuzz/seeds/otlp_logs", ""),
-            Files("fuzz/seeds/otlp_metrics", ""),
-            Files("fuzz/seeds/otlp_traces_protobuf", ""),
-        ],
         "log_operators" => &[Tests("crates/collect/operators")],
         "ottl" => &[Tests("crates/collect/processor")],
         "owned_object" => &[
@@ -103,6 +88,29 @@ fn origins(target: &str) -> &'static [Origin] {
         "wal_segment" => {
             &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
         }
+        _ => protocol_origins(target),
+    }
+}
+
+/// Origins for the targets that decode pushes and scrapes.
+fn protocol_origins(target: &str) -> &'static [Origin] {
+    use Origin::{Files, Tests};
+    match target {
+        "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/collect/scrape")],
+        "pushgateway" => {
+            &[Tests("crates/serve/pushgateway"), Files("crates/serve/pushgateway/src/golden", "")]
+        }
+        "influx" => &[Tests("crates/serve/influx")],
+        "statsd" => &[Tests("crates/collect/statsd")],
+        "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
+        "log_protocols" => &[Tests("crates/serve/log_protocols")],
+        "loki_push_json" | "stream_labels" => &[Tests("crates/core/wire/src/loki")],
+        "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/core/wire/src/otlp")],
+        "otlp_export" | "otlp_records" => &[
+            Files("fuzz/seeds/otlp_logs", ""),
+            Files("fuzz/seeds/otlp_metrics", ""),
+            Files("fuzz/seeds/otlp_traces_protobuf", ""),
+        ],
         "zipkin" => &[Tests("crates/core/wire/src/zipkin")],
         _ => &[],
     }

@@ -1,9 +1,11 @@
 //! The daily export in this process.
 
-use crate::services::Foundation;
+use crate::cluster::ClusterNode;
+use crate::stores::Stores;
 use anyhow::Result;
 use api::cluster::Cluster;
 use api::context::Core;
+use bucket::Bucket;
 use export::daily::{DailyExport, Node, Settings};
 use model::{Operate as _, PerSignal, Select, Signal, Tenant};
 use std::sync::Arc;
@@ -38,15 +40,21 @@ impl Node for ExportingNode {
 ///
 /// # Errors
 /// Invalid settings.
-pub fn start(foundation: &Foundation, core: &Core, cluster: Arc<dyn Cluster>) -> Result<()> {
+pub fn start(
+    core: &Core,
+    bucket: &Bucket,
+    stores: &Stores,
+    node: &ClusterNode,
+    cluster: Arc<dyn Cluster>,
+) -> Result<()> {
     let Some(settings) = Settings::new(&core.config)? else { return Ok(()) };
     let export = Arc::new(DailyExport {
         settings,
-        destination: Settings::open_destination(&core.config, &foundation.bucket)?,
+        destination: Settings::open_destination(&core.config, bucket)?,
         node: Box::new(ExportingNode {
             cluster,
-            maintains: foundation.node.maintenance(),
-            stores: foundation.stores.shared(),
+            maintains: node.maintenance(),
+            stores: stores.shared(),
             visible_rows: core.stores.as_ref().map(|store| store.select.clone()),
         }),
         limits: core.limits.clone(),

@@ -1,9 +1,10 @@
 //! The groups of the Pushgateway's API in this process.
 
-use crate::services::Foundation;
+use crate::stores::Stores;
 use anyhow::Result;
 use api::cluster::Cluster;
 use api::context::Core;
+use bucket::Bucket;
 use config::Role;
 use ingest_rules::TenantRules;
 use model::Tenant;
@@ -16,8 +17,9 @@ use store::Phase;
 /// # Errors
 /// Errors of [`Pushgateway::new`].
 pub fn start(
-    foundation: &Foundation,
     core: &Core,
+    bucket: &Bucket,
+    stores: &Stores,
     rules: Arc<TenantRules>,
     cluster: Arc<dyn Cluster>,
 ) -> Result<Option<Arc<Pushgateway>>> {
@@ -25,7 +27,7 @@ pub fn start(
         return Ok(None);
     }
     let service = Pushgateway::new(Environment {
-        bucket: foundation.bucket.clone(),
+        bucket: bucket.clone(),
         append: core.stores.metrics.append.clone(),
         admission: core.admission.clone(),
         rules,
@@ -38,7 +40,7 @@ pub fn start(
             cluster.is_alone() || cluster.owns(Role::Distributor, &work_name(tenant))
         }),
     })?;
-    let (stores, running) = (foundation.stores.clone(), service.clone());
+    let (stores, running) = (stores.clone(), service.clone());
     task::spawn_restarting("pushgateway", move || {
         let (mut progress, running) = (stores.startup_progress(), running.clone());
         async move {

@@ -122,7 +122,7 @@ pub async fn start(
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
     let access = open_access(foundation, &core, cluster.clone())?;
-    crate::daily_export::start(foundation, &core, cluster.clone())?;
+    crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
@@ -138,7 +138,7 @@ pub async fn start(
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
-        pushgateway: crate::push_groups::start(foundation, &core, tenant_rules.clone(), cluster.clone())?,
+        pushgateway: crate::push_groups::start(&core, bucket, stores, tenant_rules.clone(), cluster.clone())?,
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),

@@ -49,12 +49,12 @@ impl PageReader for PageQueue {
     }
 }
 
-struct Typed<T: DataType> {
+struct TypedColumn<T: DataType> {
     reader: Box<ColumnReaderImpl<T>>,
     values: Vec<T::T>,
 }
 
-impl<T: DataType> Typed<T> {
+impl<T: DataType> TypedColumn<T> {
     fn new(leaf: &Leaf, pages: PageQueue) -> Result<Self> {
         let kind = Type::primitive_type_builder("", T::get_physical_type()).build().map_err(damaged)?;
         let descriptor = ColumnDescriptor::new(
@@ -77,11 +77,11 @@ impl<T: DataType> Typed<T> {
 }
 
 enum Decoder {
-    Bool(Typed<BoolType>),
-    Int32(Typed<Int32Type>),
-    Int64(Typed<Int64Type>),
-    Double(Typed<DoubleType>),
-    Bytes(Typed<ByteArrayType>),
+    Bool(TypedColumn<BoolType>),
+    Int32(TypedColumn<Int32Type>),
+    Int64(TypedColumn<Int64Type>),
+    Double(TypedColumn<DoubleType>),
+    Bytes(TypedColumn<ByteArrayType>),
 }
 
 fn damaged(error: ParquetError) -> Error {
@@ -109,11 +109,11 @@ impl<'a> Column<'a> {
         let (queue, receiver) = mpsc::channel();
         let input = PageQueue(receiver);
         let decoder = match leaf.physical_type {
-            0 => Decoder::Bool(Typed::new(leaf, input)?),
-            1 => Decoder::Int32(Typed::new(leaf, input)?),
-            2 => Decoder::Int64(Typed::new(leaf, input)?),
-            5 => Decoder::Double(Typed::new(leaf, input)?),
-            6 => Decoder::Bytes(Typed::new(leaf, input)?),
+            0 => Decoder::Bool(TypedColumn::new(leaf, input)?),
+            1 => Decoder::Int32(TypedColumn::new(leaf, input)?),
+            2 => Decoder::Int64(TypedColumn::new(leaf, input)?),
+            5 => Decoder::Double(TypedColumn::new(leaf, input)?),
+            6 => Decoder::Bytes(TypedColumn::new(leaf, input)?),
             other => {
                 return Err(Error::corrupt(format!(
                     "the column {} has the unexpected type {other}",

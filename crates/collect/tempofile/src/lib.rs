@@ -97,7 +97,7 @@ impl<'a> Block<'a> {
     /// Reads the footer.
     ///
     /// # Errors
-    /// Those of `source`, [`base::ErrorKind::Corrupt`] and [`base::ErrorKind::Limit`].
+    /// The errors of `source`, [`base::ErrorKind::Corrupt`] and [`base::ErrorKind::Limit`].
     pub fn open(meta: &BlockMeta, source: &'a dyn Source) -> Result<Self> {
         let footer = Footer::read(source)?;
         let layout = Layout::new(meta, &footer.leaves)?;
@@ -112,7 +112,7 @@ impl<'a> Block<'a> {
     /// Converts a row group.
     ///
     /// # Errors
-    /// Those of [`Block::open`] and of `sink`. Spans before the damage may have been delivered.
+    /// The errors of [`Block::open`] and of `sink`. Spans before the damage may have been delivered.
     pub fn read(&self, row_group: usize, options: &ReadOptions, sink: &mut Sink<'_>) -> Result<()> {
         let group = self.footer.row_groups.get(row_group);
         let group = group.ok_or_else(|| Error::bug(format!("the block has no row group {row_group}")))?;

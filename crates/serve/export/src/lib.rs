@@ -12,6 +12,7 @@ mod output;
 mod piece;
 mod reader;
 mod samples;
+mod schema;
 mod spans;
 mod table;
 

@@ -6,15 +6,6 @@ use base::Result;
 use model::Run;
 use query::logql::run::pipeline::{Pipeline, Scratch};
 
-pub const SCHEMA: &str = "message logs {
-    required int64 timestamp (TIMESTAMP(NANOS,true));
-    required binary line (STRING);
-    optional binary line_bytes;
-    required group labels STRING_MAP
-    required group structured_metadata STRING_MAP
-    required group parsed STRING_MAP
-}";
-
 /// Adds the lines of `run` that pass `pipeline`.
 pub fn add(table: &mut Table, run: &Run, pipeline: &Pipeline) -> Result<()> {
     let (pipeline, mut scratch) = (pipeline.for_stream(&run.stream.labels), Scratch::default());

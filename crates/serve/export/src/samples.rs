@@ -9,30 +9,6 @@ use model::{FLOAT_BODY_BYTES, LabelsRef, Run};
 use query::promql::run::sample::Samples;
 use query::promql::run::sample::histogram::Histogram;
 
-pub const SCHEMA: &str = "message metrics {
-    required int64 timestamp (TIMESTAMP(NANOS,true));
-    required binary name (STRING);
-    required group labels STRING_MAP
-    required binary kind (STRING);
-    optional double value;
-    optional group histogram {
-        required double count;
-        required double sum;
-        required int64 schema;
-        required double zero_threshold;
-        required binary reset_hint (STRING);
-        required group buckets (LIST) { repeated group list { required group element {
-            required double lower;
-            required double upper;
-            required double count;
-        } } }
-    }
-    optional group exemplar {
-        required double value;
-        required group labels STRING_MAP
-    }
-}";
-
 const METRIC_NAME: &str = "__name__";
 
 /// The optional columns of a row. A staleness marker has none.

@@ -12,49 +12,6 @@ use query::traceql::run::pipeline::OriginSpan;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 
-pub const SCHEMA: &str = "message traces {
-    required int64 timestamp (TIMESTAMP(NANOS,true));
-    required int64 duration_ns;
-    required binary trace_id (STRING);
-    required binary span_id (STRING);
-    optional binary parent_span_id (STRING);
-    required binary name (STRING);
-    required binary kind (STRING);
-    required binary status (STRING);
-    required binary status_message (STRING);
-    required group attributes STRING_MAP
-    optional binary service_name (STRING);
-    required group resource STRING_MAP
-    required binary resource_schema_url (STRING);
-    required int64 resource_dropped_attributes;
-    required group scope {
-        required binary name (STRING);
-        required binary version (STRING);
-        required group attributes STRING_MAP
-        required binary schema_url (STRING);
-        required int64 dropped_attributes;
-    }
-    required group events (LIST) { repeated group list { required group element {
-        required int64 timestamp (TIMESTAMP(NANOS,true));
-        required binary name (STRING);
-        required group attributes STRING_MAP
-        required int64 dropped_attributes;
-    } } }
-    required group links (LIST) { repeated group list { required group element {
-        required binary trace_id (STRING);
-        required binary span_id (STRING);
-        required binary trace_state (STRING);
-        required int64 flags;
-        required group attributes STRING_MAP
-        required int64 dropped_attributes;
-    } } }
-    required binary trace_state (STRING);
-    required int64 flags;
-    required int64 dropped_attributes;
-    required int64 dropped_events;
-    required int64 dropped_links;
-}";
-
 /// Names of kinds and statuses in TraceQL, in the order of their numbers.
 const KINDS: [&str; 6] = ["unspecified", "internal", "server", "client", "producer", "consumer"];
 const STATUSES: [&str; 3] = ["unset", "ok", "error"];

@@ -41,9 +41,9 @@ pub struct Table {
 impl Table {
     pub fn new(signal: Signal, memory: &ByteBudget) -> Result<Self> {
         let schema = match signal {
-            Signal::Line => crate::lines::SCHEMA,
-            Signal::Sample => crate::samples::SCHEMA,
-            Signal::Span => crate::spans::SCHEMA,
+            Signal::Line => crate::schema::LINES,
+            Signal::Sample => crate::schema::SAMPLES,
+            Signal::Span => crate::schema::SPANS,
         };
         let schema = parquet::schema::parser::parse_message_type(&schema.replace("STRING_MAP", STRING_MAP))
             .map_err(failed)?;

@@ -17,7 +17,7 @@ mod time;
 pub use documents::{Documents, DocumentsBuilder, Line, Stream};
 pub use mapping::FieldMapping;
 pub use rejections::{Rejection, Rejections};
-pub use repeats::{Arrival, RepeatTracker, Unacknowledged};
+pub use repeats::{Arrival, PendingLines, RepeatTracker};
 
 #[cfg(test)]
 mod tests;

@@ -55,19 +55,19 @@ struct State {
 }
 
 /// The lines of a request in progress. Dropped without an acknowledgement, as when the client hangs up, they wait for their retry.
-pub struct Unacknowledged {
+pub struct PendingLines {
     tracker: RepeatTracker,
     lines: Vec<(u64, i64)>,
 }
 
-impl Unacknowledged {
+impl PendingLines {
     /// Notes that the sender will not repeat the lines.
     pub fn acknowledge(mut self) {
         self.lines.clear();
     }
 }
 
-impl Drop for Unacknowledged {
+impl Drop for PendingLines {
     fn drop(&mut self) {
         if !self.lines.is_empty() {
             let mut state = self.tracker.lock();
@@ -94,7 +94,7 @@ impl RepeatTracker {
     }
 
     /// Gives each line the time with which it is stored.
-    pub fn assign_times(&self, documents: &mut Documents, arrival: Arrival<'_>) -> Unacknowledged {
+    pub fn assign_times(&self, documents: &mut Documents, arrival: Arrival<'_>) -> PendingLines {
         let body = self.hasher.hash_one(arrival.repeated_body);
         let arrival_ns = arrival.now_ns - arrival.now_ns.rem_euclid(MS_NS);
         let mut lines = Vec::new();
@@ -125,7 +125,7 @@ impl RepeatTracker {
                 }
             }
         }
-        Unacknowledged { tracker: self.clone(), lines }
+        PendingLines { tracker: self.clone(), lines }
     }
 }
 

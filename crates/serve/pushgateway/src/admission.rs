@@ -2,11 +2,13 @@
 //! replace it whatever the rules have done to its names.
 
 use crate::decode::{PushedFamily, Reserve, decode};
-use crate::group::{Family, TIME_METRICS, series_of};
-use crate::key::digest;
-use crate::service::{Environment, PushRequest};
+use crate::environment::Environment;
+use crate::group::{AdmittedPush, Family, TIME_METRICS, series_of};
+use crate::key::{GroupingKey, digest};
+use base::metrics::Counter;
 use base::unit::MS_NS;
 use base::{Error, ErrorKind, Result};
+use bytes::Bytes;
 use ingest::RateLimit;
 use ingest::samples::{MetadataByMetric, SampleAdmission, SampleRejectReason, count_discarded};
 use ingest_rules::{ActiveRules, RuleEffect};
@@ -20,17 +22,16 @@ const TIME_HELP: [&str; 2] = [
     "Unix time of the last failed push to the group.",
 ];
 
-/// A push after the ingest rules.
-pub struct AdmittedPush {
-    /// Digest of the grouping key.
-    pub key: String,
+/// A PUT or a POST.
+pub struct PushRequest {
+    pub key: GroupingKey,
+    /// Whether it replaces the whole group, and not only the metrics that it names.
     pub replaces_group: bool,
-    /// Ids of the rules that it has passed.
-    pub rules: Vec<u64>,
-    /// The families of [`TIME_METRICS`], without their values.
-    pub time_metrics: Vec<Family>,
-    /// The families, or the reason for which the push fails.
-    pub families: Result<Vec<Arc<Family>>, String>,
+    pub is_protobuf: bool,
+    /// The body after decompression.
+    pub body: Bytes,
+    /// Counts the samples in the body.
+    pub received: Counter,
 }
 
 /// The admission of one push.
@@ -85,7 +86,7 @@ impl Admission {
                 .collect(),
         };
         let families = match families {
-            Err(error) if error.kind() == ErrorKind::Invalid => Err(error.to_string()),
+            Err(error) if error.kind() == ErrorKind::Invalid => Err(error),
             other => Ok(other?),
         };
         self.take_rate(families.iter().flatten().map(|family| family.series.len() as u64).sum())?;

@@ -1,6 +1,5 @@
 //! One group as it is stored (`docs/format/document.md`). It has only what the ingest rules have left.
 
-use crate::admission::AdmittedPush;
 use base::{Error, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -79,6 +78,19 @@ pub struct GroupSummary {
     failure_time_ms: i64,
     metrics: BTreeSet<String>,
     series_count: usize,
+}
+
+/// A push after the ingest rules.
+pub struct AdmittedPush {
+    /// Digest of the grouping key.
+    pub key: String,
+    pub replaces_group: bool,
+    /// Ids of the rules that it has passed.
+    pub rules: Vec<u64>,
+    /// The families of [`TIME_METRICS`], without their values.
+    pub time_metrics: Vec<Family>,
+    /// The families, or the reason for which the push fails.
+    pub families: Result<Vec<Arc<Family>>>,
 }
 
 impl Group {

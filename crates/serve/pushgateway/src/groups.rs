@@ -1,7 +1,6 @@
 //! The groups of one tenant in memory, with their consistency and their quotas. Changes can be undone until they are confirmed.
 
-use crate::admission::AdmittedPush;
-use crate::group::{Family, Group};
+use crate::group::{AdmittedPush, Family, Group};
 use base::{Error, Result};
 use bucket::collection::{Record, UpdateContent};
 use bytes::Bytes;
@@ -47,7 +46,7 @@ impl Entry {
 #[derive(Default)]
 struct Occurrences {
     all: i32,
-    /// Those in families that no rule has relabelled.
+    /// Occurrences in families that no rule has relabelled.
     as_pushed: i32,
 }
 
@@ -116,7 +115,7 @@ impl Groups {
     pub fn apply(&mut self, change: &Change, now_ms: i64) -> Result<()> {
         match change {
             Change::Push(push) => {
-                let families = push.families.as_ref().map_err(|problem| Error::invalid(problem.clone()));
+                let families = push.families.as_ref().map_err(|problem| Error::invalid(problem.to_string()));
                 return families.and_then(|families| self.push(push, Some(families), now_ms)).inspect_err(
                     |_| {
                         // The quotas may have no room for the failure of a new group.

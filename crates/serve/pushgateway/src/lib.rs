@@ -11,6 +11,7 @@
 
 mod admission;
 mod decode;
+mod environment;
 mod group;
 mod groups;
 mod key;
@@ -19,11 +20,13 @@ mod service;
 mod stored;
 mod worker;
 
+pub use admission::PushRequest;
 pub use decode::{PushedFamily, PushedMetrics, Reserve, decode};
+pub use environment::Environment;
 pub use group::{Group, GroupSummary};
 pub use groups::parse_document;
 pub use key::GroupingKey;
-pub use service::{Environment, PushRequest, Pushgateway, work_name};
+pub use service::{Pushgateway, work_name};
 
 /// Part of the bucket with one document for each tenant.
 pub const FOLDER: &str = "pushgateway";

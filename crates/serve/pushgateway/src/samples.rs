@@ -1,7 +1,7 @@
 //! Appends samples and stale markers of one tenant.
 
+use crate::environment::Environment;
 use crate::group::{Family, add_sample};
-use crate::service::Environment;
 use base::Result;
 use base::unit::{MS_NS, SECOND_NS};
 use ingest::samples::{SampleRejectReason, count_discarded};

@@ -1,19 +1,15 @@
 //! Finds the tenants that have groups, and runs a [`Worker`] for each that belongs to this node.
 
-use crate::admission::Admission;
+use crate::admission::{Admission, PushRequest};
+use crate::environment::Environment;
 use crate::group::Group;
 use crate::groups::Change;
 use crate::key::GroupingKey;
 use crate::worker::Worker;
-use base::metrics::{Counter, Registry};
-use base::{Clock, Error, Pool, Result};
-use bucket::{Bucket, ChangeMark, Documents};
-use bytes::Bytes;
-use ingest::AdmissionState;
-use ingest_rules::TenantRules;
-use model::{Append, BoxFuture, Tenant, TenantLimits};
+use base::{Error, Result};
+use bucket::{ChangeMark, Documents};
+use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
-use quota::Quotas;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,35 +31,6 @@ const MARK_AGE: Duration = Duration::from_secs(75);
 /// Shortest and longest time between two listings of the tenants.
 const LISTING_PAUSE: Duration = Duration::from_secs(10);
 const LISTING_AGE: Duration = Duration::from_secs(6 * 3600);
-
-/// The parts of a server that the groups need.
-pub struct Environment {
-    /// The whole bucket.
-    pub bucket: Bucket,
-    /// The store of metrics.
-    pub append: Arc<dyn Append>,
-    pub admission: Arc<AdmissionState>,
-    pub rules: Arc<TenantRules>,
-    pub limits: TenantLimits,
-    pub quotas: Quotas,
-    pub pool: Pool,
-    pub clock: Clock,
-    pub registry: Registry,
-    /// Tells whether this node samples the groups of a tenant now.
-    pub owns: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
-}
-
-/// A PUT or a POST.
-pub struct PushRequest {
-    pub key: GroupingKey,
-    /// Whether it replaces the whole group, and not only the metrics that it names.
-    pub replaces_group: bool,
-    pub is_protobuf: bool,
-    /// The body after decompression.
-    pub body: Bytes,
-    /// Counts the samples in the body.
-    pub received: Counter,
-}
 
 /// Takes further bytes from a memory budget, and holds them until it is dropped.
 type Memory = Box<dyn FnMut(u64) -> Result<()> + Send>;

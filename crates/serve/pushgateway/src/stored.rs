@@ -1,8 +1,8 @@
 //! The groups of one tenant together with their document.
 
+use crate::environment::Environment;
 use crate::group::Family;
 use crate::groups::{Change, Groups};
-use crate::service::Environment;
 use base::unit::MS_NS;
 use base::{Error, Result};
 use bucket::collection::{Frame, Record};

@@ -1,9 +1,9 @@
 //! All work on the groups of one tenant. It happens in sequence, so that no sample of an old value follows a newer one or a stale marker.
 
+use crate::environment::Environment;
 use crate::group::{Family, Group};
 use crate::groups::Change;
 use crate::samples::{RejectedSeries, SampleWriter};
-use crate::service::Environment;
 use crate::stored::{Commit, StoredGroups};
 use base::metrics::Metric;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};

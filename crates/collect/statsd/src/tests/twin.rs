@@ -4,14 +4,14 @@ use super::*;
 
 const MAPPINGS: &str = "{defaults: {summary_options: {max_age: 50s}}, mappings: [{match: h, name: h, observer_type: histogram, buckets: [0, 50]}]}";
 
-struct Sent {
+struct Observation {
     second: i64,
     value: i32,
     weight: usize,
 }
 
 /// The series of a metric that is named after its type.
-fn expected(kind: &str, tag: u8, sent: &[Sent], flushed: i64, now: i64) -> Vec<(String, f64)> {
+fn expected(kind: &str, tag: u8, sent: &[Observation], flushed: i64, now: i64) -> Vec<(String, f64)> {
     let since = |second: i64| -> Vec<i32> {
         sent.iter()
             .filter(|sent| sent.second >= second)
@@ -48,7 +48,7 @@ proptest! {
         (1..50_i64, prop::collection::vec((0..5_usize, 0..2_u8, -40..200_i32, 0..3_u32), 0..30)), 1..8,
     )) {
         let (mut aggregator, mut now) = (Aggregator::new(settings(MAPPINGS)), 0);
-        let mut twin = BTreeMap::<_, Vec<Sent>>::new();
+        let mut twin = BTreeMap::<_, Vec<Observation>>::new();
         for (pause, lines) in rounds {
             let flushed = now;
             for (kind, tag, value, halvings) in lines {
@@ -57,7 +57,7 @@ proptest! {
                 let line = format!("{kind}:{value}|{kind}|@{}|#k:{tag}", 1.0 / weight as f64);
                 aggregator.add(line.as_bytes(), now * SECOND_NS);
                 if kind != "c" || value >= 0 {
-                    twin.entry((kind, tag)).or_default().push(Sent { second: now, value, weight });
+                    twin.entry((kind, tag)).or_default().push(Observation { second: now, value, weight });
                 }
             }
             now += pause;

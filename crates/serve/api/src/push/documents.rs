@@ -10,7 +10,7 @@ use axum::response::{IntoResponse as _, Response};
 use config::Role;
 use http::{StatusCode, header};
 use ingest::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
-use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, Rejections, Unacknowledged};
+use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, PendingLines, Rejections};
 use model::{Limits, Signal};
 use std::sync::Arc;
 use wire::WireError;
@@ -20,7 +20,7 @@ pub struct DocumentPush {
     pub upload: Upload,
     pub documents: Arc<Documents>,
     /// The handler acknowledges the lines unless the sender will repeat them.
-    pub lines: Unacknowledged,
+    pub lines: PendingLines,
 }
 
 impl DocumentPush {
@@ -41,7 +41,7 @@ impl DocumentPush {
         let mapping = FieldMapping::new(&upload.limits, &|name| params.get(name))?;
         let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
         let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
-        let work = move |message: &[u8]| -> Result<(Documents, Unacknowledged, T), WireError> {
+        let work = move |message: &[u8]| -> Result<(Documents, PendingLines, T), WireError> {
             let mut builder = DocumentsBuilder::new(&mapping, bytes_max);
             let decoded = decode(message, &params, &mut builder)?;
             let mut documents = builder.build();

@@ -12,7 +12,7 @@ fn assign(
     body: &str,
     after_s: i64,
     node: (usize, usize),
-) -> (Vec<i64>, Unacknowledged) {
+) -> (Vec<i64>, PendingLines) {
     let (mut documents, ()) = decoded(&Limits::default(), &[], |documents| match body.contains("create") {
         true => elasticsearch::decode_bulk(body.as_bytes(), "", documents).map(drop),
         false => json_lines::decode(body.as_bytes(), documents),

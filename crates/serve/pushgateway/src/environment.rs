@@ -1,0 +1,27 @@
+//! The connection between the groups and the rest of a server.
+
+use base::metrics::Registry;
+use base::{Clock, Pool};
+use bucket::Bucket;
+use ingest::AdmissionState;
+use ingest_rules::TenantRules;
+use model::{Append, Tenant, TenantLimits};
+use quota::Quotas;
+use std::sync::Arc;
+
+/// The parts of a server that the groups need.
+pub struct Environment {
+    /// The whole bucket.
+    pub bucket: Bucket,
+    /// The store of metrics.
+    pub append: Arc<dyn Append>,
+    pub admission: Arc<AdmissionState>,
+    pub rules: Arc<TenantRules>,
+    pub limits: TenantLimits,
+    pub quotas: Quotas,
+    pub pool: Pool,
+    pub clock: Clock,
+    pub registry: Registry,
+    /// Tells whether this node samples the groups of a tenant now.
+    pub owns: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
+}
