@@ -35,7 +35,8 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
     }
     let is_options = request.method() == Method::OPTIONS;
     let is_public = |endpoint: &str| {
-        PROBES.iter().any(|probe| endpoint.ends_with(probe))
+        // The probes of InfluxDB are for senders, which check their token with them.
+        (PROBES.iter().any(|probe| endpoint.ends_with(probe)) && !endpoint.ends_with("/influx/ready"))
             || router::is_public(config, endpoint)
             || (is_options && endpoint.contains("/services/collector"))
     };
