@@ -59,6 +59,7 @@ async fn ask(router: &Router, row: &Row, tenant: &Tenant, body: Body) -> (u16, S
 fn paths() -> Vec<&'static str> {
     let table = concat!(
         include_str!("../router.rs"),
+        include_str!("imports.rs"),
         include_str!("influx.rs"),
         include_str!("log_pushes.rs"),
         include_str!("sign_in.rs")
