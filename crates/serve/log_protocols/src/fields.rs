@@ -41,7 +41,7 @@ impl<'a> Fields<'a> {
     pub fn add(&mut self, name: Cow<'a, [u8]>, value: Cow<'a, [u8]>) {
         let mut is_chosen = false;
         for &(slot, rank) in self.mapping.slots.get(&*name).into_iter().flatten() {
-            // Of all slots only the message may be empty, and only if no other field has one.
+            // An empty value can fill only the slot of the message, and only if no other field has a message.
             let rank = if value.is_empty() { usize::MAX } else { rank };
             let is_better = self.chosen[slot].is_none_or(|(best, _)| rank < best)
                 && match slot {

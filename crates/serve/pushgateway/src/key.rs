@@ -36,7 +36,7 @@ impl GroupingKey {
                 ))
             })?;
             let (name, value) = label(&unescape(name)?, unescape(value)?)?;
-            // As in the Pushgateway, the first job counts, and the last value of any other label.
+            // A repeated label keeps its last value, but `job` keeps its first, as in the Pushgateway.
             if name != "job" || labels.is_empty() {
                 labels.insert(name, value);
             }

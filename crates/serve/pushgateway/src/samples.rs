@@ -41,7 +41,8 @@ impl SampleWriter {
         if families.is_empty() && ended.is_empty() {
             return Ok(rejected);
         }
-        // Of two samples with the same time, queries return the greater and not the later. A clock that was set back is followed.
+        // Timestamps must increase, because queries return the greater of two samples with the same time.
+        // They go back only if the clock was set back by a second or more.
         let now_ns = self.environment.clock.now_ns() / MS_NS * MS_NS;
         self.last_ns =
             if (0..SECOND_NS).contains(&(self.last_ns - now_ns)) { self.last_ns + MS_NS } else { now_ns };
