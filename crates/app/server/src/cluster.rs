@@ -45,7 +45,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use store::{Maintains, Phase, disk_id};
+use store::{AllReadNewestFormats, Maintains, Phase, disk_id};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use volume::WalVolume;
@@ -291,6 +291,12 @@ impl ClusterNode {
             Some(_) => Arc::new(move |signal| members.owns(Role::Compactor, signal.name())),
             None => Arc::new(|_| true),
         }
+    }
+
+    /// Tells whether the stores may write their newest formats.
+    pub fn format_readers(&self) -> AllReadNewestFormats {
+        let members = self.members.clone();
+        Arc::new(move || members.view().all_read_newest_formats())
     }
 
     /// Tells which groups of rules this process evaluates: each group has one ruler.

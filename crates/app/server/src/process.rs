@@ -78,6 +78,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     .with_selector_parser(query::parse_row_selector)
     .with_pins(pins.clone())
     .with_maintenance(node.maintenance())
+    .with_readers(node.format_readers())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
     node.check_disk(&stores).await;

@@ -30,6 +30,8 @@ pub struct SpanFields {
     /// Only the distinct values of each column matter, not which spans have them. The store may return one row for many spans,
     /// whose fields come from different spans.
     pub distinct_values: bool,
+    /// Span ids may be left out, unless parents are needed. They are the largest column.
+    pub ignores_span_ids: bool,
 }
 
 /// Fields that spans of the same operation mostly have in common.

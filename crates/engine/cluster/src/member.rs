@@ -11,8 +11,10 @@ use std::sync::Arc;
 /// Version of the protocol between nodes that this program speaks. Version 2 has [`crate::distribute::APPEND_PART`], version 3
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
 /// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
-/// Nodes of version 7 apply access policies.
-pub const PROTOCOL: u32 = 7;
+/// Nodes of version 7 apply access policies. Those of version 8 read blocks of version 2.
+pub const PROTOCOL: u32 = 8;
+/// First version of the protocol in which nodes read the newest formats of the stores.
+const STORE_FORMATS_PROTOCOL: u32 = 8;
 /// First version of the protocol in which nodes read objects that have an access policy.
 const POLICY_PROTOCOL: u32 = 7;
 /// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
@@ -179,6 +181,11 @@ impl Member {
     /// Whether it reads documents that are journals.
     pub fn reads_journals(&self) -> bool {
         self.protocol >= JOURNAL_PROTOCOL
+    }
+
+    /// Whether it reads the newest formats of the stores.
+    pub fn reads_newest_formats(&self) -> bool {
+        self.protocol >= STORE_FORMATS_PROTOCOL
     }
 
     /// Whether it reads objects that have an access policy.

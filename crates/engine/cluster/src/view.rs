@@ -99,6 +99,11 @@ impl View {
         self.all_servers(Member::reads_journals)
     }
 
+    /// The same for reading the newest formats of the stores.
+    pub fn all_read_newest_formats(&self) -> bool {
+        self.all_servers(Member::reads_newest_formats)
+    }
+
     /// Whether every member reads objects that have an access policy. A missing disk does not count, because teams need silences
     /// most while a node is down, and an older release never reads such an object without its policy.
     pub fn all_apply_policies(&self) -> bool {

@@ -69,6 +69,7 @@ fn keep_to_own_rows(selection: &mut Selection) {
     let SpanFields {
         attribute_names,
         distinct_values: _,
+        ignores_span_ids: _,
         durations: _,
         parents: _,
         details: _,
