@@ -8,6 +8,7 @@ use model::{Labels, varint};
 #[derive(Arbitrary, Debug)]
 struct Input<'a> {
     stream_count: u8,
+    has_time_slices: bool,
     runs: &'a [u8],
     directory: &'a [u8],
     /// Valid ones if it is `None`.
@@ -32,7 +33,7 @@ fn tail(input: &Input<'_>) -> Vec<u8> {
         out.extend([part.len() as u64, 0].map(u64::to_le_bytes).concat());
     }
     // Version, a checksum that is not compared, magic.
-    out.extend([1, 0, 0, 0, 0, 0, 0, 0]);
+    out.extend([1 + u8::from(input.has_time_slices), 0, 0, 0, 0, 0, 0, 0]);
     out.extend([0; 8]);
     out.extend(b"TRFBLOCK");
     out

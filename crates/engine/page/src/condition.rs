@@ -73,6 +73,8 @@ impl PreparedRegex {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilterProbe {
     alternatives: Vec<FilterKeys>,
+    /// Whether the keys are those of bodies, which not all filters have.
+    pub has_body_keys: bool,
 }
 
 /// Keys for the filters of a page.
@@ -109,6 +111,8 @@ pub struct Filters<'a> {
     /// Filter of ids, metadata values and body keys.
     pub ids: Option<Filter<'a>>,
     pub words: Option<Filter<'a>>,
+    /// Whether the body keys are in the summary of the page instead of `ids`.
+    pub lacks_body_keys: bool,
 }
 
 impl Filters<'_> {
@@ -161,14 +165,16 @@ impl Condition {
             Self::Key(key) => vec![FilterKeys::from_id_key(filter::row_key(key))],
         };
         let is_useful = !alternatives.is_empty() && alternatives.iter().all(|keys| !keys.is_empty());
-        is_useful.then_some(FilterProbe { alternatives })
+        let has_body_keys = matches!(self, Self::Key(_) | Self::Keys(_));
+        is_useful.then_some(FilterProbe { alternatives, has_body_keys })
     }
 }
 
 impl FilterProbe {
     /// Whether a page with these filters may have a matching row.
     pub fn may_match(&self, filters: &Filters<'_>) -> bool {
-        self.alternatives.iter().any(|keys| filters.may_contain(keys))
+        self.has_body_keys && filters.lacks_body_keys
+            || self.alternatives.iter().any(|keys| filters.may_contain(keys))
     }
 
     /// Whether there are keys for the filter of ids, metadata values and body keys.

@@ -50,7 +50,7 @@ const SECTIONS: [(u16, &str, SectionKind); 25] = [
 ];
 
 /// Names of page kinds, by their stored bytes.
-const KIND_NAMES: [&str; 4] = ["text", "columns", "samples", "spans"];
+const KIND_NAMES: [&str; 5] = ["text", "columns", "samples", "spans", "summarized spans"];
 /// Names of codecs, by their stored bytes.
 const CODEC_NAMES: [&str; 7] = ["as it is", "zstd", "pco", "columns", "samples", "spans", "rises"];
 

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `rows` | times, lengths and metadata of rows of any signal; scanning |
 //! | `line`, `sample`, `span` | bodies of the signals |
-//! | `filter`, `counts` | filters and row counts, which avoid reading pages |
+//! | `summary`, `filter`, `counts` | hashes, filters and row counts, which avoid reading pages |
 //! | `index_keys` | keys of rows and requests, which avoid opening blocks |
 //! | `section`, `codec`, `planes`, `tag` | stored form of columns |
 
@@ -30,6 +30,7 @@ mod scan_request;
 mod sealed;
 mod section;
 mod span;
+mod summary;
 mod tag;
 mod untrusted;
 mod value_ids;
@@ -47,6 +48,7 @@ pub use rows::{
 };
 pub use sample::downsample;
 pub use scan_request::ScanRequest;
-pub use sealed::{SealedPage, seal, seal_as};
+pub use sealed::{SealOptions, SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};
+pub use summary::is_read_by_key;
 pub use untrusted::decode_untrusted;

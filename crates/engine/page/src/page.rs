@@ -8,6 +8,7 @@ use crate::filter::Filter;
 use crate::rows::{self, PAGE_ROWS_MAX, RunSelection, RunSummary};
 use crate::scan_request::ScanRequest;
 use crate::section::{self, PageBody, Section, Tag};
+use crate::summary::PageSummary;
 use base::{Error, Result};
 use bytes::Bytes;
 use model::{RunRows, ScanStats, Signal, varint};
@@ -25,6 +26,8 @@ pub enum PageKind {
     Samples = 2,
     /// Spans as columns of ids, durations and common parts.
     Spans = 3,
+    /// Like [`PageKind::Spans`], with a summary in the directory entry and dictionaries for metadata.
+    SummarizedSpans = 4,
 }
 
 impl PageKind {
@@ -39,7 +42,7 @@ impl PageKind {
     }
 
     fn from_byte(byte: u8) -> Option<Self> {
-        let all = [Self::Text, Self::LineColumns, Self::Samples, Self::Spans];
+        let all = [Self::Text, Self::LineColumns, Self::Samples, Self::Spans, Self::SummarizedSpans];
         all.into_iter().find(|kind| *kind as u8 == byte)
     }
 }
@@ -51,6 +54,8 @@ pub struct Page {
     /// Number of rows of each run.
     pub(crate) run_rows: Vec<u32>,
     pub(crate) sections: Vec<Section>,
+    /// Present in pages of the kind [`PageKind::SummarizedSpans`], whose filter has no trace ids.
+    pub(crate) summary: Option<Box<PageSummary>>,
 }
 
 impl Page {
@@ -75,13 +80,19 @@ impl Page {
         match self.kind {
             // The TIMES section stores times once that many rows share.
             PageKind::Samples => sections + size_of::<i64>() as u64 * self.rows(),
+            // A dictionary decodes to a start and an end for each set.
+            PageKind::SummarizedSpans => {
+                let columns = self.sections.iter().filter_map(|section| rows::metadata_column(section.tag));
+                sections + 2 * size_of::<u32>() as u64 * columns.count() as u64 * self.rows()
+            }
             PageKind::Text | PageKind::LineColumns | PageKind::Spans => sections,
         }
     }
 
     /// Bytes on the heap that the entry holds, for caches.
     pub fn held_bytes(&self) -> usize {
-        size_of_val(self.run_rows.as_slice()) + size_of_val(self.sections.as_slice())
+        let summary = self.summary.as_deref().map_or(0, PageSummary::held_bytes);
+        size_of_val(self.run_rows.as_slice()) + size_of_val(self.sections.as_slice()) + summary
     }
 
     /// Stored length of the body in bytes.
@@ -103,13 +114,33 @@ impl Page {
 
     /// Byte ranges of the body that `request` needs.
     pub fn needed_ranges(&self, request: &ScanRequest) -> Vec<Range<u64>> {
-        section::ranges(&self.sections, |tag| rows::is_needed(tag, request).unwrap_or(false))
+        section::ranges(&self.sections, self.needs(request))
     }
 
     /// Sections of the body that `request` needs.
     pub fn needed_sections(&self, request: &ScanRequest) -> impl Iterator<Item = &Section> {
-        let body = self.sections.iter().filter(|section| !section.tag.in_search());
-        body.filter(|section| rows::is_needed(section.tag, request).unwrap_or(false))
+        let (body, needs) =
+            (self.sections.iter().filter(|section| !section.tag.in_search()), self.needs(request));
+        body.filter(move |section| needs(section.tag))
+    }
+
+    /// Tells whether `request` needs a section. Without a summary, the names of the metadata columns are unknown.
+    fn needs(&self, request: &ScanRequest) -> impl Fn(Tag) -> bool {
+        let columns = self.summary.as_ref().map_or(u64::MAX, |summary| summary.needed_columns(request));
+        move |tag| {
+            rows::metadata_column(tag).is_none_or(|at| columns >> at & 1 == 1)
+                && rows::is_needed(tag, request).unwrap_or(false)
+        }
+    }
+
+    /// Whether the directory entry permits that a row matches `request`.
+    pub fn entry_may_match(&self, request: &ScanRequest) -> bool {
+        self.summary.as_ref().is_none_or(|summary| summary.may_match(request))
+    }
+
+    /// Whether [`Page::may_match`] can tell more about `request` than the directory entry.
+    pub fn has_filters_for(&self, request: &ScanRequest) -> bool {
+        request.can_use_filters_of(self.summary.is_none()) && self.search_len() > 0
     }
 
     /// Whether the filters of the page permit that a row matches `request`. `search` is the page's part of the search region.
@@ -117,7 +148,7 @@ impl Page {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] if a filter has a wrong layout.
     pub fn may_match(&self, search: &[u8], request: &ScanRequest) -> Result<bool> {
-        let mut filters = Filters::default();
+        let mut filters = Filters { lacks_body_keys: self.summary.is_some(), ..Filters::default() };
         for section in self.search_sections(search) {
             let (section, bytes) = section?;
             if !request.can_use_filter(section.tag) {
@@ -294,6 +325,9 @@ impl Page {
             varint::put(out, u64::from(*rows));
         }
         section::put_sections(&self.sections, out);
+        if let Some(summary) = &self.summary {
+            summary.put(out);
+        }
     }
 
     /// Reads an entry from the front of `input`.
@@ -314,7 +348,8 @@ impl Page {
             run_rows.push(rows.ok_or_else(|| corrupt("wrong number of rows"))? as u32);
         }
         let sections = section::take_sections(input)?;
-        let page = Self { kind, run_rows, sections };
+        let summary = (kind == PageKind::SummarizedSpans).then(|| PageSummary::take(input).map(Box::new));
+        let page = Self { kind, run_rows, sections, summary: summary.transpose()? };
         page.check()?;
         Ok(page)
     }

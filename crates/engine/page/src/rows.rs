@@ -9,13 +9,14 @@
 //! | `scan`, `page_scan`, `column_filter` | returning the rows that match a request |
 //! | `float_scan` | returning samples as floats |
 //! | `contents` | rows that share bodies and metadata |
-//! | `times`, `body_ends`, `metadata_encoder`, `metadata_reader`, `bodies` | the columns |
+//! | `times`, `body_ends`, `metadata_encoder`, `metadata_reader`, `dictionary_column`, `bodies` | the columns |
 //! | `merge`, `row_filter`, `span_rows`, `metadata_sets` | rows that are not in a page |
 
 mod bodies;
 mod body_ends;
 mod column_filter;
 mod contents;
+mod dictionary_column;
 mod encode;
 mod float_scan;
 mod merge;
@@ -120,6 +121,8 @@ const REST_TAG: Tag = Tag::body(5);
 pub(crate) const BODIES_TAG: Tag = Tag::body(6);
 /// Section number of the first metadata column. The others follow.
 const COLUMN_NUMBER: u16 = 32;
+/// Section number of the first metadata column if it is a dictionary.
+const DICTIONARY_NUMBER: u16 = 1024;
 /// Most metadata columns. Less frequent names go to REST.
 const COLUMNS_MAX: usize = 64;
 
@@ -128,9 +131,13 @@ fn column_tag(column: usize) -> Tag {
     Tag::body(COLUMN_NUMBER + column as u16)
 }
 
+/// Tag of metadata column `column` if it is a dictionary.
+fn dictionary_tag(column: usize) -> Tag {
+    Tag::body(DICTIONARY_NUMBER + column as u16)
+}
+
 /// Whether `request` needs section `tag`; `None` if this version does not know the section.
 pub(crate) fn is_needed(tag: Tag, request: &ScanRequest) -> Option<bool> {
-    const COLUMNS: Range<u16> = COLUMN_NUMBER..COLUMN_NUMBER + COLUMNS_MAX as u16;
     match tag {
         TIMES_TAG => Some(true),
         LENGTHS_TAG => Some(request.reads_bodies() || !request.ignores_lengths()),
@@ -138,9 +145,7 @@ pub(crate) fn is_needed(tag: Tag, request: &ScanRequest) -> Option<bool> {
         SETS_TAG | NAMES_TAG | REST_TAG => Some(
             request.reads_metadata() || request.span_fields().is_some_and(|fields| fields.attribute_names),
         ),
-        tag if tag == Tag::body(tag.number()) && COLUMNS.contains(&tag.number()) => {
-            Some(request.reads_metadata())
-        }
+        tag if metadata_column(tag).is_some() => Some(request.reads_metadata()),
         line::ALPHABETS_TAG => Some(request.fields().is_some()),
         tag if line::is_section(tag) => Some(request.reads_bodies()),
         tag => {
@@ -157,8 +162,9 @@ pub(crate) fn is_needed(tag: Tag, request: &ScanRequest) -> Option<bool> {
 
 /// Position of the metadata column that section `tag` has; `None` if it is another section.
 pub(crate) fn metadata_column(tag: Tag) -> Option<usize> {
-    let at = usize::from(tag.number().checked_sub(COLUMN_NUMBER)?);
-    (at < COLUMNS_MAX && tag == column_tag(at)).then_some(at)
+    let first = if tag.number() < DICTIONARY_NUMBER { COLUMN_NUMBER } else { DICTIONARY_NUMBER };
+    let at = usize::from(tag.number().checked_sub(first)?);
+    (at < COLUMNS_MAX && tag == Tag::body(tag.number())).then_some(at)
 }
 
 /// Whether the columns have consistent lengths and the rows are sorted by time.

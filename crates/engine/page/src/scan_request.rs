@@ -3,9 +3,10 @@
 use crate::condition::{Condition, FilterProbe, Filters};
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
+use crate::summary::WantedKeys;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// Request for rows of pages. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -25,6 +26,14 @@ pub struct ScanRequest {
 struct PreparedPredicates {
     conditions: Vec<Condition>,
     filter_probes: Vec<FilterProbe>,
+    /// Computed for the first page with a summary, because a request may have a million keys.
+    wanted_keys: OnceLock<Vec<WantedKeys>>,
+}
+
+impl PreparedPredicates {
+    fn new(conditions: Vec<Condition>, filter_probes: Vec<FilterProbe>) -> Self {
+        Self { conditions, filter_probes, wanted_keys: OnceLock::new() }
+    }
 }
 
 impl ScanRequest {
@@ -37,7 +46,7 @@ impl ScanRequest {
             projection,
             reduction: None,
             row_limit: None,
-            prepared: Arc::new(PreparedPredicates { conditions, filter_probes }),
+            prepared: Arc::new(PreparedPredicates::new(conditions, filter_probes)),
         }
     }
 
@@ -73,7 +82,7 @@ impl ScanRequest {
             condition => matches!(condition, Condition::Keys(_)),
         };
         let conditions = self.conditions().iter().filter(is_open).cloned().collect();
-        let prepared = PreparedPredicates { conditions, filter_probes: Vec::new() };
+        let prepared = PreparedPredicates::new(conditions, Vec::new());
         Self { prepared: Arc::new(prepared), ..self.clone() }
     }
 
@@ -148,6 +157,18 @@ impl ScanRequest {
     /// Whether filters can rule out pages.
     pub fn can_use_filters(&self) -> bool {
         !self.prepared.filter_probes.is_empty()
+    }
+
+    /// The same for filters that have the keys of bodies, or lack them.
+    pub(crate) fn can_use_filters_of(&self, has_body_keys: bool) -> bool {
+        self.prepared.filter_probes.iter().any(|probe| has_body_keys || !probe.has_body_keys)
+    }
+
+    /// Keys of each condition on the keys of bodies.
+    pub(crate) fn wanted_keys(&self) -> &[WantedKeys] {
+        self.prepared
+            .wanted_keys
+            .get_or_init(|| self.conditions().iter().filter_map(WantedKeys::of).collect())
     }
 
     /// Whether the filter in section `tag` can rule out pages.

@@ -26,34 +26,55 @@ pub struct SealedPage {
     pub run_stats: Vec<RunStats>,
 }
 
+/// Choices for the encoding of a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SealOptions {
+    /// Encoding of the bodies.
+    pub encoding: BodyEncoding,
+    /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
+    pub has_summary: bool,
+}
+
 /// Seals rows of `signal` into a page. There must be 1 to [`PAGE_ROWS_MAX`] rows, no empty slice, and each run must be sorted
 /// by time.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] if the slices violate these conditions, or if the page was read back and differs from the rows.
 pub fn seal(signal: Signal, slices: &[RunSlice<'_>]) -> Result<SealedPage> {
-    seal_as(signal, slices, BodyEncoding::Smallest)
+    seal_with(signal, slices, SealOptions::default())
 }
 
-/// Like [`seal`], with a choice of encoding. If a page with columns differs from its rows, it is sealed again as text.
+/// Like [`seal`], with a choice of encoding.
 ///
 /// # Errors
 /// See [`seal`].
 pub fn seal_as(signal: Signal, slices: &[RunSlice<'_>], encoding: BodyEncoding) -> Result<SealedPage> {
+    seal_with(signal, slices, SealOptions { encoding, ..SealOptions::default() })
+}
+
+/// Like [`seal`], with `options`. If a page with columns differs from its rows, it is sealed again as text.
+///
+/// # Errors
+/// See [`seal`].
+pub fn seal_with(signal: Signal, slices: &[RunSlice<'_>], options: SealOptions) -> Result<SealedPage> {
     let rows: usize = slices.iter().map(|slice| slice.range.len()).sum();
     if rows == 0 || rows > PAGE_ROWS_MAX {
         return Err(Error::bug(format!("page of {rows} rows, limit {PAGE_ROWS_MAX}")));
     }
     let rows = RowBuffer::new(slices)?;
-    let sealed = seal_rows(signal, &rows, encoding);
+    let sealed = seal_rows(signal, &rows, options);
     rows.recycle();
     sealed
 }
 
-fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> Result<SealedPage> {
-    let encoded = rows::encode(signal, rows, encoding)?;
+fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<SealedPage> {
+    let encoded = rows::encode(signal, rows, options)?;
     let page = Page {
-        kind: PageKind::new(signal, encoded.has_columns),
+        kind: match encoded.summary {
+            Some(_) => PageKind::SummarizedSpans,
+            None => PageKind::new(signal, encoded.has_columns),
+        },
+        summary: encoded.summary.map(Box::new),
         run_rows: rows.run_rows.clone(),
         sections: encoded.writer.sections,
     };
@@ -65,7 +86,8 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> Re
         Err(e) => {
             VERIFICATION.record_failure();
             debug_assert!(!encoded.has_columns, "{e}");
-            if encoded.has_columns { seal_rows(signal, rows, BodyEncoding::Text) } else { Err(e) }
+            let as_text = SealOptions { encoding: BodyEncoding::Text, ..options };
+            if encoded.has_columns { seal_rows(signal, rows, as_text) } else { Err(e) }
         }
     }
 }

@@ -55,12 +55,18 @@ pub fn is_needed_for_lookup(tag: Tag) -> Option<bool> {
 /// Whether section `tag` is needed for columns with `fields`; `None` if it is not a section of spans.
 pub fn is_needed_for_fields(tag: Tag, fields: SpanFields) -> Option<bool> {
     match tag {
-        TRACES_TAG | TRACE_NUMBERS_TAG | SPAN_IDS_TAG | FORMS_TAG | FORM_NUMBERS_TAG => Some(true),
+        TRACES_TAG | TRACE_NUMBERS_TAG | FORMS_TAG | FORM_NUMBERS_TAG => Some(true),
+        SPAN_IDS_TAG => Some(needs_span_ids(fields)),
         PARENTS_TAG | PARENT_IDS_TAG => Some(fields.parents),
         DURATIONS_TAG => Some(fields.durations),
         EXTRAS_TAG | EXTRA_NUMBERS_TAG => Some(fields.details || fields.trace_states),
         _ => None,
     }
+}
+
+/// Parents refer to the ids of other spans.
+fn needs_span_ids(fields: SpanFields) -> bool {
+    !fields.ignores_span_ids || fields.parents
 }
 
 /// Whether the page stores spans in columns.

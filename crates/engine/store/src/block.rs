@@ -16,18 +16,21 @@ mod count;
 mod meta;
 mod open;
 mod order;
+mod run_table;
 mod scan;
+mod slices;
 mod tail;
 
 pub(crate) use build::object_name;
-pub use build::{BlockBuilder, SortedRows, build};
+pub use build::{BlockBuilder, BlockOptions, SortedRows, build};
 pub use count::{CountedRows, UnreadCounts};
 pub use meta::{BlockMeta, Downsampling};
 pub use open::{Block, decode_untrusted, read_meta};
 pub use order::compare_streams;
 pub(crate) use order::sort_key;
 pub use scan::{PagePlan, PlannedRun, ScanPlan, SearchRegions};
-pub use tail::{FOOTER_BYTES, tail_len, tail_parts};
+pub(crate) use slices::SlicePlanner;
+pub use tail::{FOOTER_BYTES, Layout, tail_len, tail_parts};
 
 /// Maximum bytes of labels in a block, far below the limit of its index.
 pub(crate) const LABEL_BYTES_MAX: usize = 32 << 20;

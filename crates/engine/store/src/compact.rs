@@ -12,7 +12,7 @@ mod orphan;
 mod plan;
 mod stream_merge;
 
-use crate::block::BlockMeta;
+use crate::block::{BlockMeta, BlockOptions, Layout};
 use crate::block_cache::RoundTrips;
 use crate::catalogue::{Change, Tombstone};
 use crate::engine::Engine;
@@ -283,6 +283,11 @@ impl Engine {
         Ok(opened)
     }
 
+    /// Encoding of new blocks.
+    pub(crate) fn block_options(&self) -> BlockOptions {
+        BlockOptions { layout: Layout::of(self.signal, self.may_write_newest_formats()) }
+    }
+
     fn merge_target(&self, inputs: &[BlockCursor]) -> Result<MergeTarget> {
         let metas = || inputs.iter().map(|input| input.block.meta());
         let first = metas().next().ok_or_else(|| Error::bug("a compaction has no inputs"))?;
@@ -293,6 +298,7 @@ impl Engine {
             signal: self.signal,
             received_ns: received_min_ns.unwrap_or_default()..=received_max_ns.unwrap_or_default(),
             limit_bytes: self.config.tuning.block_bytes.0,
+            options: self.block_options(),
             deletion: None,
         })
     }

@@ -236,7 +236,9 @@ impl Engine {
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;
             let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
-            let new = move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes);
+            let options = self.block_options();
+            let new =
+                move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
             let mut metas = Vec::new();
             loop {

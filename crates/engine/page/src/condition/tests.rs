@@ -83,7 +83,7 @@ fn word_filters_rule_out_pages() {
     let mut grams = word::WordGrams::default();
     grams.add(b"Connection refused by peer");
     let bytes = filter::build(grams.keys().unwrap()).unwrap();
-    let words = Filters { ids: None, words: Some(Filter::read(&bytes).unwrap()) };
+    let words = Filters { words: Some(Filter::read(&bytes).unwrap()), ..Filters::default() };
     let may_match = |needle: Needle| line(vec![needle], false).filter_probe().unwrap().may_match(&words);
     let text = |text: &str| Needle::text(text.as_bytes());
     for present in ["onnec", "tion refused", "REFU", "refuse to", "4bf92f3577b34da6a3ce refused"] {
@@ -113,7 +113,7 @@ fn id_filters_rule_out_pages() {
     let mut set = gram::KeySet::default();
     set.add_ids(b"trace 4bf92f3577b34da6a3ce929d0e0e4736 done");
     let bytes = filter::build(set.keys()).unwrap();
-    let filters = Filters { ids: Some(Filter::read(&bytes).unwrap()), words: None };
+    let filters = Filters { ids: Some(Filter::read(&bytes).unwrap()), ..Filters::default() };
     let may_match = |needle: &str| {
         line(vec![Needle::text(needle.as_bytes())], false).filter_probe().unwrap().may_match(&filters)
     };

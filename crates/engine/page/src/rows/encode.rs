@@ -1,5 +1,6 @@
 //! Encodes the rows of a page into sections.
 
+use super::dictionary_column::ValueColumn;
 use super::metadata_encoder::MetadataEncoder;
 use super::row_buffer::RowBuffer;
 use super::{BODIES_TAG, LENGTHS_TAG, TIMES_TAG, times};
@@ -8,19 +9,22 @@ use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
 use crate::line::{self, EncodedLines};
 use crate::sample;
+use crate::sealed::SealOptions;
 use crate::section::{Section, SectionWriter, Tag, checksum};
 use crate::span;
+use crate::summary::PageSummary;
 use base::Result;
 use model::Signal;
 
 /// Choice of how to store the bodies of a page.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum BodyEncoding {
     /// One zstd frame of text.
     Text,
     /// Columns, if that is possible at all, regardless of their size.
     Columns,
     /// Columns if they are clearly smaller than text.
+    #[default]
     Smallest,
 }
 
@@ -56,13 +60,19 @@ pub struct EncodedRows {
     pub writer: SectionWriter,
     /// Stored bytes for the search region.
     pub search: Vec<u8>,
+    /// Summary for the directory entry.
+    pub summary: Option<PageSummary>,
 }
 
 /// Encodes `rows`, of which each run must be sorted by time.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] if a codec fails or a section is longer than readers accept.
-pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> Result<EncodedRows> {
+pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<EncodedRows> {
+    let encoding = options.encoding;
+    if signal == Signal::Span && options.has_summary && encoding != BodyEncoding::Text {
+        return encode_spans_with_summary(rows);
+    }
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
     let mut writer = SectionWriter::default();
     writer.bytes.reserve(text.len() / COMPRESSION_RATIO);
@@ -116,7 +126,30 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> R
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, writer, search })
+    Ok(EncodedRows { has_columns, writer, search, summary: None })
+}
+
+/// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
+fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
+    let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
+    let mut writer = SectionWriter::default();
+    writer.bytes.reserve(text.len());
+    writer.add_planes(LENGTHS_TAG, lengths)?;
+    let (columns, others) = metadata.value_columns();
+    metadata.write_dictionaries(&columns, !others.is_empty(), &mut writer)?;
+    writer.add(TIMES_TAG, 8 * ts_ns.len(), |out| times::encode(rows.runs().map(|run| run.ts_ns), out))?;
+    writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Spans))?;
+    let spans = span::encode(text, lengths);
+    spans.write_for_searches(&mut writer)?;
+    let mut ids = KeySet::default();
+    for ValueColumn { name, values, .. } in columns.iter().chain(&others) {
+        values.iter().for_each(|value| ids.add(filter::value_key(name, value)));
+    }
+    let search = PageFilterKeys { ids, words: None }.write_filters(&mut writer);
+    let [column_names, other_names]: [Vec<&[u8]>; 2] =
+        [&columns, &others].map(|columns| columns.iter().map(|column| column.name).collect());
+    let summary = PageSummary::new(spans.trace_ids(), &column_names, &other_names);
+    Ok(EncodedRows { has_columns: true, writer, search, summary: Some(summary) })
 }
 
 #[derive(Default)]
@@ -141,13 +174,17 @@ impl<'t> PageFilterKeys<'t> {
         Self { ids, words: Some(word_grams(text, lengths)) }
     }
 
-    /// Adds the keys of all metadata values, and writes the filters. Their stored bytes are returned, because they belong to the
-    /// search region.
-    fn write(self, metadata: &MetadataEncoder<'_>, writer: &mut SectionWriter) -> Vec<u8> {
-        let Self { mut ids, words } = self;
+    /// Adds the keys of all metadata values, and writes the filters.
+    fn write(mut self, metadata: &MetadataEncoder<'_>, writer: &mut SectionWriter) -> Vec<u8> {
         for (name, value) in metadata.pairs() {
-            ids.add(filter::value_key(name, value));
+            self.ids.add(filter::value_key(name, value));
         }
+        self.write_filters(writer)
+    }
+
+    /// Writes the filters. Their stored bytes are returned, because they belong to the search region.
+    fn write_filters(self, writer: &mut SectionWriter) -> Vec<u8> {
+        let Self { mut ids, words } = self;
         let words = words.and_then(|grams| filter::build(grams.keys()?));
         let mut search = Vec::new();
         for (tag, bytes) in [(Tag::FILTER, filter::build(ids.keys())), (Tag::WORD_FILTER, words)] {

@@ -1,7 +1,8 @@
 //! Encodes structured metadata. Rows share *sets*, so each distinct set is stored once. Sets are split into one column per name,
 //! so that a condition on one name reads one column.
 
-use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag};
+use super::dictionary_column::ValueColumn;
+use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag, dictionary_tag};
 use crate::section::SectionWriter;
 use base::Result;
 use hashbrown::HashMap;
@@ -116,12 +117,7 @@ impl<'a> MetadataEncoder<'a> {
         for set in self.sets() {
             split_set(set, &names, &mut columns, &mut rest);
         }
-        out.add_planes(SETS_TAG, &self.codes())?;
-        let mut name_list = Vec::new();
-        for name in &names {
-            varint::put_bytes(&mut name_list, name);
-        }
-        out.add_bytes(NAMES_TAG, &name_list)?;
+        self.write_sets_and_names(&names, out)?;
         if !rest.values.is_empty() {
             out.add_bytes(REST_TAG, &rest.into_raw())?;
         }
@@ -129,6 +125,82 @@ impl<'a> MetadataEncoder<'a> {
             out.add_bytes(column_tag(at), &column.into_raw())?;
         }
         Ok(())
+    }
+
+    fn write_sets_and_names(&self, names: &[&[u8]], out: &mut SectionWriter) -> Result<()> {
+        out.add_planes(SETS_TAG, &self.codes())?;
+        let mut name_list = Vec::new();
+        for name in names {
+            varint::put_bytes(&mut name_list, name);
+        }
+        out.add_bytes(NAMES_TAG, &name_list)
+    }
+
+    /// Values by name. The names that get a column come first, ascending; the others follow, ascending too.
+    pub fn value_columns(&self) -> (Vec<ValueColumn<'a>>, Vec<ValueColumn<'a>>) {
+        let mut columns: Vec<ValueColumn<'a>> = Vec::new();
+        let mut positions: HashMap<&[u8], usize, foldhash::fast::RandomState> = HashMap::default();
+        // Column that followed the start of a set, or each column, the last time. It mostly follows again.
+        let mut followers = vec![0];
+        for (set, pairs) in (0..).zip(self.sets()) {
+            let mut before = 0;
+            for (name, value) in pairs.iter().copied() {
+                let mut at = followers[before];
+                if columns.get(at).is_none_or(|column| column.name != name) {
+                    at = *positions.entry(name).or_insert(columns.len());
+                    followers[before] = at;
+                }
+                if at == columns.len() {
+                    columns.push(ValueColumn::new(name));
+                    followers.push(0);
+                }
+                columns[at].add(set, value);
+                before = at + 1;
+            }
+        }
+        columns.sort_unstable_by_key(|column| (std::cmp::Reverse(column.set_count()), column.name));
+        let mut others = columns.split_off(columns.len().min(COLUMNS_MAX));
+        columns.sort_unstable_by_key(|column| column.name);
+        others.sort_unstable_by_key(|column| column.name);
+        (columns, others)
+    }
+
+    /// Like [`MetadataEncoder::write`], with dictionaries where they help. `columns` are the first of
+    /// [`MetadataEncoder::value_columns`], and `has_rest` says whether there are others. The sections that every request for
+    /// metadata needs come last.
+    ///
+    /// # Errors
+    /// See [`SectionWriter::add`].
+    pub fn write_dictionaries(
+        &self,
+        columns: &[ValueColumn<'_>],
+        has_rest: bool,
+        out: &mut SectionWriter,
+    ) -> Result<()> {
+        if self.sets.is_empty() {
+            return Ok(());
+        }
+        for (at, column) in columns.iter().enumerate() {
+            if column.is_worth_a_dictionary() {
+                column.write_dictionary(dictionary_tag(at), self.sets.len(), out)?;
+                continue;
+            }
+            let mut plain = ColumnWriter::default();
+            column.of_sets(self.sets.len()).for_each(|value| plain.add(value));
+            out.add_bytes(column_tag(at), &plain.into_raw())?;
+        }
+        let names: Vec<&[u8]> = columns.iter().map(|column| column.name).collect();
+        if has_rest {
+            let (mut rest, mut others) = (ColumnWriter::default(), Vec::new());
+            for set in self.sets() {
+                others.clear();
+                let pairs = set.iter().filter(|(name, _)| names.binary_search(name).is_err());
+                pairs.for_each(|(name, value)| put_pair(&mut others, name, value));
+                rest.add((!others.is_empty()).then_some(&others));
+            }
+            out.add_bytes(REST_TAG, &rest.into_raw())?;
+        }
+        self.write_sets_and_names(&names, out)
     }
 
     /// Names that get a column: those of most sets, ascending.

@@ -1,7 +1,7 @@
 //! Decodes structured metadata; see [`super::metadata_encoder`].
 
 use super::metadata_encoder::put_pair;
-use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag};
+use super::{COLUMNS_MAX, NAMES_TAG, REST_TAG, SETS_TAG, column_tag, dictionary_column, dictionary_tag};
 use crate::cached_page::{CacheKey, HeapSize};
 use crate::scan_request::ScanRequest;
 use crate::section::{PageBody, Tag};
@@ -108,17 +108,21 @@ impl MetadataReader {
             let count = decode_set_numbers(&mut rows)?;
             Ok(SetNumbers { rows: Arc::new(rows), count })
         })?;
-        let column = |tag: Tag, is_needed: bool| match is_needed {
-            false => Ok(Arc::default()),
+        let unread: Arc<OptionalTexts> = Arc::default();
+        let column = |tag: Tag, dictionary: Option<Tag>, is_needed: bool| match is_needed {
+            false => Ok(unread.clone()),
             true => body.get_or_decode(CacheKey::Metadata(tag), || {
-                let mut raw = Vec::new();
-                body.decode(tag, &mut raw)?;
-                read_column(raw, sets.count)
+                let (dictionary, mut raw) = (dictionary.filter(|tag| body.has(*tag)), Vec::new());
+                body.decode(dictionary.unwrap_or(tag), &mut raw)?;
+                match dictionary {
+                    Some(_) => dictionary_column::read(&raw, sets.count),
+                    None => read_column(raw, sets.count),
+                }
             }),
         };
-        let columns = names.iter().enumerate().map(|(at, name)| column(column_tag(at), is_needed(name)));
-        let columns = columns.collect::<Result<_>>()?;
-        let rest = column(REST_TAG, has_rest)?;
+        let named = |(at, name)| column(column_tag(at), Some(dictionary_tag(at)), is_needed(name));
+        let columns = names.iter().enumerate().map(named).collect::<Result<_>>()?;
+        let rest = column(REST_TAG, None, has_rest)?;
         let returned_names = request.metadata_names().map(<[String]>::to_vec);
         let (canonical, canonical_spans) = (Vec::new(), Vec::new());
         Ok(Some(Self { sets, names, columns, rest, returned_names, canonical, canonical_spans }))

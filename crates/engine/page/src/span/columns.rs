@@ -5,7 +5,7 @@ use super::parts::{SPAN_ID_BYTES, TRACE_ID_BYTES};
 use super::trace_ids::TraceIds;
 use super::{
     DURATIONS_TAG, EXTRA_NUMBERS_TAG, EXTRAS_TAG, FORM_NUMBERS_TAG, FORMS_TAG, PARENT_IDS_TAG, PARENTS_TAG,
-    SPAN_IDS_TAG, TRACE_NUMBERS_TAG, TRACES_TAG, parents,
+    SPAN_IDS_TAG, TRACE_NUMBERS_TAG, TRACES_TAG, needs_span_ids, parents,
 };
 use crate::cached_page::{CacheKey, HeapSize};
 use crate::codec;
@@ -61,14 +61,7 @@ pub fn columns(
     fields: SpanFields,
 ) -> Result<SpanColumns> {
     let rows = trace_ids.numbers.len();
-    let span_ids = body.get_or_decode(CacheKey::Spans(SPAN_IDS_TAG), || {
-        let raw = section(body, SPAN_IDS_TAG)?;
-        let (ids, rest) = raw.as_chunks::<SPAN_ID_BYTES>();
-        if ids.len() != rows || !rest.is_empty() {
-            return Err(Error::corrupt(format!("{} bytes of span ids for {rows} rows", raw.len())));
-        }
-        Ok(ids.to_vec())
-    })?;
+    let span_ids = if needs_span_ids(fields) { span_ids(body, rows)? } else { Arc::default() };
     let parent_ids = match fields.parents {
         true => parent_ids(body, &trace_ids, &span_ids)?,
         false => Arc::default(),
@@ -143,6 +136,17 @@ fn trace_states(body: &PageBody<'_>, rows: usize) -> Result<Dictionary<SpanDetai
         Ok(CachedDictionary { dictionary, value_bytes })
     })?;
     Ok(cached.dictionary.clone())
+}
+
+fn span_ids(body: &PageBody<'_>, rows: usize) -> Result<Arc<Vec<SpanId>>> {
+    body.get_or_decode(CacheKey::Spans(SPAN_IDS_TAG), || {
+        let raw = section(body, SPAN_IDS_TAG)?;
+        let (ids, rest) = raw.as_chunks::<SPAN_ID_BYTES>();
+        if ids.len() != rows || !rest.is_empty() {
+            return Err(Error::corrupt(format!("{} bytes of span ids for {rows} rows", raw.len())));
+        }
+        Ok(ids.to_vec())
+    })
 }
 
 fn parent_ids(

@@ -10,7 +10,7 @@ use super::{
 use crate::codec::{self, Codec};
 use crate::section::{SectionWriter, Tag};
 use base::Result;
-use model::span::SpanId;
+use model::span::{SpanId, TraceId};
 
 /// Raw content of the sections of a span page.
 #[derive(Debug)]
@@ -57,21 +57,44 @@ pub fn encode(bodies: &[u8], lengths: &[u32]) -> EncodedSpans {
     }
 }
 
+/// Sections that every search reads, and sections that fewer and fewer queries need.
+const SEARCHED_TAGS: [Tag; 4] = [TRACES_TAG, TRACE_NUMBERS_TAG, FORMS_TAG, FORM_NUMBERS_TAG];
+const DETAIL_TAGS: [Tag; 5] = [EXTRAS_TAG, EXTRA_NUMBERS_TAG, SPAN_IDS_TAG, PARENTS_TAG, PARENT_IDS_TAG];
+
 impl EncodedSpans {
+    /// Distinct trace ids.
+    pub fn trace_ids(&self) -> &[TraceId] {
+        self.traces[0].1.as_chunks().0
+    }
+
     /// Writes the sections that are not empty. Those for looking up traces come first, so that they can be fetched with one
     /// request.
     ///
     /// # Errors
     /// See [`SectionWriter::add`].
     pub fn write(&self, out: &mut SectionWriter) -> Result<()> {
-        let write_sections = |sections: &'_ [(Tag, Vec<u8>)], out: &mut SectionWriter| {
-            let mut sections = sections.iter().filter(|(_, raw)| !raw.is_empty());
+        let tags = |sections: &[(Tag, Vec<u8>)]| Vec::from_iter(sections.iter().map(|(tag, _)| *tag));
+        self.write_around_durations(&tags(&self.traces), &tags(&self.others), out)
+    }
+
+    /// Like [`EncodedSpans::write`], with the sections first that every search reads.
+    ///
+    /// # Errors
+    /// See [`SectionWriter::add`].
+    pub fn write_for_searches(&self, out: &mut SectionWriter) -> Result<()> {
+        self.write_around_durations(&SEARCHED_TAGS, &DETAIL_TAGS, out)
+    }
+
+    fn write_around_durations(&self, before: &[Tag], after: &[Tag], out: &mut SectionWriter) -> Result<()> {
+        let write_sections = |tags: &[Tag], out: &mut SectionWriter| {
+            let find = |wanted: &Tag| self.traces.iter().chain(&self.others).find(|(tag, _)| tag == wanted);
+            let mut sections = tags.iter().filter_map(find).filter(|(_, raw)| !raw.is_empty());
             sections.try_for_each(|(tag, raw)| out.add_bytes(*tag, raw))
         };
-        write_sections(&self.traces, out)?;
+        write_sections(before, out)?;
         out.add(DURATIONS_TAG, size_of_val(self.durations_ns.as_slice()), |out| {
             codec::compress_numbers(&self.durations_ns, out).map(|()| Codec::Pco)
         })?;
-        write_sections(&self.others, out)
+        write_sections(after, out)
     }
 }

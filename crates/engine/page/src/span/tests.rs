@@ -2,7 +2,10 @@ use super::dictionary::Dictionary;
 use super::parents;
 use super::parts::SpanParts;
 use crate::planes;
-use crate::{BodyEncoding, Page, PageKind, RunSlice, ScanRequest, SealedPage, seal_as, sort_rows};
+use crate::{
+    BodyEncoding, Page, PageKind, RunSlice, ScanRequest, SealOptions, SealedPage, seal_as, seal_with,
+    sort_rows,
+};
 use bytes::Bytes;
 use model::attribute::Value;
 use model::span::{Event, Link, Span, SpanDetails, SpanId, TraceId};
@@ -114,8 +117,16 @@ fn any_runs() -> impl Strategy<Value = Vec<RowColumns>> {
 }
 
 fn seal_runs(runs: &[RowColumns], encoding: BodyEncoding) -> SealedPage {
+    seal_runs_with(runs, SealOptions { encoding, ..SealOptions::default() })
+}
+
+fn summary(has_summary: bool) -> SealOptions {
+    SealOptions { has_summary, ..SealOptions::default() }
+}
+
+fn seal_runs_with(runs: &[RowColumns], options: SealOptions) -> SealedPage {
     let slices: Vec<RunSlice<'_>> = runs.iter().map(|rows| RunSlice::new(rows, 0..rows.len())).collect();
-    seal_as(Signal::Span, &slices, encoding).unwrap()
+    seal_with(Signal::Span, &slices, options).unwrap()
 }
 
 /// Scans with only the byte ranges that the page says it needs.
@@ -177,9 +188,11 @@ proptest! {
         predicates in any_predicates(),
         projection in (any::<bool>(), any::<bool>()).prop_map(|(body, metadata)| Projection { body, metadata }),
         encoding in prop::sample::select(vec![BodyEncoding::Text, BodyEncoding::Smallest, BodyEncoding::Smallest]),
+        has_summary: bool,
     ) {
-        let sealed = seal_runs(&runs, encoding);
-        let expected_kind = if encoding == BodyEncoding::Text { PageKind::Text } else { PageKind::Spans };
+        let sealed = seal_runs_with(&runs, SealOptions { encoding, ..summary(has_summary) });
+        let in_columns = if has_summary { PageKind::SummarizedSpans } else { PageKind::Spans };
+        let expected_kind = if encoding == BodyEncoding::Text { PageKind::Text } else { in_columns };
         prop_assert_eq!(sealed.page.kind(), expected_kind);
         let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
         let request = ScanRequest::new(range, &predicates, projection);
@@ -190,6 +203,7 @@ proptest! {
             .filter(|(_, rows)| !rows.is_empty())
             .collect();
         if !expected.is_empty() && !predicates.iter().any(|p| matches!(p, Predicate::Line(_))) {
+            prop_assert!(sealed.page.entry_may_match(&request));
             prop_assert!(sealed.page.may_match(&sealed.search, &request).unwrap());
         }
         prop_assert_eq!(found, expected);
@@ -205,16 +219,17 @@ proptest! {
         ],
         predicates in any_predicates(),
         keys in prop::option::of(prop::collection::vec(1u8..5, 0..3)),
-        fields in any::<(bool, bool, bool, bool)>(),
+        fields in any::<(bool, bool, bool, bool, bool)>(),
+        has_summary: bool,
     ) {
         let runs: Vec<RowColumns> =
             runs.iter().map(|spans| sorted_run(&spans.iter().map(Row::from_span).collect::<Vec<_>>())).collect();
         let is_column_condition = |predicate: &Predicate| !matches!(predicate, Predicate::Line(_));
         let mut predicates: Vec<Predicate> = predicates.into_iter().filter(is_column_condition).collect();
         predicates.extend(keys.map(|keys| Predicate::Keys(keys.into_iter().map(trace_id).collect())));
-        let fields = SpanFields { durations: fields.0, parents: fields.1, details: fields.2, trace_states: fields.3, ..SpanFields::default() };
+        let fields = SpanFields { durations: fields.0, parents: fields.1, details: fields.2, trace_states: fields.3, ignores_span_ids: fields.4, ..SpanFields::default() };
         let reduction = Reduction { spans: Some(fields), ..Reduction::default() };
-        let sealed = seal_runs(&runs, BodyEncoding::Smallest);
+        let sealed = seal_runs_with(&runs, summary(has_summary));
         let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
         let request = ScanRequest::new(range, &predicates, Projection::ALL).with_reduction(Some(reduction.into()));
         let parts = sealed.page.needed_ranges(&request);
@@ -229,6 +244,7 @@ proptest! {
             let rows = naive_scan(&runs[*run as usize], range, &predicates, Projection::ALL);
             let span = |row| {
                 let mut span = Span::decode(&row).unwrap();
+                span.span_id = if fields.ignores_span_ids && !fields.parents { SpanId::default() } else { span.span_id };
                 span.duration_ns *= i64::from(fields.durations);
                 span.parent_id = if fields.parents { span.parent_id } else { SpanId::default() };
                 let trace_state = if fields.trace_states { span.details.trace_state.clone() } else { String::new() };
@@ -246,10 +262,11 @@ proptest! {
         runs in prop::collection::vec(prop::collection::vec(any_span(), 1..20), 1..5),
         mask: u8,
         names_only: bool,
+        has_summary: bool,
     ) {
         let rows: Vec<RowColumns> =
             runs.iter().map(|spans| sorted_run(&spans.iter().map(Row::from_span).collect::<Vec<_>>())).collect();
-        let sealed = seal_runs(&rows, BodyEncoding::Smallest);
+        let sealed = seal_runs_with(&rows, summary(has_summary));
         let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
         let fields = SpanFields {
             details: true,
@@ -285,8 +302,8 @@ proptest! {
     /// The checksums of sections are not checked here, so that wrong bytes reach the decoders. They must not panic, and
     /// must not return more rows than the page has.
     #[test]
-    fn corrupt_pages_neither_panic_nor_grow(runs in any_runs(), changes in prop::collection::vec((any::<usize>(), any::<u8>()), 1..6)) {
-        let sealed = seal_runs(&runs, BodyEncoding::Smallest);
+    fn corrupt_pages_neither_panic_nor_grow(runs in any_runs(), changes in prop::collection::vec((any::<usize>(), any::<u8>()), 1..6), has_summary: bool) {
+        let sealed = seal_runs_with(&runs, summary(has_summary));
         let mut bytes = Vec::new();
         sealed.page.put(&mut bytes);
         bytes.extend_from_slice(&sealed.body);
@@ -447,39 +464,78 @@ fn golden_pages() {
         ]),
         service_spans(20, 1),
     ];
-    let sealed = seal_runs(&runs, BodyEncoding::Smallest);
-    let mut entry = Vec::new();
-    sealed.page.put(&mut entry);
-    let mut written = Vec::new();
-    for part in [&entry, &sealed.body[..], &sealed.search] {
-        model::varint::put_bytes(&mut written, part);
-    }
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/span");
-    let path = folder.join("golden-spans-v3.page");
-    if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
-        std::fs::write(&path, &written).unwrap();
+    let current =
+        [("golden-spans-v3.page", PageKind::Spans), ("golden-summarized-v1.page", PageKind::SummarizedSpans)];
+    for (file, kind) in current {
+        let sealed = seal_runs_with(&runs, summary(kind == PageKind::SummarizedSpans));
+        let mut entry = Vec::new();
+        sealed.page.put(&mut entry);
+        let mut written = Vec::new();
+        for part in [&entry, &sealed.body[..], &sealed.search] {
+            model::varint::put_bytes(&mut written, part);
+        }
+        if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
+            std::fs::write(folder.join(file), &written).unwrap();
+        }
+        let golden = std::fs::read(folder.join(file)).unwrap();
+        assert!(written == golden, "the written page differs from {file}");
+        assert_decodes(&golden, kind, &runs);
     }
-    let golden = std::fs::read(&path).unwrap();
-    assert!(written == golden, "the written page differs from the golden file");
-    assert_decodes(&golden, &runs);
     // Version 2 has no planes for lengths; version 1 has other encodings of times, too.
     for old in ["golden-spans-v2.page", "golden-spans-v1.page"] {
-        assert_decodes(&std::fs::read(folder.join(old)).unwrap(), &runs);
+        assert_decodes(&std::fs::read(folder.join(old)).unwrap(), PageKind::Spans, &runs);
     }
 }
 
-fn assert_decodes(mut golden: &[u8], runs: &[RowColumns]) {
+fn assert_decodes(mut golden: &[u8], kind: PageKind, runs: &[RowColumns]) {
     let mut part = || model::varint::take_bytes(&mut golden).unwrap();
     let (mut entry, body, filter) = (part(), Bytes::copy_from_slice(part()), part());
     let page = Page::take(&mut entry).unwrap();
-    assert_eq!(page.kind(), PageKind::Spans);
+    assert_eq!(page.kind(), kind);
     let found = page.scan(&[body], &[0, 1, 2], &ScanRequest::all(), &ScanStats::default()).unwrap();
     assert_eq!(found.into_iter().map(|(_, rows)| rows.into_plain()).collect::<Vec<_>>(), runs);
-    let may_match = |id: TraceId| {
-        let request = ScanRequest::new(TimeRange::ALL, &[Predicate::Key(id)], Projection::ALL);
-        page.may_match(filter, &request).unwrap()
+    let may_match = |predicate: Predicate| {
+        let request = ScanRequest::new(TimeRange::ALL, &[predicate], Projection::ALL);
+        page.entry_may_match(&request) && page.may_match(filter, &request).unwrap()
     };
-    assert!(may_match(trace_id(7)) && !may_match(trace_id(8)));
+    assert!(may_match(Predicate::Key(trace_id(7))) && !may_match(Predicate::Key(trace_id(8))));
+    let service = |value| Predicate::Metadata(Matcher::new("service\u{1f}i", MatchOp::Equal, value).unwrap());
+    assert!(may_match(service("1")) && !may_match(service("2")));
+}
+
+/// A page has names with few values, with distinct values, and more names than columns.
+#[test]
+fn a_search_of_a_summarized_page_fetches_only_its_attribute() {
+    let span = |number: i64| {
+        let text = |name: &str, value: i64| (name.to_owned(), Value::String(format!("value-{value}")));
+        let own = text(&format!("own{:02}", number % 70), number % 3);
+        let attributes = vec![text("distinct", number * 7919), text("few", number % 4), own];
+        Row::from_span(&Span {
+            span_id: number.to_be_bytes(),
+            start_ns: number,
+            attributes,
+            ..Span::default()
+        })
+    };
+    let runs = [sorted_run(&Vec::from_iter((0..700).map(span)))];
+    let sealed = seal_runs_with(&runs, summary(true));
+    assert_eq!(scan(&sealed, &[0], &ScanRequest::all()), [(0, runs[0].clone())]);
+    for (name, value, columns) in
+        [("distinct", "value-7919", 1), ("few", "value-3", 1), ("own69", "value-0", 0)]
+    {
+        let predicates = [Predicate::Metadata(Matcher::new(name, MatchOp::Equal, value).unwrap())];
+        let request =
+            ScanRequest::new(TimeRange::ALL, &predicates, Projection { body: true, metadata: false });
+        assert!(
+            sealed.page.entry_may_match(&request) && sealed.page.may_match(&sealed.search, &request).unwrap()
+        );
+        let needed =
+            sealed.page.needed_sections(&request).filter_map(|one| crate::rows::metadata_column(one.tag));
+        assert_eq!(needed.count(), columns, "{name}");
+        let expected = naive_scan(&runs[0], TimeRange::ALL, &predicates, request.projection);
+        assert_eq!(scan(&sealed, &[0], &request), [(0, expected)], "{name}");
+    }
 }
 
 /// Pages with the maximum number of rows: in one run or in runs of one row each, and in one trace or in traces of one row

@@ -1,11 +1,12 @@
 //! Building of blocks: divides sorted streams into pages and appends index and tail.
 
 use super::order::sort_key;
-use super::{BlockMeta, tail};
+use super::{BlockMeta, Layout, tail};
 use base::{Error, Result};
 use bytes::Bytes;
+use hashbrown::HashMap;
 use model::{Labels, RowColumns, RunStats, Signal, Stream, Tenant};
-use page::{MetadataSets, Page, RunSlice, SealedPage};
+use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage};
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -13,20 +14,34 @@ use std::sync::Arc;
 /// growing by doubling would copy the block three times.
 const OBJECT_CAPACITY_BYTES: usize = 32 << 20;
 
-/// Builder for one block. Rows are added stream by stream. Besides the encoded block, it holds the rows of
+/// Choices for the encoding of a block.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockOptions {
+    /// Order of the rows.
+    pub layout: Layout,
+}
+
+/// Builder for one block. Rows are added stream by stream, in each time slice. Besides the encoded block, it holds the rows of
 /// one page in memory.
 #[derive(Debug)]
 pub struct BlockBuilder {
     tenant: Tenant,
     signal: Signal,
     received_ns: RangeInclusive<i64>,
+    options: BlockOptions,
     /// Header and page bodies.
     bytes: Vec<u8>,
     search: Vec<u8>,
     pages: Vec<Page>,
-    streams: Vec<Arc<Stream>>,
-    last_key: Option<(Vec<u8>, Labels)>,
-    runs: Vec<Vec<RunStats>>,
+    /// Streams in the order in which they first came, with the time of their newest sealed row. The position of a stream is its
+    /// *number*, which is its ordinal unless the block has time slices.
+    streams: Vec<(Arc<Stream>, i64)>,
+    /// Numbers of the streams, if the block has time slices.
+    numbers: HashMap<Labels, u32, foldhash::fast::RandomState>,
+    /// Number and sort key of the last stream of this time slice.
+    last_stream: Option<(u32, (Vec<u8>, Labels))>,
+    /// Runs in the order of the pages, with the numbers of their streams.
+    runs: Vec<(u32, RunStats)>,
     /// Rows of the next page.
     pending: Vec<PendingRows>,
     pending_bytes: u64,
@@ -58,7 +73,7 @@ impl SortedRows {
 
 #[derive(Debug)]
 struct PendingRows {
-    ordinal: usize,
+    stream: u32,
     rows: Arc<SortedRows>,
     range: Range<usize>,
 }
@@ -66,15 +81,27 @@ struct PendingRows {
 impl BlockBuilder {
     /// Creates a builder for `signal` rows of `tenant` that were received in `received_ns`.
     pub fn new(tenant: Tenant, signal: Signal, received_ns: RangeInclusive<i64>) -> Self {
+        Self::with_options(tenant, signal, received_ns, BlockOptions::default())
+    }
+
+    /// Like [`BlockBuilder::new`], with `options`.
+    pub fn with_options(
+        tenant: Tenant,
+        signal: Signal,
+        received_ns: RangeInclusive<i64>,
+        options: BlockOptions,
+    ) -> Self {
         Self {
             tenant,
             signal,
             received_ns,
-            bytes: tail::HEADER.to_vec(),
+            options,
+            bytes: options.layout.header().to_vec(),
             search: Vec::new(),
             pages: Vec::new(),
             streams: Vec::new(),
-            last_key: None,
+            numbers: HashMap::default(),
+            last_stream: None,
             runs: Vec::new(),
             pending: Vec::new(),
             pending_bytes: 0,
@@ -84,7 +111,7 @@ impl BlockBuilder {
         }
     }
 
-    /// Adds rows of `stream`. Streams must come in [`super::compare_streams`] order and may be added in
+    /// Adds rows of `stream`. Streams must come in [`super::compare_streams`] order within a time slice, and may be added in
     /// several calls, oldest rows first. Full pages are encoded at once.
     ///
     /// # Errors
@@ -98,7 +125,7 @@ impl BlockBuilder {
         if rows == 0 {
             return Ok(());
         }
-        let ordinal = self.ordinal_of(stream)?;
+        let number = self.number_of(stream)?;
         let bytes: u64 = chunks.iter().map(|rows| rows.slice(0..rows.rows.len()).raw_bytes()).sum();
         self.rows += rows as u64;
         // Rows that fit into one page are not divided.
@@ -106,11 +133,23 @@ impl BlockBuilder {
         if !fits(self.pending_bytes + bytes, self.pending_rows + rows) && bytes <= page::PAGE_BYTES {
             self.seal_page()?;
         }
-        chunks.into_iter().try_for_each(|rows| self.add(ordinal, rows))
+        chunks.into_iter().try_for_each(|rows| self.add(number, rows))
     }
 
-    /// Adds rows of the stream with this ordinal to the next pages.
-    fn add(&mut self, ordinal: usize, rows: SortedRows) -> Result<()> {
+    /// Ends a time slice: encodes its last page, and lets the order of streams begin again. Without time slices it does nothing.
+    ///
+    /// # Errors
+    /// Errors of [`BlockBuilder::push`].
+    pub fn end_slice(&mut self) -> Result<()> {
+        if self.options.layout == Layout::TimeSlices {
+            self.seal_page()?;
+            self.last_stream = None;
+        }
+        Ok(())
+    }
+
+    /// Adds rows of the stream with this number to the next pages.
+    fn add(&mut self, stream: u32, rows: SortedRows) -> Result<()> {
         let (count, rows) = (rows.rows.len(), Arc::new(rows));
         let mut from = 0;
         while from < count {
@@ -127,41 +166,49 @@ impl BlockBuilder {
             let range = from..end;
             self.pending_bytes += rows.slice(range.clone()).raw_bytes();
             self.pending_rows += range.len();
-            self.pending.push(PendingRows { ordinal, rows: rows.clone(), range });
+            self.pending.push(PendingRows { stream, rows: rows.clone(), range });
             from = end;
         }
         Ok(())
     }
 
-    fn ordinal_of(&mut self, stream: &Arc<Stream>) -> Result<usize> {
-        let is_same = self.streams.last().is_some_and(|last| last.labels == stream.labels);
-        if !is_same {
-            let key = sort_key(&stream.labels);
-            if self.last_key.as_ref().is_some_and(|last| *last >= key) {
-                return Err(Error::bug(format!("stream {} was added out of order", stream.labels)));
-            }
-            self.last_key = Some(key);
-            self.streams.push(stream.clone());
-            self.runs.push(Vec::new());
+    fn number_of(&mut self, stream: &Arc<Stream>) -> Result<u32> {
+        if let Some((number, _)) = self.last_stream.as_ref().filter(|(_, key)| key.1 == stream.labels) {
+            return Ok(*number);
         }
-        Ok(self.streams.len() - 1)
+        let key = sort_key(&stream.labels);
+        if self.last_stream.as_ref().is_some_and(|(_, last)| *last >= key) {
+            return Err(Error::bug(format!("stream {} was added out of order", stream.labels)));
+        }
+        let next = self.streams.len() as u32;
+        let number = match self.options.layout {
+            Layout::ByStream => next,
+            Layout::TimeSlices => *self.numbers.entry(stream.labels.clone()).or_insert(next),
+        };
+        if number == next {
+            self.streams.push((stream.clone(), i64::MIN));
+        }
+        self.last_stream = Some((number, key));
+        Ok(number)
     }
 
     fn seal_page(&mut self) -> Result<()> {
         if self.pending.is_empty() {
             return Ok(());
         }
-        let mut ordinals: Vec<usize> = Vec::new();
+        let mut numbers: Vec<u32> = Vec::new();
         let mut slices = Vec::with_capacity(self.pending.len());
-        for PendingRows { ordinal, rows, range } in &self.pending {
+        for PendingRows { stream, rows, range } in &self.pending {
             // All rows of a stream in one page form a single run.
-            let continues_run = ordinals.last() == Some(ordinal);
+            let continues_run = numbers.last() == Some(stream);
             slices.push(RunSlice { continues_run, ..rows.slice(range.clone()) });
             if !continues_run {
-                ordinals.push(*ordinal);
+                numbers.push(*stream);
             }
         }
-        let SealedPage { page, body, search, run_stats } = page::seal(self.signal, &slices)?;
+        let has_summary = self.options.layout == Layout::TimeSlices;
+        let options = SealOptions { has_summary, ..SealOptions::default() };
+        let SealedPage { page, body, search, run_stats } = page::seal_with(self.signal, &slices, options)?;
         if self.pages.len() == 1 {
             self.bytes.reserve(OBJECT_CAPACITY_BYTES);
         }
@@ -169,16 +216,28 @@ impl BlockBuilder {
         self.search.extend_from_slice(&search);
         self.pages.push(page);
         self.pending.clear();
-        for (ordinal, run) in ordinals.into_iter().zip(run_stats) {
-            let runs = &mut self.runs[ordinal];
-            if runs.last().is_some_and(|last| last.max_ns > run.min_ns) {
+        for (number, run) in numbers.into_iter().zip(run_stats) {
+            let (_, newest_ns) = &mut self.streams[number as usize];
+            if std::mem::replace(newest_ns, run.max_ns) > run.min_ns {
                 return Err(Error::bug("rows of a stream were added out of order"));
             }
             self.raw_bytes += run.bytes;
-            runs.push(run);
+            self.runs.push((number, run));
         }
         (self.pending_bytes, self.pending_rows) = (0, 0);
         Ok(())
+    }
+
+    /// Sorts the streams, and replaces their numbers in the runs by their ordinals.
+    fn sort_streams(&mut self) {
+        let mut sorted: Vec<_> = std::mem::take(&mut self.streams).into_iter().enumerate().collect();
+        sorted.sort_by_cached_key(|(_, (stream, _))| sort_key(&stream.labels));
+        let mut ordinals = vec![0; sorted.len()];
+        for (ordinal, (number, stream)) in (0..).zip(sorted) {
+            ordinals[number] = ordinal;
+            self.streams.push(stream);
+        }
+        self.runs.iter_mut().for_each(|(number, _)| *number = ordinals[*number as usize]);
     }
 
     /// Number of rows so far.
@@ -204,17 +263,21 @@ impl BlockBuilder {
     /// [`base::ErrorKind::Limit`] for more labels than an index can hold.
     pub fn finish(mut self) -> Result<(BlockMeta, Bytes)> {
         self.seal_page()?;
-        let runs = || self.runs.iter().flatten();
+        if self.options.layout == Layout::TimeSlices {
+            self.sort_streams();
+        }
+        let runs = || self.runs.iter().map(|(_, run)| run);
         let oldest = runs().map(|run| run.min_ns).min();
         let newest = runs().map(|run| run.max_ns).max();
         let (Some(min_ns), Some(max_ns)) = (oldest, newest) else {
             return Err(Error::bug("cannot build a block without rows"));
         };
-        let index = index::encode(self.streams.iter().map(|stream| stream.labels.as_ref()))?;
+        let index = index::encode(self.streams.iter().map(|(stream, _)| stream.labels.as_ref()))?;
         let mut bytes = self.bytes;
         bytes.append(&mut self.search);
         let tail_start = bytes.len();
         tail::encode(
+            self.options.layout,
             &index,
             &self.runs,
             &self.pages,

@@ -2,7 +2,8 @@
 
 use super::BlockMeta;
 use super::count::GroupedCounts;
-use super::tail::{self, Tail};
+use super::run_table::{RunTable, SlicedRuns};
+use super::tail::{self, Layout, Tail};
 use base::{Error, Result};
 use bytes::Bytes;
 use index::Index;
@@ -25,9 +26,12 @@ pub struct Block {
     name: Arc<str>,
     index: Index,
     pub(super) pages: Vec<PlacedPage>,
+    /// Runs in the order of the pages.
     pub(super) runs: Vec<PlacedRun>,
-    /// End of the runs of each stream in `runs`, by ordinal.
+    /// Number of the runs of all streams up to each ordinal.
     run_ends: Vec<u32>,
+    /// Present if the block has time slices. Otherwise `runs` are in the order of their streams.
+    pub(super) slices: Option<SlicedRuns>,
     /// Streams by ordinal, decoded at first use.
     streams: Vec<OnceLock<Arc<Stream>>>,
     /// Fingerprints of all streams by ordinal, computed at first use.
@@ -41,6 +45,8 @@ pub(super) struct PlacedPage {
     pub page: Page,
     pub body_start: u64,
     pub search_start: u64,
+    /// Positions of its runs in the block.
+    pub runs: Range<usize>,
     /// Decoded counts, if a query has read them.
     pub counts: OnceLock<CountTable>,
     /// Counts grouped by labels, for the groupings that were used last.
@@ -64,7 +70,7 @@ pub fn read_meta(name: &str, size_bytes: u64, tail: &Bytes) -> Result<BlockMeta>
 }
 
 fn build_meta(name: &str, size_bytes: u64, tail_bytes: u64, decoded: &Tail) -> Result<BlockMeta> {
-    let runs = || decoded.runs.iter();
+    let runs = || decoded.run_table.runs.iter();
     let empty = || Error::corrupt(format!("block {name} has no rows"));
     Ok(BlockMeta {
         name: name.to_owned(),
@@ -107,14 +113,16 @@ impl Block {
         if decoded.tenant != meta.tenant || decoded.signal != meta.signal {
             return Err(wrong("its tenant or signal differs from the catalogue"));
         }
-        let mut body_start = tail::HEADER.len() as u64;
+        let mut body_start = tail::HEADER_BYTES as u64;
         let bodies: u64 = decoded.pages.iter().map(Page::body_len).sum();
         let mut search_start = body_start + bodies;
-        let mut pages = Vec::with_capacity(decoded.pages.len());
+        let mut pages: Vec<PlacedPage> = Vec::with_capacity(decoded.pages.len());
         for page in decoded.pages {
             let (body_len, search_len) = (page.body_len(), page.search_len());
             let (counts, grouped_counts) = (OnceLock::new(), Mutex::default());
-            pages.push(PlacedPage { page, body_start, search_start, counts, grouped_counts });
+            let first_run = pages.last().map_or(0, |last| last.runs.end);
+            let runs = first_run..first_run + page.run_rows().len();
+            pages.push(PlacedPage { page, body_start, search_start, runs, counts, grouped_counts });
             body_start += body_len;
             search_start += search_len;
         }
@@ -127,12 +135,13 @@ impl Block {
         let positions = (0..).zip(&pages).flat_map(|(page, placed)| {
             (0..placed.page.run_rows().len() as u32).map(move |position| (page, position))
         });
-        let stats = decoded.runs.iter().zip(positions);
+        let RunTable { runs, stream_ends: run_ends, slices } = decoded.run_table;
+        let stats = runs.iter().zip(positions);
         let runs: Vec<PlacedRun> =
             stats.map(|(stats, (page, position))| PlacedRun { stats: *stats, page, position }).collect();
-        let run_ends = decoded.run_ends;
+        let slice_bytes = slices.as_ref().map_or(0, |slices| 2 * size_of_val(slices.ordinals.as_slice()));
         let held_bytes = decoded.index.held_bytes()
-            + (size_of_val(runs.as_slice()) + size_of_val(run_ends.as_slice())) as u64
+            + (size_of_val(runs.as_slice()) + size_of_val(run_ends.as_slice()) + slice_bytes) as u64
             + STREAM_BYTES * u64::from(decoded.index.stream_count())
             + pages.iter().map(PlacedPage::held_bytes).sum::<u64>();
         let streams = (0..decoded.index.stream_count()).map(|_| OnceLock::new()).collect();
@@ -145,6 +154,7 @@ impl Block {
             pages,
             runs,
             run_ends,
+            slices,
             streams,
             fingerprints,
             held_bytes,
@@ -154,6 +164,11 @@ impl Block {
     /// Catalogue data of the block.
     pub fn meta(&self) -> &BlockMeta {
         &self.meta
+    }
+
+    /// Order of the rows.
+    pub fn layout(&self) -> Layout {
+        if self.slices.is_some() { Layout::TimeSlices } else { Layout::ByStream }
     }
 
     /// Name of the object.
@@ -185,9 +200,8 @@ impl Block {
 
     /// Statistics of the runs in page `at`.
     pub fn runs_of_page(&self, at: u32) -> impl Iterator<Item = RunStats> {
-        let start = self.runs.partition_point(|run| run.page < at);
-        let runs = self.runs.get(start..).unwrap_or(&[]);
-        runs.iter().take_while(move |run| run.page == at).map(|run| run.stats)
+        let positions = self.pages.get(at as usize).map_or(0..0, |placed| placed.runs.clone());
+        self.runs.get(positions).unwrap_or(&[]).iter().map(|run| run.stats)
     }
 
     /// Index from labels to streams.
@@ -245,6 +259,9 @@ impl Block {
         let mut ordinal = self.run_ends.partition_point(|end| *end as usize <= range.start);
         let runs = range.clone().zip(self.runs.get(range).unwrap_or(&[]));
         let with_ordinal = |(at, run): (usize, &PlacedRun)| {
+            if let Some(ordinal) = self.slices.as_ref().and_then(|slices| slices.ordinals.get(at)) {
+                return (*ordinal, run.stats);
+            }
             while self.run_ends.get(ordinal).is_some_and(|end| *end as usize <= at) {
                 ordinal += 1;
             }
@@ -257,8 +274,11 @@ impl Block {
         let end_of = |ordinal: usize| self.run_ends.get(ordinal).map_or(0, |end| *end as usize);
         let ordinal = ordinal as usize;
         let stream_runs = ordinal.checked_sub(1).map_or(0, end_of)..end_of(ordinal);
-        let runs = self.runs.get(stream_runs).unwrap_or(&[]);
-        runs.iter().filter(move |run| range.overlaps(run.stats.min_ns, run.stats.max_ns))
+        let runs = stream_runs.filter_map(|at| match &self.slices {
+            Some(slices) => self.runs.get(*slices.by_stream.get(at)? as usize),
+            None => self.runs.get(at),
+        });
+        runs.filter(move |run| range.overlaps(run.stats.min_ns, run.stats.max_ns))
     }
 
     /// Statistics of a stream in `range`.
@@ -281,10 +301,11 @@ impl PlacedPage {
 pub fn decode_untrusted(tail: &[u8]) {
     let Ok(decoded) = tail::decode(tail, false) else { return };
     let pages: u64 = decoded.pages.iter().map(|page| page.body_len() + page.search_len()).sum();
-    let size_bytes = (tail::HEADER.len() + tail.len()) as u64 + pages;
+    let size_bytes = (tail::HEADER_BYTES + tail.len()) as u64 + pages;
     let Ok(meta) = build_meta("untrusted", size_bytes, tail.len() as u64, &decoded) else { return };
     let Ok(block) = Block::from_tail(meta, decoded) else { return };
     for ordinal in block.matching_streams(&[], TimeRange::ALL).unwrap_or_default() {
         let _ = block.stream_stats(ordinal, TimeRange::ALL);
+        block.plan(&[ordinal], &page::ScanRequest::all());
     }
 }

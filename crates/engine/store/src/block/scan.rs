@@ -75,7 +75,7 @@ pub struct PlannedRun {
 
 impl PlannedRun {
     /// Statistics of the run.
-    pub(super) fn stats(&self) -> RunStats {
+    pub fn stats(&self) -> RunStats {
         RunStats { min_ns: self.min_ns, max_ns: self.max_ns, rows: self.rows, bytes: self.bytes }
     }
 }
@@ -107,13 +107,21 @@ impl Block {
     /// by [`Block::matching_streams`].
     pub fn plan(&self, ordinals: &[u32], request: &ScanRequest) -> ScanPlan {
         let mut plan = ScanPlan::default();
-        for (_, run) in self.candidate_runs(ordinals, request) {
-            if plan.pages.last().is_none_or(|last| last.page != run.page) {
-                plan.pages.extend(self.page_plan(run.page));
+        if self.slices.is_some() {
+            let has_run = |page: &u32| self.sliced_candidates(*page, ordinals, request).next().is_some();
+            let pages = (0..).zip(&self.pages).filter(|(_, placed)| placed.page.entry_may_match(request));
+            plan.pages
+                .extend(pages.map(|(page, _)| page).filter(has_run).filter_map(|page| self.page_plan(page)));
+        } else {
+            for (_, run) in self.candidate_runs(ordinals, request) {
+                if plan.pages.last().is_none_or(|last| last.page != run.page) {
+                    plan.pages.extend(self.page_plan(run.page));
+                }
             }
         }
-        plan.needs_filters =
-            request.can_use_filters() && plan.pages.iter().any(|page| self.has_search(page.page));
+        let has_filters =
+            |plan: &PagePlan| self.page(plan.page).is_some_and(|page| page.has_filters_for(request));
+        plan.needs_filters = plan.pages.iter().any(has_filters);
         if !plan.needs_filters || request.is_count_only() {
             self.list_runs(&mut plan.pages, ordinals, request);
         }
@@ -123,7 +131,7 @@ impl Block {
         plan
     }
 
-    /// Runs of the streams `ordinals` that overlap the requested times, in the order of the block.
+    /// Runs of the streams `ordinals` that overlap the requested times, by stream.
     fn candidate_runs(
         &self,
         ordinals: &[u32],
@@ -135,16 +143,40 @@ impl Block {
         runs.filter(|(_, run)| request.may_match_times(run.stats.min_ns, run.stats.max_ns))
     }
 
+    /// The same for one page of a block with time slices.
+    fn sliced_candidates(
+        &self,
+        page: u32,
+        ordinals: &[u32],
+        request: &ScanRequest,
+    ) -> impl Iterator<Item = (u32, &PlacedRun)> {
+        let positions = self.pages.get(page as usize).map_or(0..0, |placed| placed.runs.clone());
+        let streams = self.slices.as_ref().and_then(|slices| slices.ordinals.get(positions.clone()));
+        let runs = streams.unwrap_or(&[]).iter().copied().zip(self.runs.get(positions).unwrap_or(&[]));
+        runs.filter(|(ordinal, run)| {
+            request.may_match_times(run.stats.min_ns, run.stats.max_ns)
+                && ordinals.binary_search(ordinal).is_ok()
+        })
+    }
+
     /// Adds the candidate runs of `ordinals` to `pages`. Runs of pages that were excluded are skipped.
     fn list_runs(&self, pages: &mut [PagePlan], ordinals: &[u32], request: &ScanRequest) {
+        let planned = |(ordinal, run): (u32, &PlacedRun)| {
+            let RunStats { min_ns, max_ns, rows, bytes } = run.stats;
+            PlannedRun { ordinal, position: run.position, min_ns, max_ns, rows, bytes }
+        };
+        if self.slices.is_some() {
+            for page in pages {
+                page.runs.extend(self.sliced_candidates(page.page, ordinals, request).map(planned));
+            }
+            return;
+        }
         let mut pages = pages.iter_mut().peekable();
         for (ordinal, run) in self.candidate_runs(ordinals, request) {
             while pages.next_if(|page| page.page < run.page).is_some() {}
             let Some(page) = pages.peek_mut() else { return };
             if page.page == run.page {
-                let RunStats { min_ns, max_ns, rows, bytes } = run.stats;
-                let position = run.position;
-                page.runs.push(PlannedRun { ordinal, position, min_ns, max_ns, rows, bytes });
+                page.runs.push(planned((ordinal, run)));
             }
         }
     }
@@ -163,10 +195,6 @@ impl Block {
         let placed = self.pages.get(page as usize)?;
         let decoded_bytes = placed.page.decoded_bytes();
         Some(PagePlan { page, runs: Vec::new(), parts: Vec::new(), decoded_bytes, counted: None })
-    }
-
-    fn has_search(&self, page: u32) -> bool {
-        self.pages.get(page as usize).is_some_and(|placed| placed.page.search_len() > 0)
     }
 
     /// Range of the filters and counts of all pages in the object.

@@ -5,34 +5,59 @@
 //! index | run table | page directory | facts | footer
 //! ```
 
+use super::run_table::{self, RunTable};
 use base::{Error, Result};
 use index::Index;
 use model::{RunStats, Signal, Tenant, varint};
 use page::Page;
 use std::ops::{Range, RangeInclusive};
 
-/// First bytes of a block: magic, major and minor version, two zero bytes.
-pub const HEADER: [u8; 8] = *b"TRFB\x01\x00\x00\x00";
+/// Size of the header, which begins the object.
+pub const HEADER_BYTES: usize = 8;
 /// Last bytes of a block.
 const MAGIC: &[u8; 8] = b"TRFBLOCK";
-/// A reader rejects blocks with another major version and accepts all minor versions.
-const MAJOR: u8 = HEADER[4];
-const MINOR: u8 = HEADER[5];
+/// A reader rejects blocks with an unknown major version and accepts all minor versions.
+const MINOR: u8 = 0;
 /// Number of parts before the footer.
 const PARTS: usize = 4;
 
 /// Size of the footer, which ends the object.
 pub const FOOTER_BYTES: usize = 16 * PARTS + 8 + 8 + 8;
 
+/// Order of the rows in a block. Its value is the major version of the format.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Layout {
+    /// By stream, then by time.
+    #[default]
+    ByStream = 1,
+    /// In [time slices](super::slices), each of which is sorted by stream, then by time.
+    TimeSlices = 2,
+}
+
+impl Layout {
+    /// Layout of new blocks of `signal`. Older releases cannot read time slices.
+    pub fn of(signal: Signal, may_write_newest_formats: bool) -> Self {
+        if page::is_read_by_key(signal) && may_write_newest_formats {
+            Self::TimeSlices
+        } else {
+            Self::ByStream
+        }
+    }
+
+    /// First bytes of a block: magic, major and minor version, two zero bytes.
+    pub(super) fn header(self) -> [u8; HEADER_BYTES] {
+        [b'T', b'R', b'F', b'B', self as u8, MINOR, 0, 0]
+    }
+}
+
 /// Decoded tail.
 #[derive(Debug)]
 pub struct Tail {
     /// Index from labels to streams.
     pub index: Index,
-    /// Runs of all streams, by ordinal.
-    pub runs: Vec<RunStats>,
-    /// End of the runs of each stream in `runs`, by ordinal.
-    pub run_ends: Vec<u32>,
+    /// Runs of all streams.
+    pub run_table: RunTable,
     /// Page directory.
     pub pages: Vec<Page>,
     /// Tenant that owns the rows.
@@ -47,10 +72,11 @@ fn corrupt(what: impl std::fmt::Display) -> Error {
     Error::corrupt(format!("block: {what}"))
 }
 
-/// Appends the encoded tail to `out`.
+/// Appends the encoded tail to `out`. `runs` are in the order of the pages, with the ordinals of their streams.
 pub fn encode(
+    layout: Layout,
     index: &[u8],
-    runs: &[Vec<RunStats>],
+    runs: &[(u32, RunStats)],
     pages: &[Page],
     facts: (&Tenant, Signal, &RangeInclusive<i64>),
     out: &mut Vec<u8>,
@@ -64,68 +90,19 @@ pub fn encode(
     facts.extend_from_slice(&received_ns.end().to_le_bytes());
     varint::put_bytes(&mut facts, tenant.as_str().as_bytes());
     let mut footer = Vec::with_capacity(FOOTER_BYTES);
-    for part in [index, &encode_run_table(runs), &directory, &facts] {
+    for part in [index, &run_table::encode(layout, runs), &directory, &facts] {
         out.extend_from_slice(part);
         footer.extend_from_slice(&(part.len() as u64).to_le_bytes());
         footer.extend_from_slice(&xxhash_rust::xxh3::xxh3_64(part).to_le_bytes());
     }
-    footer.extend_from_slice(&[MAJOR, MINOR, 0, 0, 0, 0, 0, 0]);
+    footer.extend_from_slice(&[layout as u8, MINOR, 0, 0, 0, 0, 0, 0]);
     footer.extend_from_slice(&xxhash_rust::xxh3::xxh3_64(&footer).to_le_bytes());
     footer.extend_from_slice(MAGIC);
     out.extend_from_slice(&footer);
 }
 
-/// Encodes the run table. For each stream: the number of runs, then for each run its bytes, its oldest time
-/// as difference to the previous run, and the time up to its newest row. The numbers of rows are in the page
-/// directory, which has the runs in the same order.
-fn encode_run_table(runs: &[Vec<RunStats>]) -> Vec<u8> {
-    let mut out = Vec::new();
-    let mut last_ns = 0i64;
-    for stream_runs in runs {
-        varint::put(&mut out, stream_runs.len() as u64);
-        for run in stream_runs {
-            varint::put(&mut out, run.bytes);
-            let step = run.min_ns.wrapping_sub(last_ns);
-            varint::put(&mut out, ((step << 1) ^ (step >> 63)) as u64);
-            varint::put(&mut out, run.max_ns.wrapping_sub(run.min_ns) as u64);
-            last_ns = run.min_ns;
-        }
-    }
-    out
-}
-
-/// The runs of all streams, and their end for each stream. A list for each stream would take four times as much memory.
-fn decode_run_table(
-    mut input: &[u8],
-    stream_count: u32,
-    pages: &[Page],
-) -> Result<(Vec<RunStats>, Vec<u32>)> {
-    let cut = || corrupt("truncated run table");
-    let mut rows = pages.iter().flat_map(|page| page.run_rows());
-    let mut last_ns = 0i64;
-    let mut runs = Vec::with_capacity(pages.iter().map(|page| page.run_rows().len()).sum());
-    let mut run_ends = Vec::new();
-    for _ in 0..stream_count {
-        let count = varint::take(&mut input).ok_or_else(cut)?;
-        for _ in 0..count {
-            let rows = rows.next().ok_or_else(|| corrupt("the run table has more runs than the pages"))?;
-            let bytes = varint::take(&mut input).ok_or_else(cut)?;
-            let step = varint::take(&mut input).ok_or_else(cut)?;
-            let length = varint::take(&mut input).ok_or_else(cut)?;
-            last_ns = last_ns.wrapping_add((step >> 1) as i64 ^ -((step & 1) as i64));
-            let max_ns = last_ns.wrapping_add(length as i64);
-            runs.push(RunStats { min_ns: last_ns, max_ns, rows: u64::from(*rows), bytes });
-        }
-        run_ends.push(runs.len() as u32);
-    }
-    if rows.next().is_some() || !input.is_empty() {
-        return Err(corrupt("the run table has fewer runs than the pages"));
-    }
-    Ok((runs, run_ends))
-}
-
-/// Lengths and checksums of the parts, from a slice that ends with the footer.
-fn decode_footer(bytes: &[u8], is_verified: bool) -> Result<[(u64, u64); PARTS]> {
+/// Layout, and lengths and checksums of the parts, from a slice that ends with the footer.
+fn decode_footer(bytes: &[u8], is_verified: bool) -> Result<(Layout, [(u64, u64); PARTS])> {
     let footer = bytes.last_chunk::<FOOTER_BYTES>().ok_or_else(|| corrupt("truncated footer"))?;
     let number = |at: usize| {
         footer
@@ -137,16 +114,15 @@ fn decode_footer(bytes: &[u8], is_verified: bool) -> Result<[(u64, u64); PARTS]>
         return Err(corrupt("the object does not end with the magic of a block"));
     }
     let major = footer[16 * PARTS];
-    if major != MAJOR {
-        return Err(corrupt(format!(
-            "format version {major} is unknown, this program reads version {MAJOR}"
-        )));
-    }
+    let layout = [Layout::ByStream, Layout::TimeSlices].into_iter().find(|layout| *layout as u8 == major);
+    let unknown =
+        || corrupt(format!("format version {major} is unknown, this program reads versions 1 and 2"));
+    let layout = layout.ok_or_else(unknown)?;
     let checked = &footer[..16 * PARTS + 8];
     if is_verified && xxhash_rust::xxh3::xxh3_64(checked) != number(checked.len()) {
         return Err(corrupt("wrong checksum of the footer"));
     }
-    Ok(std::array::from_fn(|part| (number(16 * part), number(16 * part + 8))))
+    Ok((layout, std::array::from_fn(|part| (number(16 * part), number(16 * part + 8)))))
 }
 
 /// Length of the tail, from the last [`FOOTER_BYTES`] of an object. Needed without a [`super::BlockMeta`],
@@ -155,7 +131,7 @@ fn decode_footer(bytes: &[u8], is_verified: bool) -> Result<[(u64, u64); PARTS]>
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
 pub fn tail_len(footer: &[u8]) -> Result<u64> {
-    sum_of(&decode_footer(footer, true)?)
+    sum_of(&decode_footer(footer, true)?.1)
 }
 
 /// Sizes of index, run table, page directory and facts in bytes.
@@ -163,7 +139,7 @@ pub fn tail_len(footer: &[u8]) -> Result<u64> {
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
 pub fn tail_parts(tail: &[u8]) -> Result<[u64; PARTS]> {
-    Ok(decode_footer(tail, true)?.map(|(length, _)| length))
+    Ok(decode_footer(tail, true)?.1.map(|(length, _)| length))
 }
 
 fn sum_of(parts: &[(u64, u64); PARTS]) -> Result<u64> {
@@ -176,7 +152,7 @@ fn sum_of(parts: &[(u64, u64); PARTS]) -> Result<u64> {
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
 pub fn decode(tail: &[u8], is_verified: bool) -> Result<Tail> {
-    let parts = decode_footer(tail, is_verified)?;
+    let (layout, parts) = decode_footer(tail, is_verified)?;
     let expected = sum_of(&parts)?;
     if expected != tail.len() as u64 {
         return Err(corrupt(format!("the tail has {} bytes instead of {expected}", tail.len())));
@@ -199,9 +175,9 @@ pub fn decode(tail: &[u8], is_verified: bool) -> Result<Tail> {
     for _ in 0..page_count {
         pages.push(Page::take(&mut directory)?);
     }
-    let (runs, run_ends) = decode_run_table(runs, index.stream_count(), &pages)?;
+    let run_table = run_table::decode(layout, runs, index.stream_count(), &pages)?;
     let (tenant, signal, received_ns) = decode_facts(facts).ok_or_else(|| corrupt("invalid facts"))?;
-    Ok(Tail { index, runs, run_ends, pages, tenant, signal, received_ns })
+    Ok(Tail { index, run_table, pages, tenant, signal, received_ns })
 }
 
 fn decode_facts(mut input: &[u8]) -> Option<(Tenant, Signal, RangeInclusive<i64>)> {

@@ -214,7 +214,7 @@ fn damage_is_found() {
         let plan = block.plan(&[0], &ScanRequest::all());
         let parts: Vec<Bytes> = plan.pages[0].parts.iter().map(|part| slice(&bytes, part)).collect();
         let scanned = block.scan_page(&plan.pages[0], &parts, &ScanRequest::all(), &ScanStats::default());
-        let in_body = (tail::HEADER.len()..plan.pages[0].parts[0].end as usize).contains(&at);
+        let in_body = (tail::HEADER_BYTES..plan.pages[0].parts[0].end as usize).contains(&at);
         assert_eq!(scanned.is_err(), in_body, "byte {at}");
         let search = block.search_range();
         let in_search = (search.start as usize..search.end as usize).contains(&at);
@@ -234,9 +234,9 @@ fn the_error_for_an_unknown_version_names_it() {
     let (meta, object) = build_block(vec![(stream(&[("app", "a")]), rows(1, 60, 0))]);
     let mut bytes = object.to_vec();
     let version_at = bytes.len() - 24;
-    bytes[version_at] = 2;
+    bytes[version_at] = 3;
     let refused = Block::open(meta.clone(), &bytes[meta.tail_range().start as usize..]).unwrap_err();
-    assert!(refused.message().contains("version 2"), "{refused}");
+    assert!(refused.message().contains("version 3"), "{refused}");
 }
 
 /// The golden files of all versions must stay readable. If a codec writes other bytes, keep the old file for
@@ -276,6 +276,59 @@ fn golden_block() {
         let (found, _) = scan_block(&open_block(&meta, &golden), &golden, &[], &ScanRequest::all());
         for (stream, rows) in streams() {
             assert_eq!(&found[&stream.labels], &rows);
+        }
+    }
+}
+
+/// Three time slices. The first stream of the block comes last, and another one is missing in between.
+#[test]
+fn golden_block_with_time_slices() {
+    let spans = |service: u8, times: Range<i64>| {
+        let span = |start_ns: i64| {
+            let attributes = vec![("odd".to_owned(), model::attribute::Value::Int(start_ns % 2))];
+            let (trace_id, span_id) = ([start_ns as u8; 16], [service; 8]);
+            let span = model::span::Span { trace_id, span_id, start_ns, attributes, ..Default::default() };
+            let mut body = Vec::new();
+            span.encode_body(&mut body);
+            (start_ns, body, span.metadata())
+        };
+        let spans = Vec::from_iter(times.map(span));
+        let rows =
+            spans.iter().map(|(ts_ns, body, set)| RowRef { ts_ns: *ts_ns, body, metadata: set.as_ref() });
+        (stream(&[("app", &service.to_string())]), RowColumns::from_rows(rows))
+    };
+    let options = BlockOptions { layout: Layout::TimeSlices, ..BlockOptions::default() };
+    let mut builder = BlockBuilder::with_options(tenant(), Signal::Span, 5..=9, options);
+    let slices = [vec![(1, 0..4), (2, 1..3)], vec![(2, 4..9)], vec![(0, 9..12), (1, 10..11), (2, 9..10)]];
+    let mut expected: BTreeMap<Labels, RowColumns> = BTreeMap::new();
+    for slice in slices {
+        for (stream, rows) in slice.into_iter().map(|(service, times)| spans(service, times)) {
+            let known = expected.entry(stream.labels.clone()).or_default();
+            *known = RowColumns::from_rows(known.rows().chain(rows.rows()));
+            builder.push(&stream, vec![rows.into()]).unwrap();
+        }
+        builder.end_slice().unwrap();
+    }
+    let (meta, object) = builder.finish().unwrap();
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/block/golden-slices-v1.block");
+    if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
+        std::fs::write(&path, &object).unwrap();
+    }
+    let golden = Bytes::from(std::fs::read(&path).unwrap());
+    assert!(object == golden, "what is written now differs from golden-slices-v1.block");
+    let block = open_block(&meta, &golden);
+    assert_eq!(
+        (block.layout(), block.page_count(), &golden[..6]),
+        (Layout::TimeSlices, 3, &b"TRFB\x02\x00"[..])
+    );
+    assert_eq!(scan_block(&block, &golden, &[], &ScanRequest::all()).0, expected);
+    let starts_ns = Vec::from_iter(block.run_stats(1, TimeRange::ALL).iter().map(|run| run.min_ns));
+    assert_eq!(starts_ns, [0, 10]);
+    for at in meta.tail_range().start as usize..golden.len() {
+        for bits in [0x01, 0x02, 0x80] {
+            let mut damaged = golden.to_vec();
+            damaged[at] ^= bits;
+            decode_untrusted(&damaged[meta.tail_range().start as usize..]);
         }
     }
 }

@@ -3,10 +3,14 @@
 
 use super::block_cursor::BlockCursor;
 use super::stream_merge::{StreamMerge, StreamStep};
-use crate::block::{BlockBuilder, BlockMeta, LABEL_BYTES_MAX, SortedRows};
+use crate::block::{
+    BlockBuilder, BlockMeta, BlockOptions, LABEL_BYTES_MAX, Layout, SlicePlanner, SortedRows,
+};
 use base::{ByteBudget, Error, Lease, Result};
 use bytes::Bytes;
-use model::{Deletion, RowColumns, Signal, Tenant};
+use hashbrown::HashSet;
+use model::{Deletion, RowColumns, Signal, Tenant, TimeRange};
+use std::collections::VecDeque;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -14,6 +18,9 @@ use std::sync::Arc;
 const STEP_BYTES: u64 = 2 << 20;
 /// Approximate bytes of rows of one stream that are passed to the builder at once.
 const PIECE_BYTES: u64 = 2 * page::PAGE_BYTES;
+
+/// Number of time slices into which rows that are sorted by stream are divided at most. Their pages are read again for each.
+const SLICES_OF_STREAMS_MAX: u64 = 3;
 
 /// Properties of the merged blocks.
 pub struct MergeTarget {
@@ -25,14 +32,18 @@ pub struct MergeTarget {
     pub received_ns: RangeInclusive<i64>,
     /// A block is finished when it has this many bytes of rows.
     pub limit_bytes: u64,
+    /// Encoding of the blocks. They have time slices anyway if an input has.
+    pub options: BlockOptions,
     /// Rows that are left out.
     pub deletion: Option<Arc<dyn Deletion>>,
 }
 
-/// Merges blocks stream by stream.
+/// Merges blocks stream by stream, in one time slice after the other.
 pub struct Merger {
     target: MergeTarget,
     inputs: Vec<BlockCursor>,
+    /// Time slices that were not begun yet; `None` before they are planned.
+    slices: Option<VecDeque<TimeRange>>,
     stream_merge: Option<StreamMerge>,
     /// Merged rows of the current stream that were not passed to the builder yet.
     merged_rows: Vec<RowColumns>,
@@ -79,10 +90,15 @@ impl Merger {
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`] when the budget is spent.
-    pub fn new(target: MergeTarget, inputs: Vec<BlockCursor>, budget: &ByteBudget) -> Result<Self> {
+    pub fn new(mut target: MergeTarget, inputs: Vec<BlockCursor>, budget: &ByteBudget) -> Result<Self> {
+        // Sorting such rows by stream would read all pages for each stream, and older releases cannot read them now either.
+        if inputs.iter().any(|input| input.block.layout() == Layout::TimeSlices) {
+            target.options.layout = Layout::TimeSlices;
+        }
         Ok(Self {
             target,
             inputs,
+            slices: None,
             stream_merge: None,
             merged_rows: Vec::new(),
             merged_bytes: 0,
@@ -123,20 +139,19 @@ impl Merger {
     }
 
     fn advance(&mut self) -> Result<MergeStep, MergeError> {
+        if self.slices.is_none() {
+            self.slices = Some(self.plan_slices()?.into());
+            self.begin_slice();
+        }
         let mut done_bytes = 0;
         while done_bytes < STEP_BYTES {
-            if let Some(fetch) = self.prepare_inputs()? {
-                return Ok(fetch);
+            if let Some(step) = self.prepare_inputs()? {
+                return Ok(step);
             }
             if self.stream_merge.is_none() {
                 self.stream_merge = StreamMerge::next(&self.inputs);
             }
-            let Some(stream_merge) = &mut self.stream_merge else {
-                return match self.builder.take() {
-                    Some(builder) => Ok(self.finish(builder)?),
-                    None => Ok(MergeStep::End),
-                };
-            };
+            let Some(stream_merge) = &mut self.stream_merge else { return Ok(self.end_slice()?) };
             match stream_merge.step(&mut self.inputs) {
                 StreamStep::NeedsInput => continue,
                 StreamStep::Rows(mut rows, duplicates) => {
@@ -171,14 +186,52 @@ impl Merger {
         Ok(MergeStep::Continue)
     }
 
-    /// Decodes the next run of each input. Returns a step if bytes must be fetched first.
+    /// Time slices of the result. Empty if it has none.
+    fn plan_slices(&self) -> Result<Vec<TimeRange>, MergeError> {
+        if self.target.options.layout != Layout::TimeSlices {
+            return Ok(Vec::new());
+        }
+        let (mut planner, mut streams, mut by_stream_bytes) =
+            (SlicePlanner::default(), HashSet::<&u64>::new(), 0u64);
+        for (number, input) in self.inputs.iter().enumerate() {
+            let fingerprints =
+                input.block.fingerprints().map_err(|error| MergeError::Input(number, error))?;
+            streams.extend(input.planned_runs().filter_map(|run| fingerprints.get(run.ordinal as usize)));
+            input.planned_runs().for_each(|run| planner.add_run(&run.stats()));
+            if input.block.layout() == Layout::ByStream {
+                by_stream_bytes = by_stream_bytes.max(input.block.meta().raw_bytes);
+            }
+        }
+        Ok(planner.slices(streams.len(), by_stream_bytes / SLICES_OF_STREAMS_MAX))
+    }
+
+    /// Moves the inputs to the next time slice. Returns false if there is none.
+    fn begin_slice(&mut self) -> bool {
+        let Some(slice) = self.slices.as_mut().and_then(VecDeque::pop_front) else { return false };
+        self.inputs.iter_mut().for_each(|input| input.seek(slice));
+        true
+    }
+
+    /// Goes on after the last stream of a time slice, or of all inputs.
+    fn end_slice(&mut self) -> Result<MergeStep> {
+        self.builder.as_mut().map(BlockBuilder::end_slice).transpose()?;
+        let has_more = self.begin_slice();
+        match if has_more { self.take_full_builder() } else { self.builder.take() } {
+            Some(builder) => self.finish(builder),
+            None => Ok(if has_more { MergeStep::Continue } else { MergeStep::End }),
+        }
+    }
+
+    /// Decodes the next run of each input. Returns a step if more must be fetched or decoded first.
     fn prepare_inputs(&mut self) -> Result<Option<MergeStep>, MergeError> {
         for (number, input) in self.inputs.iter_mut().enumerate() {
             let ranges = input.ranges_to_fetch().map_err(|error| MergeError::Input(number, error))?;
             if !ranges.is_empty() {
                 return Ok(Some(MergeStep::Fetch(number, ranges)));
             }
-            input.decode_next().map_err(|error| MergeError::Input(number, error))?;
+            if !input.decode_next().map_err(|error| MergeError::Input(number, error))? {
+                return Ok(Some(MergeStep::Continue));
+            }
         }
         Ok(None)
     }
@@ -192,7 +245,12 @@ impl Merger {
         };
         let target = &self.target;
         let builder = self.builder.get_or_insert_with(|| {
-            BlockBuilder::new(target.tenant.clone(), target.signal, target.received_ns.clone())
+            BlockBuilder::with_options(
+                target.tenant.clone(),
+                target.signal,
+                target.received_ns.clone(),
+                target.options,
+            )
         });
         self.label_bytes += stream_merge.stream.labels.bytes().len();
         builder.push(&stream_merge.stream, rows.into_iter().map(SortedRows::from).collect())?;

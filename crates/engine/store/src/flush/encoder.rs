@@ -1,11 +1,14 @@
 //! Encoding of a frozen head as blocks. The work is divided into steps, so that the compute threads can serve
 //! queries in between.
 
-use crate::block::{BlockBuilder, BlockMeta, LABEL_BYTES_MAX, SortedRows, sort_key};
+mod slices;
+
+use crate::block::{BlockBuilder, BlockMeta, BlockOptions, LABEL_BYTES_MAX, Layout, SortedRows, sort_key};
 use crate::head::{Head, Run, StreamId};
 use base::Result;
 use bytes::Bytes;
 use model::{RowColumns, Signal, Stream, Tenant};
+use slices::{HeadSlices, SliceRows};
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -16,14 +19,25 @@ const STEP_BYTES: u64 = 8 << 20;
 /// Runs of one stream that overlap each other in time, but no other run of the stream.
 type RunGroup = Vec<Arc<Run>>;
 
+/// Consecutive rows of one stream.
+struct Piece {
+    stream: Arc<Stream>,
+    rows: Vec<SortedRows>,
+    /// Memory of the rows, as a measure of the work.
+    held_bytes: u64,
+}
+
 /// Encoder for the rows of a frozen head.
 pub struct HeadEncoder {
     tenant: Tenant,
     signal: Signal,
     received_ns: RangeInclusive<i64>,
     limit_bytes: u64,
+    options: BlockOptions,
     head: Arc<Head>,
-    /// Remaining streams, in the order of a block.
+    /// Remaining rows, if the blocks have time slices.
+    slices: Option<HeadSlices>,
+    /// Remaining streams otherwise, in the order of a block.
     streams: VecDeque<(StreamId, Arc<Stream>)>,
     /// Remaining groups of the current stream, oldest rows first.
     groups: Option<(Arc<Stream>, VecDeque<RunGroup>)>,
@@ -51,16 +65,22 @@ impl HeadEncoder {
         head: Arc<Head>,
         received_ns: RangeInclusive<i64>,
         limit_bytes: u64,
+        options: BlockOptions,
     ) -> Self {
         let mut streams = head.streams();
         streams.sort_by_cached_key(|(_, stream)| sort_key(&stream.labels));
+        let slices = (options.layout == Layout::TimeSlices).then(|| {
+            HeadSlices::new(&Vec::from_iter(streams.drain(..).map(|(id, stream)| (stream, head.runs(id)))))
+        });
         let streams = streams.into();
         Self {
             tenant,
             signal,
             received_ns,
             limit_bytes,
+            options,
             head,
+            slices,
             streams,
             groups: None,
             builder: None,
@@ -83,19 +103,26 @@ impl HeadEncoder {
     fn advance(&mut self) -> Result<EncodeStep> {
         let mut done_bytes = 0;
         while done_bytes < STEP_BYTES {
-            let Some((stream, groups)) = self.next_groups() else {
+            let Some((piece, ends_slice)) = self.next_piece() else {
                 return match self.builder.take() {
                     Some(builder) => finish(builder),
                     None => Ok(EncodeStep::End),
                 };
             };
-            done_bytes += groups.iter().flatten().map(|run| run.held_bytes).sum::<u64>();
-            let rows = groups.iter().map(|group| self.merge_group(group)).collect();
+            done_bytes += piece.held_bytes;
             let builder = self.builder.get_or_insert_with(|| {
-                BlockBuilder::new(self.tenant.clone(), self.signal, self.received_ns.clone())
+                BlockBuilder::with_options(
+                    self.tenant.clone(),
+                    self.signal,
+                    self.received_ns.clone(),
+                    self.options,
+                )
             });
-            builder.push(&stream, rows)?;
-            self.label_bytes += stream.labels.bytes().len();
+            builder.push(&piece.stream, piece.rows)?;
+            if ends_slice {
+                builder.end_slice()?;
+            }
+            self.label_bytes += piece.stream.labels.bytes().len();
             let is_full = builder.raw_bytes() >= self.limit_bytes || self.label_bytes >= LABEL_BYTES_MAX;
             if is_full && let Some(builder) = self.builder.take() {
                 self.label_bytes = 0;
@@ -103,6 +130,20 @@ impl HeadEncoder {
             }
         }
         Ok(EncodeStep::Continue)
+    }
+
+    /// Returns the next rows, and whether they are the last of a time slice.
+    fn next_piece(&mut self) -> Option<(Piece, bool)> {
+        if let Some(slices) = &mut self.slices {
+            let SliceRows { stream, rows, duplicates, ends_slice } = slices.next_rows()?;
+            self.duplicates += duplicates;
+            let piece = Piece { stream, held_bytes: rows.held_bytes(), rows: vec![rows.into()] };
+            return Some((piece, ends_slice));
+        }
+        let (stream, groups) = self.next_groups()?;
+        let held_bytes = groups.iter().flatten().map(|run| run.held_bytes).sum();
+        let rows = groups.iter().map(|group| self.merge_group(group)).collect();
+        Some((Piece { stream, rows, held_bytes }, false))
     }
 
     /// Returns the next groups of one stream, up to the size of one step. Passing many groups at once lets

@@ -3,7 +3,7 @@
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{EXPECTED_RUN_BYTES, RunMerger, STREAM_BYTES};
 use super::task::{ExpectedRun, OpenBlock, ScanTask, TaskInput};
-use crate::block::{Block, BlockMeta, CountedRows, PagePlan, ScanPlan, SearchRegions, UnreadCounts};
+use crate::block::{Block, BlockMeta, CountedRows, Layout, PagePlan, ScanPlan, SearchRegions, UnreadCounts};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
@@ -19,6 +19,8 @@ const TASK_BYTES: u64 = 8 << 20;
 const FLOAT_TASK_BYTES: u64 = 4 << 20;
 /// Approximate bytes of rows in one task if the selection is selective.
 const SELECTIVE_TASK_BYTES: u64 = 16 << 20;
+/// Approximate bytes of rows in one task of a limited selection, if its pages follow each other in time.
+const LIMITED_TASK_BYTES: u64 = 4 << 20;
 /// A selection is selective if filters leave at most this many pages of a block.
 const SELECTIVE_PAGES_MAX: usize = 16;
 /// Bytes of rows of a head in one task.
@@ -196,6 +198,7 @@ impl BlockPlan {
     fn of_pages(block: Arc<Block>, scan: ScanPlan) -> Result<Self> {
         let runs = scan.pages.iter().flat_map(|page| &page.runs);
         let mut ordinals: Vec<u32> = runs.map(|run| run.ordinal).collect();
+        ordinals.sort_unstable();
         ordinals.dedup();
         let streams = ordinals.into_iter().map(|ordinal| Ok((ordinal, block.stream(ordinal)?)));
         let streams = streams.collect::<Result<_>>()?;
@@ -270,6 +273,7 @@ impl BlockPlan {
     pub fn into_tasks(self, merger: &mut RunMerger, source: u32, plan: &ReadPlan) -> Result<Vec<ScanTask>> {
         let bytes_max = match (self.is_selective(), plan.is_limited) {
             (true, _) => SELECTIVE_TASK_BYTES,
+            (false, true) if self.block.layout() == Layout::TimeSlices => LIMITED_TASK_BYTES,
             // Each page may be the last one that is needed.
             (false, true) => 0,
             (false, false) if plan.request.returns_floats() => FLOAT_TASK_BYTES,
@@ -329,13 +333,11 @@ struct PageTasks {
     /// Decoded size of the pages in the last task.
     task_bytes: u64,
     counted: Option<ScanTask>,
-    /// Position in the streams of the block. Pages and streams both ascend by ordinal.
-    next_stream: usize,
 }
 
 impl PageTasks {
     fn new(block: Arc<OpenBlock>, source: u32, bytes_max: u64) -> Self {
-        Self { block, source, bytes_max, tasks: Vec::new(), task_bytes: 0, counted: None, next_stream: 0 }
+        Self { block, source, bytes_max, tasks: Vec::new(), task_bytes: 0, counted: None }
     }
 
     fn add(&mut self, page: PagePlan, keys: KeyRange, merger: &mut RunMerger, plan: &ReadPlan) -> Result<()> {
@@ -375,17 +377,18 @@ impl PageTasks {
 
     /// Registers the runs of `page` with `merger`.
     fn expect_runs(
-        &mut self,
+        &self,
         page: &PagePlan,
         merger: &mut RunMerger,
         plan: &ReadPlan,
     ) -> Result<Vec<ExpectedRun>> {
         let mut expected = Vec::with_capacity(page.runs.len());
+        // The runs of a page ascend by ordinal, as the streams do.
+        let first = page.runs.first().map_or(0, |run| run.ordinal);
+        let before = self.block.streams.partition_point(|(ordinal, _)| *ordinal < first);
+        let mut streams = self.block.streams.iter().skip(before);
         for run in &page.runs {
-            let streams = self.block.streams.get(self.next_stream..).unwrap_or(&[]);
-            self.next_stream += streams.iter().take_while(|(ordinal, _)| *ordinal < run.ordinal).count();
-            let stream =
-                self.block.streams.get(self.next_stream).filter(|(ordinal, _)| *ordinal == run.ordinal);
+            let stream = streams.find(|(ordinal, _)| *ordinal == run.ordinal);
             let (_, stream) =
                 *stream.ok_or_else(|| Error::bug("a planned run belongs to an unknown stream"))?;
             if let Some(keys) = plan.order.key_range(run.min_ns, run.max_ns).intersection(plan.keys) {

@@ -18,6 +18,7 @@ mod pins;
 mod requests;
 mod retention;
 mod signals;
+mod slices;
 mod spans;
 mod twin;
 

@@ -47,7 +47,8 @@ impl<'a> Candidates<'a> {
         let filters =
             conditions.map(|condition| condition.map(|condition| Arc::new(RunFilter::new(condition))));
         let filters = filters.collect();
-        let runs = fetcher.prefiltered_runs(prefilters, range, &NeededColumns::of(&fields), limit_hint);
+        let runs =
+            fetcher.prefiltered_runs(prefilters, range, &NeededColumns::of_any_span(&fields), limit_hint);
         Self { fetcher, filters, runs, has_more_spans: true, queue: CandidateQueue::default(), lease: None }
     }
 

@@ -41,6 +41,13 @@ impl NeededColumns {
         needed
     }
 
+    /// Like [`NeededColumns::of`], for a caller that does not tell the spans of a trace apart.
+    pub fn of_any_span(fields: &[Field]) -> Self {
+        let mut needed = Self::of(fields);
+        needed.fields.ignores_span_ids = !fields.contains(&Field::Intrinsic(Intrinsic::SpanId));
+        needed
+    }
+
     /// The same columns, and those that the relations between spans and the results of a search need.
     #[must_use]
     pub fn with_relations(mut self) -> Self {

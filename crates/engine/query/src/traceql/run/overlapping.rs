@@ -63,7 +63,7 @@ async fn trace_times(
 ) -> Result<HashMap<TraceId, (i64, i64)>> {
     let keys = Predicate::Keys(ids.iter().copied().collect::<KeySet>());
     let prefilter = Prefilter { predicates: vec![keys], ..Prefilter::default() };
-    let columns = NeededColumns::of(&[Field::Intrinsic(Intrinsic::Duration)]);
+    let columns = NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]);
     let mut runs = fetcher.prefiltered_runs(&[prefilter], range, &columns, None);
     let mut times: HashMap<TraceId, (i64, i64)> = HashMap::new();
     while let Some(PrefilteredRun { run, .. }) = fetcher.next_run(&mut runs).await? {

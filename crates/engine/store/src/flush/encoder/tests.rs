@@ -20,9 +20,16 @@ fn batch(app: &str, rows: &[(i64, String)]) -> Batch {
     batch.build()
 }
 
-fn encode(head: Head, limit_bytes: u64) -> (Vec<(BlockMeta, Bytes)>, u64) {
+fn encode(head: Head, limit_bytes: u64, layout: Layout) -> (Vec<(BlockMeta, Bytes)>, u64) {
     head.freeze();
-    let mut encoder = HeadEncoder::new(Tenant::single(), Signal::Line, Arc::new(head), 5..=5, limit_bytes);
+    let mut encoder = HeadEncoder::new(
+        Tenant::single(),
+        Signal::Line,
+        Arc::new(head),
+        5..=5,
+        limit_bytes,
+        BlockOptions { layout },
+    );
     let mut blocks = Vec::new();
     loop {
         let (next, step) = encoder.step();
@@ -56,11 +63,13 @@ fn read(meta: &BlockMeta, bytes: &Bytes, rows: &mut Rows3) {
 
 #[test]
 fn an_empty_head_gives_no_block() {
-    assert_eq!(encode(Head::new(HeadBudget::new(1)), 1).0.len(), 0);
+    for layout in [Layout::ByStream, Layout::TimeSlices] {
+        assert_eq!(encode(Head::new(HeadBudget::new(1)), 1, layout).0.len(), 0);
+    }
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+    #![proptest_config(ProptestConfig::with_cases(40))]
 
     /// Some texts are long, so that runs, pages and blocks are divided.
     #[test]
@@ -70,6 +79,7 @@ proptest! {
             1..12,
         ),
         limit_bytes in 1u64..3_000_000,
+        layout in prop::sample::select(vec![Layout::ByStream, Layout::TimeSlices]),
     ) {
         let head = Head::new(HeadBudget::new(u64::MAX));
         let (mut expected, mut given) = (Rows3::new(), 0u64);
@@ -86,7 +96,7 @@ proptest! {
             }
         }
         expected.values_mut().for_each(|rows| rows.sort_by_key(|row| row.0));
-        let (blocks, duplicates) = encode(head, limit_bytes);
+        let (blocks, duplicates) = encode(head, limit_bytes, layout);
         let mut found = Rows3::new();
         for (meta, bytes) in &blocks {
             read(meta, bytes, &mut found);

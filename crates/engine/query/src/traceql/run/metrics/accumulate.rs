@@ -27,8 +27,8 @@ use model::span::{SpanId, TraceId};
 use model::{Labels, Limits, Matcher, Predicate, SpanRef, SpanRows, SpanWeights, TimeRange};
 use std::sync::Arc;
 
-/// Number of runs that are evaluated concurrently.
-const CONCURRENT_RUNS: usize = 8;
+/// Most jobs that evaluate runs concurrently.
+const CONCURRENT_JOBS: usize = 8;
 
 /// If more than one span in this many passes a prefilter, all spans are read, because searching them by their times would take
 /// longer.
@@ -204,7 +204,7 @@ impl SpanAccumulation<'_> {
         series.into_iter().try_for_each(|(labels, new)| self.accumulators.merge(labels, new))
     }
 
-    /// Accumulates spans as they are read. Several runs are evaluated concurrently.
+    /// Accumulates spans as they are read. Runs that arrive together share a job, because most are short.
     async fn read_spans(&mut self) -> Result<()> {
         let range = self.aggregate.windows().time_range();
         debug_assert!(is_local_pipeline(self.aggregate.pipeline()), "spans do not decide alone");
@@ -220,35 +220,33 @@ impl SpanAccumulation<'_> {
         let (mut jobs, mut shared, mut has_more): (_, Vec<SharedSpans>, _) =
             (FuturesUnordered::new(), Vec::new(), true);
         loop {
-            while has_more && jobs.len() < CONCURRENT_RUNS {
-                let Some(PrefilteredRun { prefilter, run, lease }) = self.fetcher.next_run(&mut runs).await?
-                else {
-                    has_more = false;
-                    break;
-                };
-                // The prefilters differ in their matchers only, so a stream counts for the first one that it matches.
-                let labels = run.stream.labels.as_ref();
-                let is_known = |earlier: &Prefilter| {
-                    earlier.matchers.iter().all(|matcher| matcher.matches_labels(labels))
-                };
-                if prefilters.iter().take(prefilter).any(is_known) {
-                    continue;
-                }
-                let replaced = newer.replaced(&run);
-                if let Some(part) = shared_part(&run, &replaced) {
-                    let lease = self.fetcher.budget.lease(part.spans.held_bytes())?;
-                    shared.push((part, lease));
+            while has_more && jobs.len() < CONCURRENT_JOBS.min(self.fetcher.pool.threads() + 1) {
+                let mut ready = self.fetcher.next_runs(&mut runs).await?;
+                has_more = !ready.is_empty();
+                ready.retain(|run| counts_for_its_prefilter(run, &prefilters));
+                let mut own = Vec::with_capacity(ready.len());
+                for PrefilteredRun { run, lease, .. } in ready {
+                    let replaced = newer.replaced(&run);
+                    if let Some(part) = shared_part(&run, &replaced) {
+                        let lease = self.fetcher.budget.lease(part.spans.held_bytes())?;
+                        shared.push((part, lease));
+                    }
+                    own.push((run, replaced, lease));
                 }
                 let (aggregate, filter) = (self.aggregate.clone(), filter.clone());
                 let exemplars = self.exemplars.to_empty();
-                jobs.push(self.fetcher.pool.run(move || {
-                    let mut part = PartialSeries::new(&exemplars);
-                    add_own_spans(&aggregate, filter.as_deref(), (&run, replaced), &mut part);
-                    (part, lease)
-                }));
+                let add = move || {
+                    let (mut part, mut leases) = (PartialSeries::new(&exemplars), Vec::new());
+                    for (run, replaced, lease) in own {
+                        add_own_spans(&aggregate, filter.as_deref(), (&run, replaced), &mut part);
+                        leases.push(lease);
+                    }
+                    (part, leases)
+                };
+                jobs.extend(has_more.then(|| self.fetcher.pool.run(add)));
             }
             let Some(part) = jobs.next().await else { break };
-            let (part, _lease) = part?;
+            let (part, _leases) = part?;
             self.merge(part)?;
         }
         if shared.is_empty() {
@@ -306,7 +304,7 @@ pub(in crate::traceql::run) async fn version_prefilters(
     if prefilters.iter().all(|prefilter| !prefilter.predicates.is_empty() || !prefilter.matchers.is_empty())
         && prefilters.iter().any(|prefilter| !prefilter.predicates.is_empty())
     {
-        let columns = NeededColumns::of(&[]);
+        let columns = NeededColumns::of_any_span(&[]);
         let (mut runs, mut starts_ns) =
             (fetcher.prefiltered_runs(&prefilters, range, &columns, None), Vec::new());
         while let Some(PrefilteredRun { run, .. }) = fetcher.next_run(&mut runs).await? {
@@ -333,6 +331,13 @@ pub(in crate::traceql::run) async fn version_prefilters(
     }
     let of_streams = |matchers| Prefilter { matchers, predicates: predicates.clone(), span_condition: None };
     Ok((streams.into_iter().map(of_streams).collect(), lease))
+}
+
+/// The prefilters differ in their matchers only, so a stream counts for the first one that it matches.
+fn counts_for_its_prefilter(run: &PrefilteredRun, prefilters: &[Prefilter]) -> bool {
+    let labels = run.run.stream.labels.as_ref();
+    let matches = |earlier: &Prefilter| earlier.matchers.iter().all(|matcher| matcher.matches_labels(labels));
+    !prefilters.iter().take(run.prefilter).any(matches)
 }
 
 /// Spans of `run` for whose times other runs may have versions, without those that are `replaced`. They are copied, because they are

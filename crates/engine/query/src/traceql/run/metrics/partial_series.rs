@@ -37,24 +37,25 @@ impl Exemplars {
         range.start_ns.saturating_add((part + 1).saturating_mul(part_ns))
     }
 
-    /// Part of the time range that still lacks an exemplar, if `start_ns` lies in one.
+    /// Part of the time range in which `start_ns` lies, if that has no exemplar, or a later one.
     fn free_part(&self, start_ns: i64) -> Option<i64> {
         let range = self.range?;
         let part_ns = (range.length_ns() / self.parts).max(1);
         let part = start_ns.saturating_sub(range.start_ns) / part_ns;
-        (!self.by_part.contains_key(&part)).then_some(part)
+        self.by_part.get(&part).is_none_or(|known| start_ns <= known.start_ns).then_some(part)
+    }
+
+    /// Keeps the first exemplar of each part. The choice must not depend on the order in which spans are read.
+    fn insert(&mut self, part: i64, exemplar: SpanExemplar) {
+        let key = |exemplar: &SpanExemplar| (exemplar.start_ns, exemplar.trace_id, exemplar.span_id);
+        if self.by_part.get(&part).is_none_or(|known| key(&exemplar) < key(known)) {
+            self.by_part.insert(part, exemplar);
+        }
     }
 
     /// Adds exemplars for parts that have none, or only later ones.
     pub fn merge(&mut self, other: Self) {
-        for (part, exemplar) in other.by_part {
-            let key = |exemplar: &SpanExemplar| (exemplar.start_ns, exemplar.trace_id, exemplar.span_id);
-            let known = self.by_part.entry(part).or_insert_with(|| exemplar.clone());
-            // The choice must not depend on the order in which spans are read.
-            if key(&exemplar) < key(known) {
-                *known = exemplar;
-            }
-        }
+        other.by_part.into_iter().for_each(|(part, exemplar)| self.insert(part, exemplar));
     }
 
     /// All exemplars by time.
@@ -193,7 +194,7 @@ impl PartialSeries {
         }
     }
 
-    /// Takes `span` of series `number` as an exemplar, if its part of the time range has none. Returns the time from which others
+    /// Takes `span` of series `number` as an exemplar, if its part of the time range has no earlier one. Returns the time from which others
     /// may be needed, if spans are added by time.
     pub fn add_exemplar(&mut self, number: u32, span: &OriginSpan<'_>, value: Option<f64>) -> i64 {
         let start_ns = span.span.start_ns();
@@ -202,7 +203,7 @@ impl PartialSeries {
         {
             let (trace_id, span_id) = (span.span.trace_id(), span.span.id());
             let exemplar = SpanExemplar { series: labels.clone(), start_ns, trace_id, span_id, value };
-            self.exemplars.by_part.insert(part, exemplar);
+            self.exemplars.insert(part, exemplar);
         }
         self.exemplars.next_part_ns(start_ns)
     }

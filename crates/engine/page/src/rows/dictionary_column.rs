@@ -1,0 +1,132 @@
+//! Metadata columns that store each distinct value once (`docs/format/page.md`, "Metadata").
+//!
+//! Nearly every span has a set of its own, but most of its attributes have few values. Their codes are smaller than the
+//! compressed values, and faster to decode.
+
+use super::PAGE_BYTES;
+use crate::planes;
+use crate::section::{SectionWriter, Tag};
+use base::{Error, Result};
+use hashbrown::HashMap;
+use model::span_columns::OptionalTexts;
+use model::varint;
+
+/// Code of a set without the name.
+const NONE: u32 = 0;
+/// Code of a value that occurs for the first time. Higher codes count the earlier values.
+const NEW: u32 = 1;
+const FIRST_KNOWN: u32 = 2;
+
+/// Most bytes of the values of all sets. Without a limit, a small damaged column could restore to gigabytes.
+const RESTORED_BYTES_MAX: u64 = 2 * PAGE_BYTES;
+
+/// Values that the sets of a page have for one name.
+#[derive(Debug)]
+pub struct ValueColumn<'a> {
+    /// Name of the metadata.
+    pub name: &'a [u8],
+    /// Distinct values, in the order in which they first occur.
+    pub values: Vec<&'a [u8]>,
+    numbers: HashMap<&'a [u8], u32, foldhash::fast::RandomState>,
+    /// Index of each set with the name, ascending, and the number of its value.
+    entries: Vec<(u32, u32)>,
+    restored_bytes: u64,
+}
+
+impl<'a> ValueColumn<'a> {
+    /// An empty column for `name`.
+    pub fn new(name: &'a [u8]) -> Self {
+        Self { name, values: Vec::new(), numbers: HashMap::default(), entries: Vec::new(), restored_bytes: 0 }
+    }
+
+    /// Adds the value of the set with the index `set`, which is greater than those before.
+    pub fn add(&mut self, set: u32, value: &'a [u8]) {
+        let next = self.values.len() as u32;
+        let number = match self.values.as_slice() {
+            [only] if *only == value => 0,
+            _ => *self.numbers.entry(value).or_insert(next),
+        };
+        if number == next {
+            self.values.push(value);
+        }
+        self.entries.push((set, number));
+        self.restored_bytes += value.len() as u64;
+    }
+
+    /// Number of sets with the name.
+    pub fn set_count(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Whether values repeat often enough for a dictionary.
+    pub fn is_worth_a_dictionary(&self) -> bool {
+        2 * self.values.len() <= self.entries.len() && self.restored_bytes <= RESTORED_BYTES_MAX
+    }
+
+    /// Value of each of `set_count` sets.
+    pub fn of_sets(&self, set_count: usize) -> impl Iterator<Item = Option<&'a [u8]>> {
+        let mut entries = self.entries.iter().peekable();
+        (0..set_count as u32).map(move |set| {
+            let (_, number) = entries.next_if(|(other, _)| *other == set)?;
+            self.values.get(*number as usize).copied()
+        })
+    }
+
+    /// Writes the column of `set_count` sets as a dictionary.
+    ///
+    /// # Errors
+    /// See [`SectionWriter::add`].
+    pub fn write_dictionary(&self, tag: Tag, set_count: usize, out: &mut SectionWriter) -> Result<()> {
+        let (mut codes, mut next) = (vec![NONE; set_count], 0);
+        for (set, number) in &self.entries {
+            let is_new = *number == next;
+            next += u32::from(is_new);
+            if let Some(code) = codes.get_mut(*set as usize) {
+                *code = if is_new { NEW } else { FIRST_KNOWN + number };
+            }
+        }
+        let mut raw = Vec::new();
+        varint::put(&mut raw, self.values.len() as u64);
+        self.values.iter().for_each(|value| varint::put(&mut raw, value.len() as u64));
+        self.values.iter().for_each(|value| raw.extend_from_slice(value));
+        let codes_start = raw.len();
+        raw.append(&mut planes::encode(&codes));
+        out.add_parts(tag, &raw, (codes_start..raw.len()).step_by(set_count.max(1)))
+    }
+}
+
+/// Decodes a column that [`ValueColumn::write_dictionary`] wrote. Sets with equal values share their bytes.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn read(raw: &[u8], set_count: usize) -> Result<OptionalTexts> {
+    let corrupt = || Error::corrupt("metadata: wrong dictionary");
+    let mut rest = raw;
+    let count = varint::take(&mut rest).filter(|count| *count <= set_count as u64).ok_or_else(corrupt)?;
+    // By code. A text whose end is before its start is missing.
+    let mut by_code = vec![(1, 0); FIRST_KNOWN as usize];
+    let mut end = 0u32;
+    for _ in 0..count {
+        let length = varint::take(&mut rest).and_then(|length| u32::try_from(length).ok());
+        let start = end;
+        end = length.and_then(|length| end.checked_add(length)).ok_or_else(corrupt)?;
+        by_code.push((start, end));
+    }
+    let (values, codes) = rest.split_at_checked(end as usize).ok_or_else(corrupt)?;
+    let mut spans = vec![(1, 0); set_count];
+    let (mut next, mut restored_bytes) = (FIRST_KNOWN, 0);
+    for (span, code) in spans.iter_mut().zip(planes::decode(codes, set_count)?) {
+        let is_new = code == NEW;
+        let known = by_code.get(if is_new { next } else { code } as usize).filter(|_| code < next);
+        *span = *known.ok_or_else(corrupt)?;
+        next += u32::from(is_new);
+        restored_bytes += u64::from(span.1.saturating_sub(span.0));
+    }
+    if next as usize != by_code.len() || restored_bytes > RESTORED_BYTES_MAX {
+        return Err(corrupt());
+    }
+    Ok(OptionalTexts::new(values.to_vec().into(), spans))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,158 @@
+//! Summary of a page in its directory entry (`docs/format/page.md`, "Summary"): hashes of its trace ids and metadata names.
+//!
+//! A query for traces or for an attribute chooses its pages and their columns from the directory, without another request.
+
+use crate::condition::Condition;
+use crate::scan_request::ScanRequest;
+use base::{Error, Result};
+use hashbrown::HashSet;
+use model::filter::BodyKey;
+use model::{Signal, varint};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Most names without a column that a summary lists.
+const OTHER_NAMES_MAX: usize = 1024;
+
+/// Keys of a page that are compared in the time of one binary search among them.
+const KEYS_PER_SEARCH: usize = 8;
+
+/// Hash of a key, with the highest byte first. Of 250 traces in a page, one has that of another trace in 1 of 67,000 cases.
+type KeyHash = [u8; 3];
+
+type NameHash = [u8; 4];
+
+/// Whether rows of `signal` are looked up by their keys, which rows of many streams share: spans, by their trace ids.
+pub fn is_read_by_key(signal: Signal) -> bool {
+    signal == Signal::Span
+}
+
+fn key_hash(key: &BodyKey) -> KeyHash {
+    let [first, second, third, ..] = xxh3_64(key).to_be_bytes();
+    [first, second, third]
+}
+
+fn name_hash(name: &[u8]) -> NameHash {
+    (xxh3_64(name) as u32).to_le_bytes()
+}
+
+/// Arrays of bytes are compared by a call of `memcmp`, and numbers by one instruction.
+fn as_number([first, second, third]: KeyHash) -> u32 {
+    u32::from_be_bytes([0, first, second, third])
+}
+
+/// Hashes of the keys of which a matching row has one.
+#[derive(Debug)]
+pub struct WantedKeys(HashSet<u32, foldhash::fast::RandomState>);
+
+impl WantedKeys {
+    /// Keys of `condition`; `None` if it is a condition on something else.
+    pub fn of(condition: &Condition) -> Option<Self> {
+        let number = |key: &BodyKey| as_number(key_hash(key));
+        match condition {
+            Condition::Key(key) => Some(Self([number(key)].into_iter().collect())),
+            Condition::Keys(keys) => Some(Self(keys.iter().map(number).collect())),
+            Condition::Text(_) | Condition::Metadata(_) | Condition::Times(_) => None,
+        }
+    }
+}
+
+/// Hashes of the keys and metadata names of a page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PageSummary {
+    /// Name of each metadata column.
+    column_names: Vec<NameHash>,
+    /// Names without a column; `None` if there are too many.
+    other_names: Option<Vec<NameHash>>,
+    /// Keys of the rows, ascending.
+    keys: Vec<KeyHash>,
+}
+
+impl PageSummary {
+    /// Summary of a page whose rows have `keys`, metadata columns with `column_names`, and metadata with `other_names`.
+    pub fn new(keys: &[BodyKey], column_names: &[&[u8]], other_names: &[&[u8]]) -> Self {
+        let hashes = |names: &[&[u8]]| names.iter().map(|name| name_hash(name)).collect();
+        let mut keys: Vec<KeyHash> = keys.iter().map(key_hash).collect();
+        keys.sort_unstable_by_key(|hash| as_number(*hash));
+        keys.dedup();
+        let other_names = (other_names.len() <= OTHER_NAMES_MAX).then(|| hashes(other_names));
+        Self { column_names: hashes(column_names), other_names, keys }
+    }
+
+    /// Whether a row of the page may match `request`.
+    pub fn may_match(&self, request: &ScanRequest) -> bool {
+        let has_name = |condition: &Condition| match condition {
+            Condition::Metadata(matcher) => self.may_have_name(&matcher.name) || matcher.matches_empty(),
+            _ => true,
+        };
+        request.conditions().iter().all(has_name)
+            && request.wanted_keys().iter().all(|wanted| self.may_have_key(wanted))
+    }
+
+    fn may_have_name(&self, name: &str) -> bool {
+        let hash = name_hash(name.as_bytes());
+        self.column_names.contains(&hash) || self.other_names.as_ref().is_none_or(|all| all.contains(&hash))
+    }
+
+    fn may_have_key(&self, WantedKeys(wanted): &WantedKeys) -> bool {
+        let has = |number: &u32| self.keys.binary_search_by_key(number, |hash| as_number(*hash)).is_ok();
+        match wanted.len() * KEYS_PER_SEARCH < self.keys.len() {
+            true => wanted.iter().any(has),
+            false => self.keys.iter().any(|hash| wanted.contains(&as_number(*hash))),
+        }
+    }
+
+    /// A bit for each metadata column that `request` may return or test.
+    pub fn needed_columns(&self, request: &ScanRequest) -> u64 {
+        let Some(returned) = request.metadata_names() else { return u64::MAX };
+        let tested = request.conditions().iter().filter_map(|condition| match condition {
+            Condition::Metadata(matcher) => Some(matcher.name.as_str()),
+            _ => None,
+        });
+        let mut needed = 0;
+        for hash in returned.iter().map(String::as_str).chain(tested).map(|name| name_hash(name.as_bytes())) {
+            for (at, name) in (0..u64::BITS).zip(&self.column_names) {
+                needed |= u64::from(*name == hash) << at;
+            }
+        }
+        needed
+    }
+
+    /// Bytes on the heap.
+    pub fn held_bytes(&self) -> usize {
+        let names = self.column_names.len() + self.other_names.as_ref().map_or(0, Vec::len);
+        size_of::<Self>() + names * size_of::<NameHash>() + size_of_val(self.keys.as_slice())
+    }
+
+    /// Appends the stored form.
+    pub fn put(&self, out: &mut Vec<u8>) {
+        varint::put_bytes(out, self.column_names.as_flattened());
+        out.push(u8::from(self.other_names.is_some()));
+        varint::put_bytes(out, self.other_names.as_deref().unwrap_or(&[]).as_flattened());
+        varint::put_bytes(out, self.keys.as_flattened());
+    }
+
+    /// Reads a summary from the front of `input`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn take(input: &mut &[u8]) -> Result<Self> {
+        let column_names = take_hashes(input)?;
+        let lists_others = *input.split_off_first().filter(|flag| **flag <= 1).ok_or_else(corrupt)? == 1;
+        let other_names = Some(take_hashes(input)?).filter(|_| lists_others);
+        Ok(Self { column_names, other_names, keys: take_hashes(input)? })
+    }
+}
+
+fn corrupt() -> Error {
+    Error::corrupt("page directory: wrong summary")
+}
+
+fn take_hashes<const BYTES: usize>(input: &mut &[u8]) -> Result<Vec<[u8; BYTES]>> {
+    match varint::take_bytes(input).ok_or_else(corrupt)?.as_chunks::<BYTES>() {
+        (hashes, []) => Ok(hashes.to_vec()),
+        _ => Err(corrupt()),
+    }
+}
+
+#[cfg(test)]
+mod tests;
