@@ -233,6 +233,7 @@ impl SpanAccumulation<'_> {
                     }
                     own.push((run, replaced, lease));
                 }
+                newer.advance(runs.bound_ns().unwrap_or(i64::MAX));
                 let (aggregate, filter) = (self.aggregate.clone(), filter.clone());
                 let exemplars = self.exemplars.to_empty();
                 let add = move || {
