@@ -6,6 +6,7 @@ use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::future::join_all;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -20,6 +21,32 @@ const RACE_TIMEOUT: Duration = Duration::from_secs(2);
 const ADVICE: &str = "so blocks could be lost; use a store that supports conditional writes, such as Amazon S3 or a current MinIO";
 
 impl Bucket {
+    /// Like [`Bucket::create`], for writers that may choose equal bytes, as two that delete the same record do. An equal object
+    /// counts as the caller's own only if an earlier request of this call has failed, and may have created it.
+    pub(crate) fn create_unless_taken<'a>(
+        &'a self,
+        name: &'a str,
+        bytes: Bytes,
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let attempts = AtomicU64::new(0);
+            match self.put_new_counting(name, bytes.clone(), &attempts).await {
+                Err(error) if error.kind() == ErrorKind::Conflict => {}
+                result => return result.map(|()| true),
+            }
+            // An object that is deleted again has been replaced, so the caller must read in any case.
+            Ok(attempts.load(Ordering::Relaxed) > 1 && self.has_content(name, &bytes).await? == Some(true))
+        })
+    }
+
+    /// Whether the object `name` consists of `bytes`; `None` if it does not exist.
+    pub(crate) async fn has_content(&self, name: &str, bytes: &Bytes) -> Result<Option<bool>> {
+        match self.get(name).await {
+            Err(error) if error.kind() == ErrorKind::Missing => Ok(None),
+            existing => Ok(Some(existing? == *bytes)),
+        }
+    }
+
     /// Checks that the store refuses to overwrite an object that must be new. The catalogue relies on it: otherwise two
     /// writers lose each other's blocks. Does nothing once the check has succeeded on this bucket.
     ///

@@ -233,15 +233,14 @@ impl Documents {
     /// Creates the object of `version`, unless it exists.
     pub(crate) async fn create(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
         let key = object_name(name, version);
-        let created = self.while_writable(name, self.bucket.try_create(&key, object)).await;
+        let created = self.while_writable(name, self.bucket.create_unless_taken(&key, object)).await;
         // After an error it may exist, and after a lost race this process has an outdated listing.
         match self.announcement {
             Announcement::AtOnce => self.bucket.announce_change().await,
             Announcement::Later => self.bucket.announce_later(),
             Announcement::Never => {}
         }
-        // A version that is deleted again has been replaced, so the caller must read in any case.
-        Ok(created?.unwrap_or(false))
+        created
     }
 
     /// Adds a version that this process has written to the local copy. It needs the versions from `first` on.

@@ -236,36 +236,33 @@ impl Bucket {
     /// [`ErrorKind::Unavailable`]; the object may have been created or not.
     pub fn create<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            self.try_create(name, bytes).await?.ok_or_else(|| {
+            match self.put_new(name, bytes.clone()).await {
+                Err(e) if e.kind() == ErrorKind::Conflict => {}
+                result => return result.map(|()| true),
+            }
+            self.has_content(name, &bytes).await?.ok_or_else(|| {
                 Error::unavailable(format!("{}: another writer creates and deletes {name}", self.address()))
             })
         })
     }
 
-    /// Like [`Bucket::create`], but `None` if the object existed and was deleted before it could be compared.
-    pub(crate) fn try_create<'a>(
+    fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.put_new_counting(name, bytes, &AtomicU64::new(0)).await })
+    }
+
+    /// Adds the number of requests that it sends to `attempts`.
+    fn put_new_counting<'a>(
         &'a self,
         name: &'a str,
         bytes: Bytes,
-    ) -> BoxFuture<'a, Result<Option<bool>>> {
-        Box::pin(async move {
-            match self.put_new(name, bytes.clone()).await {
-                Ok(()) => return Ok(Some(true)),
-                Err(e) if e.kind() == ErrorKind::Conflict => {}
-                Err(e) => return Err(e),
-            }
-            match self.get(name).await {
-                Ok(existing) => Ok(Some(existing == bytes)),
-                Err(e) if e.kind() == ErrorKind::Missing => Ok(None),
-                Err(e) => Err(e),
-            }
-        })
-    }
-
-    fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+        attempts: &'a AtomicU64,
+    ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let path = self.path(name)?;
-            let put = || self.inner.backend.put(&path, bytes.clone(), PutMode::Create);
+            let put = || {
+                attempts.fetch_add(1, Ordering::Relaxed);
+                self.inner.backend.put(&path, bytes.clone(), PutMode::Create)
+            };
             let size = bytes.len() as u64;
             self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), size), put).await?;
             self.inner.requests.count_bytes(Operation::Upload, size);

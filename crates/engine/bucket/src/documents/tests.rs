@@ -30,6 +30,25 @@ async fn a_writer_that_is_far_behind_does_not_win() {
     assert_eq!(documents.stored_versions("x").await.unwrap(), [5, 6]);
 }
 
+#[tokio::test]
+async fn the_equal_version_of_another_writer_is_a_conflict() {
+    let documents = Documents::new(Bucket::memory());
+    for (version, content) in [(0, "rule"), (1, ""), (2, "new rule")] {
+        assert!(documents.replace("x", version, content.as_bytes()).await.unwrap());
+    }
+    assert!(!documents.replace("x", 1, b"").await.unwrap(), "the deletion would leave the new rule");
+    assert!(!documents.replace("x", 2, b"new rule").await.unwrap(), "two writers would win one version");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_whose_response_is_lost_counts() {
+    let faults = config::storage::FaultInjectionConfig { fail_percent: 30, ..Default::default() };
+    let documents = Documents::new(Bucket::faulty_memory(&faults, 20));
+    for version in 0..50 {
+        assert!(documents.replace("x", version, b"same").await.unwrap(), "version {version}");
+    }
+}
+
 #[test]
 fn the_stored_form_stays_readable() {
     let golden = Bytes::from_static(include_bytes!("golden/version-1"));
