@@ -334,6 +334,37 @@ impl Collection {
         })
     }
 
+    /// Deletes the earlier versions from the bucket and the local copy, so that only the present records stay stored. `all` and the
+    /// result are as in [`Collection::write`].
+    ///
+    /// # Errors
+    /// Those of [`Collection::write`]; [`ErrorKind::Unavailable`] also if a version stays.
+    pub fn erase_history<'a>(
+        &'a mut self,
+        all: &'a (dyn Fn() -> Result<Vec<Record>> + Sync),
+    ) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            // A write of all records deletes the versions before it, except the last one.
+            for _ in 0..2 {
+                let journal = self.journal.take();
+                let written = self.write(&[], all).await;
+                if !matches!(written, Ok(true)) {
+                    self.journal = journal;
+                    return written;
+                }
+            }
+            let Self { documents, name, version, .. } = &*self;
+            let stored = documents.while_writable(name, Box::pin(documents.stored_versions(name))).await?;
+            match stored.first().filter(|oldest| **oldest + 1 < *version) {
+                Some(oldest) => Err(Error::unavailable(format!(
+                    "version {oldest} of {}{name} cannot be deleted; check that the server may delete objects",
+                    documents.bucket().prefix()
+                ))),
+                None => Ok(true),
+            }
+        })
+    }
+
     async fn append(&mut self, journal: JournalPosition, changes: &[Record]) -> Result<bool> {
         let entry =
             documents::encode(Format::Journal, &journal::encode_change(journal.snapshot_version, changes));

@@ -432,7 +432,6 @@ fn delete_endpoints() -> Table {
                 Removes(DeleteRequest),
             ),
         )
-        .route("/compactor/delete_tenant", post(delete_series::delete_tenant, Stores(DeleteRequest)))
         .route("/compactor/delete_tenant_status", get(delete_series::tenant_status))
 }
 

@@ -23,6 +23,8 @@ pub enum Change {
     /// Deletes the group with this digest of its grouping key.
     Delete(String),
     DeleteById(String),
+    /// Deletes all groups. The worker then erases their earlier versions.
+    DeleteAll,
     /// Deletes the groups without a push after this time in Unix milliseconds.
     Expire(i64),
     /// Applies the rules that were added after a push.
@@ -125,6 +127,7 @@ impl Groups {
             }
             Change::Delete(key) => self.set(key, None),
             Change::DeleteById(id) => self.delete_if(&|group| group.id == *id),
+            Change::DeleteAll => self.delete_if(&|_| true),
             Change::Expire(until_ms) => self.delete_if(&|group| group.changed_ms() <= *until_ms),
             Change::ApplyRules(rules) => {
                 let limits = self.quotas.limits(&self.tenant);

@@ -105,6 +105,14 @@ impl Pushgateway {
         self.change(tenant, Change::DeleteById(id), None)
     }
 
+    /// Deletes all groups of `tenant`, and their earlier versions in the bucket.
+    ///
+    /// # Errors
+    /// A failure of the bucket or the store.
+    pub fn delete_all(self: &Arc<Self>, tenant: &Tenant) -> BoxFuture<'static, Result<()>> {
+        self.change(tenant, Change::DeleteAll, None)
+    }
+
     /// The groups of `tenant`, the last pushed first.
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use crate::group::Family;
 use crate::groups::{Change, Groups};
 use base::unit::MS_NS;
 use base::{Error, Result};
-use bucket::collection::{Frame, Record};
+use bucket::collection::Frame;
 use bucket::{Collection, Documents, OtherServers};
 use model::Tenant;
 use parking_lot::Mutex;
@@ -91,11 +91,6 @@ impl StoredGroups {
                 }
                 return Ok(Commit { results, new_families: Vec::new() });
             }
-            if !is_refreshed && records.iter().all(Record::is_deletion) {
-                // The bucket takes an equal object for an earlier attempt, but another node may have written it, and a push after it.
-                self.with_groups(Groups::roll_back).await;
-                continue;
-            }
             let written = self.collection.write(&records, &|| Ok(all.clone())).await;
             self.is_in_doubt = !matches!(written, Ok(true));
             if !self.is_in_doubt {
@@ -109,11 +104,34 @@ impl StoredGroups {
             self.with_groups(Groups::roll_back).await;
             written?;
         }
-        Err(Error::unavailable("another node is changing the Pushgateway groups of the tenant; try again"))
+        Err(contested())
+    }
+
+    /// Deletes the earlier versions of the document, which can have deleted groups and unmasked values.
+    pub async fn erase_history(&mut self) -> Result<()> {
+        for attempt in 0..ATTEMPTS {
+            if attempt > 0 || self.current_ns.is_none() {
+                self.refresh().await?;
+            }
+            if self.version() == 0 {
+                return Ok(());
+            }
+            let all = self.with_groups(|groups| groups.records()).await;
+            if self.collection.erase_history(&|| Ok(all.clone())).await? {
+                // Other nodes have the earlier versions in their local copies.
+                self.environment.bucket.announce_change().await;
+                return Ok(());
+            }
+        }
+        Err(contested())
     }
 
     async fn with_groups<T: Send + 'static>(&self, job: impl FnOnce(&mut Groups) -> T + Send + 'static) -> T {
         let groups = self.groups.clone();
         task::run_blocking(move || job(&mut groups.lock())).await
     }
+}
+
+fn contested() -> Error {
+    Error::unavailable("another node is changing the Pushgateway groups of the tenant; try again")
 }

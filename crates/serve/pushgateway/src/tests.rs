@@ -110,6 +110,15 @@ impl World {
         let document = self.documents().read(Tenant::single().as_str()).await.unwrap().unwrap();
         (document.version, String::from_utf8(document.content.to_vec()).unwrap())
     }
+
+    /// Whether any version of the document has `text`.
+    async fn has_stored(&self, text: &str) -> bool {
+        let mut stored = String::new();
+        for object in self.bucket.list(FOLDER).await.unwrap() {
+            stored += &String::from_utf8_lossy(&self.bucket.get(&object.name).await.unwrap());
+        }
+        stored.contains(text)
+    }
 }
 
 impl Node {
@@ -325,6 +334,48 @@ async fn each_rule_applies_once_and_before_the_group_is_stored() {
     assert_eq!((world.current(), sampled.len()), (sampled, 1));
     node.send("DELETE", "job/a/user/secret", "").await.unwrap();
     assert!(world.current().is_empty());
+}
+
+/// Stores a group with a secret in an ordinary document or in a journal.
+async fn world_with_secret(is_journal: bool) -> (Arc<World>, Node) {
+    let world = World::new(Limits::default());
+    let node = world.node(0);
+    let filler = (0..10).map(|at| format!("push_{at}{{x=\"{}\"}} 1\n", "a".repeat(2000)));
+    node.send("PUT", "job/filler", &filler.filter(|_| is_journal).collect::<String>()).await.unwrap();
+    node.send("PUT", "job/a", "m{user=\"secret\"} 1").await.unwrap();
+    world.next_round().await;
+    assert!(world.has_stored("secret").await);
+    assert_eq!(world.has_stored("trefoil document 2").await, is_journal);
+    (world, node)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_rule_leaves_no_unmasked_version() {
+    for (is_journal, is_pushed_again) in [(false, false), (true, false), (true, true)] {
+        let (world, node) = world_with_secret(is_journal).await;
+        world.set_rules(json!([rule("users", "mask", "user")]));
+        if is_pushed_again {
+            node.send("PUT", "job/a", "m{user=\"secret\"} 1").await.unwrap();
+        }
+        world.next_round().await;
+        assert!(!world.has_stored("secret").await, "{is_journal} {is_pushed_again}");
+        let document = world.document().await;
+        world.next_round().await;
+        assert_eq!((world.document().await, world.current()), (document, vec!["m a *** 1".to_owned()]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleting_all_groups_leaves_no_version_of_them() {
+    for is_journal in [false, true] {
+        let (world, node) = world_with_secret(is_journal).await;
+        node.0.delete_all(&Tenant::single()).await.unwrap();
+        assert!(!world.has_stored("secret").await);
+        world.next_round().await;
+        assert_eq!((world.document().await.1, world.current()), ("[]".to_owned(), Vec::new()));
+        node.0.delete_all(&Tenant::new("other").unwrap()).await.unwrap();
+        assert_eq!(world.documents().versions("").await.unwrap().len(), 1);
+    }
 }
 
 #[tokio::test(start_paused = true)]

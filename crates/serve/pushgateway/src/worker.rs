@@ -36,6 +36,9 @@ pub struct Worker {
     /// Start of the last round of sampling.
     sampled_ns: i64,
     is_failing: bool,
+    /// Ids of the ingest rules that have been applied to every stored version of the groups. A new worker knows of none, because its
+    /// predecessor may have ended between applying a rule and erasing the versions from before it.
+    erased_for_rules: Vec<u64>,
 }
 
 impl Worker {
@@ -47,6 +50,7 @@ impl Worker {
             tenant,
             sampled_ns: 0,
             is_failing: false,
+            erased_for_rules: Vec::new(),
         }
     }
 
@@ -68,6 +72,11 @@ impl Worker {
         let rejected = self.write(new_families).await.map_err(|error| {
             Error::unavailable(format!("the group is changed, but queries do not show it yet: {error}"))
         })?;
+        for (change, result) in changes.iter().zip(&mut results) {
+            if matches!(change, Change::DeleteAll) {
+                *result = self.stored.erase_history().await;
+            }
+        }
         if rejected.series.is_empty() {
             return Ok(results);
         }
@@ -120,15 +129,32 @@ impl Worker {
             ..=0 => Ok(()),
             expiry_ns => self.maintain(Change::Expire((self.sampled_ns - expiry_ns) / MS_NS)).await,
         };
+        let mut rule_ids = Vec::new();
         if let Some(rules) = self.environment.rules.get(&self.tenant, Signal::Sample, &limits).await? {
+            let version = self.stored.version();
+            rule_ids = rules.sample_rule_ids();
             self.maintain(Change::ApplyRules(rules)).await?;
+            // A push that was admitted before a rule was added can be stored after the erasure for that rule.
+            if self.stored.version() != version {
+                self.erased_for_rules.clear();
+            }
         }
         let families = self.list().await?.iter().flat_map(|group| group.families()).cloned().collect();
         let RejectedSeries { series, reason } = self.write(families).await?;
+        let erased = self.erase_versions_without(rule_ids).await;
         match series.len() {
-            0 => expired,
+            0 => expired.and(erased),
             count => Err(Error::limit(format!("{count} series get no samples: {reason}"))),
         }
+    }
+
+    /// Erases the earlier versions of the groups if one of the rules with `rule_ids` may not have been applied to them.
+    async fn erase_versions_without(&mut self, rule_ids: Vec<u64>) -> Result<()> {
+        if !rule_ids.iter().all(|id| self.erased_for_rules.contains(id)) {
+            self.stored.erase_history().await?;
+        }
+        self.erased_for_rules = rule_ids;
+        Ok(())
     }
 
     async fn maintain(&mut self, change: Change) -> Result<()> {

@@ -67,7 +67,7 @@ async fn recorded_requests_have_the_effects_that_they_have_in_the_pushgateway() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_distributor_takes_over_the_groups() {
+async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted() {
     let bucket = tempfile::tempdir().unwrap();
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
@@ -118,4 +118,15 @@ async fn another_distributor_takes_over_the_groups() {
         let list = store.get(tenant, "/trefoil/api/v1/pushgateway/groups").await.unwrap();
         assert_eq!(list["groups"].as_array().unwrap().len(), count);
     }
+
+    let request =
+        client.post(format!("{}/compactor/delete_tenant", store.url())).header("x-scope-orgid", "t");
+    assert_eq!(request.send().await.unwrap().status(), 200);
+    let list = store.get("t", "/trefoil/api/v1/pushgateway/groups").await.unwrap();
+    assert_eq!(list["groups"], serde_json::json!([]));
+    wait_for("deletion of the earlier samples", async || {
+        let answer = store.get("t", "/api/v1/query?query=m[1h]").await.ok()?;
+        answer["data"]["result"].as_array()?.is_empty().then_some(())
+    })
+    .await;
 }

@@ -1,13 +1,14 @@
 //! The rows of the Pushgateway's API. They reject callers with selectors, because a push replaces series that others have pushed.
 
 use super::effect::Effect::{Removes, Stores};
-use super::methods::{get, on};
+use super::methods::{get, on, post};
 use super::table::Table;
 use super::{DELETE, POST_OR_PUT};
 use crate::context::Context;
 use crate::push::pushgateway::{delete, delete_by_id, list, on_owner, push};
+use crate::query::prometheus::delete_series::delete_tenant;
 use axum::middleware::from_fn_with_state;
-use quota::ObjectKind::PushGroup;
+use quota::ObjectKind::{DeleteRequest, PushGroup};
 
 pub fn endpoints(context: &Context) -> Table {
     let group = || on(POST_OR_PUT, push, Stores(PushGroup)).and(DELETE, delete, Removes(PushGroup));
@@ -16,5 +17,7 @@ pub fn endpoints(context: &Context) -> Table {
         .route("/metrics/job@base64/{*key}", group())
         .route("/trefoil/api/v1/pushgateway/groups", get(list))
         .route("/trefoil/api/v1/pushgateway/groups/{id}", on(DELETE, delete_by_id, Removes(PushGroup)))
+        // It deletes the groups too, and only their owner can stop sampling them at once.
+        .route("/compactor/delete_tenant", post(delete_tenant, Stores(DeleteRequest)))
         .map(|router| router.route_layer(from_fn_with_state(context.clone(), on_owner)))
 }

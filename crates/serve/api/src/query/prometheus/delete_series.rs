@@ -85,9 +85,13 @@ pub async fn clean(_: Tenants) -> StatusCode {
 /// Selector of all series.
 const ALL_SERIES: &str = "{}";
 
-/// `POST /compactor/delete_tenant`: deletes all samples that the tenant has now.
+/// `POST /compactor/delete_tenant`: deletes the tenant's Pushgateway groups, and all samples that it has now.
 pub async fn delete_tenant(State(context): State<Context>, tenants: Tenants) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
+    // The groups go first, because the request spares samples that arrive after it.
+    if let Some(groups) = &context.services().pushgateway {
+        groups.delete_all(tenants.single()?).await?;
+    }
     let range = TimeRange::new(i64::MIN, context.clock().now_ns().saturating_add(1));
     let queries = [(Signal::Sample, ALL_SERIES)];
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
