@@ -12,7 +12,7 @@ use base::unit::{ByteSize, DAY_NS, Period};
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use bucket::Bucket;
 use day::{Day, DayFolder, STATE_FOLDER};
-use model::{BoxFuture, Limits, Select, Signal, Tenant, TenantLimits};
+use model::{BoxFuture, Limits, Select, Signal, StreamQuery, Tenant, TenantLimits, TimeRange};
 use std::sync::Arc;
 
 static FAILURES: Metric = Metric::counter(
@@ -100,6 +100,14 @@ impl DailyExport {
             let finished = day::finished_days(&self.destination, &tenant, signal).await?;
             // Retention takes the oldest day first.
             let days: Vec<Day> = due.clone().map(Day).filter(|day| !finished.contains(day)).collect();
+            if finished.is_empty()
+                && let Err(error) = self.check_has_data(&tenant).await
+            {
+                tracing::error!(%tenant, signal = signal.name(), %error, "the daily export skips a tenant");
+                self.registry.counter(&FAILURES, &[signal.name()]).inc();
+                pending += days.len();
+                continue;
+            }
             let mut failures = 0;
             for &day in &days {
                 if !self.node.exports(signal) {
@@ -116,6 +124,24 @@ impl DailyExport {
             pending += failures;
         }
         Ok(pending)
+    }
+
+    /// Fails for a tenant without data of any signal. Its name may be misspelled, and its empty days would look complete.
+    async fn check_has_data(&self, tenant: &Tenant) -> Result<()> {
+        if Signal::ALL.into_iter().any(|signal| self.node.tenants(signal).contains(tenant)) {
+            return Ok(());
+        }
+        // A new tenant has only data that is not flushed yet.
+        for signal in Signal::ALL {
+            let query =
+                StreamQuery::new(tenant.clone(), signal, TimeRange::new(0, i64::MAX), self.memory.clone());
+            if !self.node.store(signal).label_names(query).await?.is_empty() {
+                return Ok(());
+            }
+        }
+        Err(Error::invalid(format!(
+            "the tenant {tenant} has no data; correct trefoil.daily_export.tenants, or its export begins when it has some"
+        )))
     }
 
     async fn first_day(&self) -> Result<Day> {

@@ -36,6 +36,26 @@ fn run(client: &Client, query: &str) -> Result<Vec<String>, String> {
     }
 }
 
+/// Restarts `server` with a daily export to `folder` in the place of its audit log, and returns the rows of the day of `ts_ns`.
+async fn daily_rows(server: &mut TokenServer, folder: &Path, ts_ns: i64) -> Vec<String> {
+    server.process.kill();
+    let day = &model::time::rfc3339(ts_ns)[..10];
+    let daily = json!({"enabled": true, "directory": folder, "tenants": ["acme"], "from": day, "check_interval": "1s"});
+    let config = std::fs::read_to_string(server.process.config()).unwrap();
+    std::fs::write(
+        server.process.config(),
+        config.replace("audit_tenant: audit", &format!("daily_export: {daily}")),
+    )
+    .unwrap();
+    server.process.start().await;
+    let (folder, started) = (folder.join(format!("tenant=acme/signal=logs/day={day}")), Instant::now());
+    while !folder.join("_SUCCESS").exists() {
+        assert!(started.elapsed() < Duration::from_secs(60), "{}", server.process.log_tail());
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    read(&folder.join("part-00000.parquet"))
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn exports_follow_policies_and_delete_requests() {
     let mut server = TokenServer::new("hidden_fields: {mail: {values: [email]}}, audit_tenant: audit", "");
@@ -62,23 +82,8 @@ async fn exports_follow_policies_and_delete_requests() {
         .lines(r#"{job="trefoil/audit"} |= "/v1/export" |= "query={app""#)
         .await;
     assert_eq!(audit.len(), 2);
-
-    server.process.kill();
-    let (folder, day) = (server.process.dir().join("out"), &model::time::rfc3339(ts_ns)[..10]);
-    let daily = json!({"enabled": true, "directory": folder, "tenants": ["acme"], "from": day, "check_interval": "1s"});
-    let config = std::fs::read_to_string(server.process.config()).unwrap();
-    std::fs::write(
-        server.process.config(),
-        config.replace("audit_tenant: audit", &format!("daily_export: {daily}")),
-    )
-    .unwrap();
-    server.process.start().await;
-    let (folder, started) = (folder.join(format!("tenant=acme/signal=logs/day={day}")), Instant::now());
-    while !folder.join("_SUCCESS").exists() {
-        assert!(started.elapsed() < Duration::from_secs(60), "{}", server.process.log_tail());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    assert_eq!(BTreeSet::from_iter(read(&folder.join("part-00000.parquet"))), all);
+    let folder = server.process.dir().join("out");
+    assert_eq!(BTreeSet::from_iter(daily_rows(&mut server, &folder, ts_ns).await), all);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -108,6 +113,27 @@ async fn a_failed_export_leaves_no_file_and_frees_its_slot() {
     let error = run(&client, ALL).unwrap_err();
     assert!(error.contains("no file was written") && error.contains("query too large"), "{error}");
     assert_eq!(run(&client, r#"{app="none"}"#), Ok(Vec::new()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_lookback_rejects_an_export_and_does_not_limit_the_daily_one() {
+    let (folder, ts_ns) = (tempfile::tempdir().unwrap(), now_ns() - 2 * DAY_NS);
+    let mut server = TokenServer::new("audit_tenant: audit", "limits_config: {max_query_lookback: 1h}");
+    server.process.start().await;
+    let client = server.member_of("acme").await;
+    push(&client, "shop", ts_ns, ["old".to_owned()]).await;
+    let error = run(&client, ALL).unwrap_err();
+    assert!(error.contains("max_query_lookback (1h)"), "{error}");
+    for (since, status) in [("61m", 400), ("1h", 200)] {
+        for (signal, query) in [("logs", ALL), ("metrics", "up"), ("traces", "{}")] {
+            let request = client.request(Method::GET, "/trefoil/api/v1/export");
+            let request = request.query(&[("signal", signal), ("query", query), ("since", since)]);
+            let response = request.send().await.unwrap();
+            assert_eq!(response.status(), status, "{signal} {since}");
+            response.bytes().await.unwrap();
+        }
+    }
+    assert_eq!(daily_rows(&mut server, folder.path(), ts_ns).await.len(), 1);
 }
 
 #[test]

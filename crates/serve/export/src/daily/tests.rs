@@ -3,8 +3,8 @@ use crate::tests::{FaultyStore, add_lines, column};
 use base::unit::HOUR_NS;
 use config::Config;
 use config::storage::FaultInjectionConfig;
-use model::Selection;
 use model::memory_store::MemoryStore;
+use model::{Append as _, BatchBuilder, Labels, RowRef, Selection};
 use serde_json::json;
 
 struct TestNode(Arc<dyn Select>, bool);
@@ -140,6 +140,29 @@ async fn crashes_and_competing_nodes_publish_each_line_once() {
         assert_eq!(bucket.list("_trefoil/logs").await.unwrap().len(), 1);
         assert_eq!(second.registry.counter(&FAILURES, &["logs"]).get(), 0.0);
     }
+}
+
+#[tokio::test]
+async fn a_named_tenant_is_exported_only_when_it_has_data() {
+    let (store, bucket, tenant) = (MemoryStore::new(), Bucket::memory(), Tenant::new("acme").unwrap());
+    let settings = Settings::new(&config(json!({"tenants": ["acme"]}))).unwrap().unwrap();
+    let node = DailyExport { settings, ..node(store.clone(), &bucket, 30) };
+    let state = async || {
+        let files = bucket.list("tenant=acme").await.unwrap().len();
+        (
+            files,
+            node.registry.counter(&FAILURES, &["logs"]).get(),
+            node.registry.gauge(&PENDING, &["logs"]).get(),
+        )
+    };
+    node.check().await;
+    assert_eq!(state().await, (0, 1.0, 1.0));
+    let (mut batch, labels) =
+        (BatchBuilder::new(tenant, Signal::Line, 0), Labels::from_pairs([("app", "shop")]));
+    batch.add_rows(labels.as_ref(), [RowRef { ts_ns: DAY_NS, body: b"next day", metadata: labels.as_ref() }]);
+    store.append(batch.build()).await.unwrap();
+    node.check().await;
+    assert_eq!(state().await, (1, 1.0, 0.0));
 }
 
 #[tokio::test]

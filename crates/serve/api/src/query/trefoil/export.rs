@@ -12,8 +12,10 @@ use ::export::{Export, Scope};
 use axum::body::Body;
 use axum::response::IntoResponse as _;
 use base::Error;
+use base::unit::Period;
 use http::{Extensions, header};
-use model::Signal;
+use model::time::rfc3339;
+use model::{Signal, TimeRange};
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -61,7 +63,9 @@ fn scope(request: &QueryRequest) -> HttpResult<Scope> {
     let Some(signal) = Signal::ALL.into_iter().find(|signal| signal.name() == name) else {
         return Err(HttpError::bad_request(format!("signal is {name:?}, must be logs, metrics or traces")));
     };
-    let range = clamp_range(params.forward_range(request.now_ns)?, &limits, request.now_ns)?;
+    let range = params.forward_range(request.now_ns)?;
+    check_lookback(range, limits.max_query_lookback, request.now_ns)?;
+    let range = clamp_range(range, &limits, request.now_ns)?;
     if signal == Signal::Span {
         check_length(range, limits.max_search_duration, "max_search_duration")?;
     }
@@ -74,4 +78,17 @@ fn scope(request: &QueryRequest) -> HttpResult<Scope> {
         memory: request.resources.memory.clone(),
         pool: request.resources.pool.clone(),
     })
+}
+
+/// Rejects a range that a query would shorten, because the file would look complete.
+fn check_lookback(range: TimeRange, lookback: Period, now_ns: i64) -> HttpResult<()> {
+    let oldest_ns = now_ns.saturating_sub(lookback.ns());
+    if lookback.ns() > 0 && range.start_ns < oldest_ns {
+        return Err(HttpError::bad_request(format!(
+            "the export starts at {}, but max_query_lookback ({lookback}) hides the data before {}; start later or raise the limit",
+            rfc3339(range.start_ns),
+            rfc3339(oldest_ns)
+        )));
+    }
+    Ok(())
 }
