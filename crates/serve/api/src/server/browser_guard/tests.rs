@@ -63,3 +63,18 @@ fn a_foreign_name_for_this_machine_reads_nothing() {
     assert!(!get("10.0.0.7:4000", "logs.corp:3100"), "over the network any name may be meant");
     assert!(!is_refused("GET", "127.0.0.1:4000", &[("host", "logs.corp:3100"), ("user-agent", "curl/8.5")]));
 }
+
+#[test]
+fn documents_and_groups_are_not_open_to_sites_that_may_send_otlp() {
+    for path in ["/v1/logs", "/prefix/otlp/v1/traces", "/api/v2/spans"] {
+        assert!(takes_data(path), "{path}");
+    }
+    for path in [
+        "/elasticsearch/shop/v1/logs",
+        "/prefix/elasticsearch/shop/api/traces",
+        "/metrics/job/backup/v1/metrics",
+        "/jsonline",
+    ] {
+        assert!(!takes_data(path), "{path}");
+    }
+}
