@@ -57,12 +57,22 @@ pub struct Options {
     pub state_directory: PathBuf,
     /// Whether the state of earlier runs is discarded.
     pub again: bool,
+    /// Whether the server also stores rows that its delete requests match.
+    pub restores_deleted: bool,
 }
 
 impl Options {
-    /// Returns the path of the server's endpoint.
+    /// Returns the path of the server's endpoint, with its parameters.
     fn path(&self) -> String {
-        format!("/trefoil/api/v1/import/{}", self.signal().name())
+        let is_verbatim = matches!(&self.product, Product::Loki(loki) if loki.detection == Detection::Off);
+        let parameters =
+            [is_verbatim.then_some("detection=off"), self.restores_deleted.then_some("deleted=restore")];
+        let query = parameters.into_iter().flatten().collect::<Vec<_>>().join("&");
+        format!(
+            "/trefoil/api/v1/import/{}{}{query}",
+            self.signal().name(),
+            if query.is_empty() { "" } else { "?" }
+        )
     }
 
     fn signal(&self) -> Signal {

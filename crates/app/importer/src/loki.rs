@@ -69,7 +69,7 @@ pub async fn plan(context: &Context, options: &LokiOptions) -> Result<(Plan, Job
         if context.state.changes_choice(key, &format!("{:?}", options.detection))? {
             return Err(Error::invalid(
                 "an earlier run used another --detection, so log lines could be stored twice; use the same value, or delete the \
-                 imported logs and add --again",
+                 imported logs and add --again --restore-deleted",
             ));
         }
         tenants.push(Arc::new(Tenant { deletes: inventory.deletes.of_tenant(&target.source)?, target }));

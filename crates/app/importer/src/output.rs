@@ -2,7 +2,7 @@
 
 use crate::state::State;
 use crate::target::{Server, Target};
-use crate::{Detection, Options, Product, Progress};
+use crate::{Options, Progress};
 use base::{Backoff, Error, Result};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -37,6 +37,8 @@ pub struct Sender {
 #[derive(Deserialize)]
 struct PushResponse {
     rejected: u64,
+    #[serde(default)]
+    deleted: u64,
     error: Option<String>,
 }
 
@@ -47,10 +49,9 @@ impl Sender {
         progress: Arc<Progress>,
         state: Arc<State>,
     ) -> Arc<Self> {
-        let is_verbatim = matches!(&options.product, Product::Loki(loki) if loki.detection == Detection::Off);
         Arc::new(Self {
             server,
-            path: options.path() + if is_verbatim { "?detection=off" } else { "" },
+            path: options.path(),
             progress,
             state,
             rate_bytes: options.rate_bytes,
@@ -72,7 +73,7 @@ impl Sender {
         if self.rate_bytes > 0 {
             sleep_until(self.reserve(bytes)).await;
         }
-        let PushResponse { rejected, error } = self.send_with_retries(tenant, body, rows).await?;
+        let PushResponse { rejected, deleted, error } = self.send_with_retries(tenant, body, rows).await?;
         if rejected > 0 && self.rejections.fetch_add(1, Ordering::Relaxed) < SHOWN_REJECTIONS_MAX {
             // With `block_ingestion_status_code: 200`, the server discards rows without an error.
             let error = error.as_deref().unwrap_or("it gave no reason; check block_ingestion_until");
@@ -80,7 +81,8 @@ impl Sender {
             (self.progress.warn)(&format!("the server rejected data of the tenant {tenant:?}: {reason}"));
         }
         let mut totals = self.progress.totals.lock();
-        totals.rows += rows.saturating_sub(rejected);
+        totals.rows += rows.saturating_sub(rejected).saturating_sub(deleted);
+        totals.server_deleted_rows += deleted.min(rows);
         totals.rejected_rows += rejected.min(rows);
         totals.bytes += bytes;
         Ok(rejected == 0)
@@ -97,7 +99,7 @@ impl Sender {
                     return serde_json::from_str(&text).map_err(invalid);
                 }
                 Ok((400 | 413 | 422, text)) => {
-                    return Ok(PushResponse { rejected: rows.max(1), error: Some(text) });
+                    return Ok(PushResponse { rejected: rows.max(1), deleted: 0, error: Some(text) });
                 }
                 Ok((status, text)) => {
                     let failure = format!("the server answered with status {status}: {}", text.trim());

@@ -21,6 +21,8 @@ pub struct Totals {
     pub duplicate_rows: u64,
     /// Log lines that Loki's delete requests or retention remove, with their replicas.
     pub deleted_rows: u64,
+    /// Log lines or spans that the server has left out, because its own delete requests match them.
+    pub server_deleted_rows: u64,
     /// Objects that could not be read completely.
     pub problems: u64,
 }

@@ -9,6 +9,7 @@ mod job;
 use crate::output::Output;
 use crate::plan::{Plan, TenantPlan};
 use crate::source::{Context, Job, Jobs};
+use base::unit::ByteSize;
 use base::{Error, Result};
 use block::Status;
 use catalog::Catalog;
@@ -63,6 +64,13 @@ pub async fn plan(context: &Context) -> Result<(Plan, Jobs)> {
             }
         }
         plan.tenants.push(tenant);
+    }
+    if plan.workers_max.is_some() {
+        plan.notes.push(format!(
+            "Some blocks are large. Depending on their dictionaries, each of at most {LARGE_BLOCK_WORKERS} workers can need about {} of \
+             memory; --parallel 1 runs only one.",
+            ByteSize(tempofile::ReadOptions::default().memory_bytes as u64)
+        ));
     }
     queue.sort_by_key(|(block, _)| std::cmp::Reverse(block.meta.range.end));
     let import =

@@ -137,6 +137,7 @@ impl Setup {
             workers: 1,
             state_directory: self.state.path().into(),
             again: false,
+            restores_deleted: false,
         };
         change(&mut options, &mut loki);
         options.product = Product::Loki(loki);

@@ -7,6 +7,7 @@
 
 mod backfill;
 pub(crate) mod body;
+mod deleted_rows;
 pub mod deployment;
 mod documents;
 pub(crate) mod elasticsearch;

@@ -50,6 +50,9 @@ pub struct ImportOptions {
     /// Number of workers that decode and send
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=64), conflicts_with = "paths", help_heading = BUCKETS)]
     pub parallel: u8,
+    /// Also import data that the server's delete requests match, such as that of an earlier import that you have deleted
+    #[arg(long, conflicts_with = "paths", help_heading = BUCKETS)]
+    pub restore_deleted: bool,
     /// Replace `${VARIABLE}` in the configuration file
     #[arg(long, conflicts_with = "paths", help_heading = BUCKETS)]
     pub expand_env: bool,

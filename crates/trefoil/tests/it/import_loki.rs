@@ -91,6 +91,41 @@ async fn imported_lines_count_once_and_do_not_disturb_live_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
+    // The delete request names the lines as the rule stores them.
+    let rule = r#"ingest_rules: [{name: users, signal: logs, selector: '{app="shop"}', action: mask, fields: [user]}]"#;
+    for (limits, user) in [("", "ann"), (rule, "***")] {
+        let mut server = Server::with_limits(limits);
+        server.start().await;
+        let (time_ns, mut bucket) = (base::Clock::System.now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
+        let lines = [(time_ns - DAY_NS, "early erased"), (time_ns, "erased"), (time_ns + 1, "kept")];
+        bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[..1]);
+        bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[1..]);
+        bucket.add("fake", &[("app", "bank")], &[(time_ns, "not erased")]);
+        let bucket = bucket.serve(Duration::ZERO).await;
+        let stored = async || {
+            let streams = streams(&server, r#"{app=~".+"}"#).await;
+            let mut lines = texts(&streams);
+            lines.sort_unstable();
+            lines.join(", ")
+        };
+        assert!(!succeed(&mut bucket.import(&server)).contains("--restore-deleted"));
+        let (query, start) =
+            (format!(r#"{{user="{user}"}} |= "erased""#), (time_ns / SECOND_NS - 60).to_string());
+        let request = reqwest::Client::new().post(format!("{}/loki/api/v1/delete", server.url()));
+        assert_eq!(request.query(&[("query", query), ("start", start)]).send().await.unwrap().status(), 204);
+        let text = succeed(bucket.import(&server).arg("--again"));
+        assert!(
+            text.contains("on the server: 1.") && text.contains("left out 1 log line that the server"),
+            "{text}"
+        );
+        assert_eq!(stored().await, "early erased, kept, not erased");
+        succeed(bucket.import(&server).args(["--again", "--restore-deleted"]));
+        assert_eq!(stored().await, "early erased, erased, kept, not erased");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn rejected_lines_fail_the_command_and_arrive_after_the_limit_is_raised() {
     let mut server = Server::with_limits("max_line_size: 10");
     server.start().await;

@@ -48,3 +48,35 @@ async fn all_formats_arrive_and_replicas_count_once() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spans_that_were_deleted_on_the_server_return_only_on_request() {
+    let mut server = Server::new("");
+    server.start().await;
+    let bucket = concat!(env!("CARGO_MANIFEST_DIR"), "/../collect/tempofile/golden/bucket");
+    let state = server.dir().join("state").display().to_string();
+    let import = |flags: &[&str]| {
+        run_on(
+            &server,
+            &[&["import", "--tempo", bucket, "--tenant", "v4", "--state-dir", &state], flags].concat(),
+        )
+    };
+    let client = reqwest::Client::new();
+    let count = async || {
+        let query = [("q", "{} | count_over_time()"), ("start", "1699999000"), ("end", "1700001000")];
+        let response = client.get(format!("{}/api/metrics/query", server.url())).query(&query).send().await;
+        let answer: serde_json::Value =
+            serde_json::from_slice(&response.unwrap().bytes().await.unwrap()).unwrap();
+        answer["series"][0]["value"].as_f64().unwrap()
+    };
+    import(&[]);
+    let all = count().await;
+    let request = client.post(format!("{}/trefoil/api/v1/deletes", server.url()));
+    request.query(&[("traces", "{ status = error }")]).send().await.unwrap().error_for_status().unwrap();
+    let remaining = count().await;
+    assert!(0.0 < remaining && remaining < all, "{remaining} of {all}");
+    import(&["--again"]);
+    assert_eq!(count().await, remaining);
+    import(&["--again", "--restore-deleted"]);
+    assert_eq!(count().await, all);
+}

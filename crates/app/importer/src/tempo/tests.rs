@@ -83,6 +83,7 @@ impl Setup {
             workers: 1,
             state_directory: self.folder.path().join("state"),
             again: false,
+            restores_deleted: false,
         };
         let warnings = self.warnings.clone();
         let progress = Progress::new(Box::new(move |text| warnings.lock().push_str(text)));

@@ -6,7 +6,7 @@ use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
 use bucket::documents::Freshness;
 use bucket::{Bucket, Document, Documents};
-use model::{BoxFuture, Deletion, Matcher, Operate, PerSignal, Signal, Tenant, TimeRange};
+use model::{BoxFuture, Deletion, Deletions, Matcher, Operate, PerSignal, Signal, Tenant, TimeRange};
 use parking_lot::{Mutex, RwLock};
 use quota::{Charge, Limit, ObjectKind, Quotas};
 use serde::de::DeserializeOwned;
@@ -451,6 +451,23 @@ impl DeleteRequests {
             range.overlaps(start_ns, end_ns - 1).then(|| parsed.deletion.clone())
         };
         self.hiding(signal, tenant, deletion)
+    }
+
+    /// Deletions of all requests for `signal` that are kept, finished ones included. `None` if the tenant has never had a request.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before the requests were read.
+    pub fn kept<'a>(
+        &'a self,
+        signal: Signal,
+        tenant: &'a Tenant,
+    ) -> BoxFuture<'a, Result<Option<Deletions>>> {
+        Box::pin(async move {
+            self.refresh_if_old().await;
+            let TenantRequests { version, requests } = self.of_tenant(tenant)?;
+            let of_signal = requests.iter().filter(|parsed| parsed.request.signal == signal);
+            Ok((version > 0).then(|| of_signal.map(|parsed| parsed.deletion.clone()).collect()))
+        })
     }
 
     /// Deletions whose streams lists for `signal` must not show.

@@ -3,6 +3,7 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::push::deleted_rows::DeletedRows;
 use crate::push::store::{Push, store_push};
 use crate::push::{BodyFormat, MessageFormat, PushError, backfill, body};
 use crate::tenant::Tenants;
@@ -10,7 +11,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use base::unit::ByteSize;
 use http::{StatusCode, Uri, header};
-use model::{Limits, Signal, Tenant};
+use model::{Deletions, Limits, Signal, Tenant};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, PoisonError};
 use wire::decompress::Encoding;
@@ -38,6 +39,14 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
         let size = limits.ingestion_max_attribute_bytes;
         notes.push(format!("The server truncates attributes above {size} (ingestion_max_attribute_bytes)."));
     }
+    if let Some(deletions) = deletions(&context, signal, tenant, &uri).await? {
+        notes.push(format!(
+            "Delete requests of the tenant {tenant} for {} on the server: {}. The data that they match is left out, unless you add \
+             --restore-deleted. The server forgets a request 30 days after it was processed, so repeat older ones after the import.",
+            signal.name(),
+            deletions.len()
+        ));
+    }
     if compactor.retention_sizes().iter().any(|size| size.0 > 0) {
         notes.push("The server has a retention by size, which deletes the oldest data first.".to_owned());
     }
@@ -54,15 +63,16 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
     Ok(json_response(&description))
 }
 
-/// Stores the body, and answers with the number of rejected rows.
+/// Stores the body, and answers with the numbers of rejected and of deleted rows.
 pub async fn receive(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
     let (parts, content) = request.into_parts();
     let signal = signal_of(&parts.uri);
     let mut push = begin(&context, signal, tenants.single()?).await?;
     let content = body::read(&context, content).await.map_err(http_error)?;
-    let is_verbatim =
-        parts.uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "detection=off"));
-    push.limits = import_limits(&push.limits, !is_verbatim);
+    push.limits = import_limits(&push.limits, !has_parameter(&parts.uri, "detection=off"));
+    let deletions = deletions(&context, signal, &push.tenant, &parts.uri).await?;
+    let deleted = deletions.filter(|all| !all.is_empty()).map(|all| Arc::new(DeletedRows::new(all)));
+    push.deleted_rows = deleted.clone();
     push.input_bytes = content.bytes.len();
     push.body = content.bytes;
     let outcome = store_push(&context, signal, push, content.lease).await.map_err(http_error)?;
@@ -70,8 +80,26 @@ pub async fn receive(State(context): State<Context>, tenants: Tenants, request: 
         Some(error) if error.status != StatusCode::BAD_REQUEST => Err(http_error(error)),
         error => {
             let error = error.map(|error| String::from_utf8_lossy(&error.text).into_owned());
-            Ok(json_response(&json!({"rejected": outcome.rejected, "error": error})))
+            let deleted = deleted.map_or(0, |deleted| deleted.count());
+            Ok(json_response(&json!({"rejected": outcome.rejected, "deleted": deleted, "error": error})))
         }
+    }
+}
+
+fn has_parameter(uri: &Uri, pair: &str) -> bool {
+    uri.query().is_some_and(|query| query.split('&').any(|other| other == pair))
+}
+
+/// Returns the deletions that apply to the import; `None` if it restores deleted rows, or if the tenant has never deleted any.
+async fn deletions(
+    context: &Context,
+    signal: Signal,
+    tenant: &Tenant,
+    uri: &Uri,
+) -> HttpResult<Option<Deletions>> {
+    match &context.services().deletes {
+        Some(requests) if !has_parameter(uri, "deleted=restore") => Ok(requests.kept(signal, tenant).await?),
+        _ => Ok(None),
     }
 }
 

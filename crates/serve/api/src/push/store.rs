@@ -1,6 +1,7 @@
 //! The way of a push from its body to the store, the same for all signals.
 
 use super::body::{BodyLease, PushBody};
+use super::deleted_rows::DeletedRows;
 use super::upload::Decoder;
 use super::{BodyFormat, PushError};
 use crate::context::Context;
@@ -51,6 +52,8 @@ pub struct Push {
     pub is_backfill: bool,
     /// Whether the rows come from the storage of another system.
     pub is_import: bool,
+    /// Rows that an import must not bring back.
+    pub deleted_rows: Option<Arc<DeletedRows>>,
 }
 
 impl Push {
@@ -86,6 +89,7 @@ impl Push {
             received_ns: context.clock().now_ns(),
             is_backfill: false,
             is_import: false,
+            deleted_rows: None,
         })
     }
 }
@@ -217,7 +221,7 @@ pub async fn decode<R: AdmittedRows>(
     mut lease: BodyLease,
 ) -> Result<(DecodedPush<R>, BodyLease), PushError> {
     let row_rules = push.rules.as_ref().filter(|rules| rules.set().reads_rows(R::SIGNAL));
-    if push.input_bytes <= INLINE_BYTES_MAX && row_rules.is_none() {
+    if push.input_bytes <= INLINE_BYTES_MAX && row_rules.is_none() && push.deleted_rows.is_none() {
         return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
     let (context_of_task, push) = (context.clone(), push.clone());
@@ -231,7 +235,7 @@ fn decode_with_rules<R: AdmittedRows>(
     push: &Push,
     lease: &mut BodyLease,
 ) -> Result<DecodedPush<R>, PushError> {
-    let rows = R::decode(context, push, lease)?;
+    let mut rows = R::decode(context, push, lease)?;
     if push.rules.is_some() {
         // The rules of many tenants can run at the same time, and for long.
         lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
@@ -240,7 +244,13 @@ fn decode_with_rules<R: AdmittedRows>(
         let batch = rows.batch().clone();
         rules.apply(&if push.is_backfill { batch.into_backfill() } else { batch }, &push.limits)
     });
-    Ok(DecodedPush { rows, after_rules: after_rules.transpose().map_err(HttpError::from)? })
+    let mut after_rules = after_rules.transpose().map_err(HttpError::from)?;
+    match (&push.deleted_rows, &mut after_rules) {
+        (Some(deleted), Some(outcome)) => outcome.batch = deleted.remove_from(&outcome.batch),
+        (Some(deleted), None) => rows.replace_batch(deleted.remove_from(rows.batch())),
+        (None, _) => {}
+    }
+    Ok(DecodedPush { rows, after_rules })
 }
 
 /// Appends the rows that the ingest rules have left. The client is told that dropped rows were accepted.

@@ -71,6 +71,12 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
     if !args.quiet {
         print_summary(&totals, nouns, started.elapsed());
     }
+    if totals.server_deleted_rows > 0 {
+        let rows = count_text(totals.server_deleted_rows, nouns.row);
+        warn(&format!(
+            "left out {rows} that the server's delete requests match; --again --restore-deleted overrides them"
+        ));
+    }
     result.map_err(|error| anyhow!("{error}; the same command resumes the import"))?;
     let mut reasons = Vec::new();
     if planned_problems + totals.problems > 0 {
@@ -126,6 +132,7 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
             .or_else(state_directory)
             .context("there is no home directory; set --state-dir")?,
         again: args.again,
+        restores_deleted: args.restore_deleted,
     })
 }
 

@@ -33,6 +33,12 @@ async fn all_servers_see_a_request() {
     clock.advance(HIDDEN_AFTER_NS);
     assert_eq!(a.hidden(Signal::Line, &tenant, range).unwrap().len(), 1);
     assert_eq!(a.all(&tenant).unwrap()[0].deleted_rows, 7);
+    let other = Tenant::new("other").unwrap();
+    for (signal, tenant, count) in
+        [(Signal::Line, &tenant, Some(2)), (Signal::Span, &tenant, Some(0)), (Signal::Line, &other, None)]
+    {
+        assert_eq!(a.kept(signal, tenant).await.unwrap().map(|kept| kept.len()), count);
+    }
 
     assert_eq!(a.cancel(&tenant, &second, SECOND_NS).await.unwrap_err().kind(), ErrorKind::Invalid);
     assert_eq!(a.cancel(&tenant, &first, i64::MAX).await.unwrap_err().kind(), ErrorKind::Invalid);
