@@ -17,6 +17,7 @@ mod cached_page;
 mod codec;
 mod condition;
 mod counts;
+mod deferred;
 mod describe;
 pub mod filter;
 pub mod index_keys;

@@ -20,7 +20,7 @@ mod read;
 mod search;
 mod write;
 
-pub use fields::ProjectedLines;
+pub use fields::{FieldTester, ProjectedLines};
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};
 pub use read::{ColumnStats, Reader, TemplateStats};
 pub use write::{EncodedLines, encode};

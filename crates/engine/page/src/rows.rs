@@ -107,7 +107,7 @@ impl<'a> RunSlice<'a> {
 }
 
 /// Times of all rows.
-const TIMES_TAG: Tag = Tag::body(1);
+pub(crate) const TIMES_TAG: Tag = Tag::body(1);
 /// Byte planes with the length of each body.
 const LENGTHS_TAG: Tag = Tag::body(2);
 /// Byte planes with the metadata set of each row.

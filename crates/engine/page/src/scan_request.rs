@@ -1,6 +1,7 @@
 //! Request to scan pages, prepared once for all pages.
 
 use crate::condition::{Condition, FilterProbe, Filters};
+use crate::line::FieldTester;
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
@@ -16,6 +17,8 @@ pub struct ScanRequest {
     pub projection: Projection,
     /// Hint that less than complete rows is enough.
     reduction: Option<Arc<Reduction>>,
+    /// Testers of the fields that the reduction only tests. All pages share them.
+    testers: Arc<[FieldTester]>,
     /// Number of rows that are enough, and the end of time to which they are nearest.
     row_limit: Option<(Direction, usize)>,
     prepared: Arc<PreparedPredicates>,
@@ -36,6 +39,7 @@ impl ScanRequest {
             range,
             projection,
             reduction: None,
+            testers: Arc::default(),
             row_limit: None,
             prepared: Arc::new(PreparedPredicates { conditions, filter_probes }),
         }
@@ -49,7 +53,9 @@ impl ScanRequest {
     /// The same request with a reduction.
     #[must_use]
     pub fn with_reduction(self, reduction: Option<Arc<Reduction>>) -> Self {
-        Self { reduction, ..self }
+        let fields = reduction.as_ref().and_then(|reduction| reduction.fields.as_ref());
+        let testers = fields.iter().flat_map(|fields| &fields.tested).map(FieldTester::new).collect();
+        Self { reduction, testers, ..self }
     }
 
     /// The same request for at most `rows` rows, nearest to the start of `direction`. A hint: a page may return more.
@@ -100,6 +106,11 @@ impl ScanRequest {
     /// Hint that less than complete rows is enough.
     pub(crate) fn reduction(&self) -> Option<&Reduction> {
         self.reduction.as_deref()
+    }
+
+    /// Testers of the tested ones of [`ScanRequest::fields`].
+    pub(crate) fn testers(&self) -> &[FieldTester] {
+        &self.testers
     }
 
     /// Whether samples may be returned as floats. Nothing but their times is tested then.

@@ -2,6 +2,7 @@
 
 use crate::cached_page::{CacheKey, CachedPage, HeapSize};
 use crate::codec::{self, Codec};
+use crate::deferred::Unfetched;
 use crate::planes;
 pub use crate::tag::Tag;
 use base::{Error, Result};
@@ -281,7 +282,7 @@ impl<'a> PageBody<'a> {
     fn slice(&self, section: &Section, start: u64) -> Result<&'a [u8]> {
         let (tag, len) = (section.tag.number(), section.stored_len as usize);
         let bytes = if len == 0 { Some(&[][..]) } else { self.find(start, len) };
-        let bytes = bytes.ok_or_else(|| Error::bug(format!("section {tag} was not fetched")))?;
+        let bytes = bytes.ok_or_else(|| Error::bug("incomplete page").with_source(Unfetched(section.tag)))?;
         if self.has_checksums && checksum(bytes) != section.checksum {
             return Err(Error::corrupt(format!("section {tag}: wrong checksum")));
         }

@@ -11,11 +11,15 @@
 //! outcome. Numbers that it aggregates are given apart from the texts around them.
 
 mod captures;
+mod classes;
 mod deduplicate;
 mod flat_template;
 mod json;
 mod logfmt;
 mod templates;
+mod tester;
+
+pub use tester::FieldTester;
 
 use super::layout::table::{Column, ColumnEncoding};
 use super::read::{AssembledTexts, Assembler, Positions, Reader, corrupt, select};
@@ -104,54 +108,50 @@ fn hash_rows(rows: &[u32]) -> u128 {
 
 impl Reader<'_> {
     /// The lines at the positions `rows` with at least the projected `fields`. `None` if nothing can be left
-    /// out.
+    /// out. `testers` are those of the tested fields.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn project_fields(
         &self,
         fields: &FieldProjection,
+        testers: &[FieldTester],
         rows: Positions<'_>,
     ) -> Result<Option<ProjectedLines>> {
         let row_count = self.lines().table.rows as usize;
         let all_rows = CacheKey::Fields(fields.clone());
+        let project_and_cache = |key: CacheKey, rows: Positions<'_>| {
+            let lines = self.streams.get_or_decode(key, || self.project(fields, testers, rows))?;
+            Ok((*lines).clone())
+        };
         let some_rows = match rows {
             Some(rows) if rows.len() < row_count => rows,
-            _ => return self.project_and_cache(all_rows, fields, None),
+            _ => return project_and_cache(all_rows, None),
         };
         let cached = self.streams.get_cached::<Option<ProjectedLines>>(&all_rows);
         match cached.as_deref() {
             Some(None) => Ok(None),
             Some(Some(lines)) if !lines.ids.is_all_different() => Ok(Some(lines.select(some_rows))),
-            _ if !self.streams.has_cache() => self.project(fields, rows),
+            _ if !self.streams.has_cache() => self.project(fields, testers, rows),
             // Projects only these rows: among all lines of the page there may be too many distinct ones to
             // deduplicate.
-            _ => self.project_and_cache(
-                CacheKey::FieldsOfRows(fields.clone(), hash_rows(some_rows)),
-                fields,
-                rows,
-            ),
+            _ => project_and_cache(CacheKey::FieldsOfRows(fields.clone(), hash_rows(some_rows)), rows),
         }
     }
 
-    fn project_and_cache(
+    fn project(
         &self,
-        key: CacheKey,
         fields: &FieldProjection,
+        testers: &[FieldTester],
         rows: Positions<'_>,
     ) -> Result<Option<ProjectedLines>> {
-        let lines = self.streams.get_or_decode(key, || self.project(fields, rows))?;
-        Ok((*lines).clone())
-    }
-
-    fn project(&self, fields: &FieldProjection, rows: Positions<'_>) -> Result<Option<ProjectedLines>> {
         let (table, literals) = (&self.lines().table, &self.lines().literals);
         let Some(alphabets) = self.streams.alphabets(table.columns.len())? else { return Ok(None) };
         let flatten = |template| FlatTemplate::new(table, literals, &alphabets, template);
         let flat: Vec<FlatTemplate> = (0..table.templates.len()).map(flatten).collect();
         let Some(templates) = templates::project(self, &flat, fields)? else { return Ok(None) };
         let projector =
-            Projector { reader: self, fields, templates, template_ids: &self.template_ids(table)? };
+            Projector { reader: self, testers, templates, template_ids: &self.template_ids(table)? };
         let mut ids = projector.number_lines(rows, true)?;
         let distinct_rows: Vec<u32>;
         let distinct_rows = if ids.firsts.len() > ids.len() - ids.len() / ROWS_PER_REPETITION {
@@ -176,7 +176,7 @@ impl Reader<'_> {
 /// Reads the lines of a page by its projected templates.
 struct Projector<'p, 'b> {
     reader: &'p Reader<'b>,
-    fields: &'p FieldProjection,
+    testers: &'p [FieldTester],
     templates: Vec<ProjectedTemplate<'p>>,
     /// Template of each row of the page.
     template_ids: &'p [u32],
@@ -192,7 +192,7 @@ impl<'p> Projector<'p, '_> {
             slots.filter(move |slot| template.equivalent.is_some() && Some(*slot) != ignored)
         });
         let equivalent = |template: u32| self.templates.get(template as usize)?.equivalent;
-        let tested = tested_columns(table, &self.templates, self.fields);
+        let tested = tested_columns(table, &self.templates, self.testers);
         self.reader.number_texts(table, &slots, self.template_ids, rows, equivalent, &tested)
     }
 

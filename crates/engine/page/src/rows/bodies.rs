@@ -225,12 +225,13 @@ impl<'b> BodyReader<'b> {
     pub fn project_fields(
         &self,
         fields: &FieldProjection,
+        testers: &[line::FieldTester],
         rows: Option<&[u32]>,
     ) -> Result<Option<line::ProjectedLines>> {
         let (Some(Columns::Lines(reader)), LoadedBodies::None) = (&self.columns, &self.loaded) else {
             return Ok(None);
         };
-        let lines = reader.project_fields(fields, rows)?;
+        let lines = reader.project_fields(fields, testers, rows)?;
         let row_count = rows.map_or(self.body_ends.rows(), <[u32]>::len);
         if lines.as_ref().is_some_and(|lines| lines.ids.len() != row_count) {
             return Err(Error::corrupt("column page: wrong number of texts"));

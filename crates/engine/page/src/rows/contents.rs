@@ -7,13 +7,17 @@ use super::bodies::BodyReader;
 use super::byte_range;
 use super::metadata_reader::MetadataReader;
 use crate::bitmap::Bitmap;
-use crate::line::ProjectedLines;
+use crate::line::{FieldTester, ProjectedLines};
 use crate::value_ids::ValueIds;
 use base::Result;
 use bytes::Bytes;
 use model::{NumberBodies, ReducedBodies, ReducedRows, Reduction, TimeGrid};
 use std::ops::Range;
 use std::sync::Arc;
+
+/// Most contents that are counted one after the other. Comparing many rows at once with each of them is quicker than incrementing
+/// the same few counters, each of which must wait for its last increment.
+const COMPARED_CONTENTS_MAX: usize = 8;
 
 /// Distinct contents of the rows that a scan returns.
 pub struct ContentDictionary {
@@ -155,6 +159,7 @@ impl ContentDictionary {
     /// [`base::ErrorKind::Corrupt`].
     pub fn new(
         reduction: &Reduction,
+        testers: &[FieldTester],
         rows: ResultRows,
         bodies: Option<&BodyReader<'_>>,
         metadata: Option<&mut MetadataReader>,
@@ -165,7 +170,7 @@ impl ContentDictionary {
             }
             (Some(_), None) => return Ok(None),
             (Some(bodies), Some(fields)) => {
-                match bodies.project_fields(fields, rows.positions.as_deref())? {
+                match bodies.project_fields(fields, testers, rows.positions.as_deref())? {
                     None => return Ok(None),
                     Some(ProjectedLines { ids, numbers: Some(numbers), .. }) => {
                         (ids, ContentBodies::Numbers(numbers))
@@ -279,6 +284,12 @@ impl ContentDictionary {
             let run_ids = self.ids.ids.get(self.rows.within(run)).unwrap_or(&[]);
             if let [only] = self.counts.as_mut_slice() {
                 *only += run_ids.len() as u32;
+                continue;
+            }
+            if has_most_contents && self.counts.len() <= COMPARED_CONTENTS_MAX {
+                for (content, count) in (0u32..).zip(&mut self.counts) {
+                    *count += run_ids.iter().map(|id| u32::from(*id == content)).sum::<u32>();
+                }
                 continue;
             }
             for id in run_ids {

@@ -109,7 +109,8 @@ impl PageScan {
         let candidates = self.candidates.iter().map(|candidate| &candidate.rows);
         let rows = ResultRows::new(matching, candidates, self.row_count);
         let metadata = self.metadata.as_mut().filter(|_| request.projection.metadata);
-        ContentDictionary::new(reduction, rows, request.projection.body.then_some(bodies), metadata)
+        let bodies = request.projection.body.then_some(bodies);
+        ContentDictionary::new(reduction, request.testers(), rows, bodies, metadata)
     }
 
     /// Reduced rows of each run. Merges runs of one merge group: those that lie in the same cell of the time grid, and those

@@ -461,6 +461,86 @@ proptest! {
     }
 }
 
+/// A value of a field. Each kind gets another encoding in a page that has enough of them.
+fn measurement(kind: u8, random: u32) -> String {
+    match kind {
+        0 => (random % 250).to_string(),
+        1 => (random % 2000).to_string(),
+        2 => (random % 300_000).to_string(),
+        3 => format!("{:03}", random % 400),
+        4 => format!("{}.{}", random % 30, random % 7),
+        5 => format!("{}ms", random % 80 * 9),
+        6 => format!("\"{}\"", random % 300),
+        _ => ["200", "-1", "1e2", "500", "\"x\"", "null", "\"\""][random as usize % 7].to_owned(),
+    }
+}
+
+/// Pages of one stream whose lines have the fields `a` and `b`, of other kinds in each page. With `has_odd_lines`, some lines
+/// lack a field, have it twice or are cut.
+fn pages_of_measurements(
+    kinds: &[[u8; 2]],
+    randoms: &[[u32; 3]],
+    is_json: bool,
+    has_odd_lines: bool,
+) -> Arc<PageStore> {
+    let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "x")])));
+    let mut store = PageStore::new();
+    for (page, kinds) in (0..).zip(kinds) {
+        let line = |[a, b, odd]: &[u32; 3]| {
+            let (a, b) = (measurement(kinds[0], *a), measurement(kinds[1], *b));
+            match (is_json, if has_odd_lines { odd % 40 } else { 3 }) {
+                (true, 0) => format!(r#"{{"b":{b}}}"#),
+                (true, 1) => format!(r#"{{"a":{a},"b":{b},"a":{b}}}"#),
+                (true, 2) => format!(r#"{{"a":{a},"b":"#),
+                (true, _) => format!(r#"{{"a":{a},"b":{b},"id":"{odd:08x}"}}"#),
+                (false, 0) => format!("b={b}"),
+                (false, 1) => format!("a={a} b={b} a={b}"),
+                (false, 2) => format!("a={a} b=\""),
+                (false, _) => format!("a={a} b={b} id={odd:08x}"),
+            }
+        };
+        let lines: Vec<String> = randoms.iter().map(line).collect();
+        let rows = lines.iter().zip(page * 300..).map(|(text, ts_ns)| RowRef {
+            ts_ns,
+            body: text.as_bytes(),
+            metadata: model::LabelsRef::EMPTY,
+        });
+        store.add(vec![(stream.clone(), RowColumns::from_rows(rows))]).unwrap();
+    }
+    Arc::new(store)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+    #[test]
+    fn thresholds_over_several_pages_have_the_same_answers(
+        kinds in prop::collection::vec([0u8..8, 0u8..8], 2..4),
+        randoms in prop::collection::vec(any::<[u32; 3]>(), 260..300),
+        (is_json, has_odd_lines) in any::<(bool, bool)>(),
+        thresholds in prop::collection::vec((0u32..600, 0u32..600), 4),
+    ) {
+        let store = pages_of_measurements(&kinds, &randoms, is_json, has_odd_lines);
+        let parser = if is_json { "json" } else { "logfmt" };
+        for (kind, (n, m)) in thresholds.into_iter().enumerate() {
+            let filter = match kind {
+                0 => format!("a >= {n} | b < {m}.5"),
+                1 => format!("a > {n} and a <= {m}000 or b == {m}"),
+                2 => format!("a > {n}ms | b != 500"),
+                _ => format!("a =~ \"0.*|.*{}\" | b > {m}B", n % 10),
+            };
+            let log = format!("{{app=\"x\"}} | {parser} | {filter}");
+            let (prefiltered, complete) = (first_lines(&store, &log, 9, false), first_lines(&store, &log, 9, true));
+            prop_assert_eq!(prefiltered.0, complete.0, "{}", log);
+            for errors in ["", "| __error__ = \"\"", "| drop __error__"] {
+                let query = format!("sum(count_over_time({log} {errors} [200ns]))");
+                let reduced = evaluate_steps(&store, &query, 200, true);
+                prop_assert_eq!(evaluate_steps(&store, &query, 200, false), reduced, "{}", query);
+            }
+            store.reduces_rows.store(true, Ordering::Relaxed);
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
     #[test]

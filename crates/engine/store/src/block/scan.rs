@@ -275,6 +275,31 @@ impl Block {
         cached.missing(&within).into_iter().map(|part| start + part.start..start + part.end).collect()
     }
 
+    /// Like [`Block::missing_ranges`], for the [`page::Page::first_ranges`] of `request`.
+    pub fn first_missing_ranges(
+        &self,
+        page: &PagePlan,
+        cached: &CachedPage,
+        request: &ScanRequest,
+    ) -> Option<Vec<Range<u64>>> {
+        let PlacedPage { page: entry, body_start, .. } = self.pages.get(page.page as usize)?;
+        let first = entry.first_ranges(request, page.runs.iter().map(PlannedRun::stats))?;
+        Some(
+            cached
+                .missing(&first)
+                .into_iter()
+                .map(|part| body_start + part.start..body_start + part.end)
+                .collect(),
+        )
+    }
+
+    /// Range of the section for lack of which a scan of `page` has failed with `error`.
+    pub fn unfetched_range(&self, page: u32, error: &Error) -> Option<Range<u64>> {
+        let placed = self.pages.get(page as usize)?;
+        let part = placed.page.unfetched_range(error)?;
+        Some(placed.body_start + part.start..placed.body_start + part.end)
+    }
+
     /// Like [`Block::scan_page`], for a page that is partly cached. `fetched` has the bytes of the ranges
     /// `missing`, which are added to the cached page.
     ///

@@ -30,6 +30,9 @@ const HEAD_ROW_BYTES: u64 = 24;
 /// Samples of a head that are read without another thread.
 const SHORT_SCAN_FLOATS: u64 = 4096;
 
+/// Most scans of a page that lacks large sections. Each but the last one fetches the section that it needs, and the last one all.
+const ATTEMPTS_MAX: u32 = 3;
+
 /// Unit of work of a scan. Returns the rows of some streams from one source.
 #[derive(Debug)]
 pub struct ScanTask {
@@ -185,17 +188,14 @@ impl ScanTask {
         match self.input {
             TaskInput::Pages(block, pages) => {
                 let scan = CachedPagesScan::new(engine, self.source, block, pages, request, plan);
-                if !scan.needs_fetch() {
-                    return StartedTask::computing(pool.run(move || scan.run(&[])));
-                }
                 let engine = engine.clone();
-                let output = async move {
-                    match scan.fetch(&engine).await? {
-                        Some(fetched) => pool.run(move || scan.run(&fetched)).await?,
-                        None => Ok(TaskOutput::default()),
-                    }
-                };
-                StartedTask { fetches: true, output: Box::pin(output) }
+                if scan.needs_fetch() {
+                    return StartedTask { fetches: true, output: Box::pin(scan.finish(engine)) };
+                }
+                // Further steps read only local files, which needs no polling.
+                let first_step = pool.run(move || scan.run(&[]));
+                let output = async move { first_step.await??.finish(engine).await };
+                StartedTask { fetches: false, output: Box::pin(output) }
             }
             TaskInput::CountedPages(block, pages) => {
                 StartedTask::done(counted_pages_output(&block, pages, &stats))
@@ -269,15 +269,26 @@ fn with_stream_numbers(
 struct CachedPagesScan {
     source: u32,
     open: Arc<OpenBlock>,
-    pages: Vec<PagePlan>,
-    cached: Vec<WeighedPage>,
-    /// Ranges of each page that are not in the cache.
-    missing: Vec<Vec<Range<u64>>>,
+    /// Pages that are not in `output` yet.
+    pages: Vec<PendingPage>,
+    output: TaskOutput,
     request: ScanRequest,
     stats: Arc<ScanStats>,
     cache: BlockCache,
     skipped: Counter,
     completeness: Completeness,
+}
+
+/// Page that waits for its scan.
+struct PendingPage {
+    plan: PagePlan,
+    cached: WeighedPage,
+    /// Ranges that are fetched before the next scan.
+    missing: Vec<Range<u64>>,
+    /// Number of scans that may still fail for lack of a section. The page is complete before the next one after them.
+    attempts_left: u32,
+    /// Whether any range was not in the cache.
+    is_miss: bool,
 }
 
 impl CachedPagesScan {
@@ -292,67 +303,118 @@ impl CachedPagesScan {
         // The request may project more columns than the one that the pages were planned for.
         open.block.set_fetch_ranges(&mut pages, &request);
         let cache = engine.block_cache.clone();
-        let cached: Vec<_> = pages.iter().map(|page| cache.cached_page(&open.block, page.page)).collect();
-        let missing: Vec<Vec<Range<u64>>> = pages
-            .iter()
-            .zip(&cached)
-            .map(|(page, cached)| open.block.missing_ranges(page, &cached.page))
-            .collect();
-        let misses = missing.iter().filter(|missing| !missing.is_empty()).count();
-        cache.record_lookups(pages.len() - misses, misses);
+        // A request to an object store takes as long as the transfer of a whole page.
+        let is_local = engine.bucket.local_directory().is_some();
+        let pending = |plan: PagePlan| {
+            let cached = cache.cached_page(&open.block, plan.page);
+            let all = open.block.missing_ranges(&plan, &cached.page);
+            let first = match is_local && !all.is_empty() {
+                true => open.block.first_missing_ranges(&plan, &cached.page, &request),
+                false => None,
+            };
+            let (missing, attempts_left) = first.map_or((all, 0), |first| (first, ATTEMPTS_MAX));
+            PendingPage { plan, cached, missing, attempts_left, is_miss: false }
+        };
+        let pages = pages.into_iter().map(pending).collect();
         let skipped = engine.metrics.damaged_reads.clone();
         let (stats, completeness) = (plan.stats.clone(), plan.completeness.clone());
-        Self { source, open, pages, cached, missing, request, stats, cache, skipped, completeness }
+        Self {
+            source,
+            open,
+            pages,
+            output: TaskOutput::default(),
+            request,
+            stats,
+            cache,
+            skipped,
+            completeness,
+        }
     }
 
     fn needs_fetch(&self) -> bool {
-        self.missing.iter().any(|missing| !missing.is_empty())
+        self.pages.iter().any(|page| !page.missing.is_empty())
     }
 
-    /// Reads the missing ranges. `None` if the block cannot be read and is left out.
-    async fn fetch(&self, engine: &Engine) -> Result<Option<Vec<Bytes>>> {
-        let (meta, ranges) = (self.open.block.meta(), self.missing.concat());
-        match engine.block_cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await {
-            Ok(fetched) => Ok(Some(fetched)),
-            Err(error) => {
-                engine.skip_unreadable(meta, error, &self.completeness)?;
-                Ok(None)
-            }
-        }
-    }
-
-    /// Scans the pages. `fetched` has the missing ranges.
-    fn run(self, mut fetched: &[Bytes]) -> Result<TaskOutput> {
-        let started = Instant::now();
-        let Self { source, open, pages, cached, missing, request, stats, cache, skipped, completeness } =
-            self;
-        let fetch_bytes: u64 = pages.iter().map(PagePlan::fetch_bytes).sum();
-        stats.compressed_bytes.fetch_add(fetch_bytes, Relaxed);
-        stats.pages_read.fetch_add(pages.len() as u64, Relaxed);
-        let mut output = TaskOutput::default();
-        for ((page, cached), missing) in pages.iter().zip(cached).zip(&missing) {
-            let too_few = || Error::bug("the bucket returned fewer ranges than requested");
-            let (parts, rest) = fetched.split_at_checked(missing.len()).ok_or_else(too_few)?;
-            fetched = rest;
-            let runs = open.block.scan_cached_page(page, &cached.page, (missing, parts), &request, &stats);
-            let runs = match runs {
-                Ok(runs) => runs,
+    /// Fetches and scans until no page is left. If the block cannot be read, its remaining pages are left out.
+    async fn finish(mut self, engine: Arc<Engine>) -> Result<TaskOutput> {
+        while !self.pages.is_empty() {
+            let meta = self.open.block.meta();
+            let ranges: Vec<Range<u64>> = self.pages.iter().flat_map(|page| &page.missing).cloned().collect();
+            let fetched = match ranges.is_empty() {
+                true => Ok(Vec::new()),
+                false => self.cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await,
+            };
+            let fetched = match fetched {
+                Ok(fetched) => fetched,
                 Err(error) => {
-                    // The bytes may be damaged in the cache only. The next query fetches them again.
-                    cache.remove_page(&open.block, page.page);
-                    let (meta, part) = (open.block.meta(), DamagedPart::Page(page.page));
-                    skip_damaged(meta, part, error, &skipped, &completeness)?;
-                    continue;
+                    self.cache.record_lookups(0, self.pages.len());
+                    engine.skip_unreadable(meta, error, &self.completeness)?;
+                    break;
                 }
             };
-            cache.insert_page(&open.block, page.page, cached);
-            for (ordinal, rows) in runs {
-                let Some(stream) = open.stream_number(ordinal) else { continue };
-                output.add(stream, RunOrigin { source, run: 0, has_hashes: false }, page.page, rows);
-            }
+            self = engine.pool.run(move || self.run(&fetched)).await??;
         }
-        add_scan_time(started, &stats);
-        output.with_spans_for(&request)
+        Ok(self.output)
+    }
+
+    /// Scans the pages. `fetched` has their missing ranges. Pages that need another section stay pending.
+    fn run(mut self, mut fetched: &[Bytes]) -> Result<Self> {
+        let started = Instant::now();
+        for page in std::mem::take(&mut self.pages) {
+            let too_few = || Error::bug("the bucket returned fewer ranges than requested");
+            let (parts, rest) = fetched.split_at_checked(page.missing.len()).ok_or_else(too_few)?;
+            fetched = rest;
+            self.scan_page(page, parts)?;
+        }
+        add_scan_time(started, &self.stats);
+        self.output = self.output.with_spans_for(&self.request)?;
+        Ok(self)
+    }
+
+    fn scan_page(&mut self, mut page: PendingPage, parts: &[Bytes]) -> Result<()> {
+        let (block, number) = (&self.open.block, page.plan.page);
+        page.is_miss |= !parts.is_empty();
+        // The work of a scan that is repeated counts once.
+        let attempt_stats = ScanStats::default();
+        let stats: &ScanStats = if page.attempts_left > 0 { &attempt_stats } else { &self.stats };
+        let fetched = (page.missing.as_slice(), parts);
+        let scanned = block.scan_cached_page(&page.plan, &page.cached.page, fetched, &self.request, stats);
+        if page.attempts_left > 0 {
+            let unfetched = scanned.as_ref().err().and_then(|error| block.unfetched_range(number, error));
+            if let Some(range) = unfetched {
+                page.attempts_left -= 1;
+                page.missing = match page.attempts_left {
+                    0 => block.missing_ranges(&page.plan, &page.cached.page),
+                    _ => vec![range],
+                };
+                self.pages.push(page);
+                return Ok(());
+            }
+            self.stats.add_values(&attempt_stats.values());
+        }
+        self.cache.record_lookups(usize::from(!page.is_miss), usize::from(page.is_miss));
+        self.stats.compressed_bytes.fetch_add(page.plan.fetch_bytes(), Relaxed);
+        self.stats.pages_read.fetch_add(1, Relaxed);
+        let runs = match scanned {
+            Ok(runs) => runs,
+            Err(error) => {
+                // The bytes may be damaged in the cache only. The next query fetches them again.
+                self.cache.remove_page(block, number);
+                let part = DamagedPart::Page(number);
+                return skip_damaged(block.meta(), part, error, &self.skipped, &self.completeness);
+            }
+        };
+        self.cache.insert_page(block, number, page.cached);
+        for (ordinal, rows) in runs {
+            let Some(stream) = self.open.stream_number(ordinal) else { continue };
+            self.output.add(
+                stream,
+                RunOrigin { source: self.source, run: 0, has_hashes: false },
+                number,
+                rows,
+            );
+        }
+        Ok(())
     }
 }
 

@@ -5,6 +5,7 @@ mod compact;
 mod copies;
 mod crash;
 mod damage;
+mod deferred;
 mod deletion;
 mod downsampling;
 mod estimate;

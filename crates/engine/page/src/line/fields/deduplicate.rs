@@ -4,12 +4,13 @@
 //! equal if they have the same index, two numbers if their byte planes agree. Equal elements get the same
 //! id in [`ValueIds`]. Values that a query only tests count as equal if they have the same outcome.
 
+use super::classes::{ValueClasses, number_classes};
+use super::tester::FieldTester;
 use crate::line::layout::span::Span;
 use crate::line::layout::table::{Column, ColumnEncoding, Table};
 use crate::line::read::{NarrowPlanes, Positions, Reader, SlotProjection, corrupt, select};
 use crate::value_ids::ValueIds;
 use base::Result;
-use model::fields::TestedField;
 use std::borrow::Cow;
 
 /// Most values of a text that are compared one by one. Texts with more are restored and compared.
@@ -17,6 +18,28 @@ pub const COMPARED_VALUES_MAX: usize = 8;
 
 /// Length of values that are compared as integers.
 const INTEGER_BYTES: usize = 8;
+
+/// Values of a column, numbered so that those with the same number may stand for each other.
+enum NumberedValues {
+    Ids(ValueIds),
+    Classes(ValueClasses),
+}
+
+impl NumberedValues {
+    fn len(&self) -> usize {
+        match self {
+            Self::Ids(ids) => ids.len(),
+            Self::Classes(classes) => classes.len(),
+        }
+    }
+
+    fn into_ids(self) -> ValueIds {
+        match self {
+            Self::Ids(ids) => ids,
+            Self::Classes(classes) => classes.into_ids(),
+        }
+    }
+}
 
 impl Reader<'_> {
     /// Numbers the values of `column` at `positions`.
@@ -65,27 +88,30 @@ impl Reader<'_> {
         }
     }
 
-    /// Numbers the values of `column` at `positions` by the outcome of the tests of `field`. Each distinct value is tested once.
+    /// Numbers the values of `column` at `positions` by the outcome of their tests. Each distinct value is tested at most once.
     fn number_outcomes(
         &self,
         column: &Column,
         positions: Positions<'_>,
-        field: &TestedField,
-    ) -> Result<ValueIds> {
-        const OUTCOME_COUNT: u32 = 1 << u8::BITS;
+        tester: &FieldTester,
+    ) -> Result<NumberedValues> {
+        if let Some(classes) = self.classify_values(column, positions, tester)? {
+            return Ok(NumberedValues::Classes(classes));
+        }
         let values = self.number_values(column, positions)?;
         let firsts = select_firsts(&values, positions);
         let distinct = self.read_column(column, Some(&firsts))?;
         if distinct.spans.len() != values.firsts.len() {
-            return Ok(values);
+            return Ok(NumberedValues::Ids(values));
         }
-        let key = |(span, id): (&Span, u32)| {
-            let text = std::str::from_utf8(span.bytes_in(&distinct.bytes)).ok();
-            text.and_then(&*field.outcome).map_or(OUTCOME_COUNT + id, u32::from)
-        };
-        let keys: Vec<u32> = distinct.spans.iter().zip(0..).map(key).collect();
-        let key_of = |id: &u32| keys.get(*id as usize).copied().unwrap_or(0);
-        Ok(ValueIds::from_keys(values.ids.iter().map(key_of), OUTCOME_COUNT as usize + keys.len()))
+        let texts = distinct.spans.iter().map(|span| span.bytes_in(&distinct.bytes));
+        let outcomes = number_classes(&tester.classify_texts(texts));
+        // Distinct values are in the order of their first occurrence, so the ids of their outcomes are, too.
+        let outcome_of = |id: &u32| outcomes.ids.get(*id as usize).copied().unwrap_or(0);
+        Ok(NumberedValues::Ids(ValueIds {
+            ids: values.ids.iter().map(outcome_of).collect(),
+            firsts: select_firsts(&outcomes, Some(&values.firsts)),
+        }))
     }
 
     /// Numbers the texts of a nested table at `positions`.
@@ -104,8 +130,8 @@ impl Reader<'_> {
     /// `slots`, of which a text has at most [`COMPARED_VALUES_MAX`].
     ///
     /// Templates with the same `equivalent` count as one. Texts of a template without an equivalent all get
-    /// different numbers, and none of their slots may be projected. `tested` has, for each column, the field whose tests are all
-    /// that reads its values.
+    /// different numbers, and none of their slots may be projected. `tested` has, for each column, the tester of the field
+    /// whose tests are all that reads its values.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
@@ -116,30 +142,31 @@ impl Reader<'_> {
         template_ids: &[u32],
         rows: Positions<'_>,
         equivalent: impl Fn(u32) -> Option<u32>,
-        tested: &[Option<&TestedField>],
+        tested: &[Option<&FieldTester>],
     ) -> Result<ValueIds> {
         let mut columns = Vec::with_capacity(table.columns.len());
         for (column, positions) in table.columns.iter().zip(slots.value_positions(template_ids, rows)) {
             columns.push(match tested.get(columns.len()) {
-                Some(Some(field)) => self.number_outcomes(column, positions.as_deref(), field)?,
-                _ => self.number_values(column, positions.as_deref())?,
+                Some(Some(tester)) => self.number_outcomes(column, positions.as_deref(), tester)?,
+                _ => NumberedValues::Ids(self.number_values(column, positions.as_deref())?),
             });
         }
         let template_count = table.templates.len() as u32;
         let slot_columns: Vec<Vec<u32>> =
             (0..template_count).map(|template| slots.projected_columns(template).collect()).collect();
-        if let [only_template] = slot_columns.as_slice()
-            && equivalent(0).is_some()
-            && (1..only_template.len()).all(|at| !only_template[..at].contains(&only_template[at]))
+        let equivalents: Vec<Option<u32>> = (0..template_count).map(equivalent).collect();
+        if let Some(common) = slot_columns.first()
+            && equivalents.iter().all(|equivalent| *equivalent == Some(0))
+            && (1..common.len()).all(|at| !common[..at].contains(&common[at]))
         {
             let row_count = rows.map_or(template_ids.len(), |rows| {
                 rows.partition_point(|row| (*row as usize) < template_ids.len())
             });
-            return combine_columns(row_count, only_template, columns);
+            return combine_columns(row_count, common, columns);
         }
+        let columns: Vec<ValueIds> = columns.into_iter().map(NumberedValues::into_ids).collect();
         let template_ids = select(Cow::Borrowed(template_ids), rows);
         let values_by_slot = values_by_slot(&template_ids, &slot_columns, &columns)?;
-        let equivalents: Vec<Option<u32>> = (0..template_count).map(equivalent).collect();
         let mut next_unique_key = template_count;
         let key = |template: &u32| {
             equivalents.get(*template as usize).copied().flatten().unwrap_or_else(|| {
@@ -164,16 +191,26 @@ pub fn select_firsts(ids: &ValueIds, positions: Positions<'_>) -> Vec<u32> {
     ids.firsts.iter().filter_map(position).collect()
 }
 
-/// Numbers the texts of a single template whose slots have different columns: value `n` of each column
+/// Numbers the texts of equivalent templates whose slots have different columns: value `n` of each column
 /// belongs to text `n`.
-fn combine_columns(row_count: usize, slots: &[u32], mut columns: Vec<ValueIds>) -> Result<ValueIds> {
-    let mut ids = ValueIds::all_equal(row_count);
+fn combine_columns(row_count: usize, slots: &[u32], columns: Vec<NumberedValues>) -> Result<ValueIds> {
+    let mut columns: Vec<Option<NumberedValues>> = columns.into_iter().map(Some).collect();
+    let mut combined: Vec<NumberedValues> = Vec::with_capacity(slots.len());
     for column in slots {
-        let values = columns.get_mut(*column as usize).map(std::mem::take);
+        let values = columns.get_mut(*column as usize).and_then(Option::take);
         let values = values.filter(|values| values.len() == row_count).ok_or_else(|| corrupt("columns"))?;
-        ids = ids.combine(values);
+        let is_absorbed = combined.iter_mut().any(|earlier| match (earlier, &values) {
+            (NumberedValues::Classes(earlier), NumberedValues::Classes(classes)) => {
+                earlier.divide_by(classes)
+            }
+            _ => false,
+        });
+        if !is_absorbed {
+            combined.push(values);
+        }
     }
-    Ok(ids)
+    let ids = combined.into_iter().map(NumberedValues::into_ids).reduce(ValueIds::combine);
+    Ok(ids.unwrap_or_else(|| ValueIds::all_equal(row_count)))
 }
 
 /// For the first slot of texts the number of the value in each text, then for the second slot, and so on. 0

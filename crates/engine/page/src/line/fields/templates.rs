@@ -2,13 +2,14 @@
 
 use super::deduplicate::COMPARED_VALUES_MAX;
 use super::flat_template::{self, FlatPart, FlatTemplate, Segment};
+use super::tester::FieldTester;
 use super::{captures, json, logfmt};
 use crate::line::layout::table::{Column, ColumnEncoding, Table};
 use crate::line::read::{Reader, SlotProjection};
 use base::Result;
 use hashbrown::HashMap;
 use model::FieldProjection;
-use model::fields::{LineFormat, TestedField};
+use model::fields::LineFormat;
 
 /// A template with the parts that a query reads.
 #[derive(Debug)]
@@ -102,23 +103,23 @@ pub fn project<'f>(
     Ok(is_shortened.then_some(templates))
 }
 
-/// For each column the tested field of which it has the values. `None` if compared lines have values of it in other places, too.
+/// For each column the tester of the field of which it has the values. `None` if compared lines have values of it in other places, too.
 pub fn tested_columns<'f>(
     table: &Table,
     templates: &[ProjectedTemplate<'_>],
-    fields: &'f FieldProjection,
-) -> Vec<Option<&'f TestedField>> {
-    let mut columns: Vec<Option<Option<&TestedField>>> = vec![None; table.columns.len()];
+    testers: &'f [FieldTester],
+) -> Vec<Option<&'f FieldTester>> {
+    let mut columns: Vec<Option<Option<usize>>> = vec![None; table.columns.len()];
     for template in templates.iter().filter(|template| template.equivalent.is_some()) {
         for (_, slot, column) in template.values() {
             let field =
-                fields.tested.iter().find(|field| template.whole_values.contains(&(slot, &field.name)));
+                testers.iter().position(|tester| template.whole_values.contains(&(slot, &tester.field.name)));
             if let Some(known) = columns.get_mut(column as usize) {
                 *known = Some(field.filter(|_| known.is_none_or(|known| known == field)));
             }
         }
     }
-    columns.into_iter().map(Option::flatten).collect()
+    columns.into_iter().map(|field| testers.get(field??)).collect()
 }
 
 /// Projection of the slots that `slots_of` gives for each template.

@@ -11,7 +11,7 @@ fn project(lines: &[String], format: LineFormat, names: &[&str]) -> Option<Vec<S
     let sections = encode_sections(&texts).unwrap();
     let fields = FieldProjection::new(format, names.iter().map(|name| (*name).to_owned()).collect());
     with_reader(&sections, |reader| {
-        let all = reader.project_fields(&fields, None).unwrap();
+        let all = reader.project_fields(&fields, &[], None).unwrap();
         let to_lines = |ProjectedLines { ids, bytes, ends, numbers }: ProjectedLines| -> Vec<String> {
             let starts = [0].into_iter().chain(ends.iter().copied());
             let texts = starts.zip(&*ends).map(|(start, end)| &bytes[start as usize..*end as usize]);
@@ -21,7 +21,7 @@ fn project(lines: &[String], format: LineFormat, names: &[&str]) -> Option<Vec<S
         };
         let all = all.map(to_lines);
         let rows: Vec<u32> = (0..lines.len() as u32).filter(|row| row % 7 == 3).collect();
-        let selected = reader.project_fields(&fields, Some(&rows)).unwrap().map(to_lines);
+        let selected = reader.project_fields(&fields, &[], Some(&rows)).unwrap().map(to_lines);
         let expected = all.as_ref().map(|all| rows.iter().map(|row| all[*row as usize].clone()).collect());
         assert_eq!(selected, expected);
         all
@@ -382,7 +382,7 @@ fn count_distinct(lines: &[String], format: LineFormat, names: &[&str]) -> usize
     let texts: Vec<Vec<u8>> = lines.iter().map(|line| line.clone().into_bytes()).collect();
     let fields = FieldProjection::new(format, names.iter().map(|name| (*name).to_owned()).collect());
     with_reader(&encode_sections(&texts).unwrap(), |reader| {
-        reader.project_fields(&fields, None).unwrap().unwrap().ends.len()
+        reader.project_fields(&fields, &[], None).unwrap().unwrap().ends.len()
     })
 }
 
@@ -457,7 +457,7 @@ fn numbers_are_given_as_numbers() {
         let fields = FieldProjection::new(LineFormat::Json, vec!["ms".to_owned()]);
         let fields = FieldProjection { number: Some("ms".to_owned()), ..fields };
         with_reader(&encode_sections(&texts).unwrap(), |reader| {
-            let all = reader.project_fields(&fields, None).unwrap()?;
+            let all = reader.project_fields(&fields, &[], None).unwrap()?;
             let numbers = all.numbers?;
             assert!(numbers.numbers.len() == 2000 && all.ends.is_empty() && numbers.templates.len() == 1);
             Some((

@@ -1,0 +1,61 @@
+//! Fetches a page of log lines in steps, for stores whose requests are cheap.
+//!
+//! Which columns a count needs is known only from the templates of the page, and a column of ids may be half of its bytes. So
+//! large sections are left out at first. A scan that needs one fails with an error that names it, and runs again when it is
+//! there; what it has decoded stays in the [`CachedPage`](crate::CachedPage). A wrong guess costs time and changes no result.
+
+use crate::page::Page;
+use crate::rows::{self, TIMES_TAG};
+use crate::scan_request::ScanRequest;
+use crate::section::{self, Tag};
+use base::Error;
+use model::RunStats;
+use std::ops::Range;
+
+/// Stored length from which a section is not fetched before a scan asks for it. Reading this much from a disk takes about as much
+/// CPU time as another request.
+const DEFERRED_BYTES_MIN: u32 = 16 << 10;
+
+/// Cause of the error of a scan that needs this section.
+#[derive(Debug)]
+pub(crate) struct Unfetched(pub Tag);
+
+impl std::fmt::Display for Unfetched {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "section {} was not fetched", self.0.number())
+    }
+}
+
+impl std::error::Error for Unfetched {}
+
+impl Page {
+    /// The part of [`Page::needed_ranges`] to fetch before the first scan of runs with these statistics. `None` if all of them
+    /// will probably be read.
+    pub fn first_ranges(
+        &self,
+        request: &ScanRequest,
+        mut runs: impl Iterator<Item = RunStats>,
+    ) -> Option<Vec<Range<u64>>> {
+        let reduction = request.reduction()?;
+        let returns_whole_lines = request.projection.body && reduction.fields.is_none();
+        if returns_whole_lines || !self.sections.iter().any(|section| crate::line::is_section(section.tag)) {
+            return None;
+        }
+        let reads_times = runs.any(|RunStats { min_ns, max_ns, .. }| {
+            !request.range.covers(min_ns, max_ns)
+                || reduction.grid.is_none_or(|grid| !grid.is_one_cell(min_ns, max_ns))
+        });
+        let large = self.needed_sections(request).filter(|section| section.stored_len >= DEFERRED_BYTES_MIN);
+        let deferred: Vec<Tag> =
+            large.map(|section| section.tag).filter(|tag| *tag != TIMES_TAG || !reads_times).collect();
+        let is_first = |tag: Tag| rows::is_needed(tag, request) == Some(true) && !deferred.contains(&tag);
+        (!deferred.is_empty()).then(|| section::ranges(&self.sections, is_first))
+    }
+
+    /// Byte range of the section for lack of which a scan has failed with `error`. `None` if it had another cause.
+    pub fn unfetched_range(&self, error: &Error) -> Option<Range<u64>> {
+        let mut causes = std::iter::successors(std::error::Error::source(error), |cause| (*cause).source());
+        let Unfetched(unfetched) = causes.find_map(|cause| cause.downcast_ref::<Unfetched>())?;
+        section::ranges(&self.sections, |tag| tag == *unfetched).pop()
+    }
+}
