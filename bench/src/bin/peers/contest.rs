@@ -74,6 +74,29 @@ impl<'a> Contest<'a> {
         Ok(Self { run, servers, ratios: Vec::new() })
     }
 
+    /// Starts Trefoil with one more setting on a copy of its data of the finished contest `name`. Trefoil with the original is the peer.
+    pub async fn start_copy(
+        run: &'a Run,
+        name: &str,
+        title: &str,
+        setting: (&'static str, &str),
+    ) -> Result<Self> {
+        run.report.heading(&format!("{name}: {title}"), "before");
+        let original = run.folder.join(name).join(Kind::Trefoil.name());
+        let copy = original.with_file_name("copy");
+        if copy.exists() {
+            std::fs::remove_dir_all(&copy)?;
+        }
+        for file in files_below(&original)? {
+            let target = copy.join(file.strip_prefix(&original)?);
+            std::fs::create_dir_all(target.parent().unwrap_or(&copy))?;
+            std::fs::copy(file, target)?;
+        }
+        let changed = trefoil(run)?.set(setting.0, setting.1).in_folder(copy).start().await?;
+        let servers = vec![changed, trefoil(run)?.in_folder(original).start().await?];
+        Ok(Self { run, servers, ratios: Vec::new() })
+    }
+
     /// Sends its `bodies` to each server that has no kept data, as fast as it takes them.
     pub async fn ingest(
         &mut self,

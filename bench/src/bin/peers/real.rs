@@ -46,7 +46,74 @@ pub async fn measure_logs(run: &Run) -> Result<()> {
         }),
     };
     contest.ingest(Signal::Line, 1, bodies).await?;
-    compare_with_zstd(run, &lines, contest.servers[0].stored_bytes().await?)?;
+    compare_with_zstd(
+        run,
+        "stored, beside zstd -19 --long",
+        &lines,
+        contest.servers[0].stored_bytes().await?,
+    )?;
+    let queries = log_queries(&lines);
+    for query in &queries {
+        contest.warm_and_cold(query.name, async |server: &Server, _| query.ask(server).await).await?;
+    }
+    contest.finish().await?;
+    measure_dense_logs(run, &lines, &queries).await
+}
+
+/// Lets a copy of Trefoil's blocks get the dense encoding, and compares them with the original.
+async fn measure_dense_logs(run: &Run, lines: &[Line], queries: &[LogQuery]) -> Result<()> {
+    const ROWS: [&str; 3] = ["dense: rewriting", "dense: stored", "dense: stored, beside zstd -19 --long"];
+    let name = |query: &LogQuery| format!("dense: {}", query.name);
+    let query_rows =
+        queries.iter().flat_map(|query| ["warm", "cold"].map(|state| format!("{}, {state}", name(query))));
+    if !query_rows.chain(ROWS.map(str::to_owned)).any(|row| run.report.wants(&row)) {
+        return Ok(());
+    }
+    let setting = ("compactor.dense_encoding_after", "1ms");
+    let mut contest = Contest::start_copy(run, "real-logs", "the same as old blocks", setting).await?;
+    let (dense, before) = (&contest.servers[0], contest.servers[0].usage()?);
+    dense.merge().await?;
+    let text_gb = lines.iter().map(|line| line.text.len()).sum::<usize>() as f64 / 1e9;
+    run.report.row(ROWS[0], "s CPU/GB", Figures::new(dense.usage()?.cpu_since(&before) / text_gb, None), "");
+    let stored = [dense.stored_bytes().await?, contest.servers[1].stored_bytes().await?];
+    run.report.row(ROWS[1], "MB", Figures::of(&stored, |bytes| *bytes as f64 / 1e6), "");
+    compare_with_zstd(run, ROWS[2], lines, stored[0])?;
+    // The rewrite has left memory and threads behind that the other server lacks.
+    contest.servers[0].stop().await?;
+    contest.servers[0].start_again().await?;
+    for query in queries {
+        contest.warm_and_cold(&name(query), async |server: &Server, _| query.ask(server).await).await?;
+    }
+    contest.finish().await
+}
+
+/// A query over all real logs.
+struct LogQuery {
+    name: &'static str,
+    kind: QueryKind,
+    logql: String,
+    /// The same condition in SQL.
+    condition: String,
+    /// Number of lines that match.
+    matches: u64,
+    range_ns: (i64, i64),
+}
+
+impl LogQuery {
+    async fn ask(&self, server: &Server) -> Result<()> {
+        let Self { kind, logql, condition, .. } = self;
+        let found = match (server.kind(), kind) {
+            (Kind::Trefoil, _) => logs::ask_logql(server, logql, *kind, self.range_ns).await?,
+            (_, QueryKind::Lines) => {
+                count_rows(server, "*", &format!("{condition} ORDER BY time DESC LIMIT {LIMIT}")).await?
+            }
+            _ => hourly_volume(server, condition, "app").await?,
+        };
+        check(found, logs::expected(*kind, self.matches))
+    }
+}
+
+fn log_queries(lines: &[Line]) -> Vec<LogQuery> {
     let (range_ns, middle) = ((lines[0].ts_ns, lines[lines.len() - 1].ts_ns), &lines[lines.len() / 2]);
     let (all, id, app) = (r#"{app=~".+"}"#, &middle.trace_id, service(&middle.pod));
     let count = |matches: &dyn Fn(&Line) -> bool| lines.iter().filter(|line| matches(line)).count() as u64;
@@ -64,26 +131,24 @@ pub async fn measure_logs(run: &Run) -> Result<()> {
     );
     let of_app =
         (format!("{{app={app:?}}}"), format!("app = '{app}'"), count(&|line| service(&line.pod) == app));
-    for (name, kind, (logql, condition, matches)) in [
+    let queries = [
         ("a trace id in metadata", QueryKind::Lines, of_trace),
+        ("a trace id in the text", QueryKind::Lines, text(id)),
         ("newest 100 of an app", QueryKind::Lines, of_app),
         ("newest 100 exceptions", QueryKind::Lines, text("Exception")),
         ("volume of a text filter", QueryKind::Range(3600), text(" WARN ")),
+        ("volume of a frequent word", QueryKind::Range(3600), text("Success")),
         ("volume of all lines", QueryKind::Range(3600), (all.into(), "true".into(), lines.len() as u64)),
-    ] {
-        let ask = async |server: &Server, _| {
-            let found = match (server.kind(), kind) {
-                (Kind::Trefoil, _) => logs::ask_logql(server, &logql, kind, range_ns).await?,
-                (_, QueryKind::Lines) => {
-                    count_rows(server, "*", &format!("{condition} ORDER BY time DESC LIMIT {LIMIT}")).await?
-                }
-                _ => hourly_volume(server, &condition, "app").await?,
-            };
-            check(found, logs::expected(kind, matches))
-        };
-        contest.warm_and_cold(name, ask).await?;
-    }
-    contest.finish().await
+    ];
+    let query = |(name, kind, (logql, condition, matches))| LogQuery {
+        name,
+        kind,
+        logql,
+        condition,
+        matches,
+        range_ns,
+    };
+    queries.map(query).into()
 }
 
 pub async fn measure_traces(run: &Run) -> Result<()> {
@@ -171,11 +236,10 @@ async fn hourly_volume(server: &Server, condition: &str, column: &str) -> Result
 }
 
 /// Compresses the text of the lines, stream after stream. This takes minutes, so the result is kept with the data.
-fn compare_with_zstd(run: &Run, lines: &[Line], stored_bytes: u64) -> Result<()> {
-    const NAME: &str = "stored, beside zstd -19 --long";
+fn compare_with_zstd(run: &Run, name: &str, lines: &[Line], stored_bytes: u64) -> Result<()> {
     let (program, archive) = (&run.options.zstd, run.folder.join("real-logs/text.zst"));
     let note = if archive.exists() { "(zstd: earlier run)" } else { "" };
-    if run.report.wants(NAME) && !archive.exists() {
+    if run.report.wants(name) && !archive.exists() {
         let mut text = tempfile::NamedTempFile::new()?;
         for line in group(lines, |line| &line.pod).values().flatten() {
             writeln!(text, "{}", line.text)?;
@@ -189,7 +253,7 @@ fn compare_with_zstd(run: &Run, lines: &[Line], stored_bytes: u64) -> Result<()>
         }
     }
     let archive_mb = archive.metadata().ok().map(|file| file.len() as f64 / 1e6);
-    run.report.row(NAME, "MB", Figures::new(stored_bytes as f64 / 1e6, archive_mb), note);
+    run.report.row(name, "MB", Figures::new(stored_bytes as f64 / 1e6, archive_mb), note);
     Ok(())
 }
 

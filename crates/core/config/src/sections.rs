@@ -282,6 +282,9 @@ settings! {
     pub struct CompactorConfig {
         /// Interval between compactions of small blocks; 0 disables compaction.
         compaction_interval: Period = Period(10 * MINUTE_NS),
+        /// Blocks of logs are rewritten once in a denser encoding when their last data was received this long ago; 0 disables that.
+        /// Costs CPU time, and requires compaction.
+        dense_encoding_after: Period = Period(24 * HOUR_NS),
         /// A removed block is deleted from storage after this delay, so that running queries can finish.
         retention_delete_delay: Period = Period(15 * MINUTE_NS),
         /// Time during which a delete request can be cancelled. The data is hidden at once, and removed from storage after this time.

@@ -50,6 +50,8 @@ pub enum CacheKey {
     Lines,
     /// Decoded indexes of a stream of a column page.
     Indexes(u32),
+    /// Values of the column of a column page that has this stream of offsets from the times of rows.
+    Ticks(u32),
     /// Times of all rows.
     Times,
     /// Sections of samples, with the place of each run in them.

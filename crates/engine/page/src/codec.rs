@@ -21,6 +21,14 @@ const SPARE_BYTES: usize = 64;
 /// Levels 1 and 3 compress log text equally well, and level 1 is faster.
 const ZSTD_LEVEL: i32 = 1;
 
+/// Level of a [`DenseCompressor`] for small sections: the lowest at which zstd weighs matches against literals, which matters for
+/// numbers. Level 19 takes 2.5 times as long for 0.2 % of a page.
+const DENSE_SMALL_LEVEL: i32 = 13;
+/// Largest section that gets this level.
+const DENSE_SMALL_BYTES_MAX: usize = 128 << 10;
+/// Level of a [`DenseCompressor`] for larger sections, which are text. Level 19 takes 35 times as long for 5 % of their size.
+const DENSE_LARGE_LEVEL: i32 = 9;
+
 /// Shortest match that zstd looks for in numbers. Shorter ones are coincidences and not worth a reference.
 const NUMBERS_MATCH_BYTES: u32 = 7;
 /// Shortest part of numbers that is worth a Huffman table of its own.
@@ -123,6 +131,28 @@ pub fn compress_parts(raw: &[u8], ends: impl Iterator<Item = usize>, out: &mut V
         put_frame(context, raw, &ends, &mut contexts.compressed).map_err(failed)?;
         Ok(contexts.append_smaller(raw, out))
     })
+}
+
+/// Compresses with more effort than [`compress`]. Its context takes up to 12 MB, so no thread keeps one.
+#[derive(Default)]
+pub struct DenseCompressor {
+    context: CCtx<'static>,
+    frame: Vec<u8>,
+}
+
+impl DenseCompressor {
+    /// Returns `raw` as a frame of [`Codec::Zstd`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Bug`] if zstd fails.
+    pub fn compress(&mut self, raw: &[u8]) -> Result<&[u8]> {
+        let failed = |code| Error::bug(format!("zstd cannot compress: {}", get_error_name(code)));
+        let level = if raw.len() <= DENSE_SMALL_BYTES_MAX { DENSE_SMALL_LEVEL } else { DENSE_LARGE_LEVEL };
+        self.frame.clear();
+        self.frame.reserve(zstd::compress_bound(raw.len()));
+        self.context.compress(&mut self.frame, raw, level).map_err(failed)?;
+        Ok(&self.frame)
+    }
 }
 
 fn numbers_context() -> Result<CCtx<'static>, usize> {

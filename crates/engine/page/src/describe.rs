@@ -21,7 +21,7 @@ pub struct PageDescription {
 }
 
 /// Number, name and content of each section (`docs/format/page.md`).
-const SECTIONS: [(u16, &str, SectionKind); 25] = [
+const SECTIONS: [(u16, &str, SectionKind); 26] = [
     (1, "times", SectionKind::Times),
     (2, "lengths", SectionKind::Times),
     (3, "metadata sets", SectionKind::Metadata),
@@ -47,10 +47,11 @@ const SECTIONS: [(u16, &str, SectionKind); 25] = [
     (23, "extras", SectionKind::Texts),
     (24, "extra numbers", SectionKind::Texts),
     (26, "alphabets", SectionKind::Texts),
+    (27, "dense mark", SectionKind::Texts),
 ];
 
 /// Names of page kinds, by their stored bytes.
-const KIND_NAMES: [&str; 5] = ["text", "columns", "samples", "spans", "summarized spans"];
+const KIND_NAMES: [&str; 6] = ["text", "columns", "samples", "spans", "summarized spans", "references"];
 /// Names of codecs, by their stored bytes.
 const CODEC_NAMES: [&str; 7] = ["as it is", "zstd", "pco", "columns", "samples", "spans", "rises"];
 
@@ -126,6 +127,7 @@ impl Page {
         let parts = [body.clone()];
         let body = PageBody {
             sections: self.sections(),
+            run_rows: self.run_rows(),
             starts: &[0],
             parts: &parts,
             has_checksums: true,
@@ -137,7 +139,7 @@ impl Page {
         }
         let mut description =
             PageDescription { metadata_names: rows::metadata_names(&body)?, ..PageDescription::default() };
-        if self.kind() == PageKind::LineColumns {
+        if matches!(self.kind(), PageKind::LineColumns | PageKind::LineReferences) {
             (description.templates, description.columns) = line::Reader::open(&body)?.describe()?;
         }
         Ok(description)

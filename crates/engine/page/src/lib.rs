@@ -10,6 +10,7 @@
 //! | `line`, `sample`, `span` | bodies of the signals |
 //! | `summary`, `filter`, `counts` | hashes, filters and row counts, which avoid reading pages |
 //! | `index_keys` | keys of rows and requests, which avoid opening blocks |
+//! | `dense` | pages of old blocks |
 //! | `section`, `codec`, `planes`, `tag` | stored form of columns |
 
 mod bitmap;
@@ -17,6 +18,7 @@ mod cached_page;
 mod codec;
 mod condition;
 mod counts;
+mod dense;
 mod describe;
 pub mod filter;
 pub mod index_keys;
@@ -38,6 +40,7 @@ mod value_ids;
 pub use cached_page::CachedPage;
 pub use codec::Codec;
 pub use counts::{CountAccumulator, CountQuery, CountTable};
+pub use dense::has_dense_encoding;
 pub use describe::PageDescription;
 pub use line::{ColumnStats, TemplateStats};
 pub use page::{Page, PageKind};

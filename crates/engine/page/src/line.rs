@@ -21,9 +21,11 @@ mod search;
 mod write;
 
 pub use fields::ProjectedLines;
+#[cfg(test)]
+pub use layout::reference::TimeFormat;
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};
 pub use read::{ColumnStats, Reader, TemplateStats};
-pub use write::{EncodedLines, encode};
+pub use write::{EncodedLines, RowSources, encode, encode_with};
 
 #[cfg(test)]
 mod tests;

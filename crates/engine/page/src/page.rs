@@ -28,6 +28,8 @@ pub enum PageKind {
     Spans = 3,
     /// Like [`PageKind::Spans`], with a summary in the directory entry and dictionaries for metadata.
     SummarizedSpans = 4,
+    /// Like [`PageKind::LineColumns`], with columns that are restored from the times and the metadata of the rows.
+    LineReferences = 5,
 }
 
 impl PageKind {
@@ -42,7 +44,14 @@ impl PageKind {
     }
 
     fn from_byte(byte: u8) -> Option<Self> {
-        let all = [Self::Text, Self::LineColumns, Self::Samples, Self::Spans, Self::SummarizedSpans];
+        let all = [
+            Self::Text,
+            Self::LineColumns,
+            Self::Samples,
+            Self::Spans,
+            Self::SummarizedSpans,
+            Self::LineReferences,
+        ];
         all.into_iter().find(|kind| *kind as u8 == byte)
     }
 }
@@ -62,6 +71,11 @@ impl Page {
     /// Encoding of the rows.
     pub fn kind(&self) -> PageKind {
         self.kind
+    }
+
+    /// Whether the page was sealed with [`crate::SealOptions::is_dense`].
+    pub fn is_dense(&self) -> bool {
+        self.sections.iter().any(|section| section.tag == Tag::DENSE)
     }
 
     /// Number of rows of each run.
@@ -85,7 +99,7 @@ impl Page {
                 let columns = self.sections.iter().filter_map(|section| rows::metadata_column(section.tag));
                 sections + 2 * size_of::<u32>() as u64 * columns.count() as u64 * self.rows()
             }
-            PageKind::Text | PageKind::LineColumns | PageKind::Spans => sections,
+            PageKind::Text | PageKind::LineColumns | PageKind::LineReferences | PageKind::Spans => sections,
         }
     }
 
@@ -127,9 +141,11 @@ impl Page {
     /// Tells whether `request` needs a section. Without a summary, the names of the metadata columns are unknown.
     fn needs(&self, request: &ScanRequest) -> impl Fn(Tag) -> bool {
         let columns = self.summary.as_ref().map_or(u64::MAX, |summary| summary.needed_columns(request));
+        let restores_from_metadata = self.kind == PageKind::LineReferences && request.reads_bodies();
         move |tag| {
             rows::metadata_column(tag).is_none_or(|at| columns >> at & 1 == 1)
                 && rows::is_needed(tag, request).unwrap_or(false)
+                || restores_from_metadata && rows::is_metadata(tag)
         }
     }
 
@@ -275,8 +291,14 @@ impl Page {
             true => vec![0],
             false => self.needed_ranges(request).iter().map(|range| range.start).collect(),
         };
-        let body =
-            PageBody { sections: &self.sections, starts: &starts, parts, has_checksums: true, cache: None };
+        let body = PageBody {
+            sections: &self.sections,
+            run_rows: &self.run_rows,
+            starts: &starts,
+            parts,
+            has_checksums: true,
+            cache: None,
+        };
         self.scan_body(&body, runs, summaries, request, stats)
     }
 
@@ -297,6 +319,7 @@ impl Page {
             cached.parts().into_iter().map(|part| (part.start, part.bytes)).unzip();
         let body = PageBody {
             sections: &self.sections,
+            run_rows: &self.run_rows,
             starts: &starts,
             parts: &parts,
             has_checksums: true,

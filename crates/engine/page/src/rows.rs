@@ -35,10 +35,10 @@ mod verify;
 pub use encode::BodyEncoding;
 pub(crate) use encode::encode;
 pub use merge::{merge, sort, sort_rows};
-pub(crate) use metadata_reader::read_names as metadata_names;
+pub(crate) use metadata_reader::{MetadataReader, read_names as metadata_names};
 pub use metadata_sets::MetadataSets;
-pub(crate) use page_scan::RunSelection;
 pub use page_scan::RunSummary;
+pub(crate) use page_scan::{RunSelection, read_times};
 pub(crate) use row_buffer::RowBuffer;
 pub use row_filter::filter_rows;
 pub(crate) use scan::scan;
@@ -158,6 +158,11 @@ pub(crate) fn is_needed(tag: Tag, request: &ScanRequest) -> Option<bool> {
             }
         }
     }
+}
+
+/// Whether section `tag` has metadata of the rows.
+pub(crate) fn is_metadata(tag: Tag) -> bool {
+    matches!(tag, SETS_TAG | NAMES_TAG | REST_TAG) || metadata_column(tag).is_some()
 }
 
 /// Position of the metadata column that section `tag` has; `None` if it is another section.

@@ -2,6 +2,7 @@
 
 mod verification;
 
+use crate::dense;
 use crate::page::{Page, PageKind};
 use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice};
 use crate::section::PageBody;
@@ -33,6 +34,8 @@ pub struct SealOptions {
     pub encoding: BodyEncoding,
     /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
     pub has_summary: bool,
+    /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
+    pub is_dense: bool,
 }
 
 /// Seals rows of `signal` into a page. There must be 1 to [`PAGE_ROWS_MAX`] rows, no empty slice, and each run must be sorted
@@ -68,10 +71,14 @@ pub fn seal_with(signal: Signal, slices: &[RunSlice<'_>], options: SealOptions) 
 }
 
 fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<SealedPage> {
-    let encoded = rows::encode(signal, rows, options)?;
+    let mut encoded = rows::encode(signal, rows, options)?;
+    if options.is_dense {
+        encoded.writer = dense::compress_again(&encoded.writer)?;
+    }
     let page = Page {
         kind: match encoded.summary {
             Some(_) => PageKind::SummarizedSpans,
+            None if encoded.has_references => PageKind::LineReferences,
             None => PageKind::new(signal, encoded.has_columns),
         },
         summary: encoded.summary.map(Box::new),
@@ -80,12 +87,16 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Resu
     };
     page.check().map_err(|e| Error::bug("sealed page is too large").with_source(e))?;
     let body = Bytes::from(encoded.writer.bytes);
-    let is_verified = cfg!(debug_assertions) || VERIFICATION.is_selected(&page.sections);
+    // A dense page replaces one that is known to be good.
+    let is_verified = cfg!(debug_assertions) || options.is_dense || VERIFICATION.is_selected(&page.sections);
     match if is_verified { verify(&page, &body, rows) } else { Ok(()) } {
         Ok(()) => Ok(SealedPage { page, body, search: encoded.search, run_stats: rows.run_stats.clone() }),
         Err(e) => {
             VERIFICATION.record_failure();
             debug_assert!(!encoded.has_columns, "{e}");
+            if options.is_dense {
+                return seal_rows(signal, rows, SealOptions { is_dense: false, ..options });
+            }
             let as_text = SealOptions { encoding: BodyEncoding::Text, ..options };
             if encoded.has_columns { seal_rows(signal, rows, as_text) } else { Err(e) }
         }
@@ -94,7 +105,14 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Resu
 
 fn verify(page: &Page, body: &Bytes, rows: &RowBuffer<'_>) -> Result<()> {
     let parts = std::slice::from_ref(body);
-    let body = PageBody { sections: &page.sections, starts: &[0], parts, has_checksums: true, cache: None };
+    let body = PageBody {
+        sections: &page.sections,
+        run_rows: &page.run_rows,
+        starts: &[0],
+        parts,
+        has_checksums: true,
+        cache: None,
+    };
     if !rows::contains_exactly(&body, rows)? {
         return Err(Error::bug("a sealed page differs from its rows"));
     }

@@ -183,6 +183,8 @@ pub fn ranges(sections: &[Section], is_needed: impl Fn(Tag) -> bool) -> Vec<Rang
 #[derive(Clone, Copy, Debug)]
 pub struct PageBody<'a> {
     pub sections: &'a [Section],
+    /// Number of rows of each run.
+    pub run_rows: &'a [u32],
     /// Offset of each part in the body.
     pub starts: &'a [u64],
     /// Stored bytes.

@@ -17,6 +17,9 @@ impl Tag {
     /// Row counts by run, time cell and level.
     pub const COUNTS: Self = Self(3 << 2 | Self::IN_SEARCH | Self::OPTIONAL);
 
+    /// Empty section that marks a dense page.
+    pub const DENSE: Self = Self::optional(27);
+
     /// Section of the body that readers must know.
     pub const fn body(number: u16) -> Self {
         Self(number << 2)

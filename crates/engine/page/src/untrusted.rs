@@ -22,6 +22,7 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
     let cache = CachedPage::default();
     let body = PageBody {
         sections: &page.sections,
+        run_rows: &page.run_rows,
         starts: &[0],
         parts: &parts,
         has_checksums: false,

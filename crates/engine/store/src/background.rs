@@ -66,6 +66,7 @@ pub async fn run(engine: Arc<Engine>) {
     }
     spawn_loop(&mut loops, "retention", &engine, |engine| Box::pin(run_retention_loop(engine)));
     spawn_loop(&mut loops, "compaction", &engine, |engine| Box::pin(run_compaction_loop(engine)));
+    spawn_loop(&mut loops, "dense_encoding", &engine, |engine| Box::pin(run_dense_encoding_loop(engine)));
     spawn_loop(&mut loops, "key_index", &engine, |engine| Box::pin(run_key_index_loop(engine)));
     ended.await;
 }
@@ -205,6 +206,20 @@ async fn run_compaction_loop(engine: &Engine) {
             if let Err(error) = engine.delete_removed(now_ns).await {
                 tracing::warn!(%error, "cannot delete the objects of removed blocks; will try again");
             }
+        }
+        tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+    }
+}
+
+/// Separate from the compaction loop because the blocks of a long history can take weeks.
+async fn run_dense_encoding_loop(engine: &Engine) {
+    let mut encoding = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
+    let mut failed = hashbrown::HashSet::new();
+    loop {
+        if encoding.is_due(engine.clock.now_ns())
+            && let Err(error) = engine.encode_old_blocks(CompactionMode::Background, &mut failed).await
+        {
+            tracing::warn!(%error, "cannot encode old blocks densely; will try again");
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }

@@ -7,6 +7,7 @@
 //! An interrupted merge changes nothing. Blocks that it has already put become [`orphan`]s.
 
 mod block_cursor;
+mod dense;
 mod merger;
 mod orphan;
 mod plan;
@@ -19,6 +20,7 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::{Error, ErrorKind, Result};
 pub use block_cursor::BlockCursor;
+use bytes::Bytes;
 use hashbrown::HashSet;
 pub use merger::MergeError;
 use merger::{MergeStep, MergeTarget, Merger};
@@ -224,33 +226,12 @@ impl Engine {
             let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
             let mut metas: Vec<BlockMeta> = Vec::new();
             loop {
-                let began = Instant::now();
-                let (next, step) = self.pool.run(move || merger.step()).await?;
+                let (next, block) = self.next_block(merger, mode).await?;
                 merger = next;
-                let took = began.elapsed();
-                match step? {
-                    MergeStep::Continue => {}
-                    MergeStep::Fetch(number, ranges) => {
-                        let meta = merger
-                            .input(number)
-                            .ok_or_else(|| Error::bug("a compaction refers to an unknown input"))?;
-                        let fetched = self
-                            .block_cache
-                            .fetch_ranges(meta, &ranges, &ScanStats::default(), &RoundTrips::default())
-                            .await;
-                        let parts = fetched.map_err(|error| input_error(number, error))?;
-                        merger.add_fetched(number, parts);
-                    }
-                    MergeStep::Block(meta, bytes) => {
-                        self.put_block(&meta, bytes).await?;
-                        self.sync_points.reach(SyncPoint::BlockPut).await;
-                        metas.push(*meta);
-                    }
-                    MergeStep::End => break,
-                }
-                if mode == CompactionMode::Background {
-                    tokio::time::sleep(took).await;
-                }
+                let Some((meta, bytes)) = block else { break };
+                self.put_block(&meta, bytes).await?;
+                self.sync_points.reach(SyncPoint::BlockPut).await;
+                metas.push(meta);
             }
             let after: u64 = metas.iter().map(|meta| meta.rows).sum();
             let (duplicates, deleted) = (merger.duplicates(), merger.deleted());
@@ -262,6 +243,39 @@ impl Engine {
             }
             Ok(MergeOutput { metas, duplicates, deleted })
         })
+    }
+
+    /// Runs `merger` until it has a block, or has ended.
+    async fn next_block(
+        &self,
+        mut merger: Merger,
+        mode: CompactionMode,
+    ) -> Result<(Merger, Option<(BlockMeta, Bytes)>), MergeError> {
+        loop {
+            let began = Instant::now();
+            let (next, step) = self.pool.run(move || merger.step()).await?;
+            merger = next;
+            let (took, mut block) = (began.elapsed(), None);
+            match step? {
+                MergeStep::Continue => {}
+                MergeStep::Fetch(number, ranges) => {
+                    let meta = merger
+                        .input(number)
+                        .ok_or_else(|| Error::bug("a compaction refers to an unknown input"))?;
+                    let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+                    let fetched = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await;
+                    merger.add_fetched(number, fetched.map_err(|error| input_error(number, error))?);
+                }
+                MergeStep::Block(meta, bytes) => block = Some((*meta, bytes)),
+                MergeStep::End => return Ok((merger, None)),
+            }
+            if mode == CompactionMode::Background {
+                tokio::time::sleep(took).await;
+            }
+            if block.is_some() {
+                return Ok((merger, block));
+            }
+        }
     }
 
     /// Opens `inputs` with all their streams.
@@ -285,7 +299,7 @@ impl Engine {
 
     /// Encoding of new blocks.
     pub(crate) fn block_options(&self) -> BlockOptions {
-        BlockOptions { layout: Layout::of(self.signal, self.may_write_newest_formats()) }
+        BlockOptions { layout: Layout::of(self.signal, self.may_write_newest_formats()), is_dense: false }
     }
 
     fn merge_target(&self, inputs: &[BlockCursor]) -> Result<MergeTarget> {
@@ -293,12 +307,14 @@ impl Engine {
         let first = metas().next().ok_or_else(|| Error::bug("a compaction has no inputs"))?;
         let received_min_ns = metas().map(|meta| meta.received_min_ns).min();
         let received_max_ns = metas().map(|meta| meta.received_max_ns).max();
+        // Rows that have the dense encoding keep it.
+        let is_dense = self.may_write_newest_formats() && inputs.iter().any(|input| input.block.is_dense());
         Ok(MergeTarget {
             tenant: first.tenant.clone(),
             signal: self.signal,
             received_ns: received_min_ns.unwrap_or_default()..=received_max_ns.unwrap_or_default(),
             limit_bytes: self.config.tuning.block_bytes.0,
-            options: self.block_options(),
+            options: BlockOptions { is_dense, ..self.block_options() },
             deletion: None,
         })
     }

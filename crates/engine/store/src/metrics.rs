@@ -127,6 +127,11 @@ static COMPACTION_RAW_BYTES: Metric = Metric::counter(
     "Bytes of bodies and metadata in blocks merged.",
     &["signal"],
 );
+static DENSE_SAVED_BYTES: Metric = Metric::counter(
+    "trefoil_store_dense_saved_bytes_total",
+    "Stored bytes that the dense encoding of old blocks has saved.",
+    &["signal"],
+);
 static COMPACTION_FAILURES: Metric = Metric::counter(
     "trefoil_store_compaction_failures_total",
     "Merges that failed because a block could not be read.",
@@ -342,6 +347,8 @@ pub struct Metrics {
     pub compactions: Counter,
     /// Bytes of bodies and metadata in merged blocks.
     pub compaction_raw_bytes: Counter,
+    /// Stored bytes that the dense encoding has saved.
+    pub dense_saved_bytes: Counter,
     /// Merges that failed because a block cannot be read.
     pub compaction_failures: Counter,
     /// Orphaned objects that were marked for deletion.
@@ -391,6 +398,7 @@ impl Metrics {
             damaged_reads: counter(&DAMAGED_READS),
             compactions: counter(&COMPACTIONS),
             compaction_raw_bytes: counter(&COMPACTION_RAW_BYTES),
+            dense_saved_bytes: counter(&DENSE_SAVED_BYTES),
             compaction_failures: counter(&COMPACTION_FAILURES),
             orphans: counter(&ORPHANS),
         };

@@ -46,7 +46,7 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Vec<Arc<BlockM
 
 impl Engine {
     /// Current rules of all tenants.
-    fn retention_rules(&self) -> RulesByTenant<'_> {
+    pub(crate) fn retention_rules(&self) -> RulesByTenant<'_> {
         RulesByTenant::new(&self.limits, self.signal, self.parse_selector)
     }
 

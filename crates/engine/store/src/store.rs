@@ -161,7 +161,7 @@ impl Store {
         })
     }
 
-    /// Merges small blocks at once, even if a merge saves little, and adds all blocks to the key indexes.
+    /// Merges small blocks at once, even if a merge saves little, encodes old ones densely, and adds all blocks to the key indexes.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Finished merges stay.
@@ -170,6 +170,7 @@ impl Store {
             self.engine.check_ready()?;
             self.engine.catalogue.complete_state().await?;
             let stats = self.engine.compact(CompactionMode::Forced).await?;
+            self.engine.encode_old_blocks(CompactionMode::Forced, &mut hashbrown::HashSet::new()).await?;
             self.engine.maintain_key_indexes(CompactionMode::Forced).await?;
             Ok(stats)
         })

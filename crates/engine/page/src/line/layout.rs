@@ -5,6 +5,7 @@ pub mod alphabet;
 pub mod hex;
 pub mod index_coding;
 pub mod integers;
+pub mod reference;
 pub mod span;
 pub mod streams;
 pub mod table;

@@ -15,6 +15,7 @@ mod hex;
 mod indexes;
 mod integers;
 mod positions;
+mod references;
 mod slots;
 mod streams;
 mod table;
@@ -67,6 +68,8 @@ struct TableCache {
 
 /// Estimated memory of a decoded TEMPLATES section with its assemblers, for each byte of the section.
 const MEMORY_PER_BYTE: usize = 20;
+/// The same for the bytes of its literals, which are only copied.
+const MEMORY_PER_LITERAL_BYTE: usize = 3;
 
 impl HeapSize for PageTemplates {
     fn heap_bytes(&self) -> usize {
@@ -83,7 +86,10 @@ impl PageTemplates {
         let page = Self::new(LineTable::read(input, &headers)?, stream_locations);
         let caches_bytes = size_of_val(page.table_caches.as_slice());
         let ids_bytes = size_of::<u32>() * page.lines.table.rows as usize;
-        Ok(Self { heap_bytes: MEMORY_PER_BYTE * section.len() + ids_bytes + caches_bytes, ..page })
+        let literals = page.lines.literals.len();
+        let section_bytes =
+            MEMORY_PER_BYTE * section.len().saturating_sub(literals) + MEMORY_PER_LITERAL_BYTE * literals;
+        Ok(Self { heap_bytes: section_bytes + ids_bytes + caches_bytes, ..page })
     }
 
     fn new(lines: LineTable, stream_locations: Arc<[StreamLocation]>) -> Self {

@@ -22,6 +22,7 @@ pub(super) fn with_reader<T>(sections: &SectionWriter, read: impl FnOnce(&Reader
     let parts = [Bytes::copy_from_slice(&sections.bytes)];
     let body = PageBody {
         sections: &sections.sections,
+        run_rows: &[],
         starts: &[0],
         parts: &parts,
         has_checksums: true,
@@ -74,6 +75,7 @@ fn uncompressed(sections: &SectionWriter) -> SectionWriter {
     let parts = [Bytes::copy_from_slice(&sections.bytes)];
     let body = PageBody {
         sections: &sections.sections,
+        run_rows: &[],
         starts: &[0],
         parts: &parts,
         has_checksums: true,
@@ -262,7 +264,7 @@ proptest! {
             plain.bytes[at] = byte;
         }
         let parts = [Bytes::from(plain.bytes)];
-        let body = PageBody { sections: &plain.sections, starts: &[0], parts: &parts, has_checksums: false, cache: None };
+        let body = PageBody { sections: &plain.sections, run_rows: &[], starts: &[0], parts: &parts, has_checksums: false, cache: None };
         let Ok(reader) = Reader::open(&body) else { return Ok(()) };
         let _ = reader.rebuild(texts.concat().len(), &mut Vec::new());
         let _ = reader.rebuild_rows(&[0, 2, 3, 50]);

@@ -27,6 +27,7 @@ mod entropy;
 mod hex;
 mod indexes;
 mod integers;
+mod references;
 mod streams;
 mod table;
 mod table_builder;
@@ -44,6 +45,8 @@ use crate::filter::gram::{self, KeySet};
 use crate::filter::word::WordGrams;
 use crate::section::SectionWriter;
 use base::Result;
+pub use references::RowSources;
+use references::Rows;
 use streams::StreamWriter;
 use table_builder::{TableBuilder, keep_buffers};
 use tokenizer::TokenizerMode;
@@ -68,6 +71,8 @@ pub struct EncodedLines {
     pub word_grams: WordGrams,
     /// Keys of the ids in all lines, for the id filter.
     pub id_keys: KeySet<'static>,
+    /// Whether lines cannot be restored without the times and the metadata of their rows.
+    pub has_references: bool,
 }
 
 impl EncodedLines {
@@ -87,6 +92,16 @@ impl EncodedLines {
 /// Returns `None` if lines have too few templates in common, and if there are fewer than 64 of them, unless
 /// `allow_few_lines`.
 pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<EncodedLines> {
+    encode_with(text, lengths, allow_few_lines, None)
+}
+
+/// Like [`encode`]. With `sources`, values that repeat the time or the metadata of their rows become references to these.
+pub fn encode_with(
+    text: &[u8],
+    lengths: &[u32],
+    allow_few_lines: bool,
+    sources: Option<&RowSources<'_>>,
+) -> Option<EncodedLines> {
     let has_few_lines = lengths.len() < ROWS_MIN && !allow_few_lines;
     if text.len() > TEXT_BYTES_MAX || lengths.len() > ROWS_MAX || has_few_lines {
         return None;
@@ -101,6 +116,7 @@ pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<Enc
         .collect();
     let mut encoder = Encoder {
         text,
+        rows: sources.map(|sources| Rows { sources, lines: &rows }),
         streams: StreamWriter::default(),
         literals: Vec::new(),
         alphabets: Vec::new(),
@@ -108,13 +124,21 @@ pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<Enc
         word_grams: WordGrams::default(),
         id_keys: KeySet::for_text_len(text.len()),
     };
-    let table = encoder.write_table(&rows, TokenizerMode::Words, 0)?;
+    let table = encoder.write_table(&rows, TokenizerMode::Words, 0);
+    let table = table.or_else(|| encoder.write_reference_table(encoder.rows?, &rows, 0))?;
     let mut templates = Vec::new();
     encoder.streams.put_headers(&mut templates);
     table.put(&mut templates);
     templates.extend_from_slice(&encoder.literals);
     let Encoder { streams, alphabets, word_grams, id_keys, .. } = encoder;
-    Some(EncodedLines { streams, templates, alphabets, word_grams, id_keys })
+    Some(EncodedLines {
+        streams,
+        templates,
+        alphabets,
+        word_grams,
+        id_keys,
+        has_references: table.has_references(),
+    })
 }
 
 /// State that all tables of a page share.
@@ -122,6 +146,8 @@ pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<Enc
 struct Encoder<'a> {
     /// All lines.
     text: &'a [u8],
+    /// Rows that values may refer to.
+    rows: Option<Rows<'a>>,
     streams: StreamWriter,
     /// Literals of the tables written so far.
     literals: Vec<u8>,
@@ -150,7 +176,18 @@ impl Encoder<'_> {
     fn finish_table(&mut self, mut builder: TableBuilder<'_>, rows: &[Span], depth: usize) -> Table {
         let values_min = if depth == 0 { COLUMN_VALUES_MIN } else { NESTED_COLUMN_VALUES_MIN };
         let merged_values = builder.merge_small_columns(values_min);
-        let (mut templates, template_ids, column_values) = builder.into_parts();
+        self.write_parts(builder.into_parts(), &merged_values, rows, depth)
+    }
+
+    /// Stores the texts `rows` from their templates, the template of each text, and the values of each column. `merged_values`
+    /// are those of the column behind the last one.
+    fn write_parts(
+        &mut self,
+        (mut templates, template_ids, column_values): (Templates, Vec<u32>, Vec<Vec<Span>>),
+        merged_values: &[Span],
+        rows: &[Span],
+        depth: usize,
+    ) -> Table {
         if depth == 0 {
             self.add_id_keys_of_literals(&templates, &template_ids, rows);
         }
@@ -162,10 +199,12 @@ impl Encoder<'_> {
         let columns = column_values.iter().map(|values| self.write_column(values, depth));
         let mut columns: Vec<_> = columns.collect();
         if !merged_values.is_empty() {
-            columns.push(self.write_merged_column(&merged_values));
+            columns.push(self.write_merged_column(merged_values));
         }
         if depth == 0 {
-            for (values, column) in column_values.iter().chain([&merged_values]).zip(&columns) {
+            for (values, column) in
+                column_values.iter().map(Vec::as_slice).chain([merged_values]).zip(&columns)
+            {
                 let alphabet = self.alphabet(values, column);
                 self.alphabets.push(alphabet);
                 self.add_id_keys(values, column);

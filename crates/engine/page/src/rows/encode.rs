@@ -7,14 +7,14 @@ use super::{BODIES_TAG, LENGTHS_TAG, TIMES_TAG, times};
 use crate::codec::Codec;
 use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
-use crate::line::{self, EncodedLines};
+use crate::line::{self, EncodedLines, RowSources};
 use crate::sample;
 use crate::sealed::SealOptions;
 use crate::section::{Section, SectionWriter, Tag, checksum};
 use crate::span;
 use crate::summary::PageSummary;
 use base::Result;
-use model::Signal;
+use model::{LabelsRef, Signal};
 
 /// Choice of how to store the bodies of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,6 +56,8 @@ const BODY_BYTES_PER_COUNTS_BYTE: usize = 100;
 pub struct EncodedRows {
     /// Whether bodies are stored in columns.
     pub has_columns: bool,
+    /// Whether some of these columns refer to the times or the metadata of the rows.
+    pub has_references: bool,
     /// Stored bytes of the body, and all sections; those in the search region come last.
     pub writer: SectionWriter,
     /// Stored bytes for the search region.
@@ -87,7 +89,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     }
     writer.add_planes(LENGTHS_TAG, lengths)?;
     metadata.write(&mut writer)?;
-    let mut filter_keys = PageFilterKeys::default();
+    let (mut filter_keys, mut has_references) = (PageFilterKeys::default(), false);
     let has_columns = match samples {
         Some(samples) => {
             writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Samples))?;
@@ -100,11 +102,9 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             true
         }
         None if signal == Signal::Line => {
-            let lines = match encoding {
-                BodyEncoding::Text => None,
-                _ => line::encode(text, lengths, encoding == BodyEncoding::Columns),
-            };
+            let lines = encode_lines(rows, options);
             let has_columns = write_lines(text, lines.as_ref(), encoding, &mut writer)?;
+            has_references = has_columns && lines.as_ref().is_some_and(|lines| lines.has_references);
             filter_keys = PageFilterKeys::for_lines(text, lengths, lines);
             has_columns
         }
@@ -118,7 +118,8 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     }
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal == Signal::Line {
-        let limit = writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
+        // References may halve the body, and the counts must not become coarser for that.
+        let limit = (1 + usize::from(has_references)) * writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
         let run_times = rows.runs().map(|run| run.ts_ns);
         let counts = counts::encode(run_times, metadata.sets(), metadata.row_numbers(), limit)?;
         if let Some(mut counts) = counts {
@@ -126,7 +127,27 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, writer, search, summary: None })
+    Ok(EncodedRows { has_columns, has_references, writer, search, summary: None })
+}
+
+/// Templates and columns of log lines, if `options` permit them and the lines have enough in common.
+fn encode_lines(rows: &RowBuffer<'_>, options: SealOptions) -> Option<EncodedLines> {
+    let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
+    let allow_few_lines = options.encoding == BodyEncoding::Columns;
+    match options.encoding {
+        BodyEncoding::Text => None,
+        _ if options.is_dense => {
+            let sets =
+                metadata.row_numbers().iter().map(|set| metadata.get(*set).unwrap_or(LabelsRef::EMPTY));
+            line::encode_with(
+                text,
+                lengths,
+                allow_few_lines,
+                Some(&RowSources { ts_ns, metadata: sets.collect() }),
+            )
+        }
+        _ => line::encode(text, lengths, allow_few_lines),
+    }
 }
 
 /// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
@@ -149,7 +170,7 @@ fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
     let [column_names, other_names]: [Vec<&[u8]>; 2] =
         [&columns, &others].map(|columns| columns.iter().map(|column| column.name).collect());
     let summary = PageSummary::new(spans.trace_ids(), &column_names, &other_names);
-    Ok(EncodedRows { has_columns: true, writer, search, summary: Some(summary) })
+    Ok(EncodedRows { has_columns: true, has_references: false, writer, search, summary: Some(summary) })
 }
 
 #[derive(Default)]

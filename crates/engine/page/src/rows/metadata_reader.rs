@@ -92,6 +92,25 @@ impl MetadataReader {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn open(body: &PageBody<'_>, rows: usize, request: &ScanRequest) -> Result<Option<Self>> {
+        let is_needed = |name: &String| request.returns_metadata(name) || request.tests_metadata(name);
+        Self::open_names(body, rows, &is_needed, request.metadata_names())
+    }
+
+    /// Like [`MetadataReader::open`], for [`MetadataReader::values_of`] one name.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn open_name(body: &PageBody<'_>, name: &str) -> Result<Option<Self>> {
+        let rows = body.run_rows.iter().map(|rows| *rows as usize).sum();
+        Self::open_names(body, rows, &|other| other == name, Some(&[]))
+    }
+
+    fn open_names(
+        body: &PageBody<'_>,
+        rows: usize,
+        is_needed: &dyn Fn(&String) -> bool,
+        returned_names: Option<&[String]>,
+    ) -> Result<Option<Self>> {
         if !body.has(SETS_TAG) {
             return Ok(None);
         }
@@ -99,7 +118,6 @@ impl MetadataReader {
         body.decode(NAMES_TAG, &mut raw)?;
         let names = decode_names(&raw)?;
         let has_rest = body.has(REST_TAG);
-        let is_needed = |name: &String| request.returns_metadata(name) || request.tests_metadata(name);
         if !has_rest && !names.iter().any(is_needed) {
             return Ok(None);
         }
@@ -123,7 +141,7 @@ impl MetadataReader {
         let named = |(at, name)| column(column_tag(at), Some(dictionary_tag(at)), is_needed(name));
         let columns = names.iter().enumerate().map(named).collect::<Result<_>>()?;
         let rest = column(REST_TAG, None, has_rest)?;
-        let returned_names = request.metadata_names().map(<[String]>::to_vec);
+        let returned_names = returned_names.map(<[String]>::to_vec);
         let (canonical, canonical_spans) = (Vec::new(), Vec::new());
         Ok(Some(Self { sets, names, columns, rest, returned_names, canonical, canonical_spans }))
     }
@@ -181,6 +199,15 @@ impl MetadataReader {
     /// Pairs of a set whose names have no column.
     fn rest_pairs(&self, index: usize) -> impl Iterator<Item = (&str, &str)> {
         LabelsRef::from_canonical(self.rest.get(index).unwrap_or(&[])).iter()
+    }
+
+    /// Returns the function that gives the value of `name` in the set with a number.
+    pub fn values_of<'m>(&'m self, name: &'m str) -> impl Fn(usize) -> Option<&'m [u8]> {
+        let column = self.names.iter().position(|other| other == name).and_then(|at| self.columns.get(at));
+        move |number: usize| match (column, number.checked_sub(1)?) {
+            (Some(column), index) => column.get(index),
+            (None, index) => LabelsRef::from_canonical(self.rest.get(index)?).get(name).map(str::as_bytes),
+        }
     }
 
     /// Numbers of the sets that pass `matcher`, ascending. Sets without its name have the value `""`.

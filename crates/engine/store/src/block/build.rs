@@ -19,6 +19,8 @@ const OBJECT_CAPACITY_BYTES: usize = 32 << 20;
 pub struct BlockOptions {
     /// Order of the rows.
     pub layout: Layout,
+    /// Whether pages get the dense encoding, which older releases cannot read.
+    pub is_dense: bool,
 }
 
 /// Builder for one block. Rows are added stream by stream, in each time slice. Besides the encoded block, it holds the rows of
@@ -207,7 +209,7 @@ impl BlockBuilder {
             }
         }
         let has_summary = self.options.layout == Layout::TimeSlices;
-        let options = SealOptions { has_summary, ..SealOptions::default() };
+        let options = SealOptions { has_summary, is_dense: self.options.is_dense, ..SealOptions::default() };
         let SealedPage { page, body, search, run_stats } = page::seal_with(self.signal, &slices, options)?;
         if self.pages.len() == 1 {
             self.bytes.reserve(OBJECT_CAPACITY_BYTES);
@@ -298,6 +300,7 @@ impl BlockBuilder {
             tenant: self.tenant,
             signal: self.signal,
             downsampled: None,
+            is_dense: self.options.is_dense,
         };
         Ok((meta, bytes.into()))
     }

@@ -35,6 +35,9 @@ pub struct BlockMeta {
     /// How its rows were downsampled; `None` if they were not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub downsampled: Option<Downsampling>,
+    /// Whether the block has the dense encoding, or would gain nearly nothing from it.
+    #[serde(default, rename = "dense", skip_serializing_if = "std::ops::Not::not")]
+    pub is_dense: bool,
 }
 
 /// How the rows of a block were downsampled.

@@ -86,6 +86,7 @@ fn build_meta(name: &str, size_bytes: u64, tail_bytes: u64, decoded: &Tail) -> R
         tenant: decoded.tenant.clone(),
         signal: decoded.signal,
         downsampled: None,
+        is_dense: decoded.pages.iter().any(Page::is_dense),
     })
 }
 
@@ -169,6 +170,11 @@ impl Block {
     /// Order of the rows.
     pub fn layout(&self) -> Layout {
         if self.slices.is_some() { Layout::TimeSlices } else { Layout::ByStream }
+    }
+
+    /// Whether the pages have the dense encoding.
+    pub fn is_dense(&self) -> bool {
+        self.pages.iter().any(|placed| placed.page.is_dense())
     }
 
     /// Name of the object.

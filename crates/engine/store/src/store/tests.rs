@@ -6,6 +6,7 @@ mod copies;
 mod crash;
 mod damage;
 mod deletion;
+mod dense;
 mod downsampling;
 mod estimate;
 mod full_log;

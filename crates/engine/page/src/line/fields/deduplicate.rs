@@ -58,7 +58,10 @@ impl Reader<'_> {
                 }
             }
             ColumnEncoding::Table(table) => self.number_nested_texts(table, positions),
-            ColumnEncoding::Hex { .. } | ColumnEncoding::Raw { .. } | ColumnEncoding::Fixed { .. } => {
+            ColumnEncoding::Hex { .. }
+            | ColumnEncoding::Raw { .. }
+            | ColumnEncoding::Fixed { .. }
+            | ColumnEncoding::Reference(_) => {
                 let values = self.read_column(column, positions)?;
                 Ok(number_bytes(&values.bytes, &values.spans))
             }

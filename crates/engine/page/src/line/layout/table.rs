@@ -7,6 +7,7 @@
 use super::hex::HexCase;
 use super::index_coding::IndexCoding;
 use super::integers::IntegerLayout;
+use super::reference::Reference;
 use super::span::Span;
 use super::streams::StreamId;
 
@@ -96,6 +97,8 @@ pub enum ColumnEncoding {
     },
     /// Values as texts of a nested table.
     Table(Box<Table>),
+    /// Values that repeat the times or the metadata of their rows.
+    Reference(Reference),
 }
 
 /// Stored byte of each [`ColumnEncoding`].
@@ -107,6 +110,18 @@ pub mod encoding_byte {
     pub const RAW: u8 = 4;
     pub const FIXED: u8 = 5;
     pub const TABLE: u8 = 6;
+    pub const METADATA: u8 = 7;
+    pub const TIME: u8 = 8;
+}
+
+impl Table {
+    /// Whether a column of this table, or of one within it, is a reference.
+    pub fn has_references(&self) -> bool {
+        self.columns.iter().any(|column| match &column.encoding {
+            ColumnEncoding::Table(table) => table.has_references(),
+            other => matches!(other, ColumnEncoding::Reference(_)),
+        })
+    }
 }
 
 impl Templates {

@@ -89,6 +89,7 @@ impl Reader<'_> {
                 Ok(ColumnValues { bytes: Cow::Borrowed(words.section), spans })
             }
             ColumnEncoding::Table(table) => self.read_nested_table(table, positions),
+            ColumnEncoding::Reference(reference) => self.read_references(reference, count, positions),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Statistics of templates and columns for `trefoil inspect`.
 
 use super::Reader;
+use crate::line::layout::reference::{Reference, Source};
 use crate::line::layout::streams::StreamId;
 use crate::line::layout::table::{Column, ColumnEncoding, Table};
 use base::Result;
@@ -154,6 +155,10 @@ fn streams(encoding: &ColumnEncoding) -> [Option<StreamId>; 3] {
             [Some(*indexes), Some(*lengths), Some(*words)]
         }
         ColumnEncoding::Raw { lengths, words } => [Some(*lengths), Some(*words), None],
+        ColumnEncoding::Reference(Reference { rows, source }) => match source {
+            Source::Metadata(_) => [Some(*rows), None, None],
+            Source::Time(_, offsets) => [Some(*rows), Some(*offsets), None],
+        },
     }
 }
 
@@ -167,6 +172,8 @@ fn encoding_name(encoding: &ColumnEncoding) -> &'static str {
         ColumnEncoding::Raw { .. } => "raw",
         ColumnEncoding::Fixed { .. } => "fixed",
         ColumnEncoding::Table(_) => "table",
+        ColumnEncoding::Reference(Reference { source: Source::Metadata(_), .. }) => "metadata",
+        ColumnEncoding::Reference(Reference { source: Source::Time(..), .. }) => "time",
     }
 }
 

@@ -125,6 +125,11 @@ impl<'a> StreamReader<'a> {
         Ok(StreamBytes { section, start: location.range.start, bytes })
     }
 
+    /// The page that has the streams.
+    pub fn body(&self) -> &PageBody<'a> {
+        &self.body
+    }
+
     /// Whether the page has a cache for decoded data.
     pub fn has_cache(&self) -> bool {
         self.body.cache.is_some()

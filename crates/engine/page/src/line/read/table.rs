@@ -4,12 +4,16 @@
 use crate::line::layout::hex::{self, HexCase};
 use crate::line::layout::index_coding::IndexCoding;
 use crate::line::layout::integers::{DIGITS_MAX, IntegerLayout};
+use crate::line::layout::reference::{Reference, Source, TimeFormat};
 use crate::line::layout::span::Span;
 use crate::line::layout::streams::{PADDING_BYTES, StreamClass, StreamHeader, StreamId};
 use crate::line::layout::table::{Column, ColumnEncoding, LineTable, Table, Templates, encoding_byte};
 use crate::line::layout::{COLUMNS_MAX, DEPTH_MAX, ROWS_MAX, TEMPLATES_MAX, TEXT_BYTES_MAX};
 use base::{Error, Result};
 use model::varint;
+
+/// Share of the budget for each value of a reference.
+const REFERENCE_COST: u64 = 16;
 
 impl LineTable {
     /// Reads the table of the lines and the literals behind it. `streams` are the headers of all streams.
@@ -156,8 +160,26 @@ impl TableReader<'_> {
                 let table = self.read_table(input, depth + 1, text_bytes);
                 ColumnEncoding::Table(Box::new(table.filter(|table| table.rows == value_count)?))
             }
+            encoding_byte::METADATA => {
+                let name = std::str::from_utf8(varint::take_bytes(input)?).ok()?;
+                let rows = self.take_rows(value_count)?;
+                ColumnEncoding::Reference(Reference { rows, source: Source::Metadata(name.to_owned()) })
+            }
+            encoding_byte::TIME => {
+                let format =
+                    TimeFormat::from_bytes([take_byte(input)?, take_byte(input)?, take_byte(input)?])?;
+                let rows = self.take_rows(value_count)?;
+                let source = Source::Time(format, self.take_stream(StreamClass::Numbers, None)?);
+                ColumnEncoding::Reference(Reference { rows, source })
+            }
             _ => return None,
         })
+    }
+
+    /// The stream with the rows of a reference. Its values need no stored bytes, so the budget limits their number.
+    fn take_rows(&mut self, value_count: u32) -> Option<StreamId> {
+        self.spend(u64::from(value_count) * REFERENCE_COST)?;
+        self.take_stream(StreamClass::Numbers, None)
     }
 }
 

@@ -30,7 +30,8 @@ fn make_lowercase(table: &mut Table) {
             ColumnEncoding::Integer { .. }
             | ColumnEncoding::Dictionary { .. }
             | ColumnEncoding::Raw { .. }
-            | ColumnEncoding::Fixed { .. } => {}
+            | ColumnEncoding::Fixed { .. }
+            | ColumnEncoding::Reference(_) => {}
         }
     }
 }

@@ -137,11 +137,29 @@ impl<'s> TableSearch<'_, 's, '_> {
                 let nested = self.nested.get_mut(at).map(|place| place.insert(nested));
                 nested.map_or(Ok(MatchSet::None), |nested| nested.find(kind, range))
             }
+            ColumnEncoding::Reference(reference) => {
+                let can_match = part.iter().all(|byte| reference.source.bytes().contains(byte));
+                if can_match { context.search_restored(column, kind, part) } else { Ok(MatchSet::None) }
+            }
         }
     }
 }
 
 impl SearchContext<'_, '_> {
+    /// Restores the values of `column`, and searches them for `part`.
+    fn search_restored(&self, column: &Column, kind: MatchKind, part: &[u8]) -> Result<MatchSet, SearchStop> {
+        self.charge(column.value_count as usize * 8)?;
+        let (values, finder) = (self.reader.read_column(column, None)?, Finder::new(part));
+        if finder.find(&values.bytes).is_none() {
+            return Ok(MatchSet::None);
+        }
+        let is_match = |value: &[u8]| match kind {
+            MatchKind::Substring => finder.find(value).is_some(),
+            _ => kind.matches(value, part),
+        };
+        Ok(MatchSet::from_fn(values.spans.len(), |at| is_match(values.spans[at].bytes_in(&values.bytes))))
+    }
+
     /// Searches numbers for `part`, which has only digits.
     fn search_numbers(
         &self,

@@ -43,7 +43,10 @@ const RAW_SAMPLE_VALUES: usize = 2048;
 impl Encoder<'_> {
     /// Stores `values` as a column of a table of depth `depth`.
     pub fn write_column(&mut self, values: &[Span], depth: usize) -> Column {
-        let encoding = self.encode_values(values, depth);
+        let encoding = match self.rows {
+            Some(rows) => self.encode_with_references(rows, values, depth),
+            None => self.encode_values(values, depth),
+        };
         Column { value_count: values.len() as u32, encoding }
     }
 
@@ -88,7 +91,7 @@ impl Encoder<'_> {
                 let first_bytes = values.iter().filter_map(|value| value.bytes_in(self.text).first());
                 builder.finish(first_bytes.copied()).unwrap_or_else(of_values)
             }
-            ColumnEncoding::Fixed { .. } => of_values(),
+            ColumnEncoding::Fixed { .. } | ColumnEncoding::Reference(_) => of_values(),
         }
     }
 
@@ -106,11 +109,13 @@ impl Encoder<'_> {
                 | ColumnEncoding::Raw { words, .. }
                 | ColumnEncoding::Fixed { words, .. } => builder.add(self.streams.bytes(*words)),
                 ColumnEncoding::Table(inner) => self.add_table_bytes(inner, builder),
+                ColumnEncoding::Reference(reference) => builder.add(reference.source.bytes()),
             }
         }
     }
 
-    fn encode_values(&mut self, values: &[Span], depth: usize) -> ColumnEncoding {
+    /// Stores `values` in the first encoding that suits them all.
+    pub fn encode_values(&mut self, values: &[Span], depth: usize) -> ColumnEncoding {
         let text = self.text;
         let first = values.first().map_or(&[][..], |span| span.bytes_in(text));
         if values.iter().all(|value| is_equal(value.bytes_in(text), first)) {

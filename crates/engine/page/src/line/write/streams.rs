@@ -72,6 +72,16 @@ impl StreamWriter {
         Ok(stored_bytes)
     }
 
+    /// Bytes of the sections that [`StreamWriter::write`] gives.
+    ///
+    /// # Errors
+    /// See [`SectionWriter::add`].
+    pub fn stored_bytes(&self, templates: &[u8]) -> Result<usize> {
+        let mut sections = SectionWriter::default();
+        self.write(templates, &mut sections)?;
+        Ok(sections.bytes.len())
+    }
+
     /// Removes the streams from position `first` on and returns them.
     pub fn split_off(&mut self, first: usize) -> Self {
         Self { streams: self.streams.split_off(first.min(self.streams.len())) }

@@ -1,6 +1,7 @@
 //! Writes tables of templates and columns in the form of the TEMPLATES section, without literals and streams.
 
 use crate::line::layout::hex::HexCase;
+use crate::line::layout::reference::{Reference, Source};
 use crate::line::layout::table::{ColumnEncoding, Table, Templates, encoding_byte};
 use model::varint;
 
@@ -31,7 +32,8 @@ impl Templates {
 }
 
 impl ColumnEncoding {
-    fn put(&self, out: &mut Vec<u8>) {
+    /// Appends the encoding and its fields.
+    pub fn put(&self, out: &mut Vec<u8>) {
         match self {
             Self::Constant(value) => {
                 out.push(encoding_byte::CONSTANT);
@@ -58,6 +60,14 @@ impl ColumnEncoding {
             Self::Table(table) => {
                 out.push(encoding_byte::TABLE);
                 table.put(out);
+            }
+            Self::Reference(Reference { source: Source::Metadata(name), .. }) => {
+                out.push(encoding_byte::METADATA);
+                varint::put_bytes(out, name.as_bytes());
+            }
+            Self::Reference(Reference { source: Source::Time(format, _), .. }) => {
+                out.push(encoding_byte::TIME);
+                out.extend_from_slice(&format.bytes());
             }
         }
     }

@@ -20,6 +20,7 @@ fn meta(number: i64, rows: u64) -> BlockMeta {
         size_bytes: 1,
         tail_bytes: 1,
         downsampled: None,
+        is_dense: false,
     }
 }
 

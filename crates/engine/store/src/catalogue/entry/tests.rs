@@ -19,6 +19,7 @@ fn meta(number: i64) -> BlockMeta {
         size_bytes: 900,
         tail_bytes: 300,
         downsampled: None,
+        is_dense: false,
     }
 }
 

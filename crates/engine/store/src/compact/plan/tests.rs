@@ -21,6 +21,7 @@ fn block(number: usize, raw_bytes: u64, start_s: i64, end_s: i64) -> Arc<BlockMe
         size_bytes: raw_bytes,
         tail_bytes: 1,
         downsampled: None,
+        is_dense: false,
     })
 }
 

@@ -28,7 +28,7 @@ fn encode(head: Head, limit_bytes: u64, layout: Layout) -> (Vec<(BlockMeta, Byte
         Arc::new(head),
         5..=5,
         limit_bytes,
-        BlockOptions { layout },
+        BlockOptions { layout, ..BlockOptions::default() },
     );
     let mut blocks = Vec::new();
     loop {

@@ -12,7 +12,7 @@ struct TextDeletion {
     received_until_ns: i64,
 }
 
-fn deletion(text: &'static str) -> Arc<dyn Deletion> {
+pub(super) fn deletion(text: &'static str) -> Arc<dyn Deletion> {
     deletion_until(text, i64::MAX)
 }
 

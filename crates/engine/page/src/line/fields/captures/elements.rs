@@ -59,6 +59,7 @@ impl PossibleBytes {
         match &column.encoding {
             ColumnEncoding::Integer { .. } => Self::digits(b"0123456789"),
             ColumnEncoding::Hex { .. } => Self::digits(b"0123456789abcdefABCDEF"),
+            ColumnEncoding::Reference(reference) => Self::digits(reference.source.bytes()),
             _ => Self::Alphabet(alphabet),
         }
     }

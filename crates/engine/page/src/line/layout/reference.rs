@@ -1,0 +1,161 @@
+//! References: columns whose values repeat the time or the metadata of their rows, and are restored from there.
+
+use super::streams::StreamId;
+use base::unit::{DAY_NS, SECOND_NS};
+use std::ops::RangeInclusive;
+
+/// Bytes of the ids that are taken from metadata. None is in upper case, so a search in lower case can use the same column.
+pub const ID_BYTES: &[u8] = b"0123456789abcdef-";
+/// Lengths of these ids. A shorter value costs less than its slot.
+pub const ID_LENS: RangeInclusive<usize> = 8..=64;
+/// Length of `hh:mm:ss`.
+pub const CLOCK_LEN: usize = 8;
+/// Digits of a fraction of a second in nanoseconds.
+pub const FRACTION_DIGITS_MAX: u8 = 9;
+/// Most digits of a [`TimeStyle::Number`], as many as Unix nanoseconds have.
+pub const NUMBER_DIGITS_MAX: u8 = 19;
+
+/// A column that refers to rows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reference {
+    /// The row of each value, as the difference to the row before (varints). Empty if value `n` is in row `n`.
+    pub rows: StreamId,
+    pub source: Source,
+}
+
+/// Part of a row that a value repeats.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// The value of the metadata with this name, which [`is_id`].
+    Metadata(String),
+    /// The time in this format. The stream is a pco file with the [offset](TimeFormat::offset) of each value.
+    Time(TimeFormat, StreamId),
+}
+
+impl Source {
+    /// All bytes that values may have.
+    pub fn bytes(&self) -> &'static [u8] {
+        match self {
+            Self::Metadata(_) => ID_BYTES,
+            Self::Time(TimeFormat { style: TimeStyle::Clock { .. }, .. }, _) => b"0123456789:.,",
+            Self::Time(TimeFormat { style: TimeStyle::Number { .. }, .. }, _) => b"0123456789",
+        }
+    }
+}
+
+/// Whether a line can refer to this value of metadata.
+pub fn is_id(value: &[u8]) -> bool {
+    ID_LENS.contains(&value.len())
+        && value.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f' | b'-'))
+}
+
+/// Text form of a time. It shows a number of *ticks*, which starts again at 0 after a period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TimeFormat {
+    /// A tick is a second divided by 10 to this power, at most [`FRACTION_DIGITS_MAX`].
+    pub fraction_digits: u8,
+    pub style: TimeStyle,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeStyle {
+    /// A time of day such as `08:43:19.125`.
+    Clock {
+        /// Whether a comma precedes the fraction, and not a dot.
+        has_comma: bool,
+        /// Whether zeros at the end of the fraction are left out, as Go does.
+        is_trimmed: bool,
+    },
+    /// The last digits of the ticks since 1970: Unix milliseconds, or the `125` of `08:43:19,125`.
+    Number {
+        /// 1 to [`NUMBER_DIGITS_MAX`].
+        digits: u8,
+    },
+}
+
+impl TimeFormat {
+    /// The format of three stored bytes.
+    pub fn from_bytes([fraction_digits, style, detail]: [u8; 3]) -> Option<Self> {
+        let style = match (style, detail) {
+            (0, 0..=3) => TimeStyle::Clock { has_comma: detail & 1 != 0, is_trimmed: detail & 2 != 0 },
+            (1, 1..=NUMBER_DIGITS_MAX) => TimeStyle::Number { digits: detail },
+            _ => return None,
+        };
+        (fraction_digits <= FRACTION_DIGITS_MAX).then_some(Self { fraction_digits, style })
+    }
+
+    /// Stored bytes.
+    pub fn bytes(self) -> [u8; 3] {
+        match self.style {
+            TimeStyle::Clock { has_comma, is_trimmed } => {
+                [self.fraction_digits, 0, u8::from(has_comma) | u8::from(is_trimmed) << 1]
+            }
+            TimeStyle::Number { digits } => [self.fraction_digits, 1, digits],
+        }
+    }
+
+    /// Length of a tick in nanoseconds.
+    pub fn tick_ns(self) -> u64 {
+        10u64.pow(u32::from(FRACTION_DIGITS_MAX - self.fraction_digits))
+    }
+
+    /// Ticks of a period.
+    pub fn period(self) -> u64 {
+        match self.style {
+            TimeStyle::Clock { .. } => DAY_NS as u64 / self.tick_ns(),
+            TimeStyle::Number { digits } => 10u64.pow(u32::from(digits)),
+        }
+    }
+
+    /// Returns the function that tells by how many ticks a value, in ticks, is ahead of the time of its row, modulo the period.
+    /// Time zones and the delay between a program and its collector make this nearly the same number in all rows.
+    pub fn offset(self) -> impl Fn(i64, u64) -> u64 {
+        let (tick_ns, period) = (self.tick_ns(), self.period());
+        move |row_ns, ticks| {
+            let row_ticks = row_ns as u64 / tick_ns % period;
+            ticks.checked_sub(row_ticks).unwrap_or_else(|| period - row_ticks + ticks)
+        }
+    }
+
+    /// Returns the inverse of [`TimeFormat::offset`]. Its result is below the period, whatever the offset is.
+    pub fn ticks(self) -> impl Fn(i64, u64) -> u64 {
+        let (tick_ns, period) = (self.tick_ns(), self.period());
+        move |row_ns, offset| {
+            let (row_ticks, offset) = (row_ns as u64 / tick_ns % period, offset.min(period - 1));
+            offset.checked_sub(period - row_ticks).unwrap_or_else(|| row_ticks + offset)
+        }
+    }
+
+    /// Appends the text of `ticks`, which must be below the period.
+    pub fn write(self, ticks: u64, out: &mut Vec<u8>) {
+        let (has_comma, is_trimmed) = match self.style {
+            TimeStyle::Clock { has_comma, is_trimmed } => (has_comma, is_trimmed),
+            TimeStyle::Number { digits } => return write_digits(ticks, digits, out),
+        };
+        let day_ns = ticks * self.tick_ns();
+        let (seconds, fraction_ns) = ((day_ns / SECOND_NS as u64) as u32, day_ns % SECOND_NS as u64);
+        let pair = |number: u32| [b'0' + (number / 10) as u8, b'0' + (number % 10) as u8];
+        let ([h0, h1], [m0, m1], [s0, s1]) =
+            (pair(seconds / 3600), pair(seconds / 60 % 60), pair(seconds % 60));
+        out.extend_from_slice(&[h0, h1, b':', m0, m1, b':', s0, s1]);
+        if self.fraction_digits == 0 || is_trimmed && fraction_ns == 0 {
+            return;
+        }
+        out.push(if has_comma { b',' } else { b'.' });
+        let end = out.len() + usize::from(self.fraction_digits);
+        write_digits(fraction_ns, FRACTION_DIGITS_MAX, out);
+        out.truncate(end);
+        while is_trimmed && out.pop_if(|digit| *digit == b'0').is_some() {}
+    }
+}
+
+/// Appends the last `digits` digits of `number`.
+#[inline]
+fn write_digits(mut number: u64, digits: u8, out: &mut Vec<u8>) {
+    let start = out.len();
+    out.resize(start + usize::from(digits), 0);
+    for digit in out[start..].iter_mut().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
+    }
+}

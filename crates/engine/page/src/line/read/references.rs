@@ -1,0 +1,101 @@
+//! Restores the values of a column that refers to the times or the metadata of rows.
+
+use super::columns::ColumnValues;
+use super::positions::{Positions, select};
+use super::{Reader, corrupt};
+use crate::cached_page::CacheKey;
+use crate::codec;
+use crate::line::layout::reference::{ID_LENS, Reference, Source, TimeFormat};
+use crate::line::layout::span::Span;
+use crate::line::layout::streams::{PADDING_BYTES, StreamId};
+use crate::rows::{MetadataReader, read_times};
+use base::Result;
+use model::varint;
+use std::borrow::Cow;
+
+/// Usual length of a value, for the capacity of buffers.
+const VALUE_BYTES: usize = 32;
+
+impl Reader<'_> {
+    /// Values at `positions` of a column with `count` values.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn read_references(
+        &self,
+        Reference { rows, source }: &Reference,
+        count: usize,
+        positions: Positions<'_>,
+    ) -> Result<ColumnValues<'static>> {
+        let selected = positions.map_or(count, <[u32]>::len);
+        let (mut bytes, mut spans) =
+            (Vec::with_capacity(selected * VALUE_BYTES + PADDING_BYTES), Vec::with_capacity(selected));
+        match source {
+            Source::Time(format, offsets) => {
+                let decode = || self.read_ticks(*format, *rows, *offsets, count);
+                let ticks = self.streams.get_or_decode(CacheKey::Ticks(offsets.0), decode)?;
+                for ticks in &*select(Cow::Borrowed(ticks.as_slice()), positions) {
+                    let start = bytes.len();
+                    format.write(*ticks, &mut bytes);
+                    spans.push(Span::new(start..bytes.len()));
+                }
+            }
+            Source::Metadata(name) => {
+                let missing = || corrupt("reference to metadata");
+                let metadata = MetadataReader::open_name(self.streams.body(), name)?.ok_or_else(missing)?;
+                let value_of = metadata.values_of(name);
+                let rows =
+                    self.streams.get_or_decode(CacheKey::Indexes(rows.0), || self.read_rows(*rows, count))?;
+                let mut last: Option<(usize, Span)> = None;
+                for row in &*select(Cow::Borrowed(rows.as_slice()), positions) {
+                    let set = metadata.row_number(*row as usize);
+                    let span = match last {
+                        Some((last_set, span)) if last_set == set => span,
+                        _ => {
+                            let value = value_of(set).filter(|value| ID_LENS.contains(&value.len()));
+                            let start = bytes.len();
+                            bytes.extend_from_slice(value.ok_or_else(missing)?);
+                            Span::new(start..bytes.len())
+                        }
+                    };
+                    last = Some((set, span));
+                    spans.push(span);
+                }
+            }
+        }
+        bytes.resize(bytes.len() + PADDING_BYTES, 0);
+        Ok(ColumnValues { bytes: Cow::Owned(bytes), spans })
+    }
+
+    /// The row of each of `count` values. They may lie outside of the page.
+    fn read_rows(&self, stream: StreamId, count: usize) -> Result<Vec<u32>> {
+        let mut differences = self.streams.get(stream)?.bytes;
+        if differences.is_empty() {
+            return Ok((0..count as u32).collect());
+        }
+        let mut row = 0u32;
+        let next = |_| {
+            row = row.checked_add(u32::try_from(varint::take(&mut differences)?).ok()?)?;
+            Some(row)
+        };
+        (0..count).map(next).collect::<Option<_>>().ok_or_else(|| corrupt("rows of a reference"))
+    }
+
+    fn read_ticks(
+        &self,
+        format: TimeFormat,
+        rows: StreamId,
+        offsets: StreamId,
+        count: usize,
+    ) -> Result<Vec<u64>> {
+        let body = self.streams.body();
+        let (ts_ns, ticks_of) = (read_times(body, body.run_rows, |_| true)?, format.ticks());
+        let mut numbers = vec![0u64; count];
+        codec::decompress_numbers(self.streams.get(offsets)?.bytes, &mut numbers)?;
+        for (number, row) in numbers.iter_mut().zip(self.read_rows(rows, count)?) {
+            let row_ns = ts_ns.get(row as usize).ok_or_else(|| corrupt("rows of a reference"))?;
+            *number = ticks_of(*row_ns, *number);
+        }
+        Ok(numbers)
+    }
+}

@@ -1,0 +1,341 @@
+//! Finds the values in lines that repeat the time or the metadata of their rows, and stores columns of them as references.
+//!
+//! Each way to store such a column is tried, and the smallest one is kept:
+//!
+//! | way | example of a value |
+//! |---|---|
+//! | as any other column | |
+//! | a [`Reference`] | `08:43:19.125` |
+//! | a table whose only slots are references, so that zstd sees all else in one piece | `08:43:19.125 INFO trace=5b8aa5a2d2c872e8 paid` |
+
+use super::Encoder;
+use super::streams::StreamWriter;
+use crate::codec;
+use crate::line::layout::reference::{
+    CLOCK_LEN, FRACTION_DIGITS_MAX, NUMBER_DIGITS_MAX, Reference, Source, TimeFormat, TimeStyle, is_id,
+};
+use crate::line::layout::span::Span;
+use crate::line::layout::streams::{StreamClass, StreamId};
+use crate::line::layout::table::{ColumnEncoding, Table, Templates};
+use crate::line::layout::{DEPTH_MAX, TEMPLATES_MAX};
+use base::unit::SECOND_NS;
+use hashbrown::HashMap;
+use model::{LabelsRef, varint};
+
+/// With fewer values, a reference saves less than it costs.
+const VALUES_MIN: usize = 32;
+/// Values, evenly distributed, by which it is decided whether a way is worth a try.
+const PROBE_VALUES: usize = 32;
+/// Most ids in the metadata of a row that are searched in its line, and most clocks of a text.
+const SOURCES_MAX: usize = 4;
+/// Most columns of a table of references.
+const COLUMNS_MAX: usize = 32;
+/// Another way is taken if it needs at most this percentage of the bytes, because references take longer to read.
+const WORTH_PERCENT: usize = 90;
+/// Least number of texts for each template of a table of references, in percent. A search takes time for each template.
+const TEXTS_PER_TEMPLATE_PERCENT: usize = 150;
+
+/// Times and metadata of the rows whose lines are encoded.
+#[derive(Debug)]
+pub struct RowSources<'a> {
+    /// Time of each row, Unix nanoseconds.
+    pub ts_ns: &'a [i64],
+    /// Metadata of each row.
+    pub metadata: Vec<LabelsRef<'a>>,
+}
+
+/// Sources of the rows, and the place of their lines.
+#[derive(Clone, Copy, Debug)]
+pub struct Rows<'a> {
+    pub sources: &'a RowSources<'a>,
+    pub lines: &'a [Span],
+}
+
+impl<'a> Rows<'a> {
+    /// The row whose line has `value`.
+    fn row_of(self, value: Span) -> usize {
+        self.lines.partition_point(|line| line.start <= value.start).saturating_sub(1)
+    }
+
+    fn time_of(self, value: Span) -> i64 {
+        self.sources.ts_ns.get(self.row_of(value)).copied().unwrap_or(0)
+    }
+
+    fn metadata_of(self, value: Span) -> LabelsRef<'a> {
+        self.sources.metadata.get(self.row_of(value)).copied().unwrap_or(LabelsRef::EMPTY)
+    }
+
+    /// Replaces `found` by the parts of the text at `span` that may be references, ascending and without overlap.
+    fn find(self, text: &[u8], span: Span, found: &mut Vec<(Span, SlotKey<'a>)>) {
+        found.clear();
+        let bytes = span.bytes_in(text);
+        let at = |start: usize, len: usize| Span { start: span.start + start as u32, len: len as u32 };
+        // Later times without a fraction are mostly data, such as a departure.
+        let clocks = clocks(bytes).enumerate().filter(|(nth, (_, len))| *nth == 0 || *len > CLOCK_LEN);
+        for (nth, (_, (start, len))) in clocks.take(SOURCES_MAX).enumerate() {
+            found.push((at(start, len), SlotKey::Clock(nth, len > CLOCK_LEN)));
+        }
+        // The word filter requires that no word of letters is split.
+        let is_edge =
+            |at: Option<usize>| !at.and_then(|at| bytes.get(at)).is_some_and(u8::is_ascii_alphanumeric);
+        for (name, id) in self.metadata_of(span).pairs().filter(|(_, id)| is_id(id)).take(SOURCES_MAX) {
+            let starts = memchr::memmem::find_iter(bytes, id).take(SOURCES_MAX);
+            let whole =
+                starts.filter(|start| is_edge(start.checked_sub(1)) && is_edge(Some(start + id.len())));
+            found.extend(whole.map(|start| (at(start, id.len()), SlotKey::Metadata(name))));
+        }
+        found.sort_unstable();
+        found.dedup_by(|(later, _), (earlier, _)| later.range().start <= earlier.range().end);
+    }
+}
+
+/// Slots with the same key share a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum SlotKey<'a> {
+    /// Position among the clocks of the text, and whether it has a fraction.
+    Clock(usize, bool),
+    /// Name of the metadata.
+    Metadata(&'a [u8]),
+}
+
+/// Start and length of each time of day in `text`.
+fn clocks(text: &[u8]) -> impl Iterator<Item = (usize, usize)> {
+    memchr::memchr_iter(b':', text).filter_map(move |colon| {
+        let start = colon.checked_sub(2)?;
+        let follows_digit = start.checked_sub(1).is_some_and(|before| text[before].is_ascii_digit());
+        let (len, _) = parse_clock(&text[start..]).filter(|_| !follows_digit)?;
+        Some((start, len))
+    })
+}
+
+/// Length and nanoseconds of the time of day at the start of `text`.
+fn parse_clock(text: &[u8]) -> Option<(usize, u64)> {
+    let ([h0, h1, b':', m0, m1, b':', s0, s1], rest) = text.split_first_chunk::<CLOCK_LEN>()? else {
+        return None;
+    };
+    let pair = |digits: [u8; 2], limit: u64| parse_digits(&digits).filter(|number| *number < limit);
+    let seconds = pair([*h0, *h1], 24)? * 3600 + pair([*m0, *m1], 60)? * 60 + pair([*s0, *s1], 60)?;
+    let fraction = match rest {
+        [b'.' | b',', rest @ ..] => &rest[..rest.iter().take_while(|byte| byte.is_ascii_digit()).count()],
+        [b'0'..=b'9', ..] => return None,
+        _ => &[],
+    };
+    let missing_digits = usize::from(FRACTION_DIGITS_MAX).checked_sub(fraction.len())?;
+    let fraction_ns = parse_digits(fraction)? * 10u64.pow(missing_digits as u32);
+    let len = CLOCK_LEN + fraction.len() + usize::from(!fraction.is_empty());
+    Some((len, seconds * SECOND_NS as u64 + fraction_ns))
+}
+
+fn parse_digits(digits: &[u8]) -> Option<u64> {
+    let add = |number: u64, digit: &u8| {
+        number.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?.into())
+    };
+    digits.iter().try_fold(0, add)
+}
+
+/// A column in one encoding, with all that the encoder has added for it.
+struct Trial {
+    encoding: ColumnEncoding,
+    streams: StreamWriter,
+    literals: Vec<u8>,
+    /// Estimate of the stored bytes.
+    bytes: usize,
+}
+
+impl Encoder<'_> {
+    /// Stores `values` in the way that takes the fewest bytes.
+    pub fn encode_with_references(
+        &mut self,
+        rows: Rows<'_>,
+        values: &[Span],
+        depth: usize,
+    ) -> ColumnEncoding {
+        let other = match values.len() >= VALUES_MIN {
+            true => self.try_encoding(|encoder| encoder.encode_references(rows, values, depth)),
+            false => None,
+        };
+        let Some(other) = other else { return self.encode_values(values, depth) };
+        let usual = self.try_encoding(|encoder| Some(encoder.encode_values(values, depth)));
+        let best = usual.filter(|usual| other.bytes * 100 > usual.bytes * WORTH_PERCENT).unwrap_or(other);
+        self.streams.append(best.streams);
+        self.literals.extend_from_slice(&best.literals);
+        best.encoding
+    }
+
+    /// Runs `encode` and takes out what it has added. Positions in the result are right when that is appended again.
+    fn try_encoding(&mut self, encode: impl FnOnce(&mut Self) -> Option<ColumnEncoding>) -> Option<Trial> {
+        let (first_stream, literals_len) = (self.streams.len(), self.literals.len());
+        let encoding = encode(self);
+        let (streams, literals) =
+            (self.streams.split_off(first_stream), self.literals.split_off(literals_len));
+        let (encoding, mut templates) = (encoding?, Vec::new());
+        encoding.put(&mut templates);
+        templates.extend_from_slice(&literals);
+        let bytes = streams.stored_bytes(&templates).ok()?;
+        Some(Trial { encoding, streams, literals, bytes })
+    }
+
+    /// Stores `values` as a reference, or as a table of references.
+    fn encode_references(&mut self, rows: Rows<'_>, values: &[Span], depth: usize) -> Option<ColumnEncoding> {
+        if let Some(name) = metadata_name(self.text, rows, values) {
+            let (rows, source) = (self.write_rows(rows, values), Source::Metadata(name.to_owned()));
+            return Some(ColumnEncoding::Reference(Reference { rows, source }));
+        }
+        let format = clock_format(self.text, values).or_else(|| number_format(self.text, rows, values));
+        if let Some(format) = format {
+            let mut offsets = Vec::new();
+            codec::compress_numbers(&time_offsets(self.text, rows, values, format)?, &mut offsets).ok()?;
+            let rows = self.write_rows(rows, values);
+            let source = Source::Time(format, self.streams.add(StreamClass::Numbers, offsets));
+            return Some(ColumnEncoding::Reference(Reference { rows, source }));
+        }
+        let table = (depth < DEPTH_MAX).then(|| self.write_reference_table(rows, values, depth + 1))??;
+        Some(ColumnEncoding::Table(Box::new(table)))
+    }
+
+    fn write_rows(&mut self, rows: Rows<'_>, values: &[Span]) -> StreamId {
+        let (mut differences, mut last) = (Vec::new(), 0);
+        if values.iter().enumerate().any(|(at, value)| rows.row_of(*value) != at) {
+            for row in values.iter().map(|value| rows.row_of(*value)) {
+                varint::put(&mut differences, (row - std::mem::replace(&mut last, row)) as u64);
+            }
+        }
+        self.streams.add(StreamClass::Numbers, differences)
+    }
+
+    /// Stores `texts` as a table of depth `depth` with slots for times and ids only. `None` if few texts have such parts, or if
+    /// they have too few templates in common.
+    pub fn write_reference_table(&mut self, rows: Rows<'_>, texts: &[Span], depth: usize) -> Option<Table> {
+        let (text, mut found) = (self.text, Vec::new());
+        let has_parts = |span: &Span| {
+            rows.find(text, *span, &mut found);
+            // A text that is a reference as a whole would come here again as the value of the only slot.
+            found.first().is_some_and(|(part, _)| part != span)
+        };
+        if probe(texts).filter(has_parts).count() * 2 <= probe(texts).count() {
+            return None;
+        }
+        let templates_max = (texts.len() * 100 / TEXTS_PER_TEMPLATE_PERCENT).min(TEMPLATES_MAX);
+        let mut builder = ReferenceTableBuilder::default();
+        for span in texts {
+            rows.find(text, *span, &mut found);
+            builder.add(text, *span, &found);
+            if builder.templates.len() > templates_max || builder.columns.len() > COLUMNS_MAX {
+                return None;
+            }
+        }
+        let ReferenceTableBuilder { templates, template_ids, columns, .. } = builder;
+        Some(self.write_parts((templates, template_ids, columns), &[], texts, depth))
+    }
+}
+
+/// Splits texts at given slots.
+#[derive(Default)]
+struct ReferenceTableBuilder<'a> {
+    templates: Templates,
+    template_ids: Vec<u32>,
+    /// Values of each column.
+    columns: Vec<Vec<Span>>,
+    /// Key of each column.
+    keys: Vec<SlotKey<'a>>,
+    /// Templates by their literals and columns.
+    by_content: HashMap<Vec<u8>, u32, foldhash::fast::RandomState>,
+    /// Buffers for the text that is being added.
+    content: Vec<u8>,
+    literals: Vec<Span>,
+    slots: Vec<u32>,
+}
+
+impl<'a> ReferenceTableBuilder<'a> {
+    fn add(&mut self, text: &[u8], span: Span, found: &[(Span, SlotKey<'a>)]) {
+        let Self { templates, template_ids, columns, keys, by_content, content, literals, slots } = self;
+        content.clear();
+        literals.clear();
+        slots.clear();
+        let mut start = span.range().start;
+        for (value, key) in found {
+            let column = keys.iter().position(|known| known == key).unwrap_or(keys.len());
+            if column == keys.len() {
+                keys.push(*key);
+                columns.push(Vec::new());
+            }
+            columns[column].push(*value);
+            slots.push(column as u32);
+            literals.push(Span::new(start..value.range().start));
+            start = value.range().end;
+        }
+        literals.push(Span::new(start..span.range().end));
+        varint::put(content, slots.len() as u64);
+        slots.iter().for_each(|column| varint::put(content, u64::from(*column)));
+        literals.iter().for_each(|literal| varint::put_bytes(content, literal.bytes_in(text)));
+        let next = templates.len() as u32;
+        let template = *by_content.entry_ref(content.as_slice()).or_insert(next);
+        if template == next {
+            templates.push(literals.iter().copied(), slots.iter().copied());
+        }
+        template_ids.push(template);
+    }
+}
+
+fn probe(values: &[Span]) -> impl Iterator<Item = Span> {
+    values.iter().copied().step_by(values.len().div_ceil(PROBE_VALUES).max(1))
+}
+
+/// Name of the metadata that all `values` repeat.
+fn metadata_name<'a>(text: &[u8], rows: Rows<'a>, values: &[Span]) -> Option<&'a str> {
+    let first = values.first()?;
+    let (name, _) = rows.metadata_of(*first).iter().find(|(_, id)| id.as_bytes() == first.bytes_in(text))?;
+    let is_repeated = |value: &Span| {
+        let pair = (name.as_bytes(), value.bytes_in(text));
+        is_id(pair.1) && rows.metadata_of(*value).pairs().any(|other| other == pair)
+    };
+    values.iter().all(is_repeated).then_some(name)
+}
+
+/// Format of `values`, if all are times of day.
+fn clock_format(text: &[u8], values: &[Span]) -> Option<TimeFormat> {
+    let is_clock =
+        |value: &Span| parse_clock(value.bytes_in(text)).is_some_and(|(len, _)| len == value.len as usize);
+    if !values.iter().all(is_clock) {
+        return None;
+    }
+    let longest = values.iter().max_by_key(|value| value.len)?;
+    let has_comma = longest.bytes_in(text).get(CLOCK_LEN) == Some(&b',');
+    let is_trimmed = values.iter().any(|value| value.len < longest.len);
+    let fraction_digits = (longest.len as usize).saturating_sub(CLOCK_LEN + 1) as u8;
+    Some(TimeFormat { fraction_digits, style: TimeStyle::Clock { has_comma, is_trimmed } })
+}
+
+/// The format in which the first `values` follow the times of their rows, if they are numbers that do so.
+fn number_format(text: &[u8], rows: Rows<'_>, values: &[Span]) -> Option<TimeFormat> {
+    let digits =
+        u8::try_from(values.first()?.len).ok().filter(|len| (3..=NUMBER_DIGITS_MAX).contains(len))?;
+    let first = values.get(..VALUES_MIN)?;
+    let numbers: Vec<u64> =
+        first.iter().map(|value| parse_digits(value.bytes_in(text))).collect::<Option<_>>()?;
+    let step_bits = |numbers: &[u64]| -> u32 {
+        numbers.windows(2).map(|pair| u64::BITS - pair[0].abs_diff(pair[1]).leading_zeros()).sum()
+    };
+    let formats = [0, 3, 6, 9]
+        .map(|fraction_digits| TimeFormat { fraction_digits, style: TimeStyle::Number { digits } });
+    let with_bits = |format| Some((format, step_bits(&time_offsets(text, rows, first, format)?)));
+    let (format, bits) = formats.into_iter().filter_map(with_bits).min_by_key(|(_, bits)| *bits)?;
+    (bits as usize * 100 < step_bits(&numbers) as usize * WORTH_PERCENT).then_some(format)
+}
+
+/// Offset of each of `values` from the time of its row. `None` unless all are restored byte for byte in `format`.
+fn time_offsets(text: &[u8], rows: Rows<'_>, values: &[Span], format: TimeFormat) -> Option<Vec<u64>> {
+    let (offset, tick_ns, period, mut restored) =
+        (format.offset(), format.tick_ns(), format.period(), Vec::new());
+    let offset_of = |value: &Span| {
+        let bytes = value.bytes_in(text);
+        let ticks = match format.style {
+            TimeStyle::Clock { .. } => parse_clock(bytes)?.1 / tick_ns,
+            TimeStyle::Number { .. } => parse_digits(bytes).filter(|ticks| *ticks < period)?,
+        };
+        restored.clear();
+        format.write(ticks, &mut restored);
+        (restored == bytes).then(|| offset(rows.time_of(*value), ticks))
+    };
+    values.iter().map(offset_of).collect()
+}

@@ -1,0 +1,163 @@
+//! Dense encoding: rewrites each old block once, with more CPU time than ingest has (`docs/design/storage.md`).
+//!
+//! ```text
+//! blocks that are old enough ─▶ merge of one block, with dense pages ─▶ clearly smaller? ─▶ replace the old one
+//! ```
+//!
+//! An interrupted rewrite changes nothing. The catalogue says which blocks are done ([`BlockMeta::is_dense`]). Older releases
+//! drop that field from their snapshots, so the pages of a dense block are marked too.
+
+use super::merger::{MergeError, Merger};
+use super::{BlockCursor, CompactionMode};
+use crate::block::BlockMeta;
+use crate::catalogue::{Change, State};
+use crate::engine::Engine;
+use crate::sync_points::SyncPoint;
+use base::unit::DAY_NS;
+use base::{ErrorKind, Result};
+use bytes::Bytes;
+use hashbrown::HashSet;
+use model::{BoxFuture, TimeRange};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Instant;
+
+/// Smallest block that is rewritten. The requests for a smaller one would cost more than storing the saved bytes for years.
+const SIZE_BYTES_MIN: u64 = 128 << 10;
+/// A block is replaced if its dense form takes at most this percentage of its size.
+const WORTH_PERCENT: u64 = 95;
+/// A block that retention removes within this time is not rewritten.
+const LIFETIME_NS_MIN: i64 = DAY_NS;
+/// Blocks that are rewritten before the next ones are chosen, so that a long history does not hold up the blocks of new days.
+const PLANNED_BLOCKS_MAX: usize = 256;
+
+impl Engine {
+    /// Rewrites the blocks that are due for the dense encoding, and returns the number of those that were replaced. Adds blocks that
+    /// cannot be read to `failed`, and skips the blocks there. The future can be dropped at any point.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
+    pub fn encode_old_blocks<'a>(
+        &'a self,
+        mode: CompactionMode,
+        failed: &'a mut HashSet<String>,
+    ) -> BoxFuture<'a, Result<usize>> {
+        Box::pin(async move {
+            let may_go_on = || {
+                self.may_write_newest_formats()
+                    && (mode == CompactionMode::Forced || (self.maintains)(self.signal))
+            };
+            // Fixed, so that the work ends although blocks continue to become old.
+            let (forced_ns, mut replaced) =
+                ((mode == CompactionMode::Forced).then(|| self.clock.now_ns()), 0);
+            let mut last = Vec::new();
+            while may_go_on() {
+                let due = self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.now_ns()), failed);
+                if due == last {
+                    break;
+                }
+                for meta in &due {
+                    if !may_go_on() {
+                        break;
+                    }
+                    match self.encode_block(meta, mode).await {
+                        Ok(is_replaced) => replaced += usize::from(is_replaced),
+                        Err(MergeError::Other(error))
+                            if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
+                        {
+                            return Err(error);
+                        }
+                        Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
+                            let (tenant, block) = (&meta.tenant, &meta.name);
+                            tracing::error!(%tenant, block, %error, "cannot encode a block densely; it stays as it is until the next start");
+                            self.metrics.compaction_failures.inc();
+                            failed.insert(block.clone());
+                        }
+                    }
+                }
+                last = due;
+            }
+            Ok(replaced)
+        })
+    }
+
+    /// The next blocks that are due at `now_ns`. The newest come first, because they are stored for the longest time.
+    fn blocks_to_encode(&self, now_ns: i64, failed: &HashSet<String>) -> Vec<Arc<BlockMeta>> {
+        let after_ns = self.config.compactor.dense_encoding_after.ns();
+        if after_ns <= 0 || !page::has_dense_encoding(self.signal) {
+            return Vec::new();
+        }
+        let (state, mut rules_by_tenant, mut due) =
+            (self.catalogue.state(), self.retention_rules(), Vec::new());
+        for tenant in state.tenants() {
+            let rules =
+                self.config.compactor.retention_enabled.then(|| rules_by_tenant.get(tenant)).flatten();
+            let is_due = |meta: &Arc<BlockMeta>| {
+                !meta.is_dense
+                    && meta.size_bytes >= SIZE_BYTES_MIN
+                    && now_ns.saturating_sub(meta.received_max_ns) >= after_ns
+                    && !failed.contains(&meta.name)
+                    && !rules
+                        .as_ref()
+                        .is_some_and(|rules| rules.has_expired(meta, now_ns.saturating_add(LIFETIME_NS_MIN)))
+            };
+            due.extend(state.blocks(tenant, TimeRange::ALL).into_iter().filter(is_due));
+        }
+        due.sort_by_key(|meta| Reverse(meta.max_ns));
+        due.truncate(PLANNED_BLOCKS_MAX);
+        due
+    }
+
+    /// Replaces a block by its dense form, or notes in the catalogue that it stays. Returns whether it was replaced.
+    async fn encode_block(&self, meta: &Arc<BlockMeta>, mode: CompactionMode) -> Result<bool, MergeError> {
+        // Held during compaction as well, so that only one store at a time needs the memory for it.
+        let _turn = self.unmergeable_blocks.lock().await;
+        // A change of the other fields must not be undone, so a block that has one waits for the next round.
+        let is_unchanged = |state: &State| {
+            let listed = state.blocks_of(&meta.tenant).and_then(|blocks| blocks.get(&meta.name));
+            listed.is_some_and(|listed| listed.meta == *meta)
+        };
+        if !is_unchanged(&self.catalogue.state()) {
+            return Ok(false);
+        }
+        let (began, blocks) = (Instant::now(), std::slice::from_ref(meta));
+        let Some((dense, bytes)) = self.build_dense(self.open_inputs(blocks).await?, meta, mode).await?
+        else {
+            let added = vec![BlockMeta { is_dense: true, ..(**meta).clone() }];
+            self.catalogue.commit_when(&Change { added, ..Change::default() }, is_unchanged).await?;
+            return Ok(false);
+        };
+        self.put_block(&dense, bytes).await?;
+        self.sync_points.reach(SyncPoint::BlockPut).await;
+        let (from_bytes, to_bytes) = (meta.size_bytes, dense.size_bytes);
+        if !self.replace(blocks, vec![dense]).await? {
+            return Ok(false);
+        }
+        self.sync_points.reach(SyncPoint::Committed).await;
+        self.metrics.dense_saved_bytes.add((from_bytes - to_bytes) as f64);
+        tracing::info!(
+            tenant = %meta.tenant, block = meta.name, from_bytes, to_bytes,
+            seconds = began.elapsed().as_secs_f64(), "encoded a block densely"
+        );
+        Ok(true)
+    }
+
+    /// The dense form of the block `meta`, which `input` reads. `None` if the block is dense already, or would not be clearly smaller.
+    async fn build_dense(
+        &self,
+        input: Vec<BlockCursor>,
+        meta: &BlockMeta,
+        mode: CompactionMode,
+    ) -> Result<Option<(BlockMeta, Bytes)>, MergeError> {
+        if input.iter().any(|input| input.block.is_dense()) {
+            return Ok(None);
+        }
+        let mut target = self.merge_target(&input)?;
+        (target.options.is_dense, target.limit_bytes) = (true, u64::MAX);
+        let (_, block) = self.next_block(Merger::new(target, input, &self.compaction_memory)?, mode).await?;
+        // Rows are missing only if the labels need a second block, which is not worth it.
+        Ok(block.filter(|(dense, _)| {
+            dense.rows == meta.rows && dense.size_bytes * 100 <= meta.size_bytes * WORTH_PERCENT
+        }))
+    }
+}

@@ -1,0 +1,207 @@
+//! Old blocks get the dense encoding once, and keep it.
+
+use super::compact::kill_at;
+use super::deletion::deletion;
+use super::*;
+use crate::block::BlockMeta;
+use crate::catalogue::Change;
+use crate::sync_points::SyncPoint;
+use base::unit::DAY_NS;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Settings without background compaction, so that only the test rewrites blocks.
+fn setup() -> TestSetup {
+    let mut setup = TestSetup::new();
+    setup.config.compactor.compaction_interval = Period(0);
+    setup
+}
+
+/// Flushes a block of 190 KB or more with a random id in each line. Two rows have each time. With `has_metadata`, rows have their id
+/// in their metadata too, so that the dense block takes little more than half.
+async fn flush_block(store: &Store, has_metadata: bool) {
+    let id = |n: u64| format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&n.to_le_bytes()));
+    let row = |n: u64| {
+        let id = id(2 * n) + &id(2 * n + 1);
+        let metadata = Labels::from_pairs(has_metadata.then_some(("id", id.as_str())));
+        (NOW_NS + n as i64 / 2, format!("{} id={id}", if n == 5 { "secret" } else { "paid" }), metadata)
+    };
+    let rows: Vec<_> = (0..if has_metadata { 3000 } else { 5000 }).map(row).collect();
+    let rows = rows.iter().map(|(ts_ns, text, metadata)| RowRef {
+        ts_ns: *ts_ns,
+        body: text.as_bytes(),
+        metadata: metadata.as_ref(),
+    });
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, NOW_NS);
+    batch.add_rows(Labels::from_pairs([("app", "a")]).as_ref(), rows);
+    assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
+    store.flush(None).await.unwrap();
+}
+
+fn only_block(store: &Store) -> BlockMeta {
+    assert_eq!(blocks(store), 1);
+    BlockMeta::clone(store.engine.catalogue.state().all_blocks().next().unwrap())
+}
+
+async fn compacted(store: &Store) -> BlockMeta {
+    store.compact_now().await.unwrap();
+    only_block(store)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_block_is_rewritten_once() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    let (usual, rows) = (only_block(&store), texts(&store).await);
+    setup.clock.advance(DAY_NS - 1);
+    assert_eq!(compacted(&store).await, usual, "the block is not old yet");
+    setup.clock.advance(1);
+    let dense = compacted(&store).await;
+    assert!(dense.is_dense && dense.size_bytes * 4 < usual.size_bytes * 3, "{dense:?} {usual:?}");
+    assert_eq!(
+        (dense.received_min_ns, dense.received_max_ns),
+        (usual.received_min_ns, usual.received_max_ns)
+    );
+    assert_eq!(texts(&store).await, rows);
+    kill(store).await;
+
+    let store = setup.open().await;
+    let sequence = store.engine.catalogue.state().sequence;
+    assert_eq!(compacted(&store).await, dense);
+    assert_eq!(store.engine.catalogue.state().sequence, sequence, "nothing is committed");
+    // An older release writes a snapshot without the field.
+    let added = vec![BlockMeta { is_dense: false, ..dense.clone() }];
+    assert!(
+        store.engine.catalogue.commit_when(&Change { added, ..Change::default() }, |_| true).await.unwrap()
+    );
+    assert_eq!(compacted(&store).await, dense);
+    assert_eq!(setup.bucket.list("fake").await.unwrap().len(), 2, "the first block and the dense one");
+    assert_eq!(texts(&store).await, rows);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_stays_if_it_would_gain_little() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, false).await;
+    let usual = only_block(&store);
+    setup.clock.advance(DAY_NS);
+    assert_eq!(compacted(&store).await, BlockMeta { is_dense: true, ..usual });
+    assert_eq!(setup.bucket.list("fake").await.unwrap().len(), 1, "no other block was put");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deletions_and_merges_keep_the_encoding() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    setup.clock.advance(DAY_NS);
+    let (dense, mut rows) = (compacted(&store).await, texts(&store).await);
+    assert_eq!(store.delete(deletion("secret")).await.unwrap(), 1);
+    rows.remove(5);
+    let remaining = only_block(&store);
+    assert!(remaining.is_dense && remaining.size_bytes < dense.size_bytes + 1000);
+    push(&store, "a", &[(NOW_NS, "late")]).await;
+    store.flush(None).await.unwrap();
+    rows.insert(2, "late".to_owned());
+    store.engine.compact(crate::compact::CompactionMode::Forced).await.unwrap();
+    let merged = only_block(&store);
+    assert!(merged.is_dense && merged.size_bytes < dense.size_bytes * 11 / 10, "{merged:?} {dense:?}");
+    assert_eq!(texts(&store).await, rows);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rows_with_equal_times_keep_their_order_beside_a_later_block() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    push(&store, "a", &[(NOW_NS, "late")]).await;
+    store.flush(None).await.unwrap();
+    let rows = texts(&store).await;
+    setup.clock.advance(DAY_NS);
+    let mut failed = hashbrown::HashSet::new();
+    let replaced =
+        store.engine.encode_old_blocks(crate::compact::CompactionMode::Background, &mut failed).await;
+    assert_eq!((replaced.unwrap(), blocks(&store)), (1, 2), "the small block is not worth it");
+    assert_eq!(texts(&store).await, rows);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_wait_until_all_servers_can_read_them() {
+    let (setup, can_read) = (setup(), Arc::new(AtomicBool::new(false)));
+    let readers = can_read.clone();
+    let shared = setup.shared().with_readers(Arc::new(move || readers.load(Ordering::Relaxed)));
+    let store = Store::open(Signal::Line, shared).await.unwrap();
+    store.started().await.unwrap();
+    flush_block(&store, true).await;
+    setup.clock.advance(DAY_NS);
+    assert!(!compacted(&store).await.is_dense);
+    can_read.store(true, Ordering::Relaxed);
+    assert!(compacted(&store).await.is_dense);
+    can_read.store(false, Ordering::Relaxed);
+    store.delete(deletion("secret")).await.unwrap();
+    assert!(!only_block(&store).is_dense, "an older server has joined");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_setting_and_retention_leave_blocks_alone() {
+    for (after_ns, retention_days, is_dense) in [(0, 30, false), (DAY_NS, 2, false), (DAY_NS, 3, true)] {
+        let mut setup = setup();
+        setup.config.compactor.dense_encoding_after = Period(after_ns);
+        setup.config.compactor.retention_enabled = true;
+        let limits = (setup.limits)(&Tenant::single());
+        setup.limits =
+            Limits { retention_period: Period(retention_days * DAY_NS), ..Limits::clone(&limits) }.fixed();
+        let store = setup.open().await;
+        flush_block(&store, true).await;
+        setup.clock.advance(DAY_NS + SECOND_NS);
+        assert_eq!(compacted(&store).await.is_dense, is_dense, "{after_ns} {retention_days}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_rewrite_changes_no_rows() {
+    for point in [SyncPoint::BlockPut, SyncPoint::Committed] {
+        let setup = setup();
+        let store = setup.open().await;
+        flush_block(&store, true).await;
+        let rows = texts(&store).await;
+        setup.clock.advance(DAY_NS);
+        assert!(kill_at(store.clone(), point, store.compact_now()).await);
+        drop(store);
+        let store = setup.open().await;
+        assert!(compacted(&store).await.is_dense);
+        assert_eq!(texts(&store).await, rows);
+        assert_eq!(
+            setup.bucket.list("fake").await.unwrap().len(),
+            2,
+            "a repeated rewrite gives the same object"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_block_is_tried_once() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    let (usual, mut failed) = (only_block(&store), hashbrown::HashSet::new());
+    setup.bucket.delete(&usual.name).await.unwrap();
+    setup.clock.advance(DAY_NS);
+    let replaced = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;
+    assert_eq!((replaced.unwrap(), failed.contains(&usual.name)), (0, true));
+    assert_eq!(only_block(&store), usual);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_background_work_rewrites_old_blocks() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    setup.clock.advance(DAY_NS);
+    while !only_block(&store).is_dense {
+        // The loop may have started after the clock was advanced.
+        setup.clock.advance(setup.config.compactor.compaction_interval.ns());
+        tokio::time::sleep(setup.config.tuning.tick.duration()).await;
+    }
+}
