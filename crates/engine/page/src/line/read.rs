@@ -31,11 +31,12 @@ pub use slots::SlotProjection;
 pub use streams::{StreamBytes, StreamReader};
 
 use super::layout::index_coding::IndexCoding;
-use super::layout::streams::{StreamId, StreamLocation, locate_streams};
+use super::layout::streams::{PADDING_BYTES, StreamId, StreamLocation, locate_streams};
 use super::layout::table::{LineTable, Table};
 use crate::cached_page::{CacheKey, HeapSize};
 use crate::section::PageBody;
 use base::{Error, Result};
+use bytes::Bytes;
 use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 
@@ -68,8 +69,8 @@ struct TableCache {
 
 /// Estimated memory of a decoded TEMPLATES section with its assemblers, for each byte of the section.
 const MEMORY_PER_BYTE: usize = 20;
-/// The same for the bytes of its literals, which are only copied.
-const MEMORY_PER_LITERAL_BYTE: usize = 3;
+/// The same for the bytes of its literals, which an assembler copies at most once.
+const MEMORY_PER_LITERAL_BYTE: usize = 2;
 
 impl HeapSize for PageTemplates {
     fn heap_bytes(&self) -> usize {
@@ -79,16 +80,21 @@ impl HeapSize for PageTemplates {
 
 impl PageTemplates {
     fn read(body: &PageBody<'_>) -> Result<Self> {
-        let section = StreamReader::read_templates(body)?;
+        let mut section = StreamReader::read_templates(body)?;
         let mut input = section.as_slice();
         let headers = streams::take_headers(&mut input)?;
         let stream_locations = locate_streams(headers.iter().copied()).into();
-        let page = Self::new(LineTable::read(input, &headers)?, stream_locations);
+        let (section_len, table_start) = (section.len(), section.len() - input.len());
+        section.resize(section_len + PADDING_BYTES, 0);
+        let page = Self::new(
+            LineTable::read(&Bytes::from(section).slice(table_start..), &headers)?,
+            stream_locations,
+        );
         let caches_bytes = size_of_val(page.table_caches.as_slice());
         let ids_bytes = size_of::<u32>() * page.lines.table.rows as usize;
         let literals = page.lines.literals.len();
         let section_bytes =
-            MEMORY_PER_BYTE * section.len().saturating_sub(literals) + MEMORY_PER_LITERAL_BYTE * literals;
+            MEMORY_PER_BYTE * section_len.saturating_sub(literals) + MEMORY_PER_LITERAL_BYTE * literals;
         Ok(Self { heap_bytes: section_bytes + ids_bytes + caches_bytes, ..page })
     }
 

@@ -205,7 +205,7 @@ impl<'t> PageFilterKeys<'t> {
 
     /// Writes the filters. Their stored bytes are returned, because they belong to the search region.
     fn write_filters(self, writer: &mut SectionWriter) -> Vec<u8> {
-        let Self { mut ids, words } = self;
+        let Self { ids, words } = self;
         let words = words.and_then(|grams| filter::build(grams.keys()?));
         let mut search = Vec::new();
         for (tag, bytes) in [(Tag::FILTER, filter::build(ids.keys())), (Tag::WORD_FILTER, words)] {

@@ -10,6 +10,7 @@ use super::integers::IntegerLayout;
 use super::reference::Reference;
 use super::span::Span;
 use super::streams::StreamId;
+use bytes::Bytes;
 
 /// Texts as templates and columns of values. The outermost table holds the lines of a page, a nested one the
 /// values of a column.
@@ -181,5 +182,5 @@ pub struct LineTable {
     /// Templates and columns of the lines.
     pub table: Table,
     /// Literals of all tables, with [`PADDING_BYTES`](super::streams::PADDING_BYTES) zeros behind them.
-    pub literals: Vec<u8>,
+    pub literals: Bytes,
 }

@@ -13,6 +13,7 @@ use crate::line::layout::span::Span;
 use crate::line::layout::streams::PADDING_BYTES;
 use crate::line::layout::table::{Column, ColumnEncoding, Table};
 use base::Result;
+use bytes::Bytes;
 use std::borrow::Cow;
 
 /// Texts without separators.
@@ -78,12 +79,17 @@ pub struct Assembler {
     /// For each template the bytes of all its literals.
     literal_bytes: Vec<u32>,
     /// Literals of all steps, with [`PADDING_BYTES`] behind them.
-    literals: Vec<u8>,
+    literals: Bytes,
+    /// The same while templates are added.
+    pushed_literals: Vec<u8>,
 }
 
 impl Assembler {
     /// Assembler for the texts of `table`, whose literals lie in `literals`.
-    pub fn new(table: &Table, literals: &[u8]) -> Self {
+    pub fn new(table: &Table, literals: &Bytes) -> Self {
+        if !table.columns.iter().any(|column| matches!(column.encoding, ColumnEncoding::Constant(_))) {
+            return Self::with_shared_literals(table, literals);
+        }
         let mut assembler = Self::default();
         for template in 0..table.templates.len() {
             let slots = table.templates.slots(template).iter();
@@ -101,27 +107,45 @@ impl Assembler {
         assembler
     }
 
+    /// Assembler for a table without constants. It needs no copy of the literals, because those of a table follow each other.
+    fn with_shared_literals(table: &Table, literals: &Bytes) -> Self {
+        let (mut assembler, mut end) = (Self::default(), 0);
+        for template in 0..table.templates.len() {
+            let (start, columns) = (end, table.templates.slots(template).iter().copied().chain([NO_COLUMN]));
+            for (literal, column) in table.templates.literals(template).iter().zip(columns) {
+                assembler.steps.push(AssemblyStep { literal: Span { start: end, len: literal.len }, column });
+                end += literal.len;
+            }
+            assembler.step_ends.push(assembler.steps.len() as u32);
+            assembler.literal_bytes.push(end - start);
+        }
+        let first = table.templates.all_literals().next().map_or(0, |literal| literal.start as usize);
+        let shared = literals.get(first..first + end as usize + PADDING_BYTES).unwrap_or(&[]);
+        Self { literals: literals.slice_ref(shared), ..assembler }
+    }
+
     /// Appends a template.
     pub fn push<'p>(&mut self, parts: impl Iterator<Item = TemplatePart<'p>>) {
-        let template_start = self.literals.len();
+        let template_start = self.pushed_literals.len();
         let mut literal_start = template_start;
         for part in parts.chain([TemplatePart::Value(NO_COLUMN)]) {
             match part {
-                TemplatePart::Literal(bytes) => self.literals.extend_from_slice(bytes),
+                TemplatePart::Literal(bytes) => self.pushed_literals.extend_from_slice(bytes),
                 TemplatePart::Value(column) => {
-                    let literal = Span::new(literal_start..self.literals.len());
+                    let literal = Span::new(literal_start..self.pushed_literals.len());
                     self.steps.push(AssemblyStep { literal, column });
-                    literal_start = self.literals.len();
+                    literal_start = self.pushed_literals.len();
                 }
             }
         }
         self.step_ends.push(self.steps.len() as u32);
-        self.literal_bytes.push((self.literals.len() - template_start) as u32);
+        self.literal_bytes.push((self.pushed_literals.len() - template_start) as u32);
     }
 
     /// Adds the padding. Must be called after the last template.
     pub fn finish(&mut self) {
-        self.literals.resize(self.literals.len() + PADDING_BYTES, 0);
+        self.pushed_literals.resize(self.pushed_literals.len() + PADDING_BYTES, 0);
+        self.literals = std::mem::take(&mut self.pushed_literals).into();
     }
 
     /// Literals of all steps without separators, with padding behind them.

@@ -10,26 +10,27 @@ use crate::line::layout::streams::{PADDING_BYTES, StreamClass, StreamHeader, Str
 use crate::line::layout::table::{Column, ColumnEncoding, LineTable, Table, Templates, encoding_byte};
 use crate::line::layout::{COLUMNS_MAX, DEPTH_MAX, ROWS_MAX, TEMPLATES_MAX, TEXT_BYTES_MAX};
 use base::{Error, Result};
+use bytes::Bytes;
 use model::varint;
 
 /// Share of the budget for each value of a reference.
 const REFERENCE_COST: u64 = 16;
 
 impl LineTable {
-    /// Reads the table of the lines and the literals behind it. `streams` are the headers of all streams.
+    /// Reads the table of the lines and the literals behind it from `padded`, which ends with [`PADDING_BYTES`] zeros. `streams` are
+    /// the headers of all streams.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn read(mut input: &[u8], streams: &[StreamHeader]) -> Result<Self> {
+    pub fn read(padded: &Bytes, streams: &[StreamHeader]) -> Result<Self> {
+        let mut input = &padded[..padded.len().saturating_sub(PADDING_BYTES)];
         let mut reader = TableReader { streams, next_stream: 0, literals_len: 0, budget: 0 };
         let table = reader.read_table(&mut input, 0, TEXT_BYTES_MAX as u32);
         let is_complete =
             |_: &Table| reader.next_stream == streams.len() && reader.literals_len as usize == input.len();
         let table =
             table.filter(is_complete).ok_or_else(|| Error::corrupt("column page: wrong templates"))?;
-        let mut literals = input.to_vec();
-        literals.resize(literals.len() + PADDING_BYTES, 0);
-        Ok(Self { table, literals })
+        Ok(Self { table, literals: padded.slice(padded.len().saturating_sub(input.len() + PADDING_BYTES)..) })
     }
 }
 

@@ -15,7 +15,7 @@ impl<'a> Reader<'a> {
         let LineTable { table, literals } = self.lines();
         let mut table = table.clone();
         make_lowercase(&mut table);
-        let lines = LineTable { table, literals: literals.to_ascii_lowercase() };
+        let lines = LineTable { table, literals: literals.to_ascii_lowercase().into() };
         Ok(self.with_lines(lines, self.streams.to_lowercase()?))
     }
 }
