@@ -18,6 +18,7 @@ mod cached_page;
 mod codec;
 mod condition;
 mod counts;
+mod deferred;
 mod dense;
 mod describe;
 pub mod filter;
