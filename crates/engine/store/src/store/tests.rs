@@ -7,6 +7,7 @@ mod crash;
 mod damage;
 mod deferred;
 mod deletion;
+mod dense;
 mod downsampling;
 mod estimate;
 mod full_log;
