@@ -12,6 +12,7 @@ mod manifest;
 mod merge;
 mod part;
 mod rice;
+mod sort;
 
 pub use labels::{BlockSet, LabelSummary, SummaryWriter};
 pub use manifest::{IndexedBlock, Manifest, PartMeta};

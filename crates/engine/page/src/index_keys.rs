@@ -2,23 +2,19 @@
 //!
 //! The keys of a page's filters are too short for this: with six hexadecimal digits, every block has most of them.
 
+mod collect;
+mod key_buckets;
 mod number;
+mod runs;
+
+pub use collect::BlockKeys;
 
 use crate::ScanRequest;
 use crate::condition::{Condition, TextPattern, lowercase_pieces, pieces_of_alternatives};
-use crate::filter::word::{self, WordGrams};
-use crate::filter::{self, gram};
-use hashbrown::HashSet;
-use model::{FieldValue, MatchOp, Matcher, RowColumns, Signal};
+use crate::filter::{self, gram, word};
+use model::{FieldValue, MatchOp, Matcher, Signal};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Most keys of a block. One with more, such as of encoded files, is searched without an index.
-const KEYS_MAX: usize = 4 << 20;
-/// Keys for short parts of long ids take five times the space of the others. A block gets one for this many of its bytes.
-const BYTES_PER_PART_KEY: u64 = 64;
-/// The same for keys of numbers, and of those after a dot.
-const BYTES_PER_NUMBER_KEY: u64 = 16;
-const BYTES_PER_FRACTION_KEY: u64 = 64;
 /// Most keys of ids and of words that are looked up for one text.
 const ID_PROBES_MAX: usize = 3;
 const WORD_PROBES_MAX: usize = 16;
@@ -86,6 +82,7 @@ impl Kind {
         }
     }
 
+    #[inline]
     fn key(self, hash: u64) -> u64 {
         (self.class() as u64 % 4) << 62 | xxh3_64_with_seed(&hash.to_le_bytes(), self as u64) >> 2
     }
@@ -106,145 +103,21 @@ const SHORT: Minimizer = Minimizer { kind: Kind::ShortId, gram_bytes: 12, window
 const LONG: Minimizer = Minimizer { kind: Kind::LongId, gram_bytes: 16, window_bytes: 32 };
 
 impl Minimizer {
-    /// Adds the keys of `id`, which is in lower case. `hashes` is a buffer.
-    fn add(&self, id: &[u8], hashes: &mut Vec<u64>, keys: &mut impl Extend<u64>) {
+    /// Calls `visit` with the keys of `id`, which is in lower case. `hashes` is a buffer.
+    // Inlined, because hashes and minima of a constant length are several times as fast.
+    #[inline(always)]
+    fn for_each_key(&self, id: &[u8], hashes: &mut Vec<u64>, mut visit: impl FnMut(u64)) {
         hashes.clear();
-        hashes.extend(id.windows(self.gram_bytes).map(xxh3_64));
-        let least =
-            hashes.windows(self.window_bytes - self.gram_bytes + 1).filter_map(|all| all.iter().min());
+        for gram in id.windows(self.gram_bytes) {
+            hashes.push(xxh3_64(gram));
+        }
         let mut last = None;
-        keys.extend(least.filter(|hash| last.replace(*hash) != Some(*hash)).map(|hash| self.kind.key(*hash)));
-    }
-}
-
-type Keys = HashSet<u64, foldhash::fast::RandomState>;
-
-/// Keys of which a block gets only as many as its size allows, or none.
-#[derive(Debug)]
-struct LimitedKeys {
-    class: Class,
-    keys: Keys,
-    count_max: usize,
-}
-
-impl LimitedKeys {
-    fn new(class: Class, count_max: u64) -> Self {
-        Self { class, keys: Keys::default(), count_max: (count_max as usize).min(KEYS_MAX) }
-    }
-
-    /// The keys so far, unless they are too many.
-    fn complete(&mut self) -> Option<&mut Keys> {
-        (self.keys.len() <= self.count_max).then_some(&mut self.keys)
-    }
-}
-
-/// Collects the keys of a block.
-#[derive(Debug)]
-pub struct BlockKeys {
-    signal: Signal,
-    keys: Keys,
-    /// Keys for short parts of long ids.
-    part_keys: LimitedKeys,
-    numbers: LimitedKeys,
-    fractions: LimitedKeys,
-    /// A bit for each class of which keys are missing.
-    missing: u8,
-}
-
-impl BlockKeys {
-    /// The bits of all classes.
-    pub const ALL_CLASSES: u8 = u8::MAX;
-
-    /// No keys yet of a block with `size_bytes`.
-    pub fn new(signal: Signal, size_bytes: u64) -> Self {
-        Self {
-            signal,
-            keys: Keys::default(),
-            part_keys: LimitedKeys::new(Class::ShortIds, size_bytes / BYTES_PER_PART_KEY),
-            numbers: LimitedKeys::new(Class::Numbers, size_bytes / BYTES_PER_NUMBER_KEY),
-            fractions: LimitedKeys::new(Class::Fractions, size_bytes / BYTES_PER_FRACTION_KEY),
-            missing: Class::Unused.bit(),
-        }
-    }
-
-    /// Whether rows of `signal` have keys. Otherwise only labels have.
-    pub fn needs_rows(signal: Signal) -> bool {
-        signal != Signal::Sample
-    }
-
-    /// Adds the keys of a label that a stream has.
-    pub fn add_label(&mut self, name: &str, value: &str) {
-        self.keys.insert(Kind::LabelName.key(xxh3_64(name.as_bytes())));
-        self.keys.insert(Kind::Label.key(filter::value_key(name.as_bytes(), value.as_bytes())));
-    }
-
-    /// Adds the keys of the runs of one page.
-    pub fn add_page(&mut self, runs: &[RowColumns]) {
-        let (mut words, mut id, mut hashes) = (WordGrams::default(), Vec::new(), Vec::new());
-        for row in runs.iter().flat_map(RowColumns::rows) {
-            if self.keys.len() > KEYS_MAX {
-                return;
-            }
-            for (name, value) in row.metadata.pairs() {
-                if self.keys.insert(Kind::Metadata.key(filter::value_key(name, value))) {
-                    self.keys.insert(Kind::MetadataName.key(xxh3_64(name)));
-                }
-            }
-            if self.signal == Signal::Span {
-                let id = model::span::trace_id_of(row.body);
-                self.keys.extend(id.map(|id| Kind::Body.key(xxh3_64(&id))));
-                continue;
-            }
-            words.add(row.body);
-            gram::for_each_id(row.body, |found| {
-                id.clear();
-                id.extend(found.iter().map(u8::to_ascii_lowercase));
-                self.add_id(&id, &mut hashes);
-            });
-            self.add_numbers(row.body);
-            self.keys.extend(has_escaped_id_byte(row.body).then(|| Kind::Escape.key(0)));
-        }
-        match words.keys() {
-            Some(grams) => self.keys.extend(grams.iter().map(|gram| Kind::Word.key(*gram))),
-            None => self.missing |= Class::Words.bit(),
-        }
-    }
-
-    fn add_id(&mut self, id: &[u8], hashes: &mut Vec<u64>) {
-        if id.len() < LONG.window_bytes {
-            return SHORT.add(id, hashes, &mut self.keys);
-        }
-        LONG.add(id, hashes, &mut self.keys);
-        if let Some(keys) = self.part_keys.complete() {
-            SHORT.add(id, hashes, keys);
-        }
-    }
-
-    fn add_numbers(&mut self, line: &[u8]) {
-        for place in number::numbers(line) {
-            let keys =
-                if number::is_fraction(line, &place) { &mut self.fractions } else { &mut self.numbers };
-            if let Some(keys) = keys.complete() {
-                keys.insert(number_key(&line[place]).hash);
+        for window in hashes.windows(self.window_bytes - self.gram_bytes + 1) {
+            let least = window.iter().copied().fold(u64::MAX, u64::min);
+            if last.replace(least) != Some(least) {
+                visit(self.kind.key(least));
             }
         }
-    }
-
-    /// Returns the keys in any order, and a bit for each class of which there are none although the rows may have some.
-    pub fn finish(mut self) -> (Vec<u64>, u8) {
-        if self.keys.len() > KEYS_MAX {
-            return (Vec::new(), Self::ALL_CLASSES);
-        }
-        let mut keys = Vec::new();
-        for mut limited in [self.part_keys, self.numbers, self.fractions] {
-            match limited.complete() {
-                Some(complete) => keys.extend(complete.drain()),
-                None => self.missing |= limited.class.bit(),
-            }
-        }
-        // The two highest bits are the class of these keys, or that of labels, which is never missing.
-        keys.extend(self.keys.into_iter().filter(|key| self.missing >> (key >> 62) & 1 == 0));
-        (keys, self.missing)
     }
 }
 
@@ -253,14 +126,6 @@ fn number_key(number: &[u8]) -> Key {
     let mut lowercase = [0; gram::ID_BYTES_MIN];
     lowercase.iter_mut().zip(number).for_each(|(to, from)| *to = from.to_ascii_lowercase());
     Kind::Number.wanted(xxh3_64(&lowercase))
-}
-
-/// Whether `line` has an escape of JSON and logfmt, such as `\u0041`, for a byte that ids may contain.
-fn has_escaped_id_byte(line: &[u8]) -> bool {
-    memchr::memchr_iter(b'\\', line).any(|at| {
-        let digits = line[at..].strip_prefix(b"\\u00").and_then(|rest| str::from_utf8(rest.get(..2)?).ok());
-        digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()).is_some_and(gram::is_id_byte)
-    })
 }
 
 /// Conditions on the keys of a block with a matching row. It fulfils each of them.
@@ -336,10 +201,9 @@ fn id_keys(texts: &[Vec<u8>]) -> Vec<Key> {
     let (mut keys, mut hashes) = (Vec::new(), Vec::new());
     for text in texts {
         gram::for_each_id(text, |id| {
-            let (minimizer, mut found) =
-                (if id.len() < LONG.window_bytes { SHORT } else { LONG }, Vec::new());
-            minimizer.add(id, &mut hashes, &mut found);
-            keys.extend(found.into_iter().map(|hash| Key { hash, classes: minimizer.kind.class().bit() }));
+            let minimizer = if id.len() < LONG.window_bytes { SHORT } else { LONG };
+            let classes = minimizer.kind.class().bit();
+            minimizer.for_each_key(id, &mut hashes, |hash| keys.push(Key { hash, classes }));
         });
     }
     some_of(keys, ID_PROBES_MAX)

@@ -57,6 +57,7 @@ pub async fn run(engine: Arc<Engine>) {
     }
     // Separate loops, so that flushes continue while the bucket does not respond. They end when the group is dropped.
     let mut loops = task::Group::new();
+    spawn_loop(&mut loops, "new_keys", &engine, |engine| Box::pin(crate::key_index::run_key_loops(engine)));
     spawn_loop(&mut loops, "flush", &engine, |engine| Box::pin(run_flush_loop(engine)));
     spawn_loop(&mut loops, "copy_cleanup", &engine, |engine| Box::pin(run_copies_loop(engine)));
     let mut ended = std::pin::pin!(async { drop(phase.wait_for(|phase| *phase != Phase::Ready).await) });

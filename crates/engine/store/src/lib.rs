@@ -22,7 +22,8 @@
 //! (`Merger::step`) and replaces the blocks in the catalogue (`Engine::replace`).
 //!
 //! **Key indexes** (`Engine::maintain_key_indexes`, `key_index::find_blocks`). List the ids, words and labels of many
-//! blocks, so that a query opens only those that have what it asks for.
+//! blocks, so that a query opens only those that have what it asks for. The writer of a block collects its keys
+//! (`Engine::keep_keys`) and stores them with those of other blocks (`Engine::store_keys`).
 //!
 //! **Retention** (`Engine::retain`, `Engine::drop_expired_streams`). Removes blocks that are too old from the
 //! catalogue, and deletes their objects later (`Engine::delete_removed`). Rewrites blocks of which only some

@@ -1,55 +1,111 @@
-//! Key indexes whose manifests this process has read, and the names of their objects. [`crate::key_index`] uses and writes them.
+//! Key indexes as this process knows them, and the names of their objects. [`crate::key_index`] uses and writes them.
 
-use crate::catalogue::{Day, ListedBlock};
+mod pending;
+
+pub use pending::{BlockIndex, HOLD_NS, PendingIndexes};
+
+use crate::catalogue::{Day, ListedBlock, TenantBlocks};
+use base::ErrorKind;
+use base::unit::HOUR_NS;
 use hashbrown::{HashMap, HashTable};
 use index::keys::{Manifest, PartMeta};
-use model::{Signal, Tenant};
+use model::{Signal, Tenant, TimeRange};
 use parking_lot::Mutex;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::{Arc, Weak};
-use xxhash_rust::xxh3::xxh3_64;
+use tokio::sync::OnceCell;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+
+/// A manifest with more blocks than this leaves the memory when it was not used for [`UNUSED_MANIFEST_NS`].
+const KEPT_BLOCKS_MAX: usize = 4096;
+const UNUSED_MANIFEST_NS: i64 = 2 * HOUR_NS;
 
 /// Key indexes of one store.
 #[derive(Default)]
 pub struct KeyIndexes {
     tenants: Mutex<HashMap<Tenant, Arc<TenantIndexes>>>,
-    /// Held while indexes are written.
+    /// Held during a round of maintenance.
     pub maintenance: tokio::sync::Mutex<Maintenance>,
+    /// Keys of the blocks that this process has written.
+    pub pending: PendingIndexes,
+    /// Set when this process has stored an index that no round of maintenance has seen.
+    pub has_new_index: AtomicBool,
 }
 
 /// State that one round leaves to the next.
 #[derive(Default)]
 pub struct Maintenance {
-    /// Parts that no manifest names, and since when.
-    pub unused: HashMap<String, i64>,
-    /// Whether the bucket had no object of an index.
-    pub was_empty: bool,
+    /// Last listing of all objects; `None` before the first.
+    pub inventory: Option<Inventory>,
     /// Number of the catalogue's last entry and the time before the last round, if that left nothing to do.
     pub finished: Option<(u64, i64)>,
 }
+
+/// Outcome of a listing of all objects of indexes.
+pub struct Inventory {
+    pub listed_ns: i64,
+    pub objects: usize,
+    /// Tenants that had objects, or blocks for an index.
+    pub tenants: Vec<Tenant>,
+}
+
+/// Objects that no manifest names, and since when.
+pub type UnusedObjects = HashMap<String, i64>;
+
+/// Indexes of a tenant at one time.
+pub type IndexSet = Arc<[Arc<ListedIndex>]>;
 
 /// Indexes of a tenant, as far as this process knows them.
 #[derive(Default)]
 pub struct TenantIndexes {
     /// The indexes, and the time at which they were listed.
-    pub listed: Mutex<Option<(Arc<IndexSet>, i64)>>,
-    /// Held while they are listed and read.
+    pub listed: Mutex<Option<(IndexSet, i64)>>,
+    /// Held while they are listed for queries.
     pub refreshing: Arc<tokio::sync::Mutex<()>>,
+    /// Set when the last lookup has found many full blocks in no index.
+    pub is_behind: AtomicBool,
+    /// Held while small indexes are merged, and while unused objects are deleted.
+    pub merging: tokio::sync::Mutex<UnusedObjects>,
+    /// Set while new indexes come so fast that they are also merged between the rounds of maintenance.
+    pub is_busy: AtomicBool,
+    /// Blocks that are in no index, by the folder of their day.
+    unindexed: Mutex<HashMap<Arc<str>, Arc<UnindexedBlocks>>>,
 }
 
-/// Indexes of a tenant at one time.
-#[derive(Default)]
-pub struct IndexSet {
-    pub indexes: Vec<Arc<KeyIndex>>,
-    /// Names of manifests that a newer program has written. Their objects are left alone.
-    pub newer: Vec<String>,
-    /// Blocks that are in none of them, by the folder of their day.
-    pub unindexed: Mutex<HashMap<Arc<str>, UnindexedBlocks>>,
+/// Blocks of one state of a day that some indexes lack.
+struct UnindexedBlocks {
+    day: Weak<Day>,
+    /// Indexes that have the other blocks, with their times.
+    indexes: Vec<(Weak<KeyIndex>, (i64, i64))>,
+    blocks: Vec<ListedBlock>,
 }
 
-/// Blocks of one state of a day that are in no index.
-pub type UnindexedBlocks = (Weak<Day>, Arc<[ListedBlock]>);
+/// An index of which the name is known. Its manifest is read when a query needs its time range.
+pub struct ListedIndex {
+    pub name: String,
+    /// The index, or the reason why its manifest is of no use.
+    pub content: OnceCell<Result<Arc<KeyIndex>, ErrorKind>>,
+    /// Time at which the manifest was last needed.
+    pub used_ns: AtomicI64,
+}
+
+impl ListedIndex {
+    fn new(name: String, index: Option<Arc<KeyIndex>>, now_ns: i64) -> Arc<Self> {
+        Arc::new(Self { name, content: OnceCell::new_with(index.map(Ok)), used_ns: AtomicI64::new(now_ns) })
+    }
+
+    /// The index, if its manifest was read.
+    pub fn loaded(&self) -> Option<&Arc<KeyIndex>> {
+        self.content.get()?.as_ref().ok()
+    }
+
+    /// Whether the index may have blocks with rows in `range`. A wrong name only makes a query open more blocks.
+    pub fn may_overlap(&self, range: TimeRange) -> bool {
+        let times_ns = self.loaded().map(|index| index.times_ns).or_else(|| times_in_name(&self.name));
+        times_ns.is_none_or(|(min_ns, max_ns)| range.overlaps(min_ns, max_ns))
+    }
+}
 
 /// An index whose manifest was read.
 pub struct KeyIndex {
@@ -62,10 +118,14 @@ pub struct KeyIndex {
     pub incomplete: [Vec<u32>; 7],
     /// Time of the oldest and of the newest row.
     pub times_ns: (i64, i64),
+    /// Size of all parts.
+    pub size_bytes: u64,
     /// Set when a part is damaged. The index is then not used, and is written again.
     pub is_damaged: AtomicBool,
     /// The same for the label summary alone.
     pub has_damaged_summary: AtomicBool,
+    /// Set when the catalogue of this process has all entries that added its blocks, so that a block that it lacks was removed.
+    pub has_known_blocks: AtomicBool,
 }
 
 impl KeyIndex {
@@ -79,11 +139,28 @@ impl KeyIndex {
         let incomplete = std::array::from_fn(|class| {
             blocks().filter(|(_, block)| block.missing_classes >> class & 1 == 1).map(|(at, _)| at).collect()
         });
-        let times_ns = blocks().fold((i64::MAX, i64::MIN), |(min, max), (_, block)| {
-            (min.min(block.min_ns), max.max(block.max_ns))
-        });
-        let (is_damaged, has_damaged_summary) = Default::default();
-        Self { name, manifest, numbers, incomplete, times_ns, is_damaged, has_damaged_summary }
+        let times_ns = time_span(manifest.blocks.iter().map(|block| (block.min_ns, block.max_ns)));
+        let size_bytes = manifest.parts.iter().fold(0u64, |sum, part| sum.saturating_add(part.size_bytes));
+        let (is_damaged, has_damaged_summary, has_known_blocks) = Default::default();
+        Self {
+            name,
+            manifest,
+            numbers,
+            incomplete,
+            times_ns,
+            size_bytes,
+            is_damaged,
+            has_damaged_summary,
+            has_known_blocks,
+        }
+    }
+
+    /// A new index in `folder`, and the stored form of its manifest.
+    pub fn encode(folder: &str, manifest: Manifest) -> (Self, Vec<u8>) {
+        let (bytes, mut index) = (manifest.encode(), Self::new(String::new(), manifest));
+        let (min_ns, max_ns) = index.times_ns;
+        index.name = format!("{folder}/{min_ns}_{max_ns}_{:032x}.manifest", xxh3_128(&bytes));
+        (index, bytes)
     }
 
     /// Number of the block with this name, if the index has it.
@@ -92,27 +169,142 @@ impl KeyIndex {
         self.numbers.find(xxh3_64(block.as_bytes()), is_it).copied()
     }
 
-    /// Name of the label summary, which has the hash of the manifest.
+    /// Like [`KeyIndex::number_of`], and faster for a block of another time.
+    pub fn number_of_listed(&self, ListedBlock { meta, .. }: &ListedBlock) -> Option<u32> {
+        let is_within = self.times_ns.0 <= meta.min_ns && meta.max_ns <= self.times_ns.1;
+        is_within.then(|| self.number_of(&meta.name))?
+    }
+
+    /// Name of the label summary, which is made of that of the manifest.
     pub fn summary_name(&self) -> String {
         let (folder, file) = self.name.rsplit_once("/manifests/").unwrap_or_default();
         format!("{folder}/labels/{}.labels", file.trim_end_matches(".manifest"))
     }
 }
 
-impl IndexSet {
-    /// Blocks of `day` that are in no index.
-    pub fn unindexed(&self, folder: &Arc<str>, day: &Arc<Day>) -> Arc<[ListedBlock]> {
-        if let Some((known, blocks)) = self.unindexed.lock().get(folder)
-            && known.as_ptr() == Arc::as_ptr(day)
-        {
-            return blocks.clone();
-        }
-        let is_indexed = |block: &ListedBlock| {
-            self.indexes.iter().any(|index| index.number_of(&block.meta.name).is_some())
+/// Times of the oldest and of the newest row, if the name of a manifest has them.
+fn times_in_name(name: &str) -> Option<(i64, i64)> {
+    let (min_ns, rest) = name.rsplit_once('/')?.1.split_once('_')?;
+    Some((min_ns.parse().ok()?, rest.split_once('_')?.0.parse().ok()?))
+}
+
+fn time_span(times_ns: impl Iterator<Item = (i64, i64)>) -> (i64, i64) {
+    times_ns.fold((i64::MAX, i64::MIN), |span, times| (span.0.min(times.0), span.1.max(times.1)))
+}
+
+impl TenantIndexes {
+    /// Makes the manifests `names` the indexes. Those that were read stay in memory.
+    pub fn set_listing(&self, names: Vec<String>, now_ns: i64) -> IndexSet {
+        let mut listed = self.listed.lock();
+        let usable = listed
+            .iter()
+            .flat_map(|(set, _)| set.iter())
+            .filter(|index| !matches!(index.content.get(), Some(Err(_))));
+        let known: HashMap<&str, &Arc<ListedIndex>> = usable.map(|index| (&*index.name, index)).collect();
+        let entry = |name: String| match known.get(&*name) {
+            Some(index) => Arc::clone(index),
+            None => ListedIndex::new(name, None, now_ns),
         };
-        let blocks: Arc<[_]> = day.blocks().filter(|block| !is_indexed(block)).cloned().collect();
-        self.unindexed.lock().insert(folder.clone(), (Arc::downgrade(day), blocks.clone()));
+        let set: IndexSet = names.into_iter().map(entry).collect();
+        drop(known);
+        *listed = Some((set.clone(), now_ns));
+        set
+    }
+
+    /// Notes that this process has deleted the manifests `removed` and has stored `added`.
+    pub fn replace(&self, removed: &[&str], added: Option<&Arc<KeyIndex>>, now_ns: i64) {
+        let mut listed = self.listed.lock();
+        let Some((set, _)) = &mut *listed else { return };
+        let stays = |name: &str| !removed.contains(&name) && added.is_none_or(|added| added.name != name);
+        let added = added.map(|index| ListedIndex::new(index.name.clone(), Some(index.clone()), now_ns));
+        *set = set.iter().filter(|index| stays(&index.name)).cloned().chain(added).collect();
+    }
+
+    /// Makes the next query list the indexes again, unless that has happened since `outdated` was listed.
+    pub fn expire(&self, outdated: &IndexSet) {
+        if let Some((_, listed_ns)) =
+            self.listed.lock().as_mut().filter(|(set, _)| Arc::ptr_eq(set, outdated))
+        {
+            *listed_ns = i64::MIN;
+        }
+    }
+
+    /// Those of `blocks` with rows in `range` that are in none of `indexes`, in any order.
+    pub fn unindexed(
+        &self,
+        blocks: &TenantBlocks,
+        range: TimeRange,
+        indexes: &[Arc<KeyIndex>],
+    ) -> Vec<ListedBlock> {
         blocks
+            .days(range)
+            .flat_map(|(folder, day)| self.unindexed_of_day(folder, day, range, indexes))
+            .collect()
+    }
+
+    fn unindexed_of_day(
+        &self,
+        folder: &Arc<str>,
+        day: &Arc<Day>,
+        range: TimeRange,
+        indexes: &[Arc<KeyIndex>],
+    ) -> Vec<ListedBlock> {
+        // A block that an earlier call has left out has no row in `range`, or is in one of `indexes`.
+        let is_valid = |known: &Arc<UnindexedBlocks>| {
+            let is_given =
+                |known: &Weak<KeyIndex>| indexes.iter().any(|index| Arc::as_ptr(index) == known.as_ptr());
+            known.day.as_ptr() == Arc::as_ptr(day)
+                && known
+                    .indexes
+                    .iter()
+                    .all(|(index, times)| !range.overlaps(times.0, times.1) || is_given(index))
+        };
+        let known = self.unindexed.lock().get(folder).cloned().filter(is_valid);
+        let mut left: Vec<&ListedBlock> =
+            known.as_ref().map_or_else(|| day.blocks().collect(), |known| known.blocks.iter().collect());
+        // The current day changes with each flush, so a query of a small part of it works only for itself.
+        let is_kept =
+            known.is_some() || 2 * left.iter().filter(|block| block.overlaps(range)).count() >= left.len();
+        left.retain(|block| is_kept || block.overlaps(range));
+        let (min_ns, max_ns) = time_span(left.iter().map(|block| (block.meta.min_ns, block.meta.max_ns)));
+        let mut having = Vec::new();
+        for index in indexes.iter().filter(|index| index.times_ns.0 <= max_ns && min_ns <= index.times_ns.1) {
+            let count = left.len();
+            left.retain(|block| index.number_of_listed(block).is_none());
+            having.extend((left.len() < count).then(|| (Arc::downgrade(index), index.times_ns)));
+        }
+        if is_kept && (known.is_none() || !having.is_empty()) {
+            having.extend(known.iter().flat_map(|known| known.indexes.iter().cloned()));
+            let blocks = left.iter().copied().cloned().collect();
+            let new = UnindexedBlocks { day: Arc::downgrade(day), indexes: having, blocks };
+            self.unindexed.lock().insert(folder.clone(), Arc::new(new));
+        }
+        left.into_iter().filter(|block| block.overlaps(range)).cloned().collect()
+    }
+
+    fn free_memory(&self, now_ns: i64) {
+        self.unindexed.lock().retain(|_, known| known.day.strong_count() > 0);
+        let is_unused = |listed: &Arc<ListedIndex>| {
+            listed.loaded().is_some_and(|index| index.manifest.blocks.len() > KEPT_BLOCKS_MAX)
+                && now_ns.saturating_sub(listed.used_ns.load(Relaxed)) >= UNUSED_MANIFEST_NS
+        };
+        if let Some((set, _)) = self.listed.lock().as_mut().filter(|(set, _)| set.iter().any(is_unused)) {
+            let renew = |listed: &Arc<ListedIndex>| match is_unused(listed) {
+                true => ListedIndex::new(listed.name.clone(), None, now_ns),
+                false => listed.clone(),
+            };
+            *set = set.iter().map(renew).collect();
+        }
+    }
+
+    /// The indexes whose manifests are in memory.
+    pub fn loaded(&self) -> Vec<Arc<KeyIndex>> {
+        self.listed
+            .lock()
+            .iter()
+            .flat_map(|(set, _)| set.iter())
+            .filter_map(|index| index.loaded().cloned())
+            .collect()
     }
 }
 
@@ -121,22 +313,36 @@ impl KeyIndexes {
         self.tenants.lock().entry(tenant.clone()).or_default().clone()
     }
 
+    fn all(&self) -> Vec<(Tenant, Arc<TenantIndexes>)> {
+        self.tenants.lock().iter().map(|(tenant, known)| (tenant.clone(), known.clone())).collect()
+    }
+
     /// Whether a query has found damage in an index.
     pub fn has_damage(&self) -> bool {
-        let is_damaged =
-            |index: &Arc<KeyIndex>| index.is_damaged.load(Relaxed) || index.has_damaged_summary.load(Relaxed);
-        let tenants = self.tenants.lock();
-        tenants
-            .values()
-            .any(|known| known.listed.lock().iter().any(|(set, _)| set.indexes.iter().any(is_damaged)))
+        let mut indexes = self.all().into_iter().flat_map(|(_, known)| known.loaded());
+        indexes.any(|index| index.is_damaged.load(Relaxed) || index.has_damaged_summary.load(Relaxed))
+    }
+
+    /// Tenants whose indexes are also merged between the rounds of maintenance.
+    pub fn busy_tenants(&self) -> Vec<Tenant> {
+        self.all()
+            .into_iter()
+            .filter(|(_, known)| known.is_busy.load(Relaxed))
+            .map(|(tenant, _)| tenant)
+            .collect()
+    }
+
+    /// Drops large manifests that were not needed for some time, and lists of blocks that are out of date.
+    pub fn free_memory(&self, now_ns: i64) {
+        self.all().into_iter().for_each(|(_, known)| known.free_memory(now_ns));
     }
 
     /// Names of the parts that queries of this process read.
     pub fn part_names(&self, signal: Signal) -> Vec<String> {
         let mut names = Vec::new();
-        for (tenant, known) in self.tenants.lock().iter() {
-            for index in known.listed.lock().iter().flat_map(|(set, _)| &set.indexes) {
-                names.extend(index.manifest.parts.iter().map(|part| part_name(signal, tenant, part)));
+        for (tenant, known) in self.all() {
+            for index in known.loaded() {
+                names.extend(index.manifest.parts.iter().map(|part| part_name(signal, &tenant, part)));
             }
         }
         names
@@ -154,3 +360,6 @@ pub fn manifest_folder(signal: Signal, tenant: &Tenant) -> String {
 pub fn part_name(signal: Signal, tenant: &Tenant, part: &PartMeta) -> String {
     format!("{}/{tenant}/parts/{:032x}.keys", prefix(signal), part.hash)
 }
+
+#[cfg(test)]
+mod tests;

@@ -258,6 +258,7 @@ impl Store {
                     }
                 }
             }
+            self.engine.store_keys_before_exit().await;
             self.engine.enter_phase(Phase::Closed);
             // A truncation that has begun would fail on a closed log.
             drop(self.engine.truncating.lock().await);

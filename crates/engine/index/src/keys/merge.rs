@@ -1,45 +1,55 @@
 //! Writes a key index: of new entries, or of those in other indexes. It holds one part of each index at a time.
 
 use super::part::{Directory, PartWriter, SEGMENT_ENTRIES};
-use super::{BLOCKS_MAX, IndexedBlock, Manifest, PartMeta, block_of, entry, stored_key};
+use super::sort::EntrySorter;
+use super::{BLOCKS_MAX, IndexedBlock, Manifest, PartMeta, Segment, block_of, entry, stored_key};
 use base::{Error, Result};
 use hashbrown::HashSet;
 use std::collections::VecDeque;
 
+/// New number of a block that is left out.
+const LEFT_OUT: u32 = u32::MAX;
+
 /// Next action of the caller of [`KeyMerger::step`].
 #[derive(Debug)]
 pub enum MergeStep {
-    /// Reads this part of the input with this number, and passes it to [`KeyMerger::add_part`].
-    Fetch(usize, PartMeta),
+    /// Reads this part, and passes it to [`KeyMerger::add_part`].
+    Fetch(PartMeta),
     /// Stores a part of the new index.
     Part(PartMeta, Vec<u8>),
     /// Stores the manifest. All parts were returned.
     End(Manifest),
 }
 
-/// Index that is read.
-#[derive(Debug, Default)]
-struct Input {
-    /// New number of each block; `None` if it is left out.
-    numbers: Vec<Option<u32>>,
-    parts: VecDeque<PartMeta>,
-    /// The part that is being read, and its remaining segments.
-    bytes: Vec<u8>,
-    segments: VecDeque<super::Segment>,
-    /// Decoded entries with the new numbers.
-    entries: VecDeque<u64>,
+/// Part that is being read.
+struct OpenPart {
+    /// Position of its index among the inputs.
+    input: usize,
+    bytes: Box<dyn AsRef<[u8]> + Send>,
+    segments: VecDeque<Segment>,
+    /// Decoded entries with the new numbers, and how many of them were taken.
+    entries: Vec<u64>,
+    taken: usize,
     last_key: u64,
 }
 
 /// Writer of a key index.
-#[derive(Debug)]
 pub struct KeyMerger {
-    inputs: Vec<Input>,
+    /// New number of each block of each input.
+    numbers: Vec<Vec<u32>>,
+    /// Parts that were not fetched yet, by their first keys, with the positions of their inputs.
+    waiting: VecDeque<(usize, PartMeta)>,
+    open: Vec<OpenPart>,
+    last_input: usize,
     manifest: Manifest,
     part_bytes: usize,
-    /// Entries that are in no segment yet, by key.
-    merged: VecDeque<u64>,
-    part: PartWriter,
+    /// Entries from the open parts, before they are sorted.
+    unsorted: Vec<u64>,
+    sorter: EntrySorter,
+    /// Entries by key, and how many of them are in segments.
+    merged: Vec<u64>,
+    written: usize,
+    part: Option<PartWriter>,
 }
 
 impl KeyMerger {
@@ -47,8 +57,19 @@ impl KeyMerger {
     pub fn of_entries(blocks: Vec<IndexedBlock>, mut entries: Vec<u64>, part_bytes: usize) -> Self {
         entries.sort_unstable();
         entries.dedup();
-        let manifest = Manifest { blocks, ..Manifest::default() };
-        Self { inputs: Vec::new(), manifest, part_bytes, merged: entries.into(), part: PartWriter::default() }
+        Self {
+            numbers: Vec::new(),
+            waiting: VecDeque::new(),
+            open: Vec::new(),
+            last_input: 0,
+            manifest: Manifest { blocks, ..Manifest::default() },
+            part_bytes,
+            unsorted: Vec::new(),
+            sorter: EntrySorter::default(),
+            merged: entries,
+            written: 0,
+            part: None,
+        }
     }
 
     /// Writer of an index with those blocks of `indexes` that are `wanted`.
@@ -60,19 +81,21 @@ impl KeyMerger {
         wanted: impl Fn(&str) -> bool,
         part_bytes: usize,
     ) -> Result<Self> {
-        let (mut blocks, mut inputs, mut names) = (Vec::new(), Vec::new(), HashSet::new());
-        for index in indexes {
-            let numbers = index.blocks.iter().map(|block| {
-                (wanted(&block.name) && names.insert(&block.name)).then(|| {
-                    blocks.push(block.clone());
-                    blocks.len() as u32 - 1
-                })
+        let (mut blocks, mut numbers, mut parts, mut names) =
+            (Vec::new(), Vec::new(), Vec::new(), HashSet::new());
+        for (input, index) in indexes.iter().enumerate() {
+            let count = blocks.len();
+            let renumber = index.blocks.iter().map(|block| {
+                if !(wanted(&block.name) && names.insert(&block.name)) {
+                    return LEFT_OUT;
+                }
+                blocks.push(block.clone());
+                blocks.len() as u32 - 1
             });
-            inputs.push(Input {
-                numbers: numbers.collect(),
-                parts: index.parts.clone().into(),
-                ..Input::default()
-            });
+            numbers.push(renumber.collect());
+            if blocks.len() > count {
+                parts.extend(index.parts.iter().map(|part| (input, part.clone())));
+            }
         }
         if blocks.len() > BLOCKS_MAX {
             return Err(Error::limit(format!(
@@ -80,20 +103,31 @@ impl KeyMerger {
                 blocks.len()
             )));
         }
-        Ok(Self { inputs, ..Self::of_entries(blocks, Vec::new(), part_bytes) })
+        parts.sort_by_key(|(_, part)| part.first_key);
+        Ok(Self { numbers, waiting: parts.into(), ..Self::of_entries(blocks, Vec::new(), part_bytes) })
+    }
+
+    /// The parts that [`MergeStep::Fetch`] will ask for, in that order, so that they can be read ahead.
+    pub fn parts_to_fetch(&self) -> Vec<PartMeta> {
+        self.waiting.iter().map(|(_, part)| part.clone()).collect()
+    }
+
+    /// Position of the index that was read or asked for last. After an error, it is the damaged one.
+    pub fn last_input(&self) -> usize {
+        self.last_input
     }
 
     /// Adds the object that [`MergeStep::Fetch`] has asked for.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn add_part(&mut self, number: usize, bytes: Vec<u8>) -> Result<()> {
-        let input =
-            self.inputs.get_mut(number).ok_or_else(|| Error::bug("a part of an unknown key index"))?;
-        let part = input.parts.pop_front().ok_or_else(|| Error::bug("a key index has no more parts"))?;
-        let directory = bytes.get(part.directory_start as usize..).unwrap_or_default();
-        input.segments = Directory::new(&part, directory)?.segments().collect();
-        input.bytes = bytes;
+    pub fn add_part(&mut self, bytes: impl AsRef<[u8]> + Send + 'static) -> Result<()> {
+        let (input, part) =
+            self.waiting.pop_front().ok_or_else(|| Error::bug("a key index has no more parts"))?;
+        let directory = bytes.as_ref().get(part.directory_start as usize..).unwrap_or_default();
+        let segments = Directory::new(&part, directory)?.segments().collect();
+        let (bytes, last_key) = (Box::new(bytes), part.first_key);
+        self.open.push(OpenPart { input, bytes, segments, entries: Vec::new(), taken: 0, last_key });
         Ok(())
     }
 
@@ -103,66 +137,85 @@ impl KeyMerger {
     /// [`base::ErrorKind::Corrupt`].
     pub fn step(&mut self) -> Result<MergeStep> {
         loop {
-            while self.merged.len() >= SEGMENT_ENTRIES {
-                self.write_segment();
-                if self.part.len() >= self.part_bytes
+            while self.merged.len() - self.written >= SEGMENT_ENTRIES {
+                if self.write_segment() >= self.part_bytes
                     && let Some(step) = self.finish_part()
                 {
                     return Ok(step);
                 }
             }
-            for (number, input) in self.inputs.iter_mut().enumerate() {
-                input.decode()?;
-                if let Some(part) = input.parts.front().filter(|_| input.entries.is_empty()) {
-                    return Ok(MergeStep::Fetch(number, part.clone()));
-                }
+            self.merged.drain(..std::mem::take(&mut self.written));
+            for part in &mut self.open {
+                self.last_input = part.input;
+                part.decode(&self.numbers[part.input])?;
             }
-            // No input has a lower key than this among the entries that are still to be decoded.
-            let ends = self.inputs.iter().filter_map(|input| input.entries.back());
-            let Some(bound) = ends.map(|entry| stored_key(*entry)).min() else {
+            self.open.retain(|part| !part.entries.is_empty());
+            // No open part has a lower key than this among the entries that are still to be decoded.
+            let bound = self.open.iter().map(|part| part.last_key).min();
+            if let Some((input, next)) = self.waiting.front()
+                && bound.is_none_or(|bound| next.first_key < bound)
+            {
+                self.last_input = *input;
+                return Ok(MergeStep::Fetch(next.clone()));
+            }
+            let Some(bound) = bound else {
                 self.write_segment();
-                return Ok(self
-                    .finish_part()
-                    .unwrap_or_else(|| MergeStep::End(std::mem::take(&mut self.manifest))));
+                let part = self.finish_part();
+                return Ok(part.unwrap_or_else(|| MergeStep::End(std::mem::take(&mut self.manifest))));
             };
-            let mut next = Vec::new();
-            for Input { entries, .. } in &mut self.inputs {
-                next.extend(entries.drain(..entries.partition_point(|entry| stored_key(*entry) <= bound)));
+            self.unsorted.clear();
+            for OpenPart { entries, taken, .. } in &mut self.open {
+                let left = &entries[*taken..];
+                let count = left.iter().take_while(|entry| stored_key(**entry) <= bound).count();
+                self.unsorted.extend_from_slice(&left[..count]);
+                *taken += count;
             }
-            next.sort_by_key(|entry| stored_key(*entry));
-            self.merged.extend(next);
+            self.sorter.append_sorted(&self.unsorted, &mut self.merged);
         }
     }
 
-    fn write_segment(&mut self) {
-        let entries: Vec<u64> = self.merged.drain(..self.merged.len().min(SEGMENT_ENTRIES)).collect();
-        self.part.add_segment(&entries, self.manifest.blocks.len());
+    /// Moves merged entries into a segment. Returns the size of its part.
+    fn write_segment(&mut self) -> usize {
+        let left = &self.merged[self.written..];
+        // The last part, and the only one of a small index, needs no room for more than its entries.
+        let is_last = self.open.is_empty() && self.waiting.is_empty();
+        let capacity = if is_last { self.part_bytes.min(4 * left.len()) } else { self.part_bytes };
+        let part = self.part.get_or_insert_with(|| PartWriter::with_capacity(capacity));
+        let entries = &left[..left.len().min(SEGMENT_ENTRIES)];
+        part.add_segment(entries, self.manifest.blocks.len());
+        self.written += entries.len();
+        part.len()
     }
 
     fn finish_part(&mut self) -> Option<MergeStep> {
-        let (meta, bytes) = std::mem::take(&mut self.part).finish()?;
+        let (meta, bytes) = self.part.take()?.finish()?;
         self.manifest.parts.push(meta.clone());
         Some(MergeStep::Part(meta, bytes))
     }
 }
 
-impl Input {
-    /// Decodes segments until there are entries, or the part ends.
-    fn decode(&mut self) -> Result<()> {
-        while self.entries.is_empty()
-            && let Some(segment) = self.segments.pop_front()
-        {
-            let bytes = self.bytes.get(segment.range.start as usize..segment.range.end as usize);
-            let mut is_in_order = true;
-            segment.decode(bytes.unwrap_or_default(), self.numbers.len(), |old| {
-                is_in_order = std::mem::replace(&mut self.last_key, stored_key(old)) <= stored_key(old);
-                let number = self.numbers.get(block_of(old) as usize).copied().flatten();
-                self.entries.extend(number.map(|number| entry(old, number)));
-                is_in_order
+impl OpenPart {
+    /// Decodes segments until there are entries that were not taken, or the part ends. `numbers` are the new ones of its blocks.
+    fn decode(&mut self, numbers: &[u32]) -> Result<()> {
+        while self.taken == self.entries.len() {
+            self.entries.clear();
+            self.taken = 0;
+            let Some(segment) = self.segments.pop_front() else { break };
+            let bytes = (*self.bytes).as_ref().get(segment.range.start as usize..segment.range.end as usize);
+            self.entries.resize(SEGMENT_ENTRIES, 0);
+            let (entries, mut count) = (self.entries.as_mut_slice(), 0);
+            segment.decode(bytes.unwrap_or_default(), numbers.len(), |old| {
+                let number = numbers[block_of(old) as usize];
+                entries[count] = entry(old, number);
+                count += usize::from(number != LEFT_OUT);
+                true
             })?;
-            if !is_in_order {
+            self.entries.truncate(count);
+            // Keys ascend within a segment, because it stores their differences.
+            if self.entries.first().is_some_and(|first| stored_key(*first) < self.last_key) {
                 return Err(Error::corrupt("key index: keys are out of order"));
             }
+            self.last_key = self.entries.last().map_or(self.last_key, |last| stored_key(*last));
         }
         Ok(())
     }

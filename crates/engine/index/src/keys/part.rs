@@ -32,13 +32,14 @@ pub struct PartWriter {
     keys: Option<(u64, u64)>,
 }
 
-impl Default for PartWriter {
-    fn default() -> Self {
-        Self { bytes: MAGIC.to_vec(), directory: Vec::new(), keys: None }
-    }
-}
-
 impl PartWriter {
+    /// Writer of a part of about `bytes`. Growing by doubling would copy it, and take twice the memory.
+    pub fn with_capacity(bytes: usize) -> Self {
+        let mut all = Vec::with_capacity(bytes + bytes / 64 + 16 * SEGMENT_ENTRIES);
+        all.extend_from_slice(MAGIC);
+        Self { bytes: all, directory: Vec::new(), keys: None }
+    }
+
     pub fn len(&self) -> usize {
         self.bytes.len()
     }
@@ -48,18 +49,20 @@ impl PartWriter {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
         let (first, last, count) = (stored_key(*first), stored_key(*last), entries.len() as u64);
         let (low_bits, block_bits) = (((last - first) / count).max(1).ilog2(), block_bits(blocks));
-        let (mut bits, mut before) = (BitWriter::default(), first);
+        // The differences without their low bits add up to less than twice the number of entries.
+        let (start, bits_max) = (self.bytes.len(), entries.len() * (3 + low_bits + block_bits) as usize);
+        self.bytes.resize(start + bits_max.div_ceil(8) + 8, 0);
+        let (mut bits, mut before) = (BitWriter::new(&mut self.bytes[start..]), first);
         for entry in entries {
-            bits.put_rice(stored_key(*entry) - before, low_bits);
-            bits.put(u64::from(block_of(*entry)), block_bits);
+            bits.put_entry(stored_key(*entry) - before, low_bits, u64::from(block_of(*entry)), block_bits);
             before = stored_key(*entry);
         }
-        let bytes = bits.finish();
-        self.bytes.extend_from_slice(&bytes);
+        let end = start + bits.finish();
+        self.bytes.truncate(end);
         let words = [
             first << BLOCK_BITS | count,
             last << BLOCK_BITS | u64::from(low_bits),
-            xxh3_64(&bytes) << 32 | self.bytes.len() as u64,
+            xxh3_64(&self.bytes[start..]) << 32 | end as u64,
         ];
         self.directory.extend(words.into_iter().flat_map(u64::to_le_bytes));
         self.keys = Some((self.keys.map_or(first, |(first, _)| first), last));
@@ -182,8 +185,8 @@ impl Segment {
         }
         let (mut bits, mut key, block_bits) = (BitReader::new(bytes), self.first_key, block_bits(blocks));
         for _ in 0..self.entries {
-            key = key.checked_add(bits.take_rice(self.low_bits)?).filter(|key| *key <= self.last_key)?;
-            let block = bits.take(block_bits).filter(|block| *block < blocks as u64)?;
+            let (difference, block) = bits.take_entry(self.low_bits, block_bits)?;
+            key = key.checked_add(difference).filter(|key| *key <= self.last_key && block < blocks as u64)?;
             if !visit(key << BLOCK_BITS | block) {
                 break;
             }

@@ -1,40 +1,55 @@
 //! Bits of a segment, lowest first: numbers of a fixed width, and Rice codes.
 
+/// Bits that one look at the input gives at least, and that one write takes at most.
+const WORD_BITS: u32 = 56;
+
 /// Writer of the bits of a segment.
-#[derive(Debug, Default)]
-pub struct BitWriter {
-    bytes: Vec<u8>,
-    pending: u128,
+pub struct BitWriter<'b> {
+    bytes: &'b mut [u8],
+    /// Number of complete bytes.
+    len: usize,
+    /// Bits of the incomplete byte.
+    pending: u64,
     pending_bits: u32,
 }
 
-impl BitWriter {
-    /// Appends `value`, which has at most `bits` bits, and these are at most 64.
-    pub fn put(&mut self, value: u64, bits: u32) {
-        self.pending |= u128::from(value) << self.pending_bits;
+impl<'b> BitWriter<'b> {
+    /// Writer into `bytes`, which must have room for all bits and eight more bytes.
+    pub fn new(bytes: &'b mut [u8]) -> Self {
+        Self { bytes, len: 0, pending: 0, pending_bits: 0 }
+    }
+
+    /// Appends `value`, which has at most `bits` bits, and these are at most [`WORD_BITS`].
+    #[inline]
+    fn put(&mut self, value: u64, bits: u32) {
+        self.pending |= value << self.pending_bits;
         self.pending_bits += bits;
-        if self.pending_bits >= u64::BITS {
-            self.bytes.extend_from_slice(&(self.pending as u64).to_le_bytes());
-            self.pending >>= u64::BITS;
-            self.pending_bits -= u64::BITS;
-        }
+        self.bytes[self.len..self.len + 8].copy_from_slice(&self.pending.to_le_bytes());
+        self.len += self.pending_bits as usize / 8;
+        self.pending >>= self.pending_bits & !7;
+        self.pending_bits &= 7;
     }
 
-    /// Appends as many zeros as `value` is without its `low_bits`, a one, and the low bits.
-    pub fn put_rice(&mut self, value: u64, low_bits: u32) {
-        let mut zeros = value >> low_bits;
-        while zeros >= 16 {
-            self.put(0, 16);
-            zeros -= 16;
+    /// Appends as many zeros as `difference` is without its `low_bits`, a one, the low bits, and the `block_bits` of `block`.
+    #[inline]
+    pub fn put_entry(&mut self, difference: u64, low_bits: u32, block: u64, block_bits: u32) {
+        let (mut zeros, low) = (difference >> low_bits, (difference & ((1 << low_bits) - 1)) << 1 | 1);
+        let bits = zeros + u64::from(1 + low_bits + block_bits);
+        if bits <= u64::from(WORD_BITS) {
+            return self.put((block << (1 + low_bits) | low) << zeros, bits as u32);
         }
-        let low = value & ((1 << low_bits) - 1);
-        self.put((low << 1 | 1) << zeros, zeros as u32 + 1 + low_bits);
+        while zeros > 0 {
+            let some = zeros.min(u64::from(WORD_BITS));
+            self.put(0, some as u32);
+            zeros -= some;
+        }
+        self.put(low, 1 + low_bits);
+        self.put(block, block_bits);
     }
 
-    pub fn finish(mut self) -> Vec<u8> {
-        self.bytes
-            .extend(self.pending.to_le_bytes().into_iter().take(self.pending_bits.div_ceil(8) as usize));
-        self.bytes
+    /// Returns the number of bytes that were written.
+    pub fn finish(self) -> usize {
+        self.len + usize::from(self.pending_bits > 0)
     }
 }
 
@@ -44,15 +59,13 @@ pub struct BitReader<'b> {
     position: usize,
 }
 
-/// Bits that one look at the input gives at least.
-const PEEKED_BITS: u32 = 56;
-
 impl<'b> BitReader<'b> {
     pub fn new(bytes: &'b [u8]) -> Self {
         Self { bytes, position: 0 }
     }
 
     /// The next bits; zeros behind the end.
+    #[inline]
     fn peek(&self) -> u64 {
         let rest = self.bytes.get(self.position / 8..).unwrap_or_default();
         let word = match rest.first_chunk() {
@@ -62,24 +75,41 @@ impl<'b> BitReader<'b> {
         word >> (self.position % 8)
     }
 
-    /// Takes a number of at most [`PEEKED_BITS`] bits. `None` behind the end.
-    pub fn take(&mut self, bits: u32) -> Option<u64> {
+    /// Takes a number of at most [`WORD_BITS`] bits. `None` behind the end.
+    #[inline]
+    fn take(&mut self, bits: u32) -> Option<u64> {
         let value = self.peek() & ((1 << bits) - 1);
         self.position += bits as usize;
         (self.position <= 8 * self.bytes.len()).then_some(value)
     }
 
-    /// Takes what [`BitWriter::put_rice`] has appended. `None` behind the end.
-    pub fn take_rice(&mut self, low_bits: u32) -> Option<u64> {
+    /// Takes the difference and the block that [`BitWriter::put_entry`] has appended. `None` behind the end.
+    #[inline]
+    pub fn take_entry(&mut self, low_bits: u32, block_bits: u32) -> Option<(u64, u64)> {
+        let word = self.peek();
+        let zeros = word.trailing_zeros();
+        let bits = zeros + 1 + low_bits + block_bits;
+        if bits > WORD_BITS {
+            return Some((self.take_rice(low_bits)?, self.take(block_bits)?));
+        }
+        self.position += bits as usize;
+        let rest = word >> (zeros + 1);
+        let difference = u64::from(zeros) << low_bits | rest & ((1 << low_bits) - 1);
+        (self.position <= 8 * self.bytes.len())
+            .then_some((difference, rest >> low_bits & ((1 << block_bits) - 1)))
+    }
+
+    #[inline]
+    fn take_rice(&mut self, low_bits: u32) -> Option<u64> {
         let mut high = 0u64;
         loop {
             let zeros = self.peek().trailing_zeros();
-            if zeros < PEEKED_BITS {
+            if zeros < WORD_BITS {
                 self.position += zeros as usize + 1;
                 return Some((high + u64::from(zeros)) << low_bits | self.take(low_bits)?);
             }
-            high += u64::from(PEEKED_BITS);
-            self.take(PEEKED_BITS)?;
+            high += u64::from(WORD_BITS);
+            self.take(WORD_BITS)?;
         }
     }
 }

@@ -7,9 +7,13 @@ use xxhash_rust::xxh3::xxh3_64;
 type Parts = BTreeMap<u128, Vec<u8>>;
 
 fn write(mut merger: KeyMerger, parts: &mut Parts) -> base::Result<Manifest> {
+    let mut announced = merger.parts_to_fetch().into_iter();
     loop {
         match merger.step()? {
-            MergeStep::Fetch(input, part) => merger.add_part(input, parts[&part.hash].clone())?,
+            MergeStep::Fetch(part) => {
+                assert_eq!(announced.next().as_ref(), Some(&part));
+                merger.add_part(parts[&part.hash].clone())?;
+            }
             MergeStep::Part(part, bytes) => drop(parts.insert(part.hash, bytes)),
             MergeStep::End(manifest) => return Manifest::decode(&manifest.encode()),
         }
@@ -80,6 +84,31 @@ proptest! {
         }
     }
 
+    /// Keys that are far apart beside close ones give the longest codes, and fill the buckets of a sort unevenly.
+    #[test]
+    fn entries_at_any_distance_are_sorted_and_stored(
+        keys in prop::collection::vec((any::<u64>(), 0..41u32, 0..300u32), 1..400),
+        are_even in any::<bool>(),
+    ) {
+        let spread = |(key, shift, block)| entry(if are_even { key } else { key >> shift }, block);
+        let mut entries: Vec<u64> = keys.into_iter().map(spread).collect();
+        let mut sorted = Vec::new();
+        sort::EntrySorter::default().append_sorted(&entries, &mut sorted);
+        entries.sort_unstable();
+        prop_assert_eq!(&sorted, &entries);
+        let mut writer = part::PartWriter::with_capacity(0);
+        writer.add_segment(&entries, BLOCKS_MAX);
+        let (meta, bytes) = writer.finish().unwrap();
+        let directory = Directory::new(&meta, &bytes[meta.directory_start as usize..]).unwrap();
+        let (segment, mut read) = (directory.segment(0).unwrap(), Vec::new());
+        let collect = |entry| {
+            read.push(entry);
+            true
+        };
+        segment.decode(&bytes[segment.range.start as usize..segment.range.end as usize], BLOCKS_MAX, collect).unwrap();
+        prop_assert_eq!(read, entries);
+    }
+
     #[test]
     fn any_bytes_are_decoded_without_a_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         decode_untrusted(&bytes);
@@ -104,6 +133,21 @@ fn a_changed_byte_is_an_error_or_changes_no_answer() {
         let found = find(&index, &changed, key(5)).ok();
         assert!(found.is_none_or(|found| found == find(&index, &parts, key(5)).unwrap()));
     }
+}
+
+#[test]
+fn a_merge_names_the_input_that_is_damaged() {
+    let mut parts = Parts::new();
+    let inputs = [0..3, 3..6, 6..9].map(|blocks| index_of(blocks, 40, &mut parts));
+    parts.get_mut(&inputs[1].parts[0].hash).unwrap()[9] ^= 1;
+    let mut merger = KeyMerger::of_indexes(&inputs.each_ref(), |_| true, 1000).unwrap();
+    let error = loop {
+        match merger.step() {
+            Ok(MergeStep::Fetch(part)) => merger.add_part(parts[&part.hash].clone()).unwrap(),
+            other => break other.unwrap_err(),
+        }
+    };
+    assert_eq!((error.kind(), merger.last_input()), (base::ErrorKind::Corrupt, 1));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::filter::gram::ID_BYTES_MIN;
 use std::ops::Range;
 
 /// Digits at the end of a number. Most blocks have most numbers with fewer.
-const DIGITS_MIN: usize = 6;
+pub const DIGITS_MIN: usize = 6;
 
 fn is_word_byte(byte: &u8) -> bool {
     byte.is_ascii_alphanumeric() || *byte == b'_'
@@ -32,6 +32,16 @@ pub fn numbers(text: &[u8]) -> impl Iterator<Item = Range<usize>> {
             }
         }
     })
+}
+
+/// Place of the number in `line` that ends with `digits`, which are all neighbouring digits and at least [`DIGITS_MIN`].
+pub fn ending_with(line: &[u8], digits: Range<usize>) -> Option<Range<usize>> {
+    if line.get(digits.end).is_some_and(is_word_byte) {
+        return None;
+    }
+    let before = line[..digits.start].iter().rev().take(ID_BYTES_MIN);
+    let start = digits.start - before.take_while(|byte| is_word_byte(byte)).count();
+    (digits.end - start < ID_BYTES_MIN).then_some(start..digits.end)
 }
 
 /// Whether the number at `place` follows a dot. Fractions of seconds are in each line of some logs.

@@ -1,14 +1,53 @@
 use super::*;
-use model::{Labels, LineFilter, Needle, Predicate, Projection, RowRef, TimeRange};
+use crate::RunSlice;
+use model::{Labels, LineFilter, Needle, Predicate, Projection, RowColumns, RowRef, TimeRange};
 use proptest::prelude::*;
+use std::collections::BTreeSet;
+
+/// The bits of `key` that an index stores.
+fn stored(key: u64) -> u64 {
+    key >> 24 << 24
+}
+
+/// Keys and missing classes of a block of `size_bytes` with the label `app` and one page.
+fn collect(signal: Signal, slices: &[RunSlice<'_>], size_bytes: u64) -> (Vec<u64>, u8) {
+    let mut keys = BlockKeys::new(signal, 4 * size_bytes);
+    keys.add_label("app", "shop");
+    keys.add_page(slices, None);
+    keys.finish(size_bytes)
+}
 
 fn keys_of(signal: Signal, body: &[u8], metadata: &Labels) -> Vec<u64> {
-    let mut keys = BlockKeys::new(signal, 1 << 20);
-    keys.add_label("app", "shop");
-    keys.add_page(&[RowColumns::from_rows([RowRef { ts_ns: 0, body, metadata: metadata.as_ref() }])]);
-    let (mut keys, missing) = keys.finish();
+    let rows = RowColumns::from_rows([RowRef { ts_ns: 0, body, metadata: metadata.as_ref() }]);
+    let (keys, missing) = collect(signal, &[RunSlice::new(&rows, 0..1)], 1 << 20);
     assert_eq!(missing, Class::Unused.bit());
-    keys.sort_unstable();
+    keys
+}
+
+/// The same keys with all their bits, row by row as the format describes them.
+fn naive_keys<'r>(signal: Signal, rows: impl Iterator<Item = RowRef<'r>>) -> BTreeSet<u64> {
+    let label = [Kind::LabelName.key(xxh3_64(b"app")), Kind::Label.key(xxh3_64(b"app\xffshop"))];
+    let mut keys = BTreeSet::from(label);
+    for RowRef { body, metadata, .. } in rows {
+        for (name, value) in metadata.pairs() {
+            keys.insert(Kind::MetadataName.key(xxh3_64(name)));
+            keys.insert(Kind::Metadata.key(xxh3_64(&[name, b"\xff", value].concat())));
+        }
+        if signal == Signal::Span {
+            keys.extend(model::span::trace_id_of(body).map(|id| Kind::Body.key(xxh3_64(&id))));
+            continue;
+        }
+        keys.extend(word::needle_keys(body).into_iter().map(|gram| Kind::Word.key(gram)));
+        keys.extend(number::numbers(body).map(|place| number_key(&body[place]).hash));
+        let lowercase = body.to_ascii_lowercase();
+        let runs = lowercase.split(|byte| !gram::is_id_byte(*byte));
+        for id in runs.filter(|run| run.iter().any(u8::is_ascii_digit)) {
+            for (kind, window_bytes, gram_bytes) in [(Kind::ShortId, 16, 12), (Kind::LongId, 32, 16)] {
+                let least = |window: &[u8]| window.windows(gram_bytes).map(xxh3_64).min().unwrap();
+                keys.extend(id.windows(window_bytes).map(|window| kind.key(least(window))));
+            }
+        }
+    }
     keys
 }
 
@@ -17,10 +56,28 @@ fn required(signal: Signal, predicate: Predicate) -> Vec<KeyCondition> {
 }
 
 fn may_match(keys: &[u64], conditions: &[KeyCondition]) -> bool {
-    conditions.iter().all(|any| any.iter().any(|all| all.iter().all(|key| keys.contains(&key.hash))))
+    conditions.iter().all(|any| any.iter().any(|all| all.iter().all(|key| keys.contains(&stored(key.hash)))))
 }
 
 proptest! {
+    /// Ids and numbers at the ends of neighbouring lines touch each other in the text of a page.
+    #[test]
+    fn a_page_has_the_keys_of_its_rows(
+        rows in prop::collection::vec(("([0-9]{1,9}|[0-9a-fZ_-]{10,70}|[a-zA-Z]{1,20}|[ ./:@`{\\[é]){0,6}", "[ab]{0,2}"), 1..12),
+        (skipped, cut) in (0..3usize, 0..12usize),
+        signal in prop::sample::select(vec![Signal::Line, Signal::Span]),
+    ) {
+        let labels = |value: &str| Labels::from_pairs([(value, "1"), ("name", value)].into_iter().filter(|_| !value.is_empty()));
+        let metadata: Vec<_> = rows.iter().map(|(_, value)| labels(value)).collect();
+        let columns = RowColumns::from_rows(rows.iter().zip(&metadata).map(|((line, _), metadata)| {
+            RowRef { ts_ns: 0, body: line.as_bytes(), metadata: metadata.as_ref() }
+        }));
+        let (skipped, end) = (skipped.min(rows.len()), rows.len());
+        let slices = [skipped..cut.clamp(skipped, end), cut.clamp(skipped, end)..end].map(|range| RunSlice::new(&columns, range));
+        let expected = naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
+        prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, Class::Unused.bit()));
+    }
+
     #[test]
     fn a_line_has_the_keys_of_each_of_its_parts(line in "([0-9a-zA-Z_-]{1,70}[ =é]){1,3}", start in 0..60usize, len in 0..80usize) {
         let keys = keys_of(Signal::Line, line.as_bytes(), &Labels::default());
@@ -86,14 +143,32 @@ fn a_field_is_in_the_text_in_an_escape_in_a_label_or_in_metadata() {
 
 #[test]
 fn too_many_fractions_leave_other_numbers_in_the_index() {
-    let mut keys = BlockKeys::new(Signal::Line, 64);
     let row =
         RowRef { ts_ns: 0, body: b"1.123456 2.234567 order 7654321", metadata: model::LabelsRef::EMPTY };
-    keys.add_page(&[RowColumns::from_rows([row])]);
-    let (keys, missing) = keys.finish();
+    let (keys, missing) = collect(Signal::Line, &[RunSlice::new(&RowColumns::from_rows([row]), 0..1)], 64);
     assert_eq!(missing, Class::Unused.bit() | Class::Fractions.bit());
-    assert!(keys.contains(&number_key(b"7654321").hash));
+    assert!(keys.contains(&stored(number_key(b"7654321").hash)));
     assert_eq!(number_keys(&[b".123456 ".to_vec()])[0].classes & missing, Class::Fractions.bit());
+}
+
+#[test]
+fn only_distinct_keys_count_for_the_limit_of_a_class() {
+    let missing_with = |distinct: u64| {
+        let lines: Vec<_> = (0..40_000).map(|at| (1_000_000 + at % distinct).to_string()).collect();
+        let metadata = model::LabelsRef::EMPTY;
+        let rows = RowColumns::from_rows(lines.iter().map(|line| RowRef {
+            ts_ns: 0,
+            body: line.as_bytes(),
+            metadata,
+        }));
+        let mut keys = BlockKeys::new(Signal::Line, 16 * 9000);
+        keys.add_page(&[RunSlice::new(&rows, 0..lines.len())], None);
+        let (keys, missing) = keys.finish(16 * 9000);
+        (keys.len(), missing & !Class::Unused.bit())
+    };
+    assert_eq!(missing_with(9000), (9000, 0));
+    assert_eq!(missing_with(9001), (0, Class::Numbers.bit()));
+    assert_eq!(missing_with(40_000), (0, Class::Numbers.bit()));
 }
 
 #[test]
@@ -111,7 +186,12 @@ fn a_span_has_the_key_of_its_trace_and_of_no_other() {
 #[test]
 fn keys_never_change() {
     let (line, metadata) = (b"Paid 4bf92f3577b34da6a3ce929d0e0e4736", Labels::from_pairs([("user", "7")]));
-    let keys = [Signal::Line, Signal::Span].map(|signal| keys_of(signal, line, &metadata)).concat();
+    let row = RowRef { ts_ns: 0, body: line, metadata: metadata.as_ref() };
+    let signals = [Signal::Line, Signal::Span];
+    let keys: Vec<u64> =
+        signals.into_iter().flat_map(|signal| naive_keys(signal, [row].into_iter())).collect();
+    let collected = signals.map(|signal| keys_of(signal, line, &metadata)).concat();
+    assert!(keys.iter().copied().map(stored).eq(collected));
     let bytes: Vec<u8> = keys.iter().flat_map(|key| key.to_le_bytes()).collect();
     assert_eq!((keys.len(), xxh3_64(&bytes)), (18, 3_069_870_154_306_769_285));
     assert_eq!(

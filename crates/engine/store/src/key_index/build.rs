@@ -4,61 +4,64 @@ use super::{KeyIndex, manifest_folder, part_name};
 use crate::block::{Block, BlockMeta};
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
+use crate::loaded_indexes::BlockIndex;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
-use index::keys::{IndexedBlock, KeyMerger, MergeStep, entry};
+use hashbrown::HashMap;
+use index::keys::{KeyMerger, LabelSummary, MergeStep, SummaryWriter};
 use model::{BoxFuture, ScanStats, Tenant};
-use page::ScanRequest;
 use page::index_keys::BlockKeys;
+use page::{RunSlice, ScanRequest};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
+use tokio::task::JoinHandle;
 
-/// Most bytes of a part, and most entries that are collected for a new index.
-const PART_BYTES_MAX: u64 = 16 << 20;
-const NEW_ENTRIES_MAX: u64 = 8 << 20;
-/// Most blocks of a new index, so that work is stored from time to time.
-const NEW_BLOCKS_MAX: usize = 1024;
-/// A part, and the entries of a new index, take at most this fraction of the memory for merges.
+/// A part takes at most this many bytes, and this fraction of the memory for merges.
+pub const PART_BYTES_MAX: u64 = 16 << 20;
 const PART_SHARE: u64 = 32;
-const ENTRIES_SHARE: u64 = 4;
+/// Most blocks that are read for a new index, so that work is stored from time to time.
+const NEW_BLOCKS_MAX: usize = 1024;
+/// Parts that a merge reads ahead, and that it puts while it goes on.
+const PARALLEL_PARTS: usize = 3;
+
+/// Parts of the inputs of a merge that are in memory, by their hashes.
+type LocalParts = HashMap<u128, Bytes>;
 
 impl Engine {
     fn part_bytes(&self) -> usize {
         (self.memory.merge_bytes / PART_SHARE).min(PART_BYTES_MAX) as usize
     }
 
-    /// Writes an index of the first of `metas`, as many as the memory allows, and takes them. Returns the name of its manifest.
+    /// Reads the first of `metas`, as many as the memory allows, takes them, and writes their index.
     pub(super) async fn index_blocks(
         &self,
         tenant: &Tenant,
         metas: &mut impl Iterator<Item = Arc<BlockMeta>>,
         mode: CompactionMode,
-    ) -> Result<String> {
-        let entries_max = (self.memory.merge_bytes / ENTRIES_SHARE / 8).min(NEW_ENTRIES_MAX) as usize;
-        let (mut blocks, mut entries) = (Vec::new(), Vec::new());
-        while entries.len() <= entries_max
+    ) -> Result<Arc<KeyIndex>> {
+        let (mut blocks, mut held_bytes) = (Vec::new(), 0);
+        while held_bytes <= self.pending_bytes_max() / 2
             && blocks.len() < NEW_BLOCKS_MAX
             && let Some(meta) = metas.next()
         {
-            let (keys, missing_classes) = match self.block_keys(&meta, mode).await {
+            let index = match self.read_block_index(&meta, mode).await {
                 Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
                     tracing::warn!(block = meta.name, %error, "cannot read the keys of a block; each query opens it");
-                    (Vec::new(), BlockKeys::ALL_CLASSES)
+                    BlockIndex::of_damaged(&meta)?
                 }
-                keys => keys?,
+                index => index?,
             };
-            entries.extend(keys.into_iter().map(|key| entry(key, blocks.len() as u32)));
-            let (min_ns, max_ns) = (meta.min_ns, meta.max_ns);
-            blocks.push(IndexedBlock { name: meta.name.as_str().into(), min_ns, max_ns, missing_classes });
+            held_bytes += index.held_bytes();
+            blocks.push(Arc::new(index));
         }
-        let part_bytes = self.part_bytes();
-        let merger = self.work(mode, move || KeyMerger::of_entries(blocks, entries, part_bytes)).await?;
-        self.write_index(tenant, merger, &[], mode).await
+        tracing::info!(%tenant, signal = self.signal.name(), blocks = blocks.len(), "read blocks for a key index");
+        self.write_index_of_blocks(tenant, blocks, mode).await
     }
 
-    /// Reads a block with one request and past the caches, which queries need, and returns what [`BlockKeys::finish`] does.
-    async fn block_keys(&self, meta: &BlockMeta, mode: CompactionMode) -> Result<(Vec<u64>, u8)> {
+    /// Reads a block with one request and past the caches, which queries need.
+    async fn read_block_index(&self, meta: &BlockMeta, mode: CompactionMode) -> Result<BlockIndex> {
         let needs_rows = BlockKeys::needs_rows(self.signal);
         let (object, tail) = match needs_rows {
             true => {
@@ -72,83 +75,148 @@ impl Engine {
         let (meta, mut keys) = (meta.clone(), BlockKeys::new(self.signal, meta.size_bytes));
         let open = move || {
             let block = Block::open(meta, &tail)?;
-            for name in block.index().names() {
-                block.index().values(name).for_each(|value| keys.add_label(name, value));
-            }
             let ordinals: Vec<u32> = (0..block.meta().streams).filter(|_| needs_rows).collect();
             let pages = block.plan(&ordinals, &ScanRequest::all()).pages;
-            Ok::<_, Error>((Arc::new(block), pages, keys))
+            Ok::<_, Error>((Arc::new(block), pages))
         };
-        let (block, pages, mut keys) = self.work(mode, open).await??;
+        let (block, pages) = self.work(mode, open).await??;
         for page in pages {
             let (block, object) = (block.clone(), object.clone());
             let add = move || {
                 let parts = page.parts.iter().map(|part| slice(&object, part)).collect::<Result<Vec<_>>>()?;
                 let runs = block.scan_page(&page, &parts, &ScanRequest::all(), &ScanStats::default())?;
-                keys.add_page(&runs.into_iter().map(|(_, rows)| rows.into_plain()).collect::<Vec<_>>());
+                let runs: Vec<_> = runs.into_iter().map(|(_, rows)| rows.into_plain()).collect();
+                keys.add_page(
+                    &runs.iter().map(|rows| RunSlice::new(rows, 0..rows.len())).collect::<Vec<_>>(),
+                    None,
+                );
                 Ok::<_, Error>(keys)
             };
             keys = self.work(mode, add).await??;
         }
-        self.work(mode, move || keys.finish()).await
+        if !keys.covers(block.meta().rows) {
+            return Err(Error::corrupt("the block has other rows than the catalogue says"));
+        }
+        self.work(mode, move || BlockIndex::new(&block, keys)).await?
     }
 
-    /// Writes one index with the blocks of `inputs` that the catalogue lists. Returns the name of its manifest.
+    /// Writes one index of `blocks`.
+    pub(super) fn write_index_of_blocks<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        blocks: Vec<Arc<BlockIndex>>,
+        mode: CompactionMode,
+    ) -> BoxFuture<'a, Result<Arc<KeyIndex>>> {
+        Box::pin(async move {
+            let manifests: Vec<_> = blocks.iter().map(|block| &block.manifest).collect();
+            let merger = KeyMerger::of_indexes(&manifests, |_| true, self.part_bytes())?;
+            let local: LocalParts = blocks
+                .iter()
+                .filter_map(|block| Some((block.manifest.parts.first()?.hash, block.part.clone())))
+                .collect();
+            let (index, manifest) = self.write_parts(tenant, merger, &local, &[], mode).await?;
+            let written = index.clone();
+            let summarize = move || {
+                let mut writer = SummaryWriter::default();
+                for block in blocks {
+                    let numbers: Vec<_> =
+                        block.manifest.blocks.iter().map(|block| written.number_of(&block.name)).collect();
+                    writer.add_summary(LabelSummary::open(&block.summary)?, &numbers);
+                }
+                Ok::<_, Error>(writer.finish())
+            };
+            let summary = self.work(mode, summarize).await??;
+            self.put_manifest(index, manifest, summary).await
+        })
+    }
+
+    /// Writes one index with the blocks of `inputs` that the catalogue lists.
     pub(super) async fn merge_indexes(
         &self,
         tenant: &Tenant,
         inputs: &[Arc<KeyIndex>],
         mode: CompactionMode,
-    ) -> Result<String> {
+    ) -> Result<Arc<KeyIndex>> {
         let (state, owner, indexes) = (self.catalogue.state(), tenant.clone(), inputs.to_vec());
         let part_bytes = self.part_bytes();
         let open = move || {
             let manifests: Vec<_> = indexes.iter().map(|index| &index.manifest).collect();
             KeyMerger::of_indexes(&manifests, |name| state.has(&owner, name), part_bytes)
         };
-        let written = self.write_index(tenant, self.work(mode, open).await??, inputs, mode).await;
-        written.inspect_err(|error| {
-            if error.kind() == ErrorKind::Corrupt {
-                inputs.iter().for_each(|index| index.is_damaged.store(true, Relaxed));
-            }
-        })
+        let merger = self.work(mode, open).await??;
+        let (index, manifest) = self.write_parts(tenant, merger, &LocalParts::new(), inputs, mode).await?;
+        let summary = self.merge_label_summaries(tenant, &index, inputs, mode).await?;
+        self.put_manifest(index, manifest, summary).await
     }
 
-    /// Puts the parts of `merger`, which merges `inputs`, then the label summary and the manifest, whose name it returns.
-    fn write_index<'a>(
+    /// Puts the label summary and then the manifest, with which the index exists.
+    async fn put_manifest(
+        &self,
+        index: Arc<KeyIndex>,
+        manifest: Vec<u8>,
+        summary: Vec<u8>,
+    ) -> Result<Arc<KeyIndex>> {
+        self.bucket.create(&index.summary_name(), summary.into()).await?;
+        self.bucket.put(&index.name, manifest.into()).await?;
+        Ok(index)
+    }
+
+    /// Puts the parts of `merger`. Returns the index and the stored form of its manifest. Marks one of `inputs` if it is damaged.
+    fn write_parts<'a>(
         &'a self,
         tenant: &'a Tenant,
         mut merger: KeyMerger,
+        local: &'a LocalParts,
         inputs: &'a [Arc<KeyIndex>],
         mode: CompactionMode,
-    ) -> BoxFuture<'a, Result<String>> {
+    ) -> BoxFuture<'a, Result<(Arc<KeyIndex>, Vec<u8>)>> {
         Box::pin(async move {
-            loop {
+            let mut remote = merger.parts_to_fetch();
+            remote.retain(|part| !local.contains_key(&part.hash));
+            let (mut remote, mut gets, mut puts) = (remote.into_iter(), VecDeque::new(), VecDeque::new());
+            let blame = |input: usize, error: Error| {
+                let is_damage = matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing);
+                if let Some(index) = inputs.get(input).filter(|_| is_damage) {
+                    index.is_damaged.store(true, Relaxed);
+                }
+                error
+            };
+            let mut manifest = loop {
+                for part in remote.by_ref().take(PARALLEL_PARTS - gets.len()) {
+                    let (bucket, name) = (self.bucket.clone(), part_name(self.signal, tenant, &part));
+                    gets.push_back(task::spawn_job("key_part_get", async move { bucket.get(&name).await }));
+                }
                 let step;
                 (step, merger) = self.work(mode, move || (merger.step(), merger)).await?;
-                match step? {
-                    MergeStep::Fetch(input, part) => {
-                        let bytes = self.bucket.get(&part_name(self.signal, tenant, &part)).await?;
-                        merger.add_part(input, bytes.into())?;
+                let input = merger.last_input();
+                match step.map_err(|error| blame(input, error))? {
+                    MergeStep::Fetch(part) => {
+                        let bytes = match local.get(&part.hash) {
+                            Some(bytes) => Ok(bytes.clone()),
+                            None => finish_oldest(&mut gets).await,
+                        };
+                        bytes
+                            .and_then(|bytes| merger.add_part(bytes))
+                            .map_err(|error| blame(input, error))?;
                     }
                     MergeStep::Part(part, bytes) => {
-                        self.bucket.put(&part_name(self.signal, tenant, &part), bytes.into()).await?;
+                        if puts.len() == PARALLEL_PARTS {
+                            finish_oldest(&mut puts).await?;
+                        }
+                        let (bucket, name) = (self.bucket.clone(), part_name(self.signal, tenant, &part));
+                        let put = async move { bucket.put(&name, bytes.into()).await };
+                        puts.push_back(task::spawn_job("key_part_put", put));
                     }
-                    MergeStep::End(mut manifest) => {
-                        manifest.written_ns = self.clock.now_ns();
-                        let folder = manifest_folder(self.signal, tenant);
-                        let encode = move || {
-                            let bytes = manifest.encode();
-                            let name =
-                                format!("{folder}/{:032x}.manifest", xxhash_rust::xxh3::xxh3_128(&bytes));
-                            (Arc::new(KeyIndex::new(name, manifest)), bytes)
-                        };
-                        let (index, bytes) = self.work(mode, encode).await?;
-                        self.write_label_summary(tenant, &index, inputs, mode).await?;
-                        return self.bucket.put(&index.name, bytes.into()).await.map(|()| index.name.clone());
-                    }
+                    MergeStep::End(manifest) => break manifest,
                 }
+            };
+            while !puts.is_empty() {
+                finish_oldest(&mut puts).await?;
             }
+            manifest.written_ns = self.clock.now_ns();
+            let folder = manifest_folder(self.signal, tenant);
+            let (index, bytes) = self.work(mode, move || KeyIndex::encode(&folder, manifest)).await?;
+            Ok((Arc::new(index), bytes))
         })
     }
 
@@ -167,7 +235,16 @@ impl Engine {
     }
 }
 
-fn slice(object: &Bytes, range: &std::ops::Range<u64>) -> Result<Bytes> {
+/// Waits for the first of `requests`, and takes it.
+async fn finish_oldest<T>(requests: &mut VecDeque<JoinHandle<Result<T>>>) -> Result<T> {
+    let request =
+        requests.pop_front().ok_or_else(|| Error::bug("a part of a key index was not requested"))?;
+    request
+        .await
+        .map_err(|e| Error::bug("a request for a part of a key index has panicked").with_source(e))?
+}
+
+pub(super) fn slice(object: &Bytes, range: &std::ops::Range<u64>) -> Result<Bytes> {
     let part = object.get(range.start as usize..range.end as usize);
     part.map(|part| object.slice_ref(part)).ok_or_else(|| Error::corrupt("the block is too short"))
 }

@@ -5,7 +5,6 @@ use crate::block::BlockMeta;
 use crate::catalogue::{ListedBlock, TenantBlocks};
 use crate::engine::Engine;
 use base::{ErrorKind, Result};
-use futures_util::future::try_join_all;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashMap;
 use index::keys::Directory;
@@ -25,6 +24,10 @@ const KEYS_PER_BLOCK: usize = 16;
 const FIRST_KEYS: usize = 3;
 /// Keys that are looked up in an index at the same time.
 const PARALLEL_KEYS: usize = 64;
+/// Indexes that are searched at the same time.
+const PARALLEL_INDEXES: usize = 64;
+/// With this many full blocks in no index, the indexes are listed more often.
+const BEHIND_BLOCKS: usize = 64;
 /// Most blocks of a tenant that are gone over without another thread.
 const SHORT_JOB_BLOCKS: usize = 4096;
 
@@ -93,35 +96,56 @@ impl Lookup<'_> {
         if self.conditions.is_empty() {
             return Ok(None);
         }
-        let Some(set) = self.engine.current_key_indexes(self.tenant).await else { return Ok(None) };
-        let indexes = set.indexes.iter().filter(|index| range.overlaps(index.times_ns.0, index.times_ns.1));
-        let found = try_join_all(indexes.map(|index| self.search(index))).await?;
-        let Some(found) = found.into_iter().collect::<Option<Vec<_>>>() else { return Ok(None) };
+        let Some(indexes) = self.engine.current_key_indexes(self.tenant, range).await else {
+            return Ok(None);
+        };
+        let searches: Vec<_> = indexes.iter().map(|index| self.search_unless_damaged(index)).collect();
+        let found: Vec<Numbers> =
+            futures_util::stream::iter(searches).buffered(PARALLEL_INDEXES).try_collect().await?;
+        if found.iter().all(Option::is_none) {
+            return Ok(None);
+        }
         let is_short = blocks.len() <= SHORT_JOB_BLOCKS;
+        let (slot, full_bytes) = (self.engine.key_indexes.of(self.tenant), self.engine.full_block_bytes());
         let collect = move || {
-            let named = found.iter().flat_map(|(index, numbers)| {
-                numbers.iter().filter_map(|number| index.manifest.blocks.get(*number as usize))
+            let named = indexes.iter().zip(found).flat_map(|(index, numbers)| {
+                let all = &index.manifest.blocks;
+                let numbers = numbers.unwrap_or_else(|| (0..all.len() as u32).collect());
+                numbers.into_iter().filter_map(|number| all.get(number as usize))
             });
             let named = named.filter(|block| range.overlaps(block.min_ns, block.max_ns));
-            let others: Vec<_> = blocks.days(range).map(|(folder, day)| set.unindexed(folder, day)).collect();
-            let others = others.iter().flat_map(|day| day.iter()).filter(|block| block.overlaps(range));
-            let all = named.filter_map(|block| blocks.get(&block.name)).chain(others);
+            let others = slot.unindexed(&blocks, range, &indexes);
+            let full_blocks = others.iter().filter(|block| block.meta.raw_bytes >= full_bytes).count();
+            slot.is_behind.store(full_blocks >= BEHIND_BLOCKS, Relaxed);
+            let all = named.filter_map(|block| blocks.get(&block.name)).chain(&others);
             Some(ListedBlock::in_order(all).cloned().collect())
         };
         self.engine.pool.run_unless_short(is_short, collect).await
     }
 
-    /// The blocks of `index` that fulfil all conditions; `None` if it rules out none.
-    async fn search(&self, index: &Arc<KeyIndex>) -> Result<Option<(Arc<KeyIndex>, Vec<u32>)>> {
+    /// Like [`Lookup::search`]. A damaged index rules out none of its blocks.
+    async fn search_unless_damaged(&self, index: &KeyIndex) -> Result<Numbers> {
         if index.is_damaged.load(Relaxed) {
             return Ok(None);
         }
+        match self.search(index).await {
+            Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
+                tracing::warn!(index = index.name, %error, "a key index is damaged; queries open its blocks");
+                index.is_damaged.store(true, Relaxed);
+                Ok(None)
+            }
+            numbers => numbers,
+        }
+    }
+
+    /// The blocks of `index` that fulfil all conditions.
+    async fn search(&self, index: &KeyIndex) -> Result<Numbers> {
         let mut numbers = self.fulfilling(index, FIRST_KEYS).await?;
         let has_more = self.conditions.iter().flatten().any(|keys| keys.len() > FIRST_KEYS);
         if has_more && numbers.as_ref().is_none_or(|numbers| numbers.len() > FIRST_KEYS) {
             numbers = self.fulfilling(index, usize::MAX).await?;
         }
-        Ok(numbers.map(|numbers| (index.clone(), numbers)))
+        Ok(numbers)
     }
 
     /// The blocks of `index` that fulfil all conditions, as far as the first `count` keys of each alternative tell.
@@ -131,12 +155,7 @@ impl Lookup<'_> {
         keys.sort_unstable();
         keys.dedup();
         let found = futures_util::stream::iter(keys).map(|key| self.blocks_with(index, key));
-        let found: Result<HashMap<Key, Numbers>> = found.buffer_unordered(PARALLEL_KEYS).try_collect().await;
-        let found = found.inspect_err(|error| {
-            if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) {
-                index.is_damaged.store(true, Relaxed);
-            }
-        })?;
+        let found: HashMap<Key, Numbers> = found.buffer_unordered(PARALLEL_KEYS).try_collect().await?;
         let with_all =
             |keys: &Vec<Key>| intersection(keys.iter().map(|key| found.get(key).cloned().flatten()));
         Ok(intersection(self.conditions.iter().map(|alternatives| union(alternatives.iter().map(with_all)))))

@@ -34,10 +34,11 @@ pub async fn find_label_texts(
     let Some(blocks) = state.blocks_of(tenant).cloned() else { return Ok(Vec::new()) };
     let summaries = async {
         blocks.overlapping(range).nth(BLOCKS_MIN - 1)?;
-        let set = engine.current_key_indexes(tenant).await?;
-        let indexes = set.indexes.iter().filter(|index| range.overlaps(index.times_ns.0, index.times_ns.1));
-        let read =
-            indexes.map(|index| async { Some((index.clone(), engine.label_summary(index).await.ok()?)) });
+        let indexes = engine.current_key_indexes(tenant, range).await?;
+        let read = indexes.into_iter().map(|index| async move {
+            let summary = engine.label_summary(&index).await.ok()?;
+            Some((index, summary))
+        });
         Some(join_all(read).await)
     };
     let Ok(Some(summaries)) = tokio::time::timeout(TIMEOUT, summaries).await else {
@@ -53,7 +54,7 @@ pub async fn find_label_texts(
             blocks.overlapping(range).partition(|block| block.lies_in(near(range)));
         for (index, bytes) in summaries.iter().flatten() {
             let Ok(summary) = LabelSummary::open(bytes) else { continue };
-            let numbers: Vec<_> = left.iter().map(|block| index.number_of(&block.meta.name)).collect();
+            let numbers: Vec<_> = left.iter().map(|block| index.number_of_listed(block)).collect();
             let (wanted, mut texts) = (numbers.iter().flatten().copied().collect(), texts.lock());
             let others = summary.find(name, &wanted, |text| texts.add(text));
             let mut numbers = numbers.into_iter();
@@ -95,7 +96,11 @@ impl Engine {
                 return Ok(());
             }
         }
-        self.write_label_summary(tenant, index, std::slice::from_ref(index), mode).await?;
+        let bytes = self.merge_label_summaries(tenant, index, std::slice::from_ref(index), mode).await?;
+        let name = index.summary_name();
+        self.bucket.delete(&name).await?;
+        self.block_cache.remove_label_summary(&name);
+        self.bucket.create(&name, bytes.into()).await?;
         index.has_damaged_summary.store(false, Relaxed);
         Ok(())
     }
@@ -115,14 +120,14 @@ impl Engine {
         self.work(mode, metas).await
     }
 
-    /// Writes the summary of `index`: from those of the indexes `inputs`, and from the blocks that they lack.
-    pub(super) fn write_label_summary<'a>(
+    /// Returns the summary of `index`: from those of the indexes `inputs`, and from the blocks that they lack.
+    pub(super) fn merge_label_summaries<'a>(
         &'a self,
         tenant: &'a Tenant,
         index: &'a Arc<KeyIndex>,
         inputs: &'a [Arc<KeyIndex>],
         mode: CompactionMode,
-    ) -> BoxFuture<'a, Result<()>> {
+    ) -> BoxFuture<'a, Result<Vec<u8>>> {
         Box::pin(async move {
             // A block leaves this list when its labels are added.
             let mut lacking = self.listed_metas(tenant, index, mode).await?;
@@ -169,10 +174,7 @@ impl Engine {
                 };
                 writer = self.work(mode, add).await??;
             }
-            let (name, bytes) = (index.summary_name(), self.work(mode, move || writer.finish()).await?);
-            self.bucket.delete(&name).await?;
-            self.block_cache.remove_label_summary(&name);
-            self.bucket.create(&name, bytes.into()).await.map(drop)
+            self.work(mode, move || writer.finish()).await
         })
     }
 }

@@ -1,33 +1,45 @@
-//! Keeps the key indexes complete and few: indexes new blocks, merges indexes, and deletes what is damaged or not needed.
+//! Keeps the key indexes complete and few: merges them, indexes the blocks that are in none, and deletes what is damaged or not needed.
 //!
 //! An index exists as soon as its manifest does, which is put last and deleted first. So an interrupted step leaves unused parts,
 //! or two indexes of the same block; later rounds remove both. Two processes that do this work at once do no harm either.
 
+use super::merge::{LARGE, SMALL, Workspace};
 use super::{BLOCKS_MIN, IndexSet, KeyIndex, QUIET_NS, REFRESH_NS, part_name, prefix};
 use crate::block::BlockMeta;
-use crate::catalogue::{ListedBlock, State};
+use crate::catalogue::ListedBlock;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
-use base::Result;
-use base::unit::DAY_NS;
-use bucket::Object;
-use hashbrown::{HashMap, HashSet};
-use index::keys::BLOCKS_MAX;
-use model::{BoxFuture, Tenant, TimeRange};
+use crate::loaded_indexes::{HOLD_NS, Inventory, Maintenance, UnusedObjects};
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
+use base::{ErrorKind, Result};
+use bucket::{Object, OtherServers};
+use model::{BoxFuture, Signal, Tenant, TimeRange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// Fewest new blocks that the background work indexes.
+/// Fewest blocks that the background work reads for an index.
 const NEW_BLOCKS_MIN: usize = 4;
-/// An index is merged with all smaller ones unless it is this many times larger than they are together.
-const SIZE_RATIO: u64 = 4;
-/// Most indexes of one merge.
-const INPUTS_MAX: usize = 8;
-/// An index with removed blocks is written again at this age, so that no hashes of deleted rows stay.
-const REWRITE_NS: i64 = 7 * DAY_NS;
+/// Time after its last row until a full block in no index is read. Its writer may flush it after half an hour, and then holds its keys.
+const WRITER_NS: i64 = HOLD_NS + 45 * MINUTE_NS;
 /// Time for which unused parts stay: other processes have an older list of indexes for up to twice [`REFRESH_NS`].
 const UNUSED_NS: i64 = 3 * REFRESH_NS;
+/// With this many small indexes, a tenant is busy.
+const BUSY_INDEXES: usize = 16;
+/// Objects in one response of a listing.
+const LISTING_OBJECTS: usize = 1000;
+/// All objects are listed in each round if that takes at most this many more requests than listing the manifests of each tenant.
+/// Otherwise they are listed after [`INVENTORY_NS`].
+const LISTING_REQUESTS: usize = 10;
+const INVENTORY_NS: i64 = 6 * HOUR_NS;
+
+/// Objects of a tenant.
+struct Listing {
+    /// All of them by name, or none if they were not listed in this round.
+    objects: Arc<[Object]>,
+    /// Whether its manifests are still the current ones.
+    has_current_manifests: bool,
+}
 
 impl Engine {
     /// Brings the key indexes of all tenants up to date. The future can be dropped at any point.
@@ -37,134 +49,231 @@ impl Engine {
     pub fn maintain_key_indexes(&self, mode: CompactionMode) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let mut maintenance = self.key_indexes.maintenance.lock().await;
-            let state = self.catalogue.state();
+            if mode == CompactionMode::Forced {
+                self.store_keys(mode).await?;
+            }
+            let (state, now_ns) = (self.catalogue.state(), self.clock.now_ns());
             let is_large =
                 |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
             let mut tenants: BTreeMap<Tenant, Vec<Object>> =
                 state.tenants().filter(is_large).map(|tenant| (tenant.clone(), Vec::new())).collect();
-            let now_ns = self.clock.now_ns();
             let is_current = |(entry, at_ns): (u64, i64)| {
                 entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns))
             };
             let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
-            if tenants.is_empty() && maintenance.was_empty || is_quiet && !self.key_indexes.has_damage() {
+            let was_empty = maintenance.inventory.as_ref().is_some_and(|last| last.tenants.is_empty());
+            let has_news =
+                self.key_indexes.has_new_index.swap(false, Relaxed) || self.key_indexes.has_damage();
+            if !has_news && (is_quiet || tenants.is_empty() && was_empty) {
                 return Ok(());
             }
             maintenance.finished = None;
-            for object in self.bucket.list(&prefix(self.signal)).await? {
-                // A tenant may be called like the prefix, and have its blocks here.
-                let is_ours =
-                    [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
-                if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
-                    tenants.entry(tenant).or_default().push(object);
-                }
-            }
-            maintenance.was_empty = tenants.is_empty();
-            let (unused, mut result) = (std::mem::take(&mut maintenance.unused), Ok(()));
+            let busy = self.key_indexes.busy_tenants();
+            let is_listed = self.take_inventory(&mut maintenance, &mut tenants, mode).await?;
+            let (mut result, mut is_finished) = (Ok(()), true);
             for (tenant, objects) in tenants {
-                let maintained = async {
-                    let set = self.intact_indexes(&tenant, &objects).await?;
-                    if !set.newer.is_empty() {
-                        tracing::warn!(%tenant, "key indexes are of a newer program, and none are written; update, or delete keys/ in the bucket");
-                        return Ok(());
-                    }
-                    for index in &set.indexes {
-                        let name = index.summary_name();
-                        let is_stored = objects.iter().any(|object| object.name == name);
-                        self.renew_label_summary(&tenant, index, is_stored, mode).await?;
-                    }
-                    let set = self.update_indexes(&tenant, set, mode).await?;
-                    maintenance.unused.extend(self.delete_unused(&tenant, &set, objects, &unused).await?);
-                    Ok(())
-                };
-                result = maintained.await.and(result);
+                let is_recent = self.clock.now_ns().abs_diff(now_ns) < MINUTE_NS as u64;
+                let has_current_manifests = is_listed && is_recent && !busy.contains(&tenant);
+                let listing = Listing { objects: objects.into(), has_current_manifests };
+                result = self.maintain_tenant(&tenant, listing, mode).await.and(result);
+                is_finished &= self.key_indexes.of(&tenant).merging.lock().await.is_empty();
             }
-            maintenance.finished =
-                (result.is_ok() && maintenance.unused.is_empty()).then_some((state.sequence, now_ns));
+            maintenance.finished = (result.is_ok() && is_finished).then_some((state.sequence, now_ns));
             result
         })
     }
 
-    /// Reads the manifests among `objects`, and deletes those that are damaged or lack a part.
-    async fn intact_indexes(&self, tenant: &Tenant, objects: &[Object]) -> Result<Arc<IndexSet>> {
-        let names =
-            objects.iter().map(|object| object.name.clone()).filter(|name| name.ends_with(".manifest"));
-        let set = self.load_key_indexes(tenant, names.clone().collect()).await?;
-        let sizes: HashMap<&str, u64> = objects.iter().map(|object| (&*object.name, object.bytes)).collect();
-        let has_size = |name: String, bytes: u64| sizes.get(&*name) == Some(&bytes);
-        let mut intact = Vec::new();
-        for name in names {
-            let index = set.indexes.iter().find(|index| index.name == name);
-            let parts = index.map_or(&[][..], |index| &index.manifest.parts);
-            let is_whole =
-                parts.iter().all(|part| has_size(part_name(self.signal, tenant, part), part.size_bytes));
-            if is_whole && index.is_some_and(|index| !index.is_damaged.load(Relaxed))
-                || set.newer.contains(&name)
-            {
-                intact.push(name);
-                continue;
-            }
-            tracing::warn!(name, "a key index is damaged; its blocks are indexed again");
-            self.bucket.delete(&name).await?;
-            // New parts may have the same names.
-            for part in parts {
-                self.bucket.delete(&part_name(self.signal, tenant, part)).await?;
-                self.block_cache.remove_key_part(part);
+    /// Adds the tenants that have objects of indexes to `tenants`. Returns whether it has listed these objects, too.
+    async fn take_inventory(
+        &self,
+        maintenance: &mut Maintenance,
+        tenants: &mut BTreeMap<Tenant, Vec<Object>>,
+        mode: CompactionMode,
+    ) -> Result<bool> {
+        let listed_ns = self.clock.now_ns();
+        if let Some(last) = &maintenance.inventory
+            && mode == CompactionMode::Background
+            && last.objects > LISTING_OBJECTS * (last.tenants.len() + LISTING_REQUESTS)
+            && listed_ns.abs_diff(last.listed_ns) < INVENTORY_NS as u64
+        {
+            tenants.extend(last.tenants.iter().map(|tenant| (tenant.clone(), Vec::new())));
+            return Ok(false);
+        }
+        for object in self.bucket.list(&prefix(self.signal)).await? {
+            // A tenant may be called like the prefix, and have its blocks here.
+            let is_ours =
+                [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
+            if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
+                tenants.entry(tenant).or_default().push(object);
             }
         }
-        self.load_key_indexes(tenant, intact).await
+        let objects = tenants.values().map(Vec::len).sum();
+        maintenance.inventory =
+            Some(Inventory { listed_ns, objects, tenants: tenants.keys().cloned().collect() });
+        Ok(true)
     }
 
-    /// Indexes new blocks and merges indexes.
-    async fn update_indexes(
-        &self,
-        tenant: &Tenant,
-        mut set: Arc<IndexSet>,
+    fn maintain_tenant<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        listing: Listing,
         mode: CompactionMode,
-    ) -> Result<Arc<IndexSet>> {
-        let mut new = self.blocks_to_index(tenant, &set, mode).await?.into_iter();
-        loop {
-            let (state, owner, known) = (self.catalogue.state(), tenant.clone(), set.clone());
-            let now_ns = self.clock.now_ns();
-            let inputs = self.pool.run(move || plan_merge(&known.indexes, &state, &owner, now_ns)).await?;
-            let written = match (inputs.as_slice(), new.len()) {
-                ([], 0) => return Ok(set),
-                ([], _) => Some(self.index_blocks(tenant, &mut new, mode).await?),
-                ([only], _) if listed_blocks(only, &self.catalogue.state(), tenant) == 0 => None,
-                _ => Some(self.merge_indexes(tenant, &inputs, mode).await?),
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (slot, Listing { objects, has_current_manifests }) = (self.key_indexes.of(tenant), listing);
+            let mut unused = slot.merging.lock().await;
+            let set = match has_current_manifests {
+                true => {
+                    let manifests = objects.iter().filter(|object| object.name.ends_with(".manifest"));
+                    slot.set_listing(
+                        manifests.map(|object| object.name.clone()).collect(),
+                        self.clock.now_ns(),
+                    )
+                }
+                false => self.list_key_indexes(tenant).await?,
             };
-            let mut names: Vec<String> = set.indexes.iter().map(|index| index.name.clone()).collect();
-            for input in inputs.iter().filter(|input| Some(&input.name) != written.as_ref()) {
-                self.bucket.delete(&input.name).await?;
-                names.retain(|name| *name != input.name);
+            let Some(indexes) = self.intact_indexes(tenant, &set).await? else { return Ok(()) };
+            let mut work = Workspace { tenant, indexes, mode };
+            self.review_objects(&mut work, &objects, &mut unused).await?;
+            let is_listed = |name: &str| position(&objects, name).is_some();
+            for index in &work.indexes {
+                let is_stored = !is_listed(&index.name) || is_listed(&index.summary_name());
+                self.renew_label_summary(tenant, index, is_stored, mode).await?;
             }
-            names.extend(written);
-            names.sort_unstable();
-            names.dedup();
-            set = self.load_key_indexes(tenant, names).await?;
-        }
+            drop(objects);
+            let small_indexes = work.indexes.iter().filter(|index| SMALL.contains(&index.size_bytes)).count();
+            let is_busy = mode == CompactionMode::Background && small_indexes >= BUSY_INDEXES;
+            let is_busy = slot.is_busy.fetch_or(is_busy, Relaxed) || is_busy;
+            let mut new = self.blocks_to_index(&work).await?.into_iter();
+            self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+            self.drop_removed_blocks(&mut work, SMALL, &mut unused).await?;
+            drop(unused);
+            while new.len() > 0 {
+                let index = self.index_blocks(tenant, &mut new, mode).await?;
+                let mut unused = slot.merging.lock().await;
+                self.replace_indexes(&mut work, &[], Some(index), &mut unused).await?;
+                // For a busy tenant, another task may have merged the small indexes of `work` by now.
+                if !is_busy {
+                    self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+                }
+            }
+            let mut replaced = UnusedObjects::new();
+            let merged = async {
+                self.merge_by_size(&mut work, LARGE, &mut replaced).await?;
+                self.drop_removed_blocks(&mut work, LARGE, &mut replaced).await
+            };
+            let result = merged.await;
+            slot.merging.lock().await.extend(replaced);
+            result
+        })
     }
 
-    /// Blocks that are in no index. The background work waits for several, and leaves out those that will soon be merged.
-    async fn blocks_to_index(
+    /// Reads the manifests of `set`, deletes the indexes that are known to be damaged, and returns the others. Afterwards the catalogue
+    /// has all their blocks that were not removed. `None` if a newer program has written one.
+    pub(super) async fn intact_indexes(
         &self,
         tenant: &Tenant,
-        set: &Arc<IndexSet>,
-        mode: CompactionMode,
-    ) -> Result<Vec<Arc<BlockMeta>>> {
-        let blocks = self.catalogue.state().blocks_of(tenant).cloned();
+        set: &IndexSet,
+    ) -> Result<Option<Vec<Arc<KeyIndex>>>> {
+        let loaded = self.load_manifests(set).await?;
+        if loaded.iter().any(|index| matches!(index, Err(ErrorKind::Invalid))) {
+            tracing::warn!(%tenant, "key indexes are of a newer program, and none are merged; update, or delete keys/ in the bucket");
+            return Ok(None);
+        }
+        if !set.is_empty() && self.bucket.other_servers() != OtherServers::None {
+            self.refresh_catalogue_for(tenant, &loaded).await?;
+        }
+        let mut intact = Vec::new();
+        for (listed, index) in set.iter().zip(loaded) {
+            match index {
+                Ok(index) if !index.is_damaged.load(Relaxed) => intact.push(index),
+                Err(ErrorKind::Missing) => {}
+                index => self.delete_damaged(tenant, &listed.name, index.ok().as_deref()).await?,
+            }
+        }
+        Ok(Some(intact))
+    }
+
+    /// Reads new entries of the catalogue if an index that is seen for the first time has a block that is not listed.
+    async fn refresh_catalogue_for(
+        &self,
+        tenant: &Tenant,
+        loaded: &[Result<Arc<KeyIndex>, ErrorKind>],
+    ) -> Result<()> {
+        let new: Vec<_> =
+            loaded.iter().flatten().filter(|index| !index.has_known_blocks.load(Relaxed)).cloned().collect();
+        let (state, tenant, indexes) = (self.catalogue.state(), tenant.clone(), new.clone());
+        let lacks_block = move || {
+            indexes
+                .iter()
+                .flat_map(|index| &index.manifest.blocks)
+                .any(|block| !state.has(&tenant, &block.name))
+        };
+        if self.pool.run_unless_short(new.is_empty(), lacks_block).await? {
+            self.catalogue.refresh().await?;
+        }
+        new.iter().for_each(|index| index.has_known_blocks.store(true, Relaxed));
+        Ok(())
+    }
+
+    async fn delete_damaged(&self, tenant: &Tenant, name: &str, index: Option<&KeyIndex>) -> Result<()> {
+        tracing::warn!(name, "a key index is damaged; its blocks are indexed again");
+        self.bucket.delete(name).await?;
+        self.key_indexes.of(tenant).replace(&[name], None, self.clock.now_ns());
+        // New parts may have the same names.
+        let parts = index.map_or(&[][..], |index| &index.manifest.parts);
+        let names: Vec<_> = parts.iter().map(|part| part_name(self.signal, tenant, part)).collect();
+        self.delete_objects(&names.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        parts.iter().for_each(|part| self.block_cache.remove_key_part(part));
+        Ok(())
+    }
+
+    /// Deletes the indexes that lack a part among `objects`, and the objects that have long been in no index.
+    async fn review_objects(
+        &self,
+        work: &mut Workspace<'_>,
+        objects: &Arc<[Object]>,
+        unused: &mut UnusedObjects,
+    ) -> Result<()> {
+        let (signal, tenant, now_ns) = (self.signal, work.tenant.clone(), self.clock.now_ns());
+        let (indexes, objects, mut known) = (work.indexes.clone(), objects.clone(), unused.clone());
+        let compare =
+            move || (compare_objects((signal, &tenant), &indexes, &objects, &mut known, now_ns), known);
+        let suspects;
+        (suspects, *unused) = self.pool.run(compare).await?;
+        for (index, name, size_bytes) in suspects {
+            // A listing can miss a part that was put while it ran, and yet show the manifest.
+            let is_damaged = !index.is_damaged.load(Relaxed)
+                && crate::catalogue::unless_missing(self.bucket.size(&name).await)? != Some(size_bytes);
+            if is_damaged {
+                index.is_damaged.store(true, Relaxed);
+                self.delete_damaged(work.tenant, &index.name, Some(&index)).await?;
+                work.indexes.retain(|other| other.name != index.name);
+            }
+        }
+        let is_due = |since_ns: i64| now_ns.saturating_sub(since_ns) >= UNUSED_NS;
+        let due: Vec<&str> =
+            unused.iter().filter(|(_, since)| is_due(**since)).map(|(name, _)| &**name).collect();
+        self.delete_objects(&due).await?;
+        unused.retain(|_, since_ns| !is_due(*since_ns));
+        Ok(())
+    }
+
+    /// Blocks that are in no index. The background work waits for several, and leaves out those that will soon be compacted or whose
+    /// writer may still store their keys.
+    async fn blocks_to_index(&self, work: &Workspace<'_>) -> Result<Vec<Arc<BlockMeta>>> {
+        let blocks = self.catalogue.state().blocks_of(work.tenant).cloned();
         let Some(blocks) = blocks.filter(|blocks| blocks.len() >= BLOCKS_MIN) else { return Ok(Vec::new()) };
-        let set = set.clone();
+        let (slot, indexes) = (self.key_indexes.of(work.tenant), work.indexes.clone());
         let unindexed = move || -> Vec<Arc<BlockMeta>> {
-            let days: Vec<_> =
-                blocks.days(TimeRange::ALL).map(|(folder, day)| set.unindexed(folder, day)).collect();
-            ListedBlock::in_order(days.iter().flat_map(|day| day.iter())).cloned().collect()
+            ListedBlock::in_order(slot.unindexed(&blocks, TimeRange::ALL, &indexes).iter()).cloned().collect()
         };
         let mut metas = self.pool.run(unindexed).await?;
-        if mode == CompactionMode::Background {
-            let (full_bytes, now_ns) = (self.config.tuning.block_bytes.0 / 2, self.clock.now_ns());
+        if work.mode == CompactionMode::Background {
+            let now_ns = self.clock.now_ns();
             metas.retain(|meta| {
-                meta.raw_bytes >= full_bytes || now_ns.saturating_sub(meta.received_max_ns) >= DAY_NS
+                let wait_ns = if meta.raw_bytes >= self.full_block_bytes() { WRITER_NS } else { DAY_NS };
+                now_ns.saturating_sub(meta.received_max_ns) >= wait_ns && !self.key_indexes.pending.has(meta)
             });
             if metas.len() < NEW_BLOCKS_MIN {
                 metas.clear();
@@ -172,60 +281,42 @@ impl Engine {
         }
         Ok(metas)
     }
-
-    /// Deletes the parts and summaries among `objects` that have long been in no index. Returns the other unused ones with their times.
-    async fn delete_unused(
-        &self,
-        tenant: &Tenant,
-        set: &IndexSet,
-        objects: Vec<Object>,
-        unused: &HashMap<String, i64>,
-    ) -> Result<Vec<(String, i64)>> {
-        let parts = set.indexes.iter().flat_map(|index| &index.manifest.parts);
-        let mut used: HashSet<String> = parts.map(|part| part_name(self.signal, tenant, part)).collect();
-        used.extend(set.indexes.iter().map(|index| index.summary_name()));
-        let (now_ns, mut waiting) = (self.clock.now_ns(), Vec::new());
-        for Object { name, .. } in objects {
-            if name.ends_with(".manifest") || used.contains(&name) {
-                continue;
-            }
-            match unused.get(&name).copied().unwrap_or(now_ns) {
-                since_ns if now_ns.saturating_sub(since_ns) >= UNUSED_NS => self.bucket.delete(&name).await?,
-                since_ns => waiting.push((name, since_ns)),
-            }
-        }
-        Ok(waiting)
-    }
 }
 
-/// Number of the blocks of `index` that are in the catalogue.
-fn listed_blocks(index: &KeyIndex, state: &State, tenant: &Tenant) -> usize {
-    index.manifest.blocks.iter().filter(|block| state.has(tenant, &block.name)).count()
+fn position(objects: &[Object], name: &str) -> Option<usize> {
+    objects.binary_search_by(|object| object.name.as_str().cmp(name)).ok()
 }
 
-/// Chooses the indexes that become one: the smallest ones, or a single one with removed blocks. Empty if nothing is to be done.
-fn plan_merge(indexes: &[Arc<KeyIndex>], state: &State, tenant: &Tenant, now_ns: i64) -> Vec<Arc<KeyIndex>> {
-    let size = |index: &KeyIndex| -> u64 {
-        index.manifest.parts.iter().map(|part| part.size_bytes).sum::<u64>()
-            + index.manifest.blocks.len() as u64
+/// Brings `unused` up to date with `indexes` and `objects`. Returns the name and size of each part that `objects` lacks although it has
+/// the manifest.
+fn compare_objects(
+    (signal, tenant): (Signal, &Tenant),
+    indexes: &[Arc<KeyIndex>],
+    objects: &[Object],
+    unused: &mut UnusedObjects,
+    now_ns: i64,
+) -> Vec<(Arc<KeyIndex>, String, u64)> {
+    let (mut is_used, mut suspects) = (vec![false; objects.len()], Vec::new());
+    let mut size_of_used = |name: &str| {
+        unused.remove(name);
+        let at = position(objects, name)?;
+        is_used[at] = true;
+        Some(objects[at].bytes)
     };
-    let mut by_size = indexes.to_vec();
-    by_size.sort_by_cached_key(|index| size(index));
-    let (mut smaller_bytes, mut blocks, mut count) = (0, 0, 0);
-    for (at, index) in by_size.iter().take(INPUTS_MAX).enumerate() {
-        blocks += index.manifest.blocks.len();
-        if at > 0 && size(index) <= SIZE_RATIO * smaller_bytes && blocks <= BLOCKS_MAX {
-            count = at + 1;
+    for index in indexes {
+        size_of_used(&index.summary_name());
+        let is_listed = size_of_used(&index.name).is_some();
+        for part in &index.manifest.parts {
+            let name = part_name(signal, tenant, part);
+            if size_of_used(&name) != Some(part.size_bytes) && is_listed {
+                suspects.push((index.clone(), name, part.size_bytes));
+            }
         }
-        smaller_bytes += size(index);
     }
-    if count > 0 {
-        by_size.truncate(count);
-        return by_size;
+    for (Object { name, .. }, is_used) in objects.iter().zip(is_used) {
+        if !is_used && !name.ends_with(".manifest") {
+            unused.entry(name.clone()).or_insert(now_ns);
+        }
     }
-    let is_outdated = |index: &Arc<KeyIndex>| {
-        let (listed, all) = (listed_blocks(index, state, tenant), index.manifest.blocks.len());
-        2 * listed <= all || listed < all && now_ns.saturating_sub(index.manifest.written_ns) >= REWRITE_NS
-    };
-    by_size.into_iter().find(is_outdated).into_iter().collect()
+    suspects
 }

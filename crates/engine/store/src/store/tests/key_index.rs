@@ -1,5 +1,7 @@
 //! Key indexes leave out blocks, and never a row.
 
+mod emitted;
+
 use super::*;
 use base::unit::{DAY_NS, HOUR_NS};
 use model::{FieldValue, LineFilter, Needle, Predicate};

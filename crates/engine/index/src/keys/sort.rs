@@ -1,0 +1,54 @@
+//! Sorts the entries that a merge has taken from its inputs.
+//!
+//! Keys are hashes, so they spread evenly over their range. Counting them in more buckets than there are entries puts each one close
+//! to its place, at a cost that does not depend on the number of inputs.
+
+/// With more entries in a bucket, moving each to its place could take quadratic time.
+const BUCKET_ENTRIES_MAX: u32 = 16;
+
+/// Sorts entries, and keeps its buffer for the next ones.
+#[derive(Default)]
+pub struct EntrySorter {
+    /// Position of the next entry of each bucket.
+    positions: Vec<u32>,
+}
+
+impl EntrySorter {
+    /// Appends `entries` to `out` in ascending order.
+    pub fn append_sorted(&mut self, entries: &[u64], out: &mut Vec<u64>) {
+        let start = out.len();
+        out.extend_from_slice(entries);
+        let sorted = &mut out[start..];
+        if sorted.is_sorted() {
+            return;
+        }
+        let (min, max) =
+            entries.iter().fold((u64::MAX, u64::MIN), |(min, max), entry| (min.min(*entry), max.max(*entry)));
+        let shift = (max - min).ilog2().saturating_sub(entries.len().ilog2() + 1);
+        let bucket = |entry: u64| ((entry - min) >> shift) as usize;
+        self.positions.clear();
+        self.positions.resize(bucket(max) + 1, 0);
+        entries.iter().for_each(|entry| self.positions[bucket(*entry)] += 1);
+        let (mut position, mut fullest) = (0, 0u32);
+        for count in &mut self.positions {
+            fullest = fullest.max(*count);
+            position += std::mem::replace(count, position);
+        }
+        if fullest > BUCKET_ENTRIES_MAX {
+            return sorted.sort_unstable();
+        }
+        for entry in entries {
+            let position = &mut self.positions[bucket(*entry)];
+            sorted[*position as usize] = *entry;
+            *position += 1;
+        }
+        for from in 1..sorted.len() {
+            let (entry, mut to) = (sorted[from], from);
+            while to > 0 && sorted[to - 1] > entry {
+                sorted[to] = sorted[to - 1];
+                to -= 1;
+            }
+            sorted[to] = entry;
+        }
+    }
+}

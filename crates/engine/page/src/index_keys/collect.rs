@@ -1,0 +1,222 @@
+//! Collects the keys of a block, page by page.
+
+use super::key_buckets::KeyBuckets;
+use super::number::{self, DIGITS_MIN};
+use super::runs::{ByteBitmaps, Lines};
+use super::{Class, Kind, LONG, SHORT, number_key};
+use crate::RunSlice;
+use crate::filter::gram::{self, ID_BYTES_MIN};
+use crate::filter::{self, word::WordGrams};
+use model::Signal;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Most keys of a block. One with more, such as of encoded files, is searched without an index.
+const KEYS_MAX: usize = 4 << 20;
+/// Keys for short parts of long ids take five times the space of the others. A block gets one for this many of its bytes.
+const BYTES_PER_PART_KEY: u64 = 64;
+/// The same for keys of numbers, and of those after a dot.
+const BYTES_PER_NUMBER_KEY: u64 = 16;
+const BYTES_PER_FRACTION_KEY: u64 = 64;
+/// Size of [`RecentTexts`].
+const RECENT_TEXTS: usize = 256;
+
+/// Keys of which a block gets only as many as its size allows, or none.
+#[derive(Debug)]
+struct LimitedKeys {
+    class: Class,
+    bytes_per_key: u64,
+    keys: KeyBuckets,
+}
+
+impl LimitedKeys {
+    fn new(class: Class, bytes_per_key: u64, size_bytes_max: u64) -> Self {
+        let count_max = (size_bytes_max / bytes_per_key).min(KEYS_MAX as u64);
+        Self { class, bytes_per_key, keys: KeyBuckets::new(count_max as usize) }
+    }
+}
+
+/// Texts whose keys were added lately, such as the name of a pod or the metadata of most rows.
+struct RecentTexts<'t>([&'t [u8]; RECENT_TEXTS]);
+
+impl<'t> RecentTexts<'t> {
+    fn new() -> Self {
+        Self([&[]; RECENT_TEXTS])
+    }
+
+    /// Notes `text`, which is not empty. Returns false only if it was noted before.
+    #[inline]
+    fn is_new(&mut self, text: &'t [u8]) -> bool {
+        let end = text.last_chunk().map_or(text.len() as u64, |end| u64::from_le_bytes(*end));
+        let slot = end.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - RECENT_TEXTS.ilog2());
+        std::mem::replace(&mut self.0[slot as usize], text) != text
+    }
+}
+
+/// Collects the keys of a block.
+#[derive(Debug)]
+pub struct BlockKeys {
+    signal: Signal,
+    keys: KeyBuckets,
+    /// Keys for short parts of long ids.
+    part_keys: LimitedKeys,
+    numbers: LimitedKeys,
+    fractions: LimitedKeys,
+    /// A bit for each class of which keys are missing.
+    missing: u8,
+    rows: u64,
+    /// Buffers for the lines of a slice, an id in lower case, and the hashes of its grams.
+    bitmaps: ByteBitmaps,
+    id: Vec<u8>,
+    hashes: Vec<u64>,
+}
+
+impl BlockKeys {
+    /// The bits of all classes.
+    pub const ALL_CLASSES: u8 = u8::MAX;
+
+    /// No keys yet. A block that becomes larger than `size_bytes_max` gets only as many as one of that size.
+    pub fn new(signal: Signal, size_bytes_max: u64) -> Self {
+        Self {
+            signal,
+            keys: KeyBuckets::new(KEYS_MAX),
+            part_keys: LimitedKeys::new(Class::ShortIds, BYTES_PER_PART_KEY, size_bytes_max),
+            numbers: LimitedKeys::new(Class::Numbers, BYTES_PER_NUMBER_KEY, size_bytes_max),
+            fractions: LimitedKeys::new(Class::Fractions, BYTES_PER_FRACTION_KEY, size_bytes_max),
+            missing: Class::Unused.bit(),
+            rows: 0,
+            bitmaps: ByteBitmaps::default(),
+            id: Vec::new(),
+            hashes: Vec::new(),
+        }
+    }
+
+    /// Whether rows of `signal` have keys. Otherwise only labels have.
+    pub fn needs_rows(signal: Signal) -> bool {
+        signal != Signal::Sample
+    }
+
+    /// Whether the keys of all `rows` of a block were added.
+    pub fn covers(&self, rows: u64) -> bool {
+        self.rows == rows || !Self::needs_rows(self.signal)
+    }
+
+    /// Adds the keys of a label that a stream has.
+    pub fn add_label(&mut self, name: &str, value: &str) {
+        self.keys.insert(Kind::LabelName.key(xxh3_64(name.as_bytes())));
+        self.keys.insert(Kind::Label.key(filter::value_key(name.as_bytes(), value.as_bytes())));
+    }
+
+    /// Adds the keys of the rows of one page. `words` saves work: it is [`crate::SealedPage::words`], if the page was just sealed.
+    pub fn add_page(&mut self, slices: &[RunSlice<'_>], words: Option<WordGrams>) {
+        self.rows += slices.iter().map(|slice| slice.range.len() as u64).sum::<u64>();
+        if !Self::needs_rows(self.signal) || !self.keys.is_complete() {
+            return;
+        }
+        self.add_metadata(slices);
+        let bodies = slices
+            .iter()
+            .filter_map(|slice| Lines::new(&slice.rows.bodies, &slice.rows.ends, slice.range.clone()));
+        if self.signal == Signal::Span {
+            for id in bodies.flat_map(Lines::iter).filter_map(model::span::trace_id_of) {
+                self.keys.insert(Kind::Body.key(xxh3_64(&id)));
+            }
+            return;
+        }
+        let mut recent_ids = RecentTexts::new();
+        bodies.clone().for_each(|lines| self.add_lines(lines, &mut recent_ids));
+        let words = words.unwrap_or_else(|| {
+            let mut words = WordGrams::default();
+            bodies.flat_map(Lines::iter).for_each(|line| words.add(line));
+            words
+        });
+        match words.keys() {
+            Some(grams) => grams.iter().for_each(|gram| _ = self.keys.insert(Kind::Word.key(*gram))),
+            None => self.missing |= Class::Words.bit(),
+        }
+    }
+
+    fn add_metadata(&mut self, slices: &[RunSlice<'_>]) {
+        let mut recent = RecentTexts::new();
+        for slice in slices {
+            for row in slice.range.clone() {
+                let set = match slice.metadata {
+                    Some(sets) => sets.row(row),
+                    None => slice.rows.row(row).metadata,
+                };
+                if set.is_empty() || !recent.is_new(set.bytes()) {
+                    continue;
+                }
+                for (name, value) in set.pairs() {
+                    if self.keys.insert(Kind::Metadata.key(filter::value_key(name, value))) {
+                        self.keys.insert(Kind::MetadataName.key(xxh3_64(name)));
+                    }
+                }
+            }
+        }
+    }
+
+    fn add_lines<'t>(&mut self, lines: Lines<'t>, recent_ids: &mut RecentTexts<'t>) {
+        let mut bitmaps = std::mem::take(&mut self.bitmaps);
+        bitmaps.classify(lines.text);
+        lines.for_each_run::<ID_BYTES_MIN>(&bitmaps.id_bytes, |line, place| {
+            let run = &line[place];
+            if recent_ids.is_new(run) && run.iter().any(u8::is_ascii_digit) {
+                self.add_id(run);
+            }
+        });
+        lines.for_each_run::<DIGITS_MIN>(&bitmaps.digits, |line, digits| {
+            let Some(place) = number::ending_with(line, digits) else { return };
+            let LimitedKeys { keys, .. } =
+                if number::is_fraction(line, &place) { &mut self.fractions } else { &mut self.numbers };
+            if keys.is_complete() {
+                keys.insert(number_key(&line[place]).hash);
+            }
+        });
+        if has_escaped_id_byte(lines.text) {
+            self.keys.insert(Kind::Escape.key(0));
+        }
+        self.bitmaps = bitmaps;
+    }
+
+    fn add_id(&mut self, found: &[u8]) {
+        let Self { keys, part_keys, id, hashes, .. } = self;
+        id.clear();
+        id.extend(found.iter().map(u8::to_ascii_lowercase));
+        let short_keys = if id.len() < LONG.window_bytes {
+            keys
+        } else {
+            LONG.for_each_key(id, hashes, |key| _ = keys.insert(key));
+            &mut part_keys.keys
+        };
+        if short_keys.is_complete() {
+            SHORT.for_each_key(id, hashes, |key| _ = short_keys.insert(key));
+        }
+    }
+
+    /// Returns the keys of a block of `size_bytes`, and a bit for each class of which there are none although the rows may have some.
+    /// The keys ascend, and have only the 40 bits that an index stores.
+    pub fn finish(self, size_bytes: u64) -> (Vec<u64>, u8) {
+        let Self { mut keys, part_keys, numbers, fractions, mut missing, .. } = self;
+        keys.limit(KEYS_MAX);
+        if !keys.is_complete() {
+            return (Vec::new(), Self::ALL_CLASSES);
+        }
+        if missing & Class::Words.bit() != 0 {
+            keys.remove_class(Class::Words as u8);
+        }
+        let [part_keys, numbers, fractions] = [part_keys, numbers, fractions].map(|mut limited| {
+            limited.keys.limit((size_bytes / limited.bytes_per_key) as usize);
+            missing |= if limited.keys.is_complete() { 0 } else { limited.class.bit() };
+            limited.keys
+        });
+        (KeyBuckets::union([keys, part_keys, numbers, fractions]), missing)
+    }
+}
+
+/// Whether `text` has an escape of JSON and logfmt, such as `\u0041`, for a byte that ids may contain.
+fn has_escaped_id_byte(text: &[u8]) -> bool {
+    memchr::memchr_iter(b'\\', text).any(|at| {
+        let digits = text[at..].strip_prefix(b"\\u00").and_then(|rest| str::from_utf8(rest.get(..2)?).ok());
+        digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()).is_some_and(gram::is_id_byte)
+    })
+}

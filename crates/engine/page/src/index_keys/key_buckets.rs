@@ -1,0 +1,92 @@
+//! A set of keys that takes four bytes for each, and removes duplicates only when it must.
+//!
+//! An index stores the highest 40 bits of a key. The first 8 choose a bucket, and the bucket has the other 32. Adding a key appends
+//! it, and a bucket is small enough to be sorted within the processor's cache.
+
+/// Bits of a key below those that choose its bucket, and below those that an index stores.
+const BUCKET_SHIFT: u32 = 56;
+const STORED_SHIFT: u32 = 24;
+const BUCKETS: usize = 1 << (u64::BITS - BUCKET_SHIFT);
+/// Size of [`KeyBuckets::recent`].
+const RECENT_KEYS: usize = 4096;
+
+/// Keys of a block, or none if there are too many.
+#[derive(Debug)]
+pub struct KeyBuckets {
+    /// Empty if there are too many keys.
+    buckets: Vec<Vec<u32>>,
+    /// Keys that were added lately, by their lowest bits. Most duplicates end here.
+    recent: Vec<u64>,
+    /// Number of keys in the buckets, with duplicates.
+    len: usize,
+    count_max: usize,
+}
+
+impl KeyBuckets {
+    /// Set for at most `count_max` distinct keys. It holds up to half as many again.
+    pub fn new(count_max: usize) -> Self {
+        // No slot begins with a key that belongs there.
+        let recent = (1..=RECENT_KEYS as u64).collect();
+        Self { buckets: vec![Vec::new(); BUCKETS], recent, len: 0, count_max }
+    }
+
+    /// Whether the set has all keys that were added.
+    pub fn is_complete(&self) -> bool {
+        !self.buckets.is_empty()
+    }
+
+    /// Adds `key`. Returns false only if it was added before, or the set is not complete.
+    #[inline]
+    pub fn insert(&mut self, key: u64) -> bool {
+        if std::mem::replace(&mut self.recent[key as usize % RECENT_KEYS], key) == key {
+            return false;
+        }
+        let Some(bucket) = self.buckets.get_mut((key >> BUCKET_SHIFT) as usize) else { return false };
+        bucket.push((key >> STORED_SHIFT) as u32);
+        self.len += 1;
+        if self.len > self.count_max + self.count_max / 2 {
+            self.limit(self.count_max);
+        }
+        true
+    }
+
+    /// Drops all keys if more than `count_max` are distinct.
+    #[cold]
+    pub fn limit(&mut self, count_max: usize) {
+        if self.len <= count_max {
+            return;
+        }
+        self.len = 0;
+        for bucket in &mut self.buckets {
+            bucket.sort_unstable();
+            bucket.dedup();
+            self.len += bucket.len();
+            if self.len > count_max {
+                break;
+            }
+        }
+        if self.len > count_max {
+            (self.buckets, self.len) = (Vec::new(), 0);
+        }
+    }
+
+    /// Drops the keys whose two highest bits are `class`.
+    pub fn remove_class(&mut self, class: u8) {
+        for bucket in self.buckets.iter_mut().skip(usize::from(class) * BUCKETS / 4).take(BUCKETS / 4) {
+            self.len -= std::mem::take(bucket).len();
+        }
+    }
+
+    /// Returns the distinct keys of all `sets` in ascending order. The bits that no index stores are 0.
+    pub fn union<const N: usize>(mut sets: [Self; N]) -> Vec<u64> {
+        let (mut keys, mut all) = (Vec::with_capacity(sets.iter().map(|set| set.len).sum()), Vec::new());
+        for at in 0..BUCKETS {
+            all.clear();
+            all.extend(sets.iter_mut().filter_map(|set| set.buckets.get_mut(at)).flat_map(std::mem::take));
+            all.sort_unstable();
+            all.dedup();
+            keys.extend(all.iter().map(|low| (at as u64) << BUCKET_SHIFT | u64::from(*low) << STORED_SHIFT));
+        }
+        keys
+    }
+}

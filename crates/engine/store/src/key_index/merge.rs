@@ -1,0 +1,154 @@
+//! Replaces key indexes: several by one, and one with removed blocks by one without.
+//!
+//! Merging large indexes can take an hour. Small ones are merged apart from them, so that they need not wait.
+
+use super::plan::{IndexSize, MergePolicy, plan_merge};
+use super::{KeyIndex, PARALLEL_REQUESTS, part_name};
+use crate::compact::CompactionMode;
+use crate::engine::Engine;
+use crate::loaded_indexes::UnusedObjects;
+use base::Result;
+use base::unit::{DAY_NS, HOUR_NS};
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::{BoxFuture, Tenant};
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+/// Sizes in bytes of the indexes that are merged while [`crate::loaded_indexes::TenantIndexes::merging`] is held, and of the others.
+pub const SMALL: Range<u64> = 0..4 << 30;
+pub const LARGE: Range<u64> = SMALL.end..u64::MAX;
+/// The parts that a merge reads take at most this fraction of the memory for merges.
+const INPUTS_SHARE: u64 = 3;
+/// An index with removed blocks is written again at this age, so that no hashes of deleted rows stay.
+const REWRITE_NS: i64 = 5 * DAY_NS;
+/// Times, relative to the end of the retention of its newest row, at which an index is about to be deleted and is not written again.
+/// With [`REWRITE_NS`], hashes of deleted rows stay for a week at most.
+const EXPIRING_NS: Range<i64> = -42 * HOUR_NS..6 * HOUR_NS;
+
+/// Indexes of a tenant that one task works on.
+pub struct Workspace<'w> {
+    pub tenant: &'w Tenant,
+    pub indexes: Vec<Arc<KeyIndex>>,
+    pub mode: CompactionMode,
+}
+
+impl Engine {
+    /// Merges the small indexes of the tenants that get many new ones. The future can be dropped at any point.
+    ///
+    /// # Errors
+    /// The last error of a tenant; the others are done nevertheless.
+    pub fn merge_new_indexes(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut result = Ok(());
+            for tenant in self.key_indexes.busy_tenants() {
+                let merged = async {
+                    let slot = self.key_indexes.of(&tenant);
+                    let mut unused = slot.merging.lock().await;
+                    let set = self.list_key_indexes(&tenant).await?;
+                    let mut merges = 0;
+                    if let Some(indexes) = self.intact_indexes(&tenant, &set).await? {
+                        let mut work =
+                            Workspace { tenant: &tenant, indexes, mode: CompactionMode::Background };
+                        merges = self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+                    }
+                    slot.is_busy.store(merges > 0, Relaxed);
+                    Ok(())
+                };
+                result = merged.await.and(result);
+            }
+            result
+        })
+    }
+
+    /// Merges indexes with `sizes` until no merge is worth the work. Returns the number of merges.
+    pub(super) async fn merge_by_size(
+        &self,
+        work: &mut Workspace<'_>,
+        sizes: Range<u64>,
+        unused: &mut UnusedObjects,
+    ) -> Result<usize> {
+        let is_forced = work.mode == CompactionMode::Forced;
+        let policy = MergePolicy { memory_bytes: self.memory.merge_bytes / INPUTS_SHARE, is_forced };
+        let mut merges = 0;
+        loop {
+            let (now_ns, mut candidates) = (self.clock.now_ns(), work.indexes.clone());
+            candidates.retain(|index| sizes.contains(&index.size_bytes));
+            let size = |index: &Arc<KeyIndex>| IndexSize {
+                bytes: index.size_bytes + index.manifest.blocks.len() as u64,
+                blocks: index.manifest.blocks.len(),
+                part_bytes: index.manifest.parts.first().map_or(0, |part| part.size_bytes),
+                age_ns: now_ns.saturating_sub(index.manifest.written_ns),
+            };
+            let planned = plan_merge(&candidates.iter().map(size).collect::<Vec<_>>(), policy);
+            let mut inputs: Vec<_> = planned.into_iter().map(|at| candidates[at].clone()).collect();
+            if inputs.is_empty() {
+                return Ok(merges);
+            }
+            // Blocks of the same time have similar labels, which take less space in the summary as neighbours.
+            inputs.sort_by_key(|index| index.times_ns);
+            let merged = self.merge_indexes(work.tenant, &inputs, work.mode).await?;
+            self.replace_indexes(work, &inputs, Some(merged), unused).await?;
+            merges += 1;
+        }
+    }
+
+    /// Deletes the indexes with `sizes` whose blocks are all removed, and writes those again that have many or old removed blocks.
+    pub(super) async fn drop_removed_blocks(
+        &self,
+        work: &mut Workspace<'_>,
+        sizes: Range<u64>,
+        unused: &mut UnusedObjects,
+    ) -> Result<()> {
+        let retention_ns = self.signal.retention_period(&(self.limits)(work.tenant)).ns();
+        let mut candidates = work.indexes.clone();
+        candidates.retain(|index| sizes.contains(&index.size_bytes));
+        for index in candidates {
+            let (state, tenant, counted) = (self.catalogue.state(), work.tenant.clone(), index.clone());
+            let count = move || {
+                counted.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name)).count()
+            };
+            let (listed, all, now_ns) =
+                (self.pool.run(count).await?, index.manifest.blocks.len(), self.clock.now_ns());
+            let is_old = now_ns.saturating_sub(index.manifest.written_ns) >= REWRITE_NS;
+            let expired_for_ns = now_ns.saturating_sub(index.times_ns.1.saturating_add(retention_ns));
+            let is_expiring = retention_ns > 0 && EXPIRING_NS.contains(&expired_for_ns);
+            let inputs = [index];
+            if listed == 0 {
+                self.replace_indexes(work, &inputs, None, unused).await?;
+            } else if !is_expiring && (2 * listed <= all || listed < all && is_old) {
+                let written = self.merge_indexes(work.tenant, &inputs, work.mode).await?;
+                self.replace_indexes(work, &inputs, Some(written), unused).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes the manifests of `inputs`, for which `output` was stored. Their other objects become `unused`.
+    pub(super) async fn replace_indexes(
+        &self,
+        work: &mut Workspace<'_>,
+        inputs: &[Arc<KeyIndex>],
+        output: Option<Arc<KeyIndex>>,
+        unused: &mut UnusedObjects,
+    ) -> Result<()> {
+        let is_output = |index: &KeyIndex| output.as_ref().is_some_and(|output| output.name == index.name);
+        let names: Vec<&str> =
+            inputs.iter().filter(|index| !is_output(index)).map(|index| &*index.name).collect();
+        self.delete_objects(&names).await?;
+        let now_ns = self.clock.now_ns();
+        for index in inputs {
+            let parts = index.manifest.parts.iter().map(|part| part_name(self.signal, work.tenant, part));
+            unused.extend(parts.chain([index.summary_name()]).map(|name| (name, now_ns)));
+        }
+        self.key_indexes.of(work.tenant).replace(&names, output.as_ref(), now_ns);
+        work.indexes.retain(|index| !names.contains(&&*index.name) && !is_output(index));
+        work.indexes.extend(output);
+        Ok(())
+    }
+
+    pub(super) fn delete_objects<'a>(&'a self, names: &[&'a str]) -> BoxFuture<'a, Result<()>> {
+        let deletions: Vec<_> = names.iter().map(|name| self.bucket.delete(name)).collect();
+        Box::pin(futures_util::stream::iter(deletions).buffer_unordered(PARALLEL_REQUESTS).try_collect())
+    }
+}
