@@ -86,17 +86,17 @@ impl Engine {
 
     /// Collector for the keys of the rows of the next block, when `raw_bytes` are to be written and `written` are done. `None` if the
     /// block will be so small that it is compacted with others.
-    pub fn key_collector(&self, raw_bytes: u64, written: &[BlockMeta]) -> Option<BlockKeys> {
+    pub fn key_collector(&self, raw_bytes: u64, written: &[BlockMeta]) -> Option<Box<BlockKeys>> {
         let left_bytes = raw_bytes.saturating_sub(written.iter().map(|meta| meta.raw_bytes).sum());
         let size_bytes_max = left_bytes.min(self.config.tuning.block_bytes.0) / COMPRESSION_RATIO_MIN;
-        self.emits_keys(left_bytes).then(|| BlockKeys::new(self.signal, size_bytes_max))
+        self.emits_keys(left_bytes).then(|| Box::new(BlockKeys::new(self.signal, size_bytes_max)))
     }
 
     /// Keeps the keys of a new block with the content `object` until they are stored. `keys` are those of its rows.
     pub fn keep_keys<'a>(
         &'a self,
         meta: &'a BlockMeta,
-        object: &'a Bytes,
+        object: Bytes,
         keys: Option<Box<BlockKeys>>,
     ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
@@ -107,9 +107,11 @@ impl Engine {
             else {
                 return;
             };
-            let (own, object) = (meta.clone(), object.clone());
+            let own = meta.clone();
             let index = move || {
-                let tail = super::build::slice(&object, &own.tail_range())?;
+                // A copy, so that the memory of the object is free before the keys are sorted.
+                let tail = Bytes::copy_from_slice(&super::build::slice(&object, &own.tail_range())?);
+                drop(object);
                 BlockIndex::new(&Block::open(own, &tail)?, keys)
             };
             match self.pool.run(index).await.flatten() {
