@@ -60,7 +60,7 @@ impl Engine {
         tenant: &Tenant,
         range: TimeRange,
     ) -> Option<Vec<Arc<KeyIndex>>> {
-        let mut indexes = Vec::new();
+        let mut indexes: Vec<Arc<KeyIndex>> = Vec::new();
         // A manifest that is gone was merged into one that only a new listing shows.
         for _ in 0..2 {
             let set = self.recent_listing(tenant).await?;

@@ -74,7 +74,7 @@ proptest! {
         }));
         let (skipped, end) = (skipped.min(rows.len()), rows.len());
         let slices = [skipped..cut.clamp(skipped, end), cut.clamp(skipped, end)..end].map(|range| RunSlice::new(&columns, range));
-        let expected = naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
+        let expected: Vec<_> = naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
         prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, Class::Unused.bit()));
     }
 

@@ -111,7 +111,7 @@ impl Lookup<'_> {
             let named = indexes.iter().zip(found).flat_map(|(index, numbers)| {
                 let all = &index.manifest.blocks;
                 let numbers = numbers.unwrap_or_else(|| (0..all.len() as u32).collect());
-                numbers.into_iter().filter_map(|number| all.get(number as usize))
+                numbers.into_iter().filter_map(move |number| all.get(number as usize))
             });
             let named = named.filter(|block| range.overlaps(block.min_ns, block.max_ns));
             let others = slot.unindexed(&blocks, range, &indexes);

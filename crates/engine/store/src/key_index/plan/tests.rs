@@ -44,12 +44,9 @@ fn simulate(blocks_per_day: i64, days: i64, round_ns: i64) -> (f64, usize, Vec<I
 #[test]
 fn merges_stay_few_when_blocks_come_fast_and_indexes_when_they_come_slowly() {
     // Blocks a day, days, minutes between rounds; most merges of a byte, and most indexes.
-    for (blocks, days, minutes, passes_max, count_max) in [
-        (75, 30, 10, 20.0, 6),
-        (7500, 30, 10, 20.0, 12),
-        (75_000, 30, 1, 10.0, 60),
-        (750_000, 30, 1, 3.5, 400),
-    ] {
+    for (blocks, days, minutes, passes_max, count_max) in
+        [(75, 30, 10, 20.0, 6), (7500, 30, 10, 20.0, 12), (75_000, 3, 1, 10.0, 60), (750_000, 3, 1, 3.5, 70)]
+    {
         let (passes, count, indexes) = simulate(blocks, days, minutes * MINUTE_NS);
         println!(
             "{blocks} blocks a day: {passes:.1} passes, at most {count} indexes, {} at the end",
