@@ -2,6 +2,7 @@
 
 mod verification;
 
+use crate::filter::word::WordGrams;
 use crate::page::{Page, PageKind};
 use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice};
 use crate::section::PageBody;
@@ -24,6 +25,8 @@ pub struct SealedPage {
     pub search: Vec<u8>,
     /// Statistics of each run.
     pub run_stats: Vec<RunStats>,
+    /// Grams of the words of log lines, for [`crate::index_keys::BlockKeys::add_page`].
+    pub words: Option<WordGrams>,
 }
 
 /// Choices for the encoding of a page.
@@ -82,7 +85,13 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Resu
     let body = Bytes::from(encoded.writer.bytes);
     let is_verified = cfg!(debug_assertions) || VERIFICATION.is_selected(&page.sections);
     match if is_verified { verify(&page, &body, rows) } else { Ok(()) } {
-        Ok(()) => Ok(SealedPage { page, body, search: encoded.search, run_stats: rows.run_stats.clone() }),
+        Ok(()) => Ok(SealedPage {
+            page,
+            body,
+            search: encoded.search,
+            run_stats: rows.run_stats.clone(),
+            words: encoded.words,
+        }),
         Err(e) => {
             VERIFICATION.record_failure();
             debug_assert!(!encoded.has_columns, "{e}");

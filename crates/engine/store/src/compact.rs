@@ -221,8 +221,10 @@ impl Engine {
         Box::pin(async move {
             let before: u64 = inputs.iter().map(BlockCursor::row_count).sum();
             let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
+            let raw_bytes = inputs.iter().map(|input| input.block.meta().raw_bytes).sum();
             let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
             let mut metas: Vec<BlockMeta> = Vec::new();
+            merger.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
                 let began = Instant::now();
                 let (next, step) = self.pool.run(move || merger.step()).await?;
@@ -241,10 +243,12 @@ impl Engine {
                         let parts = fetched.map_err(|error| input_error(number, error))?;
                         merger.add_fetched(number, parts);
                     }
-                    MergeStep::Block(meta, bytes) => {
-                        self.put_block(&meta, bytes).await?;
+                    MergeStep::Block(meta, bytes, keys) => {
+                        self.put_block(&meta, bytes.clone()).await?;
                         self.sync_points.reach(SyncPoint::BlockPut).await;
+                        self.keep_keys(&meta, bytes, keys).await;
                         metas.push(*meta);
+                        merger.next_keys = self.key_collector(raw_bytes, &metas);
                     }
                     MergeStep::End => break,
                 }

@@ -240,16 +240,19 @@ impl Engine {
             let new =
                 move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
-            let mut metas = Vec::new();
+            let (mut metas, raw_bytes) = (Vec::new(), self.bytes_with_keys(head).await?);
+            encoder.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
-                let (next, step) = self.pool.run(move || encoder.step()).await?;
+                let (mut next, step) = self.pool.run(move || encoder.step()).await?;
                 match step? {
                     EncodeStep::Continue => {}
-                    EncodeStep::Block(meta, bytes) => {
+                    EncodeStep::Block(meta, bytes, keys) => {
                         let what = format!("put block {}", meta.name);
                         self.retry_until_done(&what, || self.put_block(&meta, bytes.clone())).await?;
                         self.sync_points.reach(SyncPoint::BlockPut).await;
+                        self.keep_keys(&meta, bytes, keys).await;
                         metas.push(*meta);
+                        next.next_keys = self.key_collector(raw_bytes, &metas);
                     }
                     EncodeStep::End => return Ok((metas, next.duplicates())),
                 }

@@ -58,6 +58,8 @@ pub struct EncodedRows {
     pub has_columns: bool,
     /// Stored bytes of the body, and all sections; those in the search region come last.
     pub writer: SectionWriter,
+    /// Grams of the words of log lines.
+    pub words: Option<WordGrams>,
     /// Stored bytes for the search region.
     pub search: Vec<u8>,
     /// Summary for the directory entry.
@@ -116,6 +118,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     if signal == Signal::Span {
         trace_id_keys(text, lengths).for_each(|key| filter_keys.ids.add(key));
     }
+    let words = filter_keys.words.clone();
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal == Signal::Line {
         let limit = writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
@@ -126,7 +129,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, writer, search, summary: None })
+    Ok(EncodedRows { has_columns, words, writer, search, summary: None })
 }
 
 /// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
@@ -149,7 +152,7 @@ fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
     let [column_names, other_names]: [Vec<&[u8]>; 2] =
         [&columns, &others].map(|columns| columns.iter().map(|column| column.name).collect());
     let summary = PageSummary::new(spans.trace_ids(), &column_names, &other_names);
-    Ok(EncodedRows { has_columns: true, writer, search, summary: Some(summary) })
+    Ok(EncodedRows { has_columns: true, words: None, writer, search, summary: Some(summary) })
 }
 
 #[derive(Default)]

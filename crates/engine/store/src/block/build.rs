@@ -6,6 +6,7 @@ use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
 use model::{Labels, RowColumns, RunStats, Signal, Stream, Tenant};
+use page::index_keys::BlockKeys;
 use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage};
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
@@ -48,6 +49,8 @@ pub struct BlockBuilder {
     pending_rows: usize,
     rows: u64,
     raw_bytes: u64,
+    /// Keys of the sealed pages, if they are wanted.
+    keys: Option<Box<BlockKeys>>,
 }
 
 /// Consecutive rows of one stream, sorted by time and without duplicates.
@@ -108,7 +111,14 @@ impl BlockBuilder {
             pending_rows: 0,
             rows: 0,
             raw_bytes: 0,
+            keys: None,
         }
+    }
+
+    /// Lets `keys` collect the keys of all rows, which must be added later.
+    #[must_use]
+    pub fn with_keys(self, keys: Option<Box<BlockKeys>>) -> Self {
+        Self { keys, ..self }
     }
 
     /// Adds rows of `stream`. Streams must come in [`super::compare_streams`] order within a time slice, and may be added in
@@ -208,7 +218,11 @@ impl BlockBuilder {
         }
         let has_summary = self.options.layout == Layout::TimeSlices;
         let options = SealOptions { has_summary, ..SealOptions::default() };
-        let SealedPage { page, body, search, run_stats } = page::seal_with(self.signal, &slices, options)?;
+        let SealedPage { page, body, search, run_stats, words } =
+            page::seal_with(self.signal, &slices, options)?;
+        if let Some(keys) = &mut self.keys {
+            keys.add_page(&slices, words);
+        }
         if self.pages.len() == 1 {
             self.bytes.reserve(OBJECT_CAPACITY_BYTES);
         }
@@ -253,6 +267,16 @@ impl BlockBuilder {
     /// Bytes of text and structured metadata in the encoded pages.
     pub fn raw_bytes(&self) -> u64 {
         self.raw_bytes
+    }
+
+    /// Like [`BlockBuilder::finish`], and returns the collector of [`BlockBuilder::with_keys`].
+    ///
+    /// # Errors
+    /// Errors of [`BlockBuilder::finish`].
+    pub fn finish_with_keys(mut self) -> Result<(BlockMeta, Bytes, Option<Box<BlockKeys>>)> {
+        self.seal_page()?;
+        let keys = self.keys.take();
+        self.finish().map(|(meta, bytes)| (meta, bytes, keys))
     }
 
     /// Encodes the last page, index and tail. Returns the catalogue data and the object. The same rows always

@@ -10,6 +10,7 @@ use base::{ByteBudget, Error, Lease, Result};
 use bytes::Bytes;
 use hashbrown::HashSet;
 use model::{Deletion, RowColumns, Signal, Tenant, TimeRange};
+use page::index_keys::BlockKeys;
 use std::collections::VecDeque;
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
@@ -49,6 +50,8 @@ pub struct Merger {
     merged_rows: Vec<RowColumns>,
     merged_bytes: u64,
     builder: Option<BlockBuilder>,
+    /// Collector for the keys of the next block that is begun.
+    pub next_keys: Option<Box<BlockKeys>>,
     /// Approximate bytes of labels in the current block.
     label_bytes: usize,
     duplicates: u64,
@@ -64,8 +67,8 @@ pub enum MergeStep {
     Continue,
     /// Fetch these ranges of the input with this index, and pass them to [`Merger::add_fetched`].
     Fetch(usize, Vec<Range<u64>>),
-    /// A complete block: its catalogue data and its bytes.
-    Block(Box<BlockMeta>, Bytes),
+    /// A complete block: its catalogue data, its bytes, and the keys of its rows.
+    Block(Box<BlockMeta>, Bytes, Option<Box<BlockKeys>>),
     /// All blocks were returned.
     End,
 }
@@ -103,6 +106,7 @@ impl Merger {
             merged_rows: Vec::new(),
             merged_bytes: 0,
             builder: None,
+            next_keys: None,
             label_bytes: 0,
             duplicates: 0,
             deleted: 0,
@@ -251,6 +255,7 @@ impl Merger {
                 target.received_ns.clone(),
                 target.options,
             )
+            .with_keys(self.next_keys.take())
         });
         self.label_bytes += stream_merge.stream.labels.bytes().len();
         builder.push(&stream_merge.stream, rows.into_iter().map(SortedRows::from).collect())?;
@@ -275,8 +280,8 @@ impl Merger {
 
     fn finish(&mut self, builder: BlockBuilder) -> Result<MergeStep> {
         self.label_bytes = 0;
-        let (meta, bytes) = builder.finish()?;
+        let (meta, bytes, keys) = builder.finish_with_keys()?;
         self.update_lease()?;
-        Ok(MergeStep::Block(Box::new(meta), bytes))
+        Ok(MergeStep::Block(Box::new(meta), bytes, keys))
     }
 }

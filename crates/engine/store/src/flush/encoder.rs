@@ -8,6 +8,7 @@ use crate::head::{Head, Run, StreamId};
 use base::Result;
 use bytes::Bytes;
 use model::{RowColumns, Signal, Stream, Tenant};
+use page::index_keys::BlockKeys;
 use slices::{HeadSlices, SliceRows};
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -42,6 +43,8 @@ pub struct HeadEncoder {
     /// Remaining groups of the current stream, oldest rows first.
     groups: Option<(Arc<Stream>, VecDeque<RunGroup>)>,
     builder: Option<BlockBuilder>,
+    /// Collector for the keys of the next block that is begun.
+    pub next_keys: Option<Box<BlockKeys>>,
     /// Approximate bytes of labels in the block that is being built.
     label_bytes: usize,
     duplicates: u64,
@@ -51,8 +54,8 @@ pub struct HeadEncoder {
 pub enum EncodeStep {
     /// No block is complete yet.
     Continue,
-    /// A complete block: its catalogue data and its bytes.
-    Block(Box<BlockMeta>, Bytes),
+    /// A complete block: its catalogue data, its bytes, and the keys of its rows.
+    Block(Box<BlockMeta>, Bytes, Option<Box<BlockKeys>>),
     /// All blocks were returned.
     End,
 }
@@ -84,6 +87,7 @@ impl HeadEncoder {
             streams,
             groups: None,
             builder: None,
+            next_keys: None,
             label_bytes: 0,
             duplicates: 0,
         }
@@ -117,6 +121,7 @@ impl HeadEncoder {
                     self.received_ns.clone(),
                     self.options,
                 )
+                .with_keys(self.next_keys.take())
             });
             builder.push(&piece.stream, piece.rows)?;
             if ends_slice {
@@ -184,8 +189,8 @@ impl HeadEncoder {
 }
 
 fn finish(builder: BlockBuilder) -> Result<EncodeStep> {
-    let (meta, bytes) = builder.finish()?;
-    Ok(EncodeStep::Block(Box::new(meta), bytes))
+    let (meta, bytes, keys) = builder.finish_with_keys()?;
+    Ok(EncodeStep::Block(Box::new(meta), bytes, keys))
 }
 
 /// Groups runs that overlap in time. Groups are sorted by time; runs in a group stay in the order of their

@@ -36,7 +36,7 @@ fn encode(head: Head, limit_bytes: u64, layout: Layout) -> (Vec<(BlockMeta, Byte
         encoder = next;
         match step.unwrap() {
             EncodeStep::Continue => {}
-            EncodeStep::Block(meta, bytes) => blocks.push((*meta, bytes)),
+            EncodeStep::Block(meta, bytes, _) => blocks.push((*meta, bytes)),
             EncodeStep::End => return (blocks, encoder.duplicates()),
         }
     }

@@ -45,7 +45,7 @@ fn simulate(blocks_per_day: i64, days: i64, round_ns: i64) -> (f64, usize, Vec<I
 fn merges_stay_few_when_blocks_come_fast_and_indexes_when_they_come_slowly() {
     // Blocks a day, days, minutes between rounds; most merges of a byte, and most indexes.
     for (blocks, days, minutes, passes_max, count_max) in
-        [(75, 30, 10, 20.0, 6), (7500, 30, 10, 20.0, 12), (75_000, 3, 1, 10.0, 60), (750_000, 3, 1, 3.5, 70)]
+        [(75, 30, 10, 9.0, 4), (7500, 30, 10, 10.0, 8), (75_000, 3, 1, 5.0, 30), (750_000, 3, 1, 3.1, 60)]
     {
         let (passes, count, indexes) = simulate(blocks, days, minutes * MINUTE_NS);
         println!(
