@@ -20,10 +20,9 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::{Error, ErrorKind, Result};
 pub use block_cursor::BlockCursor;
-use bytes::Bytes;
 use hashbrown::HashSet;
 pub use merger::MergeError;
-use merger::{MergeStep, MergeTarget, Merger};
+use merger::{MergeStep, MergeTarget, MergedBlock, Merger};
 use model::{BoxFuture, Deletion, ScanStats, Tenant};
 use plan::CompactionPolicy;
 use std::sync::Arc;
@@ -223,15 +222,16 @@ impl Engine {
         Box::pin(async move {
             let before: u64 = inputs.iter().map(BlockCursor::row_count).sum();
             let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
+            let raw_bytes = inputs.iter().map(|input| input.block.meta().raw_bytes).sum();
             let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
             let mut metas: Vec<BlockMeta> = Vec::new();
+            merger.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
                 let (next, block) = self.next_block(merger, mode).await?;
                 merger = next;
-                let Some((meta, bytes)) = block else { break };
-                self.put_block(&meta, bytes).await?;
-                self.sync_points.reach(SyncPoint::BlockPut).await;
-                metas.push(meta);
+                let Some(block) = block else { break };
+                metas.push(self.put_merged(block).await?);
+                merger.next_keys = self.key_collector(raw_bytes, &metas);
             }
             let after: u64 = metas.iter().map(|meta| meta.rows).sum();
             let (duplicates, deleted) = (merger.duplicates(), merger.deleted());
@@ -245,12 +245,20 @@ impl Engine {
         })
     }
 
+    /// Puts a block into the bucket, and keeps its keys for an index.
+    async fn put_merged(&self, MergedBlock { meta, bytes, keys }: MergedBlock) -> Result<BlockMeta> {
+        self.put_block(&meta, bytes.clone()).await?;
+        self.sync_points.reach(SyncPoint::BlockPut).await;
+        self.keep_keys(&meta, bytes, keys).await;
+        Ok(meta)
+    }
+
     /// Runs `merger` until it has a block, or has ended.
     async fn next_block(
         &self,
         mut merger: Merger,
         mode: CompactionMode,
-    ) -> Result<(Merger, Option<(BlockMeta, Bytes)>), MergeError> {
+    ) -> Result<(Merger, Option<MergedBlock>), MergeError> {
         loop {
             let began = Instant::now();
             let (next, step) = self.pool.run(move || merger.step()).await?;
@@ -266,7 +274,7 @@ impl Engine {
                     let fetched = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await;
                     merger.add_fetched(number, fetched.map_err(|error| input_error(number, error))?);
                 }
-                MergeStep::Block(meta, bytes) => block = Some((*meta, bytes)),
+                MergeStep::Block(merged) => block = Some(*merged),
                 MergeStep::End => return Ok((merger, None)),
             }
             if mode == CompactionMode::Background {

@@ -7,7 +7,7 @@
 //! An interrupted rewrite changes nothing. The catalogue says which blocks are done ([`BlockMeta::is_dense`]). Older releases
 //! drop that field from their snapshots, so the pages of a dense block are marked too.
 
-use super::merger::{MergeError, Merger};
+use super::merger::{MergeError, MergedBlock, Merger};
 use super::{BlockCursor, CompactionMode};
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, State};
@@ -15,7 +15,6 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::unit::DAY_NS;
 use base::{ErrorKind, Result};
-use bytes::Bytes;
 use hashbrown::HashSet;
 use model::{BoxFuture, TimeRange};
 use std::cmp::Reverse;
@@ -121,14 +120,12 @@ impl Engine {
             return Ok(false);
         }
         let (began, blocks) = (Instant::now(), std::slice::from_ref(meta));
-        let Some((dense, bytes)) = self.build_dense(self.open_inputs(blocks).await?, meta, mode).await?
-        else {
+        let Some(dense) = self.build_dense(self.open_inputs(blocks).await?, meta, mode).await? else {
             let added = vec![BlockMeta { is_dense: true, ..(**meta).clone() }];
             self.catalogue.commit_when(&Change { added, ..Change::default() }, is_unchanged).await?;
             return Ok(false);
         };
-        self.put_block(&dense, bytes).await?;
-        self.sync_points.reach(SyncPoint::BlockPut).await;
+        let dense = self.put_merged(dense).await?;
         let (from_bytes, to_bytes) = (meta.size_bytes, dense.size_bytes);
         if !self.replace(blocks, vec![dense]).await? {
             return Ok(false);
@@ -148,15 +145,17 @@ impl Engine {
         input: Vec<BlockCursor>,
         meta: &BlockMeta,
         mode: CompactionMode,
-    ) -> Result<Option<(BlockMeta, Bytes)>, MergeError> {
+    ) -> Result<Option<MergedBlock>, MergeError> {
         if input.iter().any(|input| input.block.is_dense()) {
             return Ok(None);
         }
         let mut target = self.merge_target(&input)?;
         (target.options.is_dense, target.limit_bytes) = (true, u64::MAX);
-        let (_, block) = self.next_block(Merger::new(target, input, &self.compaction_memory)?, mode).await?;
+        let mut merger = Merger::new(target, input, &self.compaction_memory)?;
+        merger.next_keys = self.key_collector(meta.raw_bytes, &[]);
+        let (_, block) = self.next_block(merger, mode).await?;
         // Rows are missing only if the labels need a second block, which is not worth it.
-        Ok(block.filter(|(dense, _)| {
+        Ok(block.filter(|MergedBlock { meta: dense, .. }| {
             dense.rows == meta.rows && dense.size_bytes * 100 <= meta.size_bytes * WORTH_PERCENT
         }))
     }
