@@ -1,8 +1,8 @@
 //! Appending a batch.
 //!
 //! ```text
-//! limits ─▶ memory ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
-//!                              └─▶ logs of other nodes, in a cluster ─┘
+//! limits ─▶ pace ─▶ memory ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
+//!                                      └─▶ logs of other nodes, in a cluster ─┘
 //! ```
 //!
 //! - Memory is reserved before the gate is entered: an append that waits for memory waits for a flush, and a
@@ -88,6 +88,7 @@ impl Engine {
     }
 
     async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
+        self.keep_pace(tenant, batch.bytes().len() as u64).await;
         let cost = memory_cost_bytes(&batch);
         let reservation = match self.head_budget.try_reserve(cost) {
             Some(reservation) => reservation,

@@ -1,5 +1,7 @@
 //! Floats that are whole numbers, hundredths or thousandths, as most samples are. They are stored as integers, which are short.
 
+use model::varint;
+
 /// Integers from here on are not used, because floats do not tell them apart.
 const INTEGER_END: i64 = 1 << 53;
 
@@ -19,4 +21,14 @@ pub fn to_integer(value: f64, scale: f64) -> Option<i64> {
     let integer = (scaled + 0.5f64.copysign(scaled)) as i64;
     let is_exact = (integer as f64 / scale).to_bits() == value.to_bits();
     (is_exact && (-INTEGER_END..INTEGER_END).contains(&integer)).then_some(integer)
+}
+
+/// Does the same as [`varint::put`] for a `number` below 2^56. Lengths of values vary at random, so this has no branches for them.
+#[inline]
+pub fn put_number(out: &mut Vec<u8>, number: u64) {
+    debug_assert!(number < 1 << 56);
+    let (word, word_len) = varint::to_word(number);
+    let end = out.len() + word_len as usize;
+    out.extend_from_slice(&word.to_le_bytes());
+    out.truncate(end);
 }

@@ -233,6 +233,7 @@ impl Engine {
         head: &'a Arc<Head>,
     ) -> BoxFuture<'a, Result<(Vec<BlockMeta>, u64)>> {
         Box::pin(async move {
+            let mut pacer = self.start_pacing(tenant, head);
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;
             let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
@@ -241,6 +242,9 @@ impl Engine {
             let mut metas = Vec::new();
             loop {
                 let (next, step) = self.pool.run(move || encoder.step()).await?;
+                if let Some(pacer) = &mut pacer {
+                    pacer.advance(next.encoded_bytes());
+                }
                 match step? {
                     EncodeStep::Continue => {}
                     EncodeStep::Block(meta, bytes) => {

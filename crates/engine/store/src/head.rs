@@ -21,6 +21,7 @@ mod float_run;
 mod label_lists;
 mod metadata_dictionary;
 mod metric_streams;
+mod packed_integers;
 mod packed_rows;
 mod prefilter;
 mod run;
@@ -400,6 +401,11 @@ impl Head {
             );
         }
         all
+    }
+
+    /// Bytes of text and metadata in a frozen head.
+    pub fn raw_bytes(&self) -> u64 {
+        self.shards.iter().map(|shard| shard.lock().raw_bytes()).sum()
     }
 
     /// Runs of a stream of a frozen head, in the order of arrival.

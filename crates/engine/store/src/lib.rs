@@ -57,6 +57,7 @@ mod disk_space;
 mod downsampling;
 mod engine;
 mod flush;
+mod flush_pace;
 mod follow;
 mod head;
 mod import_blocks;

@@ -87,6 +87,11 @@ static FLUSH_SECONDS: Metric = Metric::histogram(
 );
 static APPEND_WAITS: Metric =
     Metric::counter("trefoil_store_append_waits_total", "Appends that had to wait for memory.", &["signal"]);
+static PACED_APPENDS: Metric = Metric::counter(
+    "trefoil_store_paced_appends_total",
+    "Appends that waited briefly because rows arrived faster than they were flushed.",
+    &["signal"],
+);
 static ROWS: Metric = Metric::counter("trefoil_store_rows_total", "Appended rows.", &["signal"]);
 static DUPLICATES: Metric = Metric::counter(
     "trefoil_store_duplicates_total",
@@ -328,6 +333,8 @@ pub struct Metrics {
     pub flush_seconds: Histogram,
     /// Appends that waited for memory.
     pub append_waits: Counter,
+    /// Appends that waited for a flush to catch up.
+    pub paced_appends: Counter,
     /// Appended rows.
     pub rows: Counter,
     /// Rows dropped as duplicates.
@@ -384,6 +391,7 @@ impl Metrics {
             block_stored_bytes: counter(&BLOCK_STORED_BYTES),
             flush_seconds: registry.histogram(&FLUSH_SECONDS, &word),
             append_waits: counter(&APPEND_WAITS),
+            paced_appends: counter(&PACED_APPENDS),
             rows: counter(&ROWS),
             duplicates: counter(&DUPLICATES),
             blocks_retired: counter(&BLOCKS_RETIRED),

@@ -16,6 +16,9 @@ use tokio::sync::{Mutex, Semaphore};
 /// Number of permits for flushes. A flush takes more of them the larger its head is.
 pub const FLUSH_PERMITS: usize = 64;
 
+/// Fraction of the memory for pushes that the batches of appends may take while they keep pace with flushes.
+const PACED_SHARE: u64 = 32;
+
 /// Memory for merging blocks.
 const COMPACTION_MEMORY_BYTES: u64 = 256 << 20;
 
@@ -38,6 +41,8 @@ pub struct SharedResources {
     pub(crate) pool: Pool,
     /// Memory budget for heads.
     pub(crate) head_budget: HeadBudget,
+    /// Memory budget for batches that wait for a flush to catch up.
+    pub(crate) paced_memory: ByteBudget,
     /// Caches of open blocks, filters and pages.
     pub(crate) block_cache: BlockCache,
     /// Counts of earlier queries.
@@ -57,7 +62,7 @@ pub struct SharedResources {
     /// Whether other nodes get copies of the records in the write-ahead logs.
     pub(crate) is_copied: bool,
     /// Decides whether the newest formats are written.
-    all_read_newest_formats: AllReadNewestFormats,
+    pub(crate) all_read_newest_formats: AllReadNewestFormats,
 }
 
 /// Whether every server of the bucket reads the newest formats of the stores. The answer changes during a rolling upgrade.
@@ -93,6 +98,7 @@ impl SharedResources {
             registry,
             pool,
             head_budget,
+            paced_memory: ByteBudget::new("paced appends", memory.push_bytes / PACED_SHARE),
             block_cache,
             result_cache,
             flush_permits,

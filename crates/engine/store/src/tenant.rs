@@ -1,6 +1,7 @@
 //! State of one tenant in a store.
 
 use crate::admission::Admission;
+use crate::flush_pace::PaceLimit;
 use crate::head::{Head, HeadBudget};
 use crate::metrics::TenantMetrics;
 use crate::sample_log::LoggedSeries;
@@ -29,6 +30,8 @@ pub struct TenantState {
     pub flushing: Mutex<()>,
     /// Held by the request that flushes because too few nodes take copies. Those that wait for it find their rows in its blocks.
     pub flushing_for_copies: Arc<Mutex<()>>,
+    /// Lets appends wait for a flush that lags behind.
+    pub pace_limit: PaceLimit,
     heads: ArcSwap<Heads>,
     /// Whether a flush is waiting for its permit.
     scheduled: AtomicBool,
@@ -55,6 +58,7 @@ impl TenantState {
             gate: RwLock::default(),
             flushing: Mutex::default(),
             flushing_for_copies: Arc::default(),
+            pace_limit: PaceLimit::default(),
             heads: ArcSwap::from_pointee(heads),
             scheduled: AtomicBool::new(false),
         }
@@ -93,6 +97,7 @@ impl TenantState {
     pub fn drop_frozen(&self) {
         let active = self.active();
         self.heads.store(Arc::new(Heads { frozen: None, active }));
+        self.pace_limit.lift();
     }
 
     /// Replaces an active head that has no rows but a log position, left by failed appends. Its position

@@ -31,6 +31,7 @@ use std::borrow::Cow;
 use std::hash::BuildHasher as _;
 use wire::WireError;
 pub use wire::port::SampleCounts;
+use wire::prometheus::{write_v1, write_v2};
 use wire::series::{Exemplar, MetricMetadata, Series, SeriesVisitor, SimpleSeries};
 
 /// Most characters of all labels of an exemplar, as in OpenMetrics.
@@ -172,6 +173,27 @@ impl<'a> SampleAdmission<'a> {
         self.batch.reserve(bytes);
         self.rows.reserve(bytes / SERIES_BYTES);
         self
+    }
+
+    /// Admits the series of a message of remote write 1.0.
+    ///
+    /// The generic decoders are compiled in the crate that calls them. That must be this one, because the crate of the handlers is
+    /// compiled for size, and their loops take three times as long there.
+    ///
+    /// # Errors
+    /// Errors of [`write_v1::decode`].
+    #[inline(never)]
+    pub fn read_write_v1(&mut self, message: &[u8]) -> Result<(), WireError> {
+        write_v1::decode(message, self)
+    }
+
+    /// Like [`SampleAdmission::read_write_v1`], for remote write 2.0.
+    ///
+    /// # Errors
+    /// Errors of [`write_v2::decode`].
+    #[inline(never)]
+    pub fn read_write_v2(&mut self, message: &[u8]) -> Result<(), WireError> {
+        write_v2::decode(message, self)
     }
 
     /// Ends the request.
@@ -449,6 +471,7 @@ impl SeriesVisitor for SampleAdmission<'_> {
         Ok(())
     }
 
+    #[inline]
     fn visit_simple_series(&mut self, series: &SimpleSeries<'_>) -> Result<bool, WireError> {
         if self.ha_tracker.is_some() || !labels::is_within(series, self.limits) {
             return Ok(false);

@@ -86,8 +86,11 @@ pub fn read_floats(
         let (mut heads, mut planes) =
             (&sections.heads[place.heads_start..], &sections.planes[place.planes_start..]);
         FloatColumn::take(all_ts_ns.len(), &mut heads, &mut planes)?.decode(&mut integers, &mut values);
-        let values = values.get(rows).ok_or_else(|| Error::corrupt("samples: fewer floats than times"))?;
-        runs.push((*position, ts_ns.to_vec(), values.to_vec()));
+        let needed = values.get(rows).ok_or_else(|| Error::corrupt("samples: fewer floats than times"))?;
+        // The buffer itself is returned if it has no spare capacity, which the budget of a query would not count.
+        let needed =
+            if needed.len() == values.capacity() { std::mem::take(&mut values) } else { needed.to_vec() };
+        runs.push((*position, ts_ns.to_vec(), needed));
     }
     Ok(Some(runs))
 }

@@ -132,8 +132,12 @@ impl<'a> FloatColumn<'a> {
 
     /// Decodes the values into `out`, which is cleared first. `integers` is a scratch buffer.
     pub fn decode(&self, integers: &mut Vec<i64>, out: &mut Vec<f64>) {
-        self.head.decode(self.planes, self.count, integers);
-        self.scale.to_floats(integers, out);
+        if self.scale == Scale::Divided(0) {
+            self.head.decode_as(self.planes, self.count, out, |integer| integer as f64);
+        } else {
+            self.head.decode(self.planes, self.count, integers);
+            self.scale.to_floats(integers, out);
+        }
         let mut rest = self.exceptions;
         while let Some((at, exception)) = take_exception(&mut rest) {
             if let Some(value) = out.get_mut(at) {

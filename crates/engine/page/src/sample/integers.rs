@@ -157,29 +157,56 @@ impl ColumnHead {
 
     /// Decodes `count` values from `planes` into `out`, which is cleared first.
     pub fn decode(&self, planes: &[u8], count: usize, out: &mut Vec<i64>) {
+        self.decode_as(planes, count, out, |value| value);
+    }
+
+    /// Like [`ColumnHead::decode`], but converts each value. `planes` are those of [`ColumnHead::take_planes`].
+    pub fn decode_as<T>(&self, planes: &[u8], count: usize, out: &mut Vec<T>, convert: impl Fn(i64) -> T) {
         out.clear();
-        out.resize(count, 0);
-        let (leading, numbers) = out.split_at_mut(self.leading_values(count));
-        if !numbers.is_empty() {
-            for (plane, bytes) in planes.chunks_exact(numbers.len()).enumerate().take(8) {
-                for (number, byte) in numbers.iter_mut().zip(bytes) {
-                    *number |= i64::from(*byte) << (8 * plane);
-                }
-            }
-        }
-        let step = self.step as i64;
-        let Some(rise) = self.rise else {
-            for number in numbers {
-                *number = self.base.wrapping_add(number.wrapping_mul(step));
-            }
+        out.reserve(count);
+        let leading = self.leading_values(count);
+        out.extend((0..leading).map(|_| convert(self.base)));
+        let length = count - leading;
+        if length == 0 {
             return;
-        };
-        leading.fill(self.base);
-        let (mut value, rise) = (self.base, rise.wrapping_mul(step));
-        for number in numbers {
-            value = value.wrapping_add(rise).wrapping_add(number.wrapping_mul(step));
-            *number = value;
         }
+        // Nearly all columns have at most two planes, and are decoded in one pass.
+        match planes.split_at_checked(length) {
+            None => self.put_values((0..length).map(|_| 0), out, convert),
+            Some((low, [])) => self.put_values(low.iter().map(|byte| i64::from(*byte)), out, convert),
+            Some((low, high)) if high.len() == length => {
+                let numbers = low.iter().zip(high).map(|(low, high)| i64::from(*low) | i64::from(*high) << 8);
+                self.put_values(numbers, out, convert);
+            }
+            Some(_) => {
+                let mut numbers = vec![0; length];
+                for (plane, bytes) in planes.chunks_exact(length).enumerate().take(8) {
+                    for (number, byte) in numbers.iter_mut().zip(bytes) {
+                        *number |= i64::from(*byte) << (8 * plane);
+                    }
+                }
+                self.put_values(numbers.into_iter(), out, convert);
+            }
+        }
+    }
+
+    /// Appends the values for the stored `numbers`.
+    fn put_values<T>(
+        &self,
+        numbers: impl Iterator<Item = i64>,
+        out: &mut Vec<T>,
+        convert: impl Fn(i64) -> T,
+    ) {
+        let (base, step) = (self.base, self.step as i64);
+        let Some(rise) = self.rise else {
+            return out
+                .extend(numbers.map(move |number| convert(base.wrapping_add(number.wrapping_mul(step)))));
+        };
+        let mut value = base;
+        out.extend(numbers.map(move |number| {
+            value = value.wrapping_add(rise.wrapping_add(number).wrapping_mul(step));
+            convert(value)
+        }));
     }
 }
 

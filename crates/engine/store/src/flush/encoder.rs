@@ -31,6 +31,8 @@ pub struct HeadEncoder {
     /// Approximate bytes of labels in the block that is being built.
     label_bytes: usize,
     duplicates: u64,
+    /// Bytes of text and metadata in the blocks that were returned.
+    returned_bytes: u64,
 }
 
 /// Result of one step.
@@ -66,6 +68,7 @@ impl HeadEncoder {
             builder: None,
             label_bytes: 0,
             duplicates: 0,
+            returned_bytes: 0,
         }
     }
 
@@ -74,9 +77,17 @@ impl HeadEncoder {
         self.duplicates
     }
 
+    /// Bytes of text and metadata that were encoded so far. Without duplicates, they end at [`Head::raw_bytes`].
+    pub fn encoded_bytes(&self) -> u64 {
+        self.returned_bytes + self.builder.as_ref().map_or(0, BlockBuilder::raw_bytes)
+    }
+
     /// Runs the next step. Returns the encoder for the step after it.
     pub fn step(mut self) -> (Self, Result<EncodeStep>) {
         let step = self.advance();
+        if let Ok(EncodeStep::Block(meta, _)) = &step {
+            self.returned_bytes += meta.raw_bytes;
+        }
         (self, step)
     }
 

@@ -26,7 +26,10 @@ impl ActiveRun {
     /// Creates the run after `self`, for the next of `rows`, which come from `batch` and are `next_bytes` long.
     pub fn next(&self, batch: &BatchStream<'_>, rows: &BatchCursor<'_, '_>, next_bytes: usize) -> Self {
         if OpenFloats::accepts(rows) {
-            return Self::Floats(OpenFloats::default());
+            return Self::Floats(match self {
+                Self::Floats(run) => run.successor(),
+                Self::Rows(_) => OpenFloats::default(),
+            });
         }
         let previous_capacity = match self {
             Self::Rows(run) => run.capacity(),

@@ -5,9 +5,12 @@
 //! times takes two or three bytes for each sample instead of 25 in an [`OpenRun`](super::run::OpenRun).
 //!
 //! A run consists of *segments* whose first sample depends on none before it, so that queries for the last minutes skip the others.
+//! A complete segment whose values have one scale is *packed*: its times and its values become [`packed_integers`], which take about
+//! one byte for each sample and are read faster.
 
 use super::batch_cursor::BatchCursor;
-use crate::decimals::{SCALES, to_integer};
+use super::packed_integers;
+use crate::decimals::{SCALES, put_number, to_integer};
 use base::unit::MS_NS;
 use bytes::Bytes;
 use model::varint::{self, unzigzag, zigzag};
@@ -19,12 +22,17 @@ const ROWS_MAX: u32 = 512;
 const SEGMENT_ROWS: u32 = 128;
 /// The buffer grows by at least this many bytes, and otherwise by half.
 const GROWTH_BYTES: usize = 32;
+/// Largest buffer with which a run begins.
+const FIRST_BYTES_MAX: usize = 512;
 
 /// Times in the upper half of the first byte: the same distance as before, a change of the distance in milliseconds, or the whole
 /// time.
 const SAME_STEP: u8 = 0;
 const STEP_CHANGE: u8 = 1 << 4;
 const WHOLE_TIME: u8 = 2 << 4;
+/// Begins a packed segment instead of a sample. The lower half has the scale. The first time follows, then the milliseconds since
+/// then, then the values.
+const PACKED: u8 = 3 << 4;
 const TIME_MASK: u8 = 0xf0;
 /// Values in the lower half: the same as before, or all bits. Numbers from [`DIFFERENCE`] on are a difference of integers with the
 /// scale of that number.
@@ -75,9 +83,15 @@ impl PreviousRow {
     fn to_integer(self, number: u8) -> Option<i64> {
         match self.integer {
             Some((known, integer)) if known == number => Some(integer),
-            _ => to_integer(self.value, *SCALES.get(usize::from(number - DIFFERENCE))?),
+            _ => scaled(self.value, number),
         }
     }
+}
+
+/// `value` as an integer with the scale of the kind `number`.
+#[inline]
+fn scaled(value: f64, number: u8) -> Option<i64> {
+    to_integer(value, *SCALES.get(usize::from(number - DIFFERENCE))?)
 }
 
 impl Default for OpenFloats {
@@ -89,6 +103,11 @@ impl Default for OpenFloats {
 }
 
 impl OpenFloats {
+    /// Creates the run after this one. Its series is known to last, so its buffer skips the first steps of growth.
+    pub fn successor(&self) -> Self {
+        Self { bytes: Vec::with_capacity(self.bytes.len().min(FIRST_BYTES_MAX)), ..Self::default() }
+    }
+
     /// Whether the next of `rows` is a float, whose bytes can be restored. Text of accepted rows must have been taken.
     pub fn accepts(rows: &BatchCursor<'_, '_>) -> bool {
         next_float(rows).is_some()
@@ -129,7 +148,42 @@ impl OpenFloats {
         }
         self.stats.rows += 1;
         self.stats.bytes += FLOAT_BODY_BYTES as u64;
+        if self.stats.rows.is_multiple_of(SEGMENT_ROWS.into()) {
+            self.pack_segment();
+        }
         true
+    }
+
+    /// Packs the last segment, which is complete, if that is possible and makes it shorter.
+    #[inline(never)]
+    fn pack_segment(&mut self) -> Option<()> {
+        let before = (self.stats.rows as usize / SEGMENT_ROWS as usize).checked_sub(2);
+        let start = before.and_then(|at| self.segments.starts.get(at)).map_or(0, |start| usize::from(*start));
+        // A series keeps the finest scale that it has needed, so that of the last sample suits the others.
+        let number = self.last.integer.map_or(DIFFERENCE, |(number, _)| number);
+        let segment = self.bytes.get(start..)?;
+        let first_ns = first_time_ns(segment)?;
+        let (mut times_ms, mut integers) = ([0; SEGMENT_ROWS as usize], [0; SEGMENT_ROWS as usize]);
+        let (mut input, mut last) = (segment, PreviousRow::default());
+        for (row, (time_ms, integer)) in times_ms.iter_mut().zip(&mut integers).enumerate() {
+            take_sample(&mut input, &mut last)?;
+            if row == 0 {
+                last.step_ns = 0;
+            }
+            let since_ns = last.ts_ns.wrapping_sub(first_ns);
+            *time_ms = (since_ns % MS_NS == 0).then_some(since_ns / MS_NS)?;
+            *integer = last.to_integer(number)?;
+        }
+        let mut packed = Vec::with_capacity(segment.len());
+        packed.push(PACKED | number);
+        packed.extend_from_slice(&first_ns.to_le_bytes());
+        packed_integers::put(&times_ms, &mut packed);
+        packed_integers::put(&integers, &mut packed);
+        if packed.len() < segment.len() {
+            self.bytes.truncate(start);
+            self.bytes.extend_from_slice(&packed);
+        }
+        Some(())
     }
 
     fn begin_segment(&mut self, ts_ns: i64, value: f64) {
@@ -176,12 +230,15 @@ impl OpenFloats {
     /// Appends a value that differs from the last one. Returns how, and the value as an integer.
     fn put_value(&mut self, value: f64) -> (u8, Option<(u8, i64)>) {
         // The values of a series mostly have one scale.
-        let likely = self.last.integer.map(|(number, _)| number);
-        let others = (DIFFERENCE..).take(SCALES.len()).filter(|number| Some(*number) != likely);
-        for number in likely.into_iter().chain(others) {
-            let next = PreviousRow { value, ..PreviousRow::default() };
-            if let (Some(integer), Some(before)) = (next.to_integer(number), self.last.to_integer(number)) {
-                varint::put(&mut self.bytes, zigzag(integer - before));
+        if let Some((number, before)) = self.last.integer
+            && let Some(integer) = scaled(value, number)
+        {
+            put_number(&mut self.bytes, zigzag(integer - before));
+            return (number, Some((number, integer)));
+        }
+        for number in (DIFFERENCE..).take(SCALES.len()) {
+            if let (Some(integer), Some(before)) = (scaled(value, number), self.last.to_integer(number)) {
+                put_number(&mut self.bytes, zigzag(integer - before));
                 return (number, Some((number, integer)));
             }
         }
@@ -225,11 +282,12 @@ impl OpenFloats {
 
     /// All samples, without spare memory.
     pub fn close(self) -> FloatRun {
-        FloatRun {
-            rows: self.stats.rows as u32,
-            bytes: self.bytes.into_boxed_slice().into(),
-            segments: self.segments,
-        }
+        // Only a copy is sure to free the spare capacity. A run that is not full belongs to a head that is about to be dropped.
+        let bytes = match self.is_full() {
+            true => Bytes::copy_from_slice(&self.bytes),
+            false => self.bytes.into_boxed_slice().into(),
+        };
+        FloatRun { rows: self.stats.rows as u32, bytes, segments: self.segments }
     }
 
     fn rows_up_to(&self, rows: usize) -> u32 {
@@ -266,13 +324,10 @@ impl FloatRun {
 
     /// All samples as rows.
     pub fn columns(&self) -> RowColumns {
-        let mut ts_ns = Vec::with_capacity(self.len());
-        let mut bodies = Vec::with_capacity(self.len() * FLOAT_BODY_BYTES);
-        each_sample(&self.bytes, self.rows, |time_ns, value| {
-            ts_ns.push(time_ns);
-            bodies.extend_from_slice(&float_body(value));
-        });
-        let ends = (1..=ts_ns.len()).map(|row| (row * FLOAT_BODY_BYTES) as u32).collect();
+        let (mut ts_ns, mut values) = (Vec::with_capacity(self.len()), Vec::with_capacity(self.len()));
+        take_segments(&self.bytes, self.len(), &mut ts_ns, &mut values);
+        let bodies = values.iter().map(|value| float_body(*value)).collect::<Vec<_>>().into_flattened();
+        let ends = (0..ts_ns.len() as u32).map(|row| (row + 1) * FLOAT_BODY_BYTES as u32).collect();
         RowColumns { ts_ns, bodies: bodies.into(), ends, ..RowColumns::default() }
     }
 }
@@ -283,44 +338,78 @@ fn decode(bytes: &[u8], segments: Segments, rows: u32, range: TimeRange) -> Redu
     if segments.is_ascending && !is_all {
         for (offset, row) in segments.starts.into_iter().zip((0..rows).step_by(SEGMENT_ROWS as usize).skip(1))
         {
-            let mut first = PreviousRow::default();
-            take_sample(&mut bytes.get(offset.into()..).unwrap_or_default(), &mut first);
-            if first.ts_ns <= range.start_ns {
+            let Some(first_ns) = bytes.get(offset.into()..).and_then(first_time_ns) else { break };
+            if first_ns <= range.start_ns {
                 (start, needed.start) = (offset.into(), row);
-            } else if first.ts_ns >= range.end_ns {
+            } else if first_ns >= range.end_ns {
                 needed.end = row;
                 break;
             }
         }
     }
     let (mut ts_ns, mut values) = (Vec::with_capacity(needed.len()), Vec::with_capacity(needed.len()));
-    each_sample(bytes.get(start..).unwrap_or_default(), needed.len() as u32, |time_ns, value| {
-        if is_all || range.contains(time_ns) {
-            ts_ns.push(time_ns);
-            values.push(value);
-        }
-    });
+    take_segments(bytes.get(start..).unwrap_or_default(), needed.len(), &mut ts_ns, &mut values);
+    if !is_all && segments.is_ascending {
+        let end = ts_ns.partition_point(|time_ns| *time_ns < range.end_ns);
+        let first = ts_ns.partition_point(|time_ns| *time_ns < range.start_ns).min(end);
+        ts_ns.truncate(end);
+        values.truncate(end);
+        ts_ns.drain(..first);
+        values.drain(..first);
+    } else if !is_all {
+        (ts_ns, values) =
+            ts_ns.into_iter().zip(values).filter(|(time_ns, _)| range.contains(*time_ns)).unzip();
+    }
     ReducedRows::from_floats(ts_ns, values)
 }
 
-/// Calls `visit` with the time and the value of the first `rows` samples of `bytes`, which begin with a segment.
-#[inline(always)]
-fn each_sample(mut bytes: &[u8], rows: u32, mut visit: impl FnMut(i64, f64)) {
-    let mut last = PreviousRow::default();
-    for row in 0..rows {
-        let begins_segment = row.is_multiple_of(SEGMENT_ROWS);
-        if begins_segment {
-            last = PreviousRow::default();
-        }
-        // The bytes were written by this process, so they are complete.
-        if take_sample(&mut bytes, &mut last).is_none() {
-            return;
-        }
-        if begins_segment {
-            last.step_ns = 0;
-        }
-        visit(last.ts_ns, last.value);
+/// Time of the first sample of `segment`.
+fn first_time_ns(mut segment: &[u8]) -> Option<i64> {
+    if segment.first()? & TIME_MASK == PACKED {
+        return varint::take_i64(&mut segment.get(1..)?);
     }
+    let mut first = PreviousRow::default();
+    take_sample(&mut segment, &mut first).map(|()| first.ts_ns)
+}
+
+/// Appends the times and the values of the first `rows` samples of `bytes`, which begin with a segment. The bytes were written by this
+/// process, so they are complete.
+fn take_segments(mut bytes: &[u8], rows: usize, ts_ns: &mut Vec<i64>, values: &mut Vec<f64>) -> Option<()> {
+    for start in (0..rows).step_by(SEGMENT_ROWS as usize) {
+        let count = (rows - start).min(SEGMENT_ROWS as usize);
+        if bytes.first()? & TIME_MASK == PACKED {
+            take_packed(&mut bytes, count, ts_ns, values)?;
+            continue;
+        }
+        let (mut input, mut last) = (bytes, PreviousRow::default());
+        for row in 0..count {
+            take_sample(&mut input, &mut last)?;
+            if row == 0 {
+                last.step_ns = 0;
+            }
+            ts_ns.push(last.ts_ns);
+            values.push(last.value);
+        }
+        bytes = input;
+    }
+    Some(())
+}
+
+/// Reads a packed segment, and appends its first `rows` samples.
+fn take_packed(input: &mut &[u8], rows: usize, ts_ns: &mut Vec<i64>, values: &mut Vec<f64>) -> Option<()> {
+    let number = input.split_off_first()? & !TIME_MASK;
+    let scale = *SCALES.get(usize::from(number - DIFFERENCE))?;
+    let first_ns = varint::take_i64(input)?;
+    let mut integers = [0; SEGMENT_ROWS as usize];
+    packed_integers::take(input, &mut integers)?;
+    ts_ns.extend(integers.get(..rows)?.iter().map(|time_ms| first_ns.wrapping_add(time_ms * MS_NS)));
+    packed_integers::take(input, &mut integers)?;
+    let floats = integers.get(..rows)?.iter().map(|integer| *integer as f64);
+    match number {
+        DIFFERENCE => values.extend(floats),
+        _ => values.extend(floats.map(|float| float / scale)),
+    }
+    Some(())
 }
 
 /// Reads a signed integer. Lengths of differences vary at random, so this has no branches for them.

@@ -330,6 +330,10 @@ impl Shard {
         self.entries.iter().map(|entry| entry.stream.clone()).collect()
     }
 
+    pub fn raw_bytes(&self) -> u64 {
+        self.entries.iter().flat_map(|entry| &entry.full).map(|run| run.stats.bytes).sum()
+    }
+
     pub fn runs(&self, index: u32) -> Vec<Arc<Run>> {
         self.entries.get(index as usize).map(|entry| entry.full.clone()).unwrap_or_default()
     }

@@ -1,7 +1,7 @@
 //! Encodes records of samples.
 
 use super::{EXACT_TIME, FLOAT, HAS_COUNT, HAS_LABELS, KIND_BITS, MAGIC, MS_NS, ROW, SERIES_FLAG_BITS};
-use crate::decimals::{SCALES, to_integer};
+use crate::decimals::{SCALES, put_number, to_integer};
 use bytes::Bytes;
 use hashbrown::HashTable;
 use model::batch::BatchStream;
@@ -172,7 +172,7 @@ fn put_value(out: &mut Vec<u8>, row: &RowRef<'_>) {
 fn put_float(out: &mut Vec<u8>, value: f64) {
     for (kind, scale) in (0..).zip(SCALES) {
         if let Some(integer) = to_integer(value, scale) {
-            return varint::put(out, zigzag(integer) << KIND_BITS | kind);
+            return put_number(out, zigzag(integer) << KIND_BITS | kind);
         }
     }
     varint::put(out, FLOAT);

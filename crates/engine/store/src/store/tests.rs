@@ -14,6 +14,7 @@ mod label_aggregation;
 mod lost_files;
 mod outage;
 mod outline;
+mod pace;
 mod pins;
 mod requests;
 mod retention;

@@ -29,7 +29,19 @@ fn a_steady_counter_takes_few_bytes() {
         );
     }
     let run = run.close();
-    assert!(run.held_bytes() < 240 * 2 + 30, "{} bytes", run.held_bytes());
+    // The first segment is packed.
+    assert!(run.held_bytes() < 112 * 2 + 50, "{} bytes", run.held_bytes());
+}
+
+#[test]
+fn a_gauge_of_pages_takes_about_a_byte() {
+    let mut run = OpenFloats::default();
+    for scrape in 0..512 {
+        let pages = 100_000 + scrape * scrape % 61;
+        run.add(1_700_000_000_123_000_000 + scrape * 15_000 * MS_NS, (pages * 4096) as f64);
+    }
+    let run = run.close();
+    assert!(run.held_bytes() <= 560, "{} bytes", run.held_bytes());
 }
 
 fn value() -> impl Strategy<Value = f64> {
@@ -91,5 +103,38 @@ proptest! {
         let expected: Vec<_> = all.iter().take(cut).filter(|sample| range.contains(sample.0)).copied().collect();
         prop_assert_eq!(&samples(&run.samples(cut, range)), &expected);
         prop_assert_eq!(&samples(&run.close().samples(cut, range)), &expected);
+    }
+}
+
+proptest! {
+    /// Most segments can be packed. A few samples that prevent it lie among them.
+    #[test]
+    fn packed_segments_are_restored(
+        input in prop::collection::vec((0i64..3, -1000i64..1000), 120..=512),
+        (first_ns, step_ms) in (any::<i64>(), prop_oneof![4 => Just(15_000i64), 1 => Just(-1_000i64), 1 => Just(1i64 << 40)]),
+        (base, scale) in (prop::sample::select(vec![0i64, 1 << 40, (1 << 53) - 900]), prop::sample::select(SCALES.to_vec())),
+        others in prop::collection::vec((0usize..512, 0i64..2, value()), 0..3),
+        (from, to, cut) in (0usize..512, 0usize..512, 100usize..700),
+    ) {
+        let sample = |(row, (delay_ms, integer)): (i64, &(i64, i64))| {
+            (first_ns.wrapping_add((row * step_ms + delay_ms).wrapping_mul(MS_NS)), (base + integer) as f64 / scale)
+        };
+        let mut all: Vec<(i64, f64)> = (0..).zip(&input).map(sample).collect();
+        for (row, delay_ns, value) in others {
+            if let Some(sample) = all.get_mut(row) {
+                *sample = (sample.0.wrapping_add(delay_ns), value);
+            }
+        }
+        let mut run = OpenFloats::default();
+        all.iter().for_each(|(ts_ns, value)| assert!(run.add(*ts_ns, *value)));
+        let range = TimeRange::new(all[from % all.len()].0, all[to % all.len()].0);
+        let first: Vec<_> = all.iter().take(cut).map(|(ts_ns, value)| (*ts_ns, value.to_bits())).collect();
+        let in_range: Vec<_> = first.iter().filter(|sample| range.contains(sample.0)).copied().collect();
+        prop_assert_eq!(&samples(&run.samples(cut, range)), &in_range);
+        let run = run.close();
+        prop_assert_eq!(&samples(&run.samples(cut, range)), &in_range);
+        let columns = run.prefix(cut).columns();
+        let bodies: Vec<_> = columns.rows().map(|row| (row.ts_ns, decode_float(row.body).unwrap().to_bits())).collect();
+        prop_assert_eq!(bodies, first);
     }
 }

@@ -7,12 +7,21 @@ use crate::push::upload::Decoder;
 use crate::push::{MessageFormat, PushError};
 use ingest::samples::{AdmittedSamples, SampleAdmission};
 use model::{LabelsRef, Limits};
+use std::cell::Cell;
+use wire::decompress::{Encoding, snappy};
 use wire::otlp::metrics::translate::{RejectedPoints, TranslationOptions, to_series};
 use wire::otlp::metrics::{json, proto};
-use wire::prometheus::{write_v1, write_v2};
 
 /// Largest batch of one request, in bytes. Its record in the write-ahead log may take twice as much.
 const BATCH_BYTES_MAX: u64 = 128 << 20;
+
+/// Largest buffer for messages that a thread keeps, in bytes.
+const KEPT_BUFFER_BYTES: usize = 2 << 20;
+
+thread_local! {
+    /// Buffer for the messages of remote write. Clearing new memory for each takes half as long as decompressing it.
+    static MESSAGE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
 
 /// A push after admission.
 pub struct DecodedSamples {
@@ -54,28 +63,55 @@ pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<D
     }
     // Samples are small, so a request may have no more bytes after decompression than before.
     let bytes_max = config.max_recv_msg_size.0.min(config.max_decompressed_size.0);
-    let is_otlp = matches!(push.format.message, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
-    let message = lease.unpack(&push.format, &push.body, bytes_max, is_otlp)?;
-    let metrics = match &push.format.message {
+    let otlp_message = match &push.format.message {
         MessageFormat::RemoteWriteV1 => {
-            admission = admission.expecting(message.len());
-            write_v1::decode(&message, &mut admission)?;
+            admission = with_message(push, lease, bytes_max, |message| {
+                let mut admission = admission.expecting(message.len());
+                admission.read_write_v1(message)?;
+                Ok(admission)
+            })?;
             None
         }
         MessageFormat::RemoteWriteV2 => {
             admission = admission.rejecting_empty_series();
-            write_v2::decode(&message, &mut admission)?;
+            with_message(push, lease, bytes_max, |message| Ok(admission.read_write_v2(message)?))?;
             None
         }
-        MessageFormat::OtlpProto => Some(proto::metrics(&message)?),
-        MessageFormat::OtlpJson => Some(json::metrics(&message)?),
+        MessageFormat::OtlpProto | MessageFormat::OtlpJson => {
+            Some(lease.unpack(&push.format, &push.body, bytes_max, true)?)
+        }
         other => return Err(other.unsupported_error()),
     };
-    let untranslatable = match metrics {
-        Some(metrics) => to_series(&metrics, &translation(&push.limits), &mut admission)?,
+    let untranslatable = match otlp_message {
+        Some(message) => {
+            let is_json = push.format.message == MessageFormat::OtlpJson;
+            let metrics = if is_json { json::metrics(&message)? } else { proto::metrics(&message)? };
+            to_series(&metrics, &translation(&push.limits), &mut admission)?
+        }
         None => RejectedPoints::default(),
     };
     Ok(DecodedSamples { admitted: admission.finish(), untranslatable })
+}
+
+/// Decompresses the body of a remote write, up to `bytes_max`, and passes the message to `read`.
+fn with_message<T>(
+    push: &Push,
+    lease: &mut BodyLease,
+    bytes_max: u64,
+    read: impl FnOnce(&[u8]) -> Result<T, PushError>,
+) -> Result<T, PushError> {
+    let mut buffer = MESSAGE.take();
+    let block = (push.format.compression == Some(Encoding::Snappy))
+        .then(|| snappy(&push.body, bytes_max.min(lease.decompressed_bytes_max()), &mut buffer));
+    let result = match block {
+        Some(Ok(message)) => read(message),
+        // The general way reads snappy's frames and other encodings, and has the texts of errors.
+        _ => lease.unpack(&push.format, &push.body, bytes_max, false).and_then(|message| read(&message)),
+    };
+    if buffer.capacity() <= KEPT_BUFFER_BYTES {
+        MESSAGE.set(buffer);
+    }
+    result
 }
 
 fn translation(limits: &Limits) -> TranslationOptions {

@@ -5,6 +5,7 @@ use crate::promql::run::sample::is_stale;
 use crate::shared::eval::counter::{
     Extrapolation, SampledInterval, distance_of_zero, increase, is_continuous,
 };
+use base::unit::DAY_NS;
 use model::day_border::may_be_cut;
 
 /// Windows of one length over a series without histograms.
@@ -29,9 +30,28 @@ pub struct FloatWindow {
     end: usize,
     /// Number of samples that no window before had.
     pub new: usize,
-    end_ns: i64,
-    /// Whether it is known that its samples have the same places as those of the window before.
-    is_repeated: bool,
+}
+
+/// Windows that follow another one, and whose samples have the same places in them.
+#[derive(Clone, Copy, Debug, Default)]
+struct Repeats {
+    count: usize,
+    /// Number of samples by which each one has moved.
+    stride: usize,
+}
+
+impl Repeats {
+    /// The windows that follow `first`.
+    #[inline(always)]
+    fn after(self, first: FloatWindow) -> impl Iterator<Item = FloatWindow> {
+        let new = self.stride.min(first.sample_count());
+        (1..self.count + 1).map(move |steps| FloatWindow {
+            step: first.step + steps as u32,
+            start: first.start + steps * self.stride,
+            end: first.end + steps * self.stride,
+            new,
+        })
+    }
 }
 
 impl FloatWindow {
@@ -45,9 +65,24 @@ impl MovingWindows<'_> {
     /// Calls `visit` for each window that has samples.
     #[inline(always)]
     fn each(&self, mut visit: impl FnMut(FloatWindow)) {
+        self.each_with_repeats(
+            self.interval_ns(),
+            #[inline(always)]
+            |window, repeats| {
+                visit(window);
+                for window in repeats.after(window) {
+                    visit(window);
+                }
+            },
+        );
+    }
+
+    /// Like [`MovingWindows::each`], but passes a window together with those that repeat it.
+    #[inline(always)]
+    fn each_with_repeats(&self, interval_ns: Option<i64>, mut visit: impl FnMut(FloatWindow, Repeats)) {
         let (mut start, mut end, mut seen, mut step) = (0, 0, 0, 0);
         let is_until = |at: usize, ts_ns: i64| self.samples.get(at).is_some_and(|sample| sample.0 <= ts_ns);
-        let stride = self.stride();
+        let stride = interval_ns.and_then(|interval_ns| self.stride(interval_ns));
         while let Some(end_ns) = self.ends_ns.get(step).copied() {
             while is_until(end, end_ns) {
                 end += 1;
@@ -57,28 +92,28 @@ impl MovingWindows<'_> {
                 start += 1;
             }
             if start < end {
-                let new = end - seen.max(start);
-                visit(FloatWindow { step: step as u32, start, end, new, end_ns, is_repeated: false });
                 // With a sample on either side, the next windows have the same places until the series ends.
-                if let Some(stride) = stride.filter(|_| start > 0) {
-                    let new = stride.min(end - start);
-                    for end_ns in
-                        self.ends_ns[step + 1..].iter().copied().take((self.samples.len() - end) / stride)
-                    {
-                        (step, start, end) = (step + 1, start + stride, end + stride);
-                        visit(FloatWindow { step: step as u32, start, end, new, end_ns, is_repeated: true });
-                    }
-                }
+                let repeats = stride.filter(|_| start > 0).map_or(Repeats::default(), |stride| {
+                    let count = (self.ends_ns.len() - step - 1).min((self.samples.len() - end) / stride);
+                    Repeats { count, stride }
+                });
+                visit(FloatWindow { step: step as u32, start, end, new: end - seen.max(start) }, repeats);
+                let moved = repeats.count * repeats.stride;
+                (step, start, end) = (step + repeats.count, start + moved, end + moved);
                 seen = end;
             }
             step += 1;
         }
     }
 
-    /// Number of samples by which the window moves with each step, if samples and steps have equal distances that permit one.
-    fn stride(&self) -> Option<usize> {
+    /// Distance between neighbouring samples, if it is always the same.
+    fn interval_ns(&self) -> Option<i64> {
+        steady_distance(self.samples, |sample| sample.0)
+    }
+
+    /// Number of samples by which the window moves with each step, if steps have equal distances that permit one.
+    fn stride(&self, interval_ns: i64) -> Option<usize> {
         let step_ns = steady_distance(self.ends_ns, |end_ns| *end_ns)?;
-        let interval_ns = steady_distance(self.samples, |sample| sample.0)?;
         (step_ns % interval_ns == 0).then_some((step_ns / interval_ns) as usize)
     }
 
@@ -91,41 +126,45 @@ impl MovingWindows<'_> {
         mut count: impl FnMut(FloatWindow),
         mut put: impl FnMut(u32, f64),
     ) {
-        let never_decreases = is_counter && is_continuous(self.samples);
+        // Label aggregation leaves gaps of days and cuts at odd times. Series that may have them get no repeats.
+        let first_ns = self.samples.first().map_or(0, |sample| sample.0);
+        let is_uncut = |interval_ns: &i64| *interval_ns <= DAY_NS && !may_be_cut(first_ns, *interval_ns);
+        let interval_ns = self.interval_ns().filter(is_uncut);
+        let has_resets = is_counter
+            && !if interval_ns.is_some() {
+                never_decreases(self.samples)
+            } else {
+                is_continuous(self.samples)
+            };
+        let change = Change { is_counter, has_resets, divisor };
         // Samples of a scraped series mostly have the same places in each window, and the extrapolation takes five divisions.
         let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
         let mut was_at_cut = false;
-        self.each(
+        self.each_with_repeats(
+            interval_ns,
             #[inline(always)]
-            |window| {
+            |window, repeats| {
                 count(window);
                 let samples = self.samples.get(window.start..window.end).unwrap_or_default();
-                let [first, .., last] = samples else { return };
+                let ([first, .., last], Some(end_ns)) = (samples, self.ends_ns.get(window.step as usize))
+                else {
+                    return repeats.after(window).for_each(&mut count);
+                };
                 // The extrapolation at a cut of label aggregation fits no other window, even with the same places.
                 let is_at_cut = may_be_cut(first.0, last.0);
                 let is_outdated = std::mem::replace(&mut was_at_cut, is_at_cut) || is_at_cut;
-                if !window.is_repeated || is_outdated {
-                    let before_ns = window.end_ns.saturating_sub(self.range_ns);
-                    let places =
-                        (first.0.wrapping_sub(before_ns), window.end_ns.wrapping_sub(last.0), samples.len());
-                    if places != known_places || before_ns == i64::MIN || is_outdated {
-                        let sampled =
-                            SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
-                        (known_places, extrapolation) =
-                            (places, sampled.extrapolation(before_ns, window.end_ns));
-                    }
+                let before_ns = end_ns.saturating_sub(self.range_ns);
+                let places = (first.0.wrapping_sub(before_ns), end_ns.wrapping_sub(last.0), samples.len());
+                if places != known_places || before_ns == i64::MIN || is_outdated {
+                    let sampled =
+                        SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
+                    (known_places, extrapolation) = (places, sampled.extrapolation(before_ns, *end_ns));
                 }
-                let change = match is_counter && !never_decreases {
-                    true => increase(samples),
-                    false => last.1 - first.1,
-                };
-                // An extension is at most 1.1 sampled intervals long, so most counters need no division to tell that zero lies beyond.
-                let zero = if is_counter && first.1 < 2.0 * change {
-                    distance_of_zero(first.1, change)
-                } else {
-                    None
-                };
-                put(window.step, change * extrapolation.factor(zero) / divisor);
+                put(window.step, change.of(samples, &extrapolation));
+                if repeats.count > 0 {
+                    repeats.after(window).for_each(&mut count);
+                    change.put_each(self.samples, repeats.after(window), extrapolation, &mut put);
+                }
             },
         );
     }
@@ -203,6 +242,51 @@ impl MovingWindows<'_> {
             }
         }
     }
+}
+
+/// How [`MovingWindows::changes`] computes the value of a window.
+#[derive(Clone, Copy)]
+struct Change {
+    is_counter: bool,
+    /// Whether the increase may differ from the difference of the ends.
+    has_resets: bool,
+    divisor: f64,
+}
+
+impl Change {
+    /// Value of a window with `samples`, at least two.
+    #[inline(always)]
+    fn of(self, samples: &[(i64, f64)], extrapolation: &Extrapolation) -> f64 {
+        let [first, .., last] = samples else { return f64::NAN };
+        let change = if self.has_resets { increase(samples) } else { last.1 - first.1 };
+        // An extension is at most 1.1 sampled intervals long, so most counters need no division to tell that zero lies beyond.
+        let is_near_zero = self.is_counter && first.1 < 2.0 * change;
+        let zero = if is_near_zero { distance_of_zero(first.1, change) } else { None };
+        change * extrapolation.factor(zero) / self.divisor
+    }
+
+    /// Puts the values of `windows`, which share their `extrapolation`. Apart from its caller, the loop fits into registers.
+    #[inline(never)]
+    fn put_each(
+        self,
+        samples: &[(i64, f64)],
+        windows: impl Iterator<Item = FloatWindow>,
+        extrapolation: Extrapolation,
+        put: &mut impl FnMut(u32, f64),
+    ) {
+        for window in windows {
+            put(
+                window.step,
+                self.of(samples.get(window.start..window.end).unwrap_or_default(), &extrapolation),
+            );
+        }
+    }
+}
+
+/// Whether each value is at least the one before. Without an early end, the loop has no branches.
+fn never_decreases(samples: &[(i64, f64)]) -> bool {
+    let later = samples.get(1..).unwrap_or_default();
+    samples.iter().zip(later).fold(true, |holds, (one, next)| holds & (next.1 >= one.1))
 }
 
 /// Distance between the times of neighbouring `items`, if it is always the same and positive.

@@ -88,3 +88,31 @@ fn moving_windows_have_the_results_of_single_ones() {
     }
     assert!((300..1500).contains(&exact_sums), "{exact_sums}");
 }
+
+/// Scraped series have whole milliseconds and equal distances, so most of their windows repeat the one before.
+#[test]
+fn repeated_windows_have_the_changes_of_single_ones() {
+    const SECOND_NS: i64 = 1_000_000_000;
+    for seed in 0..600 {
+        let (interval_ns, mut samples) = (15 * SECOND_NS, series(seed));
+        let mut total = 0.0;
+        for (at, sample) in (0..).zip(&mut samples.floats) {
+            total += if sample.1.is_nan() { 0.0 } else { sample.1.abs() };
+            *sample = (7 * SECOND_NS + at * interval_ns, if seed % 3 == 0 { sample.1 } else { total });
+        }
+        let (range_ns, step_ns) = ((5 + seed as i64 % 97) * SECOND_NS, (1 + seed as i64 % 5) * interval_ns);
+        let ends_ns: Vec<i64> = (0..seed as i64 % 41).map(|step| step * step_ns).collect();
+        let windows = MovingWindows { samples: &samples.floats, range_ns, ends_ns: &ends_ns };
+        for is_counter in [true, false] {
+            let expected = (0u32..).zip(&ends_ns).filter_map(|(step, end_ns)| {
+                let change =
+                    extrapolated_change(samples.window(end_ns - range_ns, *end_ns), is_counter, &mut |_| {});
+                Some((step, bits(change?.float()? / 60.0)))
+            });
+            let (points, new) = moving(|count, put| windows.changes(is_counter, 60.0, count, put));
+            assert_eq!(points, expected.collect::<Points>(), "seed {seed}");
+            let is_seen = |ts_ns: i64| ends_ns.iter().any(|end| (end - range_ns + 1..=*end).contains(&ts_ns));
+            assert_eq!(new, samples.floats.iter().filter(|sample| is_seen(sample.0)).count(), "seed {seed}");
+        }
+    }
+}

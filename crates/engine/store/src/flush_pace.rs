@@ -1,0 +1,103 @@
+//! Back-pressure: appends keep pace with the flush of their tenant.
+//!
+//! Receiving rows takes less time than encoding them, so at full speed each head would be larger than the one before. While a large
+//! head is flushed, the active one may therefore grow only in proportion to the rows that were encoded.
+//!
+//! Waiting saves memory and guarantees nothing: [`HeadBudget`](crate::head::HeadBudget) has the limit. So a wait is short and never
+//! fails, and a flush that makes no progress, as in an outage of the bucket, holds up no further appends.
+
+use crate::engine::Engine;
+use crate::head::Head;
+use crate::tenant::TenantState;
+use model::Tenant;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// Fraction of `flush_bytes` by which the active head may grow before any row is encoded.
+const LEAD_SHARE: u64 = 8;
+/// Growth of the active head while the frozen one is encoded, relative to the size of the frozen one. Below 1, heads that have grown
+/// too large shrink again.
+const GROWTH_RATIO: f64 = 0.625;
+/// Longest wait, as a fraction of the time that an append waits for memory.
+const TIMEOUT_SHARE: u32 = 10;
+
+/// Size in bytes from which appends to the active head of a tenant wait; `None` while they never wait.
+#[derive(Debug, Default)]
+pub struct PaceLimit(watch::Sender<Option<u64>>);
+
+impl PaceLimit {
+    /// Raises the limit by `bytes`. Without a limit, it begins at `active_bytes`.
+    fn raise(&self, bytes: u64, active_bytes: u64) {
+        self.0.send_modify(|limit| *limit = Some(limit.unwrap_or(active_bytes).saturating_add(bytes)));
+    }
+
+    /// Lets all appends pass until the limit is raised again.
+    pub fn lift(&self) {
+        self.0.send_replace(None);
+    }
+
+    fn is_reached(&self, active_bytes: u64) -> bool {
+        self.0.borrow().is_some_and(|limit| active_bytes >= limit)
+    }
+
+    /// Waits until the active head is below the limit. Lifts the limit after `timeout`.
+    async fn wait(&self, active_bytes: impl Fn() -> u64, timeout: Duration) {
+        let mut limit = self.0.subscribe();
+        let below = limit.wait_for(|limit| limit.is_none_or(|limit| active_bytes() < limit));
+        let is_late = tokio::time::timeout(timeout, below).await.is_err();
+        if is_late {
+            self.lift();
+        }
+    }
+}
+
+/// Raises the [`PaceLimit`] of a tenant while its frozen head is encoded.
+pub struct Pacer {
+    tenant: Arc<TenantState>,
+    /// Growth of the active head for each encoded byte of text and metadata.
+    growth_per_raw_byte: f64,
+    encoded_bytes: u64,
+}
+
+impl Pacer {
+    /// Notes that `encoded_bytes` of text and metadata are encoded in all.
+    pub fn advance(&mut self, encoded_bytes: u64) {
+        let new_bytes =
+            encoded_bytes.saturating_sub(std::mem::replace(&mut self.encoded_bytes, encoded_bytes));
+        let growth_bytes = (new_bytes as f64 * self.growth_per_raw_byte) as u64;
+        self.tenant.pace_limit.raise(growth_bytes, self.tenant.active().held_bytes());
+    }
+}
+
+impl Engine {
+    /// Makes the appends of `tenant` keep pace with the encoding of `head`, until that head is dropped. `None` if they need not: the
+    /// head is small, or has rows of another node, or has samples, whose series take their memory again at once after each flush.
+    pub fn start_pacing(&self, tenant: &Tenant, head: &Arc<Head>) -> Option<Pacer> {
+        if self.signal.has_floats() || head.held_bytes() < self.flush_bytes / 2 {
+            return None;
+        }
+        let tenant = self.existing_tenant(tenant)?;
+        tenant.heads().frozen.as_ref().filter(|frozen| Arc::ptr_eq(frozen, head))?;
+        tenant.pace_limit.raise(self.flush_bytes / LEAD_SHARE, tenant.active().held_bytes());
+        let held_per_raw_byte = head.held_bytes() as f64 / head.raw_bytes().max(1) as f64;
+        let growth_per_raw_byte = GROWTH_RATIO * held_per_raw_byte;
+        Some(Pacer { tenant, growth_per_raw_byte, encoded_bytes: 0 })
+    }
+
+    /// Waits if the active head of `tenant` is ahead of its flush. The caller holds a batch of `batch_bytes`, but not the gate.
+    pub async fn keep_pace(&self, tenant: &TenantState, batch_bytes: u64) {
+        let active_bytes = || tenant.active().held_bytes();
+        if !tenant.pace_limit.is_reached(active_bytes()) {
+            return;
+        }
+        // Waiting pushes keep their memory. Too many of them would have new ones rejected.
+        let Ok(_waiting) = self.paced_memory.lease(batch_bytes) else { return };
+        self.metrics.paced_appends.inc();
+        let timeout = self.config.tuning.append_timeout.duration() / TIMEOUT_SHARE;
+        tenant.pace_limit.wait(active_bytes, timeout).await;
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,68 @@
+//! A fixed number of integers in few bits.
+//!
+//! The first integer is followed by the *rise* of each other one above the one before. A rise is stored as its distance from the
+//! least one, without the zeros at the end that all distances share, in as many bits as the largest one needs. So constants and
+//! straight lines take no bits, and sizes in whole pages no more than their number of pages.
+
+use model::varint::{self, unzigzag, zigzag};
+
+/// Integers must lie within this distance of 0. A stored rise then has at most 56 bits, and lies within one word that begins at a
+/// whole byte.
+pub const MAGNITUDE_MAX: i64 = 1 << 53;
+
+/// Appends `integers`, at least two.
+pub fn put<const COUNT: usize>(integers: &[i64; COUNT], out: &mut Vec<u8>) {
+    debug_assert!(integers.iter().all(|integer| integer.abs() <= MAGNITUDE_MAX));
+    let rises = || integers.iter().zip(&integers[1..]).map(|(before, next)| next - before);
+    let least = rises().min().unwrap_or(0);
+    let used_bits = rises().fold(0, |bits, rise| bits | (rise - least) as u64);
+    let shift = used_bits.trailing_zeros() % u64::BITS;
+    let width = u64::BITS - (used_bits >> shift).leading_zeros();
+    varint::put(out, zigzag(integers[0]));
+    varint::put(out, zigzag(least));
+    out.extend_from_slice(&[shift as u8, width as u8]);
+    if width == 0 {
+        return;
+    }
+    let (mut word, mut filled) = (0u64, 0);
+    for rise in rises() {
+        let number = (rise - least) as u64 >> shift;
+        word |= number << filled;
+        filled += width;
+        if filled >= u64::BITS {
+            out.extend_from_slice(&word.to_le_bytes());
+            filled -= u64::BITS;
+            word = number >> (width - filled);
+        }
+    }
+    out.extend_from_slice(&word.to_le_bytes()[..filled.div_ceil(8) as usize]);
+}
+
+/// Reads integers from the front of `input` into `out`. `None` if `input` is cut.
+pub fn take<const COUNT: usize>(input: &mut &[u8], out: &mut [i64; COUNT]) -> Option<()> {
+    let (mut integer, least) = (unzigzag(varint::take(input)?), unzigzag(varint::take(input)?));
+    let ([shift, width], bits) = input.split_first_chunk()?;
+    let (shift, width) = (*shift, usize::from(*width));
+    *input = bits.get(((COUNT - 1) * width).div_ceil(8)..)?;
+    out[0] = integer;
+    let mask = (1u64 << width) - 1;
+    for (at, place) in out[1..].iter_mut().enumerate() {
+        let bit = at * width;
+        let number = if width == 0 { 0 } else { first_word(bits.get(bit / 8..)?) >> (bit % 8) & mask };
+        integer += least + (number << shift) as i64;
+        *place = integer;
+    }
+    Some(())
+}
+
+/// The first eight bytes, of which missing ones count as 0.
+#[inline]
+fn first_word(bytes: &[u8]) -> u64 {
+    match bytes.first_chunk() {
+        Some(word) => u64::from_le_bytes(*word),
+        None => bytes.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
+    }
+}
+
+#[cfg(test)]
+mod tests;
