@@ -1,38 +1,42 @@
-//! Large numbers: a server with up to a million blocks in its catalogue, and ring and gossip of up to a thousand nodes.
+//! Large numbers: a server with up to 1.5 million blocks in its catalogue, and ring and gossip of up to a thousand nodes.
 //!
 //! Ten blocks are real. The others exist only in the catalogue and in a key index, with random keys, so a query that opens one of
 //! them fails.
 
 use crate::copies::Day;
-use crate::questions::{self, Period};
+use crate::questions::{self, Period, Request};
 use crate::server::{Cost, Server};
 use crate::{Options, bodies, first_day, measure};
 use anyhow::{Result, ensure};
 use base::unit::{DAY_NS, HOUR_NS};
+use bench::usage::Usage;
 use cluster::member::{Member, Role};
 use cluster::membership::{Membership, ROUND_NS};
 use cluster::ring::{Ring, TOKENS};
 use index::keys::{IndexedBlock, KeyMerger, MergeStep, entry};
-use model::{Signal, Tenant};
+use model::{Signal, Tenant, TimeRange};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 use store::block::BlockMeta;
-use store::catalogue::{Catalogue, Change, OUTLINE_ENTRIES};
+use store::catalogue::{Catalogue, Change, OUTLINE_ENTRIES, PartPolicy};
 
 const REAL_DAYS: usize = 10;
 /// Keys of each block that is not real.
 const KEYS_PER_BLOCK: usize = 20;
+/// Blocks that are not real, and the days over which they are spread. The last have the density of 100 TB a day.
+const SIZES: [(usize, i64); 4] = [(1000, 365), (100_000, 365), (1_000_000, 365), (1_500_000, 2)];
 
 pub async fn run(options: &Options) -> Result<()> {
     let data = tempfile::tempdir()?;
     let day = first_day(Signal::Span, &data.path().join("first"), options).await?;
-    for blocks in [1000, 100_000, 1_000_000] {
-        let bucket = tempfile::tempdir_in(data.path())?;
+    for size in SIZES {
+        let mut bucket = tempfile::tempdir_in(options.data.as_deref().unwrap_or(data.path()))?;
+        bucket.disable_cleanup(options.data.is_some());
         day.copy(REAL_DAYS, &data.path().join("copies"), bucket.path())?;
-        bench_catalogue(options, &day, bucket.path(), blocks).await?;
+        bench_catalogue(options, &day, bucket.path(), size).await?;
     }
     for nodes in [10, 100, 1000] {
         bench_ring(nodes);
@@ -41,13 +45,36 @@ pub async fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-async fn bench_catalogue(options: &Options, day: &Day, bucket: &Path, blocks: usize) -> Result<()> {
+async fn bench_catalogue(
+    options: &Options,
+    day: &Day,
+    bucket: &Path,
+    (blocks, days): (usize, i64),
+) -> Result<()> {
     let mut server = Server::start(&options.server, bucket).await?;
     server.post("compact").await?;
-    add_blocks(bucket, blocks, day.end_ns - REAL_DAYS as i64 * DAY_NS).await?;
+    println!("\n{blocks} blocks of {days} days");
+    let end_ns = (day.end_ns / DAY_NS - REAL_DAYS as i64) * DAY_NS;
+    add_blocks(bucket, blocks, TimeRange::new(end_ns - days * DAY_NS, end_ns)).await?;
+    let old_ns = end_ns - days / 2 * DAY_NS;
+    for (name, length_ns) in [("hour", HOUR_NS), ("day", DAY_NS)] {
+        bench_old_blocks(bucket, name, TimeRange::new(old_ns - length_ns, old_ns)).await?;
+        let search = Period::until(old_ns, length_ns).search("{ span.request.id = \"0123456789abcdef\" }");
+        let search = Request { results: 0..=0, ..search };
+        server.restart().await?;
+        let (first, again) = (server.ask(&search).await?, server.ask(&search).await?);
+        println!(
+            "  an id in an old {name}: {:.1} CPU ms, {} requests, {:.1} MB; again: {:.1} CPU ms; memory: {:.0} MB",
+            first.cpu_ms,
+            first.requests,
+            first.bytes as f64 / 1e6,
+            again.cpu_ms,
+            server.usage()?.memory_mb
+        );
+    }
     let Cost { cpu_ms, requests, bytes, .. } = server.restart().await?;
-    println!("\n{blocks} blocks of a year");
-    println!("  start: {cpu_ms:.0} CPU ms, {requests} requests, {:.1} MB read", bytes as f64 / 1e6);
+    let (mb, memory_mb) = (bytes as f64 / 1e6, server.usage()?.memory_mb);
+    println!("  start: {cpu_ms:.0} CPU ms, {requests} requests, {mb:.1} MB read; memory: {memory_mb:.0} MB");
     let search = Period::until(day.end_ns, HOUR_NS).search("{ status = error }");
     let (first, again) = (server.ask(&search).await?, server.ask(&search).await?);
     println!(
@@ -65,31 +92,81 @@ async fn bench_catalogue(options: &Options, day: &Day, bucket: &Path, blocks: us
     }
     println!("  a flush: {:.1} CPU ms", server.post("flush").await?.cpu_ms);
     let usage = server.usage()?;
-    println!("  memory: {:.0} MB, at most {:.0} MB", usage.memory_mb, usage.peak_memory_mb);
+    println!("  memory with all blocks: {:.0} MB, at most {:.0} MB", usage.memory_mb, usage.peak_memory_mb);
     Ok(())
 }
 
-/// Adds `count` blocks of the year before `end_ns` to the catalogue and to a key index.
-async fn add_blocks(folder: &Path, count: usize, end_ns: i64) -> Result<()> {
+/// CPU time in milliseconds that this process takes for `work`.
+async fn own_cpu_ms(work: impl Future<Output = base::Result<()>>) -> Result<f64> {
+    let before = Usage::of_process(std::process::id())?;
+    work.await?;
+    Ok(Usage::of_process(std::process::id())?.cpu_since(&before) * 1e3)
+}
+
+fn open_catalogue(folder: &Path, maintains: bool) -> Result<Catalogue> {
+    let policy = PartPolicy {
+        all_read_parts: Some(Arc::new(|| true)),
+        maintains: Arc::new(move || maintains),
+        snapshot_entries: OUTLINE_ENTRIES as usize,
+        ..PartPolicy::default()
+    };
+    let bucket = store::folder_bucket(folder)?;
+    Ok(Catalogue::new(bucket, Signal::Span, "0".repeat(32), base::Clock::System).with_policy(policy))
+}
+
+/// Measures the catalogue alone, without key indexes: a process that has just started lists the blocks in `range`.
+async fn bench_old_blocks(folder: &Path, name: &str, range: TimeRange) -> Result<()> {
+    let (catalogue, mut blocks) = (open_catalogue(folder, false)?, 0);
+    catalogue.open_recent().await?;
+    let cpu_ms = own_cpu_ms(async {
+        blocks = catalogue.state_of(&Tenant::single(), range).await?.block_count();
+        Ok(())
+    })
+    .await?;
+    println!("  the catalogue of an old {name}: {cpu_ms:.1} CPU ms, {blocks} blocks in memory");
+    Ok(())
+}
+
+/// Commits a change of the day of `block` until two snapshots are written.
+async fn bench_commits(catalogue: &Catalogue, block: BlockMeta) -> Result<()> {
+    let (change, mut commits_ms, mut snapshots_ms) =
+        (Change { added: vec![block], ..Change::default() }, Vec::new(), Vec::new());
+    // A start finds half as many entries behind the outline as there can be.
+    while catalogue.state().sequence < OUTLINE_ENTRIES * 5 / 2 {
+        let cpu_ms = own_cpu_ms(catalogue.commit(&change)).await?;
+        match catalogue.state().sequence.is_multiple_of(OUTLINE_ENTRIES) {
+            true => snapshots_ms.push(cpu_ms),
+            false => commits_ms.push(cpu_ms),
+        }
+    }
+    commits_ms.sort_by(f64::total_cmp);
+    println!(
+        "  with all blocks: a commit takes {:.1} CPU ms; the first snapshot and one after a change of a day {snapshots_ms:.0?}",
+        commits_ms[commits_ms.len() / 2]
+    );
+    Ok(())
+}
+
+/// Adds `count` blocks in `range` to the catalogue and to a key index.
+async fn add_blocks(folder: &Path, count: usize, range: TimeRange) -> Result<()> {
     let (bucket, mut random) = (store::folder_bucket(folder)?, StdRng::seed_from_u64(1));
-    let catalogue = Catalogue::new(bucket.clone(), Signal::Span, "0".repeat(32), base::Clock::System);
+    let catalogue = open_catalogue(folder, true)?;
     catalogue.refresh().await?;
     let (state, tenant) = (catalogue.state(), Tenant::single());
     let Some(real) = state.all_blocks().next() else { anyhow::bail!("the catalogue has no block") };
     let (mut added, mut indexed, mut entries) = (Vec::new(), Vec::new(), Vec::new());
     for number in 0..count {
-        let max_ns = end_ns - 365 * DAY_NS / count as i64 * (count - number) as i64;
+        let max_ns = range.end_ns - range.length_ns() / count as i64 * (count - number) as i64;
         let (min_ns, hash) = (max_ns - HOUR_NS, random.random::<u128>());
         let name = format!("{tenant}/traces/{}/{hash:032x}.block", &model::time::rfc3339(min_ns)[..10]);
         indexed.push(IndexedBlock { name: name.as_str().into(), min_ns, max_ns, missing_classes: 0 });
         added.push(BlockMeta { name, min_ns, max_ns, ..(**real).clone() });
         entries.extend((0..KEYS_PER_BLOCK).map(|_| entry(random.random(), number as u32)));
     }
+    let changed = added[count / 4].clone();
     catalogue.commit(&Change { added, ..Change::default() }).await?;
-    // A start finds half as many entries behind the outline as there can be.
-    while catalogue.state().sequence < OUTLINE_ENTRIES * 3 / 2 {
-        catalogue.commit(&Change::default()).await?;
-    }
+    bench_commits(&catalogue, changed).await?;
+    drop(catalogue);
     let mut merger = KeyMerger::of_entries(indexed, entries, 16 << 20);
     loop {
         match merger.step()? {

@@ -64,6 +64,12 @@ pub async fn run(engine: Arc<Engine>) {
         () = read_older_blocks(&engine) => {}
         () = &mut ended => return,
     }
+    spawn_loop(&mut loops, "catalogue", &engine, |engine| Box::pin(run_catalogue_loop(engine)));
+    // The following loops take a block that the state lacks for one that is gone.
+    tokio::select! {
+        () = read_blocks_for_maintenance(&engine) => {}
+        () = &mut ended => return,
+    }
     spawn_loop(&mut loops, "retention", &engine, |engine| Box::pin(run_retention_loop(engine)));
     spawn_loop(&mut loops, "compaction", &engine, |engine| Box::pin(run_compaction_loop(engine)));
     spawn_loop(&mut loops, "key_index", &engine, |engine| Box::pin(run_key_index_loop(engine)));
@@ -85,16 +91,46 @@ fn spawn_loop(
     });
 }
 
-/// Returns when the catalogue has all blocks, and the bucket has confirmed them.
+/// Returns when the bucket has confirmed the catalogue, and this has all blocks or can read the older ones by day.
 async fn read_older_blocks(engine: &Engine) {
     while !engine.catalogue.is_read() {
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
     while !engine.catalogue.state().is_complete() {
         tokio::time::sleep(OLDER_BLOCKS_PAUSE.duration()).await;
-        if let Err(error) = engine.catalogue.complete_state().await {
-            tracing::warn!(%error, "cannot read the older blocks of the catalogue; will try again");
+        match engine.catalogue.states_in_memory().await {
+            Ok(_) => return,
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the older blocks of the catalogue; will try again")
+            }
         }
+    }
+}
+
+/// Returns when this process has the task of maintaining the signal, and its catalogue has all blocks for good.
+async fn read_blocks_for_maintenance(engine: &Engine) {
+    loop {
+        if !(engine.maintains)(engine.signal) {
+            tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+            continue;
+        }
+        let Err(error) = engine.catalogue.complete_state().await else { return };
+        tracing::warn!(%error, "cannot read all blocks of the catalogue for compaction and retention; will try again");
+        tokio::time::sleep(OLDER_BLOCKS_PAUSE.duration()).await;
+    }
+}
+
+async fn run_catalogue_loop(engine: &Engine) {
+    let mut refresh = Schedule::new(REFRESH_INTERVAL, engine.clock.now_ns());
+    loop {
+        if refresh.is_due(engine.clock.now_ns()) {
+            if let Err(error) = engine.catalogue.refresh_if_changed().await {
+                tracing::warn!(%error, "cannot read new catalogue entries; will try again");
+            } else if let Err(error) = engine.catalogue.maintain().await {
+                tracing::warn!(%error, "cannot check the parts of the catalogue; will try again");
+            }
+        }
+        tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
 }
 
@@ -127,15 +163,9 @@ fn rewriting_interval(engine: &Engine) -> Period {
 
 async fn run_retention_loop(engine: &Engine) {
     let now_ns = engine.clock.now_ns();
-    let mut refresh = Schedule::new(REFRESH_INTERVAL, now_ns);
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.now_ns();
-        if refresh.is_due(now_ns)
-            && let Err(error) = engine.catalogue.refresh_if_changed().await
-        {
-            tracing::warn!(%error, "cannot read new catalogue entries; will try again");
-        }
         if retention.is_due(now_ns)
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.retain(now_ns).await
@@ -250,9 +280,7 @@ fn start_due_flushes(engine: &Arc<Engine>) {
     }
     let log_bytes = engine.wal.usage().bytes;
     flush_for_log(engine, &tenants, log_bytes);
-    if let Some(state) = Some(engine.catalogue.state()).filter(|state| state.is_complete()) {
-        engine.metrics.blocks.set(state.block_count() as f64);
-    }
+    engine.metrics.blocks.set(engine.catalogue.block_count() as f64);
     let failure =
         engine.bucket.write_failures().into_iter().find(|failure| failure.writer == engine.signal.name());
     engine.metrics.flush_failing_seconds.set(failure.map_or(0.0, |failure| failure.duration().as_secs_f64()));

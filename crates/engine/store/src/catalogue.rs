@@ -5,6 +5,7 @@
 //! catalogue/logs/00000000000000000041.snapshot   combined effect of the entries 1 to 41
 //! catalogue/logs/00000000000000000042            entry 42
 //! catalogue/logs/outlines/00000000000000000042   a snapshot with only the newest blocks, for a quick start
+//! catalogue/parts/logs/00000000000000000041-7c…  some blocks of one day, for the snapshots of a large catalogue
 //! ```
 //!
 //! Creating the next entry is the commit. If several writers try the same number, one succeeds; the others
@@ -23,20 +24,28 @@ mod group;
 mod listing;
 mod load;
 mod local;
+mod older_days;
 mod outline;
+mod parts;
 mod peer_outline;
 mod repair;
 mod state;
 mod union;
 
 pub(crate) use blocks::{Day, ListedBlock, TenantBlocks};
-pub use entry::{Change, Checkpoint, Header, ObjectKind, TakenRecords, Tombstone, decode, encode};
+pub use entry::{
+    Change, Checkpoint, Header, ObjectKind, PartList, PartMeta, TakenRecords, Tombstone, decode, decode_part,
+    decode_with_parts, encode, encode_part, encode_with_parts,
+};
 use group::FlushGroup;
 use listing::ObjectId;
 pub(crate) use load::unless_missing;
 use load::{Anchor, LogObject};
 use local::LocalStatus;
+use older_days::OlderDays;
 pub use outline::OUTLINE_ENTRIES;
+pub use parts::PartPolicy;
+use parts::StoredDays;
 pub(crate) use peer_outline::PeerCatalogue;
 pub use state::State;
 
@@ -62,6 +71,9 @@ const SNAPSHOT_ENTRIES_MIN: usize = 64;
 /// A snapshot is due when it would have at most this many times the lines of the entries behind the last one. A request for an
 /// entry takes as long as a thousand lines of a snapshot.
 const SNAPSHOT_RATIO: usize = 64;
+/// Most entries behind a snapshot with parts that a query reads. With more, no process seems to maintain the signal, and any that has
+/// read all blocks writes a snapshot.
+const UNMAINTAINED_ENTRIES: usize = 1 << 16;
 /// Most lines of a snapshot that are encoded or decoded without another thread.
 const SHORT_JOB_LINES: usize = 1000;
 /// Maximum number of attempts to create an entry. More lost races in a row mean that the bucket contradicts
@@ -82,8 +94,13 @@ pub struct Catalogue {
     following: Mutex<()>,
     /// Held while the log is written, or read to its end.
     log: Mutex<LogStatus>,
-    /// Held while the blocks are read that an outline lacks.
+    /// Held while the blocks are read that the state lacks, and while it gives up older blocks.
     completing: Mutex<()>,
+    /// Set for good by [`Catalogue::complete_state`]. Its callers take a block that the state lacks for one that is gone.
+    needs_all_blocks: AtomicBool,
+    policy: PartPolicy,
+    /// Blocks for queries that the state does not cover.
+    older: OlderDays,
     /// Flushes that wait for their commit.
     flushes: FlushGroup,
     /// See [`Catalogue::is_read`].
@@ -139,6 +156,10 @@ struct LogStatus {
     undeletable: BTreeSet<ObjectId>,
     /// Whether blocks beside an empty log mean that it was lost. Later they may be those of the first flush.
     is_opening: bool,
+    /// Parts that the next snapshot can use again.
+    days: StoredDays,
+    /// Time of the last search for lost and unused parts.
+    parts_audited_ns: Option<i64>,
 }
 
 impl Catalogue {
@@ -154,6 +175,9 @@ impl Catalogue {
             state,
             log,
             completing: Mutex::default(),
+            needs_all_blocks: AtomicBool::new(false),
+            policy: PartPolicy::default(),
+            older: OlderDays::default(),
             flushes: FlushGroup::default(),
             tip: parking_lot::Mutex::default(),
             following: Mutex::default(),
@@ -162,7 +186,14 @@ impl Catalogue {
         }
     }
 
-    /// State as of the last time the log was read or written. After [`Catalogue::open_recent`] it may lack older blocks.
+    /// Sets when snapshots have parts, and how many blocks stay in memory.
+    #[must_use]
+    pub fn with_policy(self, policy: PartPolicy) -> Self {
+        Self { policy, ..self }
+    }
+
+    /// State as of the last time the log was read or written. After [`Catalogue::open_recent`] or [`Catalogue::maintain`] it may lack
+    /// older blocks.
     pub fn state(&self) -> Arc<State> {
         self.state.load_full()
     }
@@ -267,8 +298,8 @@ impl Catalogue {
             if !self.is_anchored(anchor).await? {
                 return Ok(false);
             }
-            self.accept(&LogObject { id: (sequence, ObjectKind::Entry), bytes, change: change.clone() })
-                .await;
+            let (id, list) = ((sequence, ObjectKind::Entry), PartList::default());
+            self.accept(&LogObject { id, bytes, change: change.clone(), list }).await;
             log.read_ns = Some(self.clock.now_ns());
             Ok(true)
         })
@@ -288,21 +319,57 @@ impl Catalogue {
         time_ns.is_some_and(|time_ns| (0..age_ns).contains(&(self.clock.now_ns() - time_ns)))
     }
 
+    /// Does the periodic work on a large catalogue, after a refresh. The process that maintains the signal writes snapshots, because
+    /// those that commit lack the blocks for them. Other processes give up older blocks.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub fn maintain(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if !self.is_read() {
+                return Ok(());
+            }
+            {
+                let (mut log, state) = (self.log.lock().await, self.state());
+                if state.is_complete() && !self.is_stale(&log) && self.writes_parts(&state, &log.days) {
+                    self.maintain_log(&mut log).await;
+                    self.audit_parts(&mut log).await?;
+                }
+            }
+            self.limit_memory().await
+        })
+    }
+
+    fn is_snapshot_due(&self, log: &LogStatus, state: &State) -> bool {
+        let (entries, lines) = {
+            let tip = self.tip.lock();
+            (tip.entries, tip.lines)
+        };
+        if !state.is_complete() || entries < SNAPSHOT_ENTRIES_MIN.min(self.policy.snapshot_entries) {
+            return false;
+        }
+        let is_worth_it = lines * SNAPSHOT_RATIO >= state.line_count();
+        if !self.writes_parts(state, &log.days) {
+            return is_worth_it;
+        }
+        // Processes number the positions of blocks differently, so that they could not use each other's parts.
+        match (self.policy.maintains)() {
+            true => is_worth_it || !log.days.has_parts() || entries >= self.policy.snapshot_entries,
+            false => entries >= UNMAINTAINED_ENTRIES,
+        }
+    }
+
     /// Writes an outline and a snapshot if they are due, and deletes replaced objects. Errors are only logged, because a later commit
     /// tries again.
     fn maintain_log<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let state = self.state();
-            if !state.is_complete() {
-                return;
-            }
-            if let Err(error) = self.write_outline(&state).await {
+            if (state.is_complete() || self.reads_by_day())
+                && let Err(error) = self.write_outline(&state).await
+            {
                 tracing::warn!(%error, "cannot write an outline of the catalogue; will try again");
             }
-            let is_due = |tip: &Tip| {
-                tip.entries >= SNAPSHOT_ENTRIES_MIN && tip.lines * SNAPSHOT_RATIO >= state.line_count()
-            };
-            if !is_due(&self.tip.lock()) {
+            if !self.is_snapshot_due(log, &state) {
                 return;
             }
             if let Err(error) = self.write_snapshot(log, &state).await {
@@ -318,9 +385,7 @@ impl Catalogue {
         let header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
         let name = object_name(self.signal, state.sequence, ObjectKind::Snapshot);
-        let (shared, now_ns) = (state.clone(), self.clock.now_ns());
-        let bytes =
-            run_snapshot_job(state.line_count(), move || encode(&header, &shared.as_change(now_ns))).await?;
+        let bytes = self.encode_state(header, state, Vec::new(), &mut log.days).await?;
         let is_new = self.bucket.create(&name, bytes).await?;
         log.snapshots.push((state.sequence, self.clock.now_ns()));
         let mut tip = self.tip.lock();

@@ -93,8 +93,11 @@ impl Engine {
                 heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>()
             };
             let mut ended = tenant.admission.remove(&self.pool.run(in_heads).await?, until_ns);
-            let mut blocks =
-                self.catalogue.state_of(deletion.range()).await?.blocks(&tenant.name, deletion.range());
+            let mut blocks = self
+                .catalogue
+                .state_of(&tenant.name, deletion.range())
+                .await?
+                .blocks(&tenant.name, deletion.range());
             blocks.retain(|meta| meta.received_max_ns >= since_ns);
             for meta in &blocks {
                 let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;

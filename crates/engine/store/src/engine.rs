@@ -2,7 +2,7 @@
 
 use crate::aggregation_state::AggregationState;
 use crate::catalogue::Catalogue;
-use crate::catalogue::PeerCatalogue;
+use crate::catalogue::{PartPolicy, PeerCatalogue};
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
@@ -156,6 +156,13 @@ impl Engine {
         let EngineParts { signal, shared, wal, writer, copies } = parts;
         let metrics = Metrics::new(&shared.registry, signal);
         metrics.show_wal_as_loki(wal.metrics());
+        let maintains = shared.maintains.clone();
+        let policy = PartPolicy {
+            all_read_parts: Some(shared.all_read_newest_formats.clone()),
+            maintains: Arc::new(move || maintains(signal)),
+            cache_bytes: shared.memory.query_bytes / 4,
+            ..PartPolicy::default()
+        };
         Self {
             flush_bytes: match signal.has_floats() {
                 true => shared.memory.sample_flush_bytes,
@@ -163,7 +170,8 @@ impl Engine {
             },
             retention_schedule: tokio::sync::Mutex::default(),
             trimmed_blocks: Mutex::default(),
-            catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone()),
+            catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone())
+                .with_policy(policy),
             peer_catalogue: PeerCatalogue::default(),
             key_indexes: KeyIndexes::default(),
             followers: Followers::default(),

@@ -10,7 +10,7 @@ use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use base::{Error, Result};
 use bytes::Bytes;
-use model::{BoxFuture, Completeness, NewerEntries, TimeRange};
+use model::{BoxFuture, Completeness, NewerEntries, Tenant, TimeRange};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -33,19 +33,35 @@ impl Engine {
         !self.catalogue.is_confirmed() || self.known_state().sequence > self.catalogue.state().sequence
     }
 
-    /// A state with the blocks that may have rows in `range`. Reports to `completeness` if the older ones are unknown; the state does
+    /// A state that is as new as [`Engine::known_state`] and has the blocks of `tenant` in `range`, if they are in memory.
+    pub fn known_state_of(&self, tenant: &Tenant, range: TimeRange) -> Option<Arc<State>> {
+        let known = self.known_state();
+        match known.covers(tenant, range) {
+            true => Some(known),
+            false => {
+                self.catalogue.cached_state_of(tenant, range).filter(|state| state.sequence >= known.sequence)
+            }
+        }
+    }
+
+    /// A state with the blocks of `tenant` that may have rows in `range`. Reports to `completeness` if the older ones are unknown; the state does
     /// not cover `range` then.
     ///
     /// # Errors
-    /// Errors of [`crate::catalogue::Catalogue::complete_state`] other than an outage, and of [`Completeness::report_missing`].
-    pub async fn state_for_read(&self, range: TimeRange, completeness: &Completeness) -> Result<Arc<State>> {
-        let known = self.known_state();
-        if known.covers(range) {
-            return Ok(known);
+    /// Errors of [`crate::catalogue::Catalogue::state_of`] other than an outage, and of [`Completeness::report_missing`].
+    pub async fn state_for_read(
+        &self,
+        tenant: &Tenant,
+        range: TimeRange,
+        completeness: &Completeness,
+    ) -> Result<Arc<State>> {
+        if let Some(state) = self.known_state_of(tenant, range) {
+            return Ok(state);
         }
+        let known = self.known_state();
         let read = async {
             self.catalogue.read_up_to(known.sequence).await?;
-            self.catalogue.complete_state().await
+            self.catalogue.state_of(tenant, range).await
         };
         self.bucket.unless_away(Box::pin(read)).await.or_else(|error| {
             self.report_outage(error, "the list of older blocks", completeness).map(|()| known)

@@ -57,7 +57,7 @@ pub struct SharedResources {
     /// Whether other nodes get copies of the records in the write-ahead logs.
     pub(crate) is_copied: bool,
     /// Decides whether the newest formats are written.
-    all_read_newest_formats: AllReadNewestFormats,
+    pub(crate) all_read_newest_formats: AllReadNewestFormats,
 }
 
 /// Whether every server of the bucket reads the newest formats of the stores. The answer changes during a rolling upgrade.

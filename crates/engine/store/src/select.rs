@@ -72,7 +72,7 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
     let scan = ::task::spawn_job("scan", async move {
         let errors = sender.clone();
-        let pieces = pieces::divide(&engine, &selection);
+        let pieces = pieces::divide(&engine, &selection).await;
         let selected = match pieces.is_empty() {
             true => windows::run(engine, selection, deletions, sender).await,
             false => pieces::run(engine, selection, pieces, sender).await,

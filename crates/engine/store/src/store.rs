@@ -106,7 +106,7 @@ impl Store {
 
     /// Tenants that have blocks. Shortly after a start, those with only old blocks may be missing.
     pub fn tenants_with_blocks(&self) -> Vec<Tenant> {
-        self.engine.catalogue.state().tenants().cloned().collect()
+        self.engine.catalogue.tenants()
     }
 
     /// Free space and speed of the disk of the write-ahead log.
@@ -176,7 +176,8 @@ impl Store {
     }
 
     /// Drops the blocks from memory and from the cache on the disk whose objects were deleted, by this process or by others.
-    /// `stores` are all that share the caches.
+    /// A process that has only some days of a large catalogue drops the blocks of the other days, too. `stores` are all that share the
+    /// caches.
     ///
     /// # Errors
     /// Errors of [`Bucket::retain_cached`].
@@ -185,14 +186,14 @@ impl Store {
             // During an outage the catalogues may lack blocks that only the cache can return.
             let is_behind = |store: &&Self| store.engine.lacks_entries();
             let Some(first) = stores.first().filter(|_| !stores.iter().any(is_behind)) else { return Ok(()) };
-            let states = stores.iter().map(|store| store.engine.catalogue.complete_state());
+            let states = stores.iter().map(|store| store.engine.catalogue.states_in_memory());
             let states = futures_util::future::try_join_all(states).await?;
             let parts =
                 stores.iter().flat_map(|store| store.engine.key_indexes.part_names(store.engine.signal));
             let parts: Vec<String> = parts.collect();
             let mut names: HashSet<&str> = parts.iter().map(String::as_str).collect();
-            for state in &states {
-                names.extend(state.all_blocks().map(|meta| &*meta.name));
+            for state in states.iter().flatten() {
+                names.extend(state.known_blocks().map(|meta| &*meta.name));
                 names.extend(state.tombstones().map(|tombstone| &*tombstone.name));
             }
             first.engine.block_cache.retain(&names).await

@@ -4,16 +4,17 @@
 use crate::block::BlockMeta;
 use hashbrown::HashTable;
 use model::TimeRange;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Position of a block in the order of the catalogue. Several blocks that replace one get its position and a further number.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Position(u64, Box<[u32]>);
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Position(u64, Box<[u32]>);
 
 /// Block with its position.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedBlock {
     position: Position,
     /// Times of `meta`, here so that a search need not follow the pointer.
@@ -22,6 +23,19 @@ pub struct ListedBlock {
 }
 
 impl ListedBlock {
+    /// A block at a stored position; `None` if that leaves no room for further blocks.
+    pub(super) fn placed(position: Position, meta: Arc<BlockMeta>) -> Option<Self> {
+        (position.0 < 1 << 62).then(|| Self { position, times_ns: (meta.min_ns, meta.max_ns), meta })
+    }
+
+    pub(super) fn position(&self) -> &Position {
+        &self.position
+    }
+
+    pub(super) fn max_ns(&self) -> i64 {
+        self.times_ns.1
+    }
+
     /// Whether the block may have rows in `range`.
     pub fn overlaps(&self, range: TimeRange) -> bool {
         range.overlaps(self.times_ns.0, self.times_ns.1)
@@ -38,7 +52,9 @@ impl ListedBlock {
         blocks.sort_unstable_by(|(a, one), (b, other)| {
             a.cmp(b).then_with(|| one.position.cmp(&other.position))
         });
-        blocks.dedup_by(|(_, one), (_, other)| one.position == other.position);
+        blocks.dedup_by(|(_, one), (_, other)| {
+            one.position == other.position && one.meta.name == other.meta.name
+        });
         blocks.into_iter().map(|(_, block)| &block.meta)
     }
 }
@@ -55,6 +71,16 @@ impl Day {
     /// The blocks, in any order.
     pub fn blocks(&self) -> impl Iterator<Item = &ListedBlock> {
         self.blocks.iter()
+    }
+
+    /// Number of blocks.
+    pub(super) fn block_count(&self) -> usize {
+        self.blocks.len()
+    }
+
+    /// Time that no row exceeds.
+    pub(super) fn max_ns(&self) -> i64 {
+        self.times_ns.1
     }
 }
 
@@ -99,6 +125,11 @@ impl TenantBlocks {
         self.days.iter().filter(move |(_, day)| range.overlaps(day.times_ns.0, day.times_ns.1))
     }
 
+    /// All days, with their folders.
+    pub(super) fn all_days(&self) -> impl Iterator<Item = (&Arc<str>, &Arc<Day>)> {
+        self.days.iter()
+    }
+
     /// Blocks that may have rows in `range`, in any order.
     pub fn overlapping(&self, range: TimeRange) -> impl Iterator<Item = &ListedBlock> {
         self.days(range).flat_map(|(_, day)| day.blocks()).filter(move |block| block.overlaps(range))
@@ -123,11 +154,17 @@ impl TenantBlocks {
                 (None, None) => Position(self.end, Box::default()),
             };
             self.end += 1;
-            self.insert(position, meta);
+            self.insert(position, Arc::new((*meta).clone()));
         }
     }
 
-    fn insert(&mut self, position: Position, meta: &BlockMeta) {
+    /// Adds a block at the position that it has. New blocks come behind it.
+    pub(super) fn place(&mut self, block: &ListedBlock) {
+        self.end = self.end.max(block.position.0 + 1);
+        self.insert(block.position.clone(), block.meta.clone());
+    }
+
+    fn insert(&mut self, position: Position, meta: Arc<BlockMeta>) {
         let times_ns = (meta.min_ns, meta.max_ns);
         let new = || Arc::new(Day { blocks: HashTable::new(), times_ns });
         let day = Arc::make_mut(self.days.entry(folder_of(&meta.name).into()).or_insert_with(new));
@@ -135,12 +172,16 @@ impl TenantBlocks {
         let before = day.blocks.len();
         let is_it = |block: &ListedBlock| block.meta.name == meta.name;
         let slot = day.blocks.entry(hash(&meta.name), is_it, |block| hash(&block.meta.name));
-        slot.insert(ListedBlock { position, times_ns, meta: Arc::new(meta.clone()) });
+        slot.insert(ListedBlock { position, times_ns, meta });
         self.len += day.blocks.len() - before;
     }
 
     /// Removes the block `name`, if it is listed.
     pub fn remove(&mut self, name: &str) {
+        // A day that stays the same is not copied, so that it need not be stored again.
+        if self.get(name).is_none() {
+            return;
+        }
         let Some(day) = self.days.get_mut(folder_of(name)).map(Arc::make_mut) else { return };
         if let Ok(found) = day.blocks.find_entry(hash(name), |block| block.meta.name == name) {
             found.remove();

@@ -1,10 +1,12 @@
 //! Objects of the catalogue (`docs/format/catalogue.md`): lines of JSON, of which the last one is a checksum.
 
+use super::blocks::{ListedBlock, Position as BlockPosition};
 use crate::block::BlockMeta;
 use base::{Error, Result};
 use bytes::Bytes;
-use model::{Signal, Tenant};
+use model::{Signal, Tenant, TimeRange};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use wal::Position;
 
 /// Format name in the first line.
@@ -13,6 +15,8 @@ const FORMAT: &str = "trefoil catalogue";
 const VERSION: u32 = 1;
 /// Version of objects with taken records.
 const VERSION_WITH_TAKEN: u32 = 2;
+/// Version of parts, and of objects whose blocks are in parts.
+const VERSION_WITH_PARTS: u32 = 3;
 
 /// Change to the catalogue, stored as an entry. A snapshot is a change that starts from an empty catalogue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,6 +33,13 @@ pub struct Change {
     pub checkpoints: Vec<Checkpoint>,
     /// Records of write-ahead logs whose rows another process has written to blocks.
     pub taken: Vec<TakenRecords>,
+}
+
+impl Change {
+    /// Number of its lines, without `reset`.
+    pub(super) fn line_count(&self) -> usize {
+        self.added.len() + self.removed.len() + self.deleted.len() + self.checkpoints.len() + self.taken.len()
+    }
 }
 
 /// Mark of a removed block. Its object is deleted after a delay, because running queries may still read it.
@@ -96,6 +107,47 @@ impl Checkpoint {
     }
 }
 
+/// Description of a part: an object with some of the blocks of one day.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartMeta {
+    /// Number of the object for which the part was first written. With `nonce`, it makes the key.
+    pub sequence: u64,
+    /// Random number, so that a key is never used for other bytes, and a repair never meets a damaged object.
+    pub nonce: u64,
+    /// Size of the object.
+    pub size_bytes: u64,
+    /// Hash of the object, see [`part_hash`].
+    pub xxh3: String,
+    /// Last folder in the names of its blocks.
+    pub day: String,
+    /// Number of its blocks.
+    pub blocks: u32,
+    /// Lowest tenant of its blocks.
+    pub first_tenant: Tenant,
+    /// Highest tenant of its blocks.
+    pub last_tenant: Tenant,
+    /// Time of the oldest row.
+    pub min_ns: i64,
+    /// Time of the newest row.
+    pub max_ns: i64,
+}
+
+impl PartMeta {
+    /// Whether the part may have a block of `tenant` with rows in `range`.
+    pub fn overlaps(&self, tenant: &Tenant, range: TimeRange) -> bool {
+        range.overlaps(self.min_ns, self.max_ns) && (&self.first_tenant..=&self.last_tenant).contains(&tenant)
+    }
+}
+
+/// The parts that have the blocks of a snapshot or a repair. Empty if the object has its blocks itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PartList {
+    /// The parts.
+    pub parts: Vec<PartMeta>,
+    /// Tenants that have blocks in them.
+    pub tenants: Vec<Tenant>,
+}
+
 /// First line of an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
@@ -152,6 +204,29 @@ enum ChangeRecord {
     Deleted(String),
     Covered(Checkpoint),
     Taken(TakenRecords),
+    Part(PartMeta),
+    Tenant(Tenant),
+}
+
+/// First line of a part. It has nothing about its writer, so that the same blocks give the same bytes.
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+struct PartHeader {
+    format: String,
+    version: u32,
+    kind: String,
+}
+
+impl PartHeader {
+    fn new() -> Self {
+        Self { format: FORMAT.to_owned(), version: VERSION_WITH_PARTS, kind: "part".to_owned() }
+    }
+}
+
+/// Line of a part.
+#[derive(Serialize, Deserialize)]
+struct PlacedBlock<P, M> {
+    at: P,
+    block: M,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -165,11 +240,29 @@ struct Trailer {
 /// # Errors
 /// [`base::ErrorKind::Bug`] when a value has no JSON.
 pub fn encode(header: &Header, change: &Change) -> Result<Bytes> {
+    encode_with_parts(header, change, &PartList::default())
+}
+
+/// Encodes an object whose blocks are in the parts of `list`, if that has any.
+///
+/// # Errors
+/// Errors of [`encode`].
+pub fn encode_with_parts(header: &Header, change: &Change, list: &PartList) -> Result<Bytes> {
     let mut out = Vec::new();
-    let version = if change.taken.is_empty() { VERSION } else { VERSION_WITH_TAKEN };
+    let version = match (*list == PartList::default(), change.taken.is_empty()) {
+        (true, true) => VERSION,
+        (true, false) => VERSION_WITH_TAKEN,
+        (false, _) => VERSION_WITH_PARTS,
+    };
     write_json(&mut out, &Header { version, ..header.clone() })?;
     if change.reset {
         write_json(&mut out, &ChangeRecord::Reset(true))?;
+    }
+    for part in &list.parts {
+        write_json(&mut out, &ChangeRecord::Part(part.clone()))?;
+    }
+    for tenant in &list.tenants {
+        write_json(&mut out, &ChangeRecord::Tenant(tenant.clone()))?;
     }
     for meta in &change.added {
         write_json(&mut out, &ChangeRecord::Added(meta.clone()))?;
@@ -186,6 +279,28 @@ pub fn encode(header: &Header, change: &Change) -> Result<Bytes> {
     for taken in &change.taken {
         write_json(&mut out, &ChangeRecord::Taken(taken.clone()))?;
     }
+    seal(out)
+}
+
+/// Encodes a part.
+///
+/// # Errors
+/// Errors of [`encode`].
+pub fn encode_part(blocks: &[ListedBlock]) -> Result<Bytes> {
+    let mut out = Vec::new();
+    write_json(&mut out, &PartHeader::new())?;
+    for block in blocks {
+        write_json(&mut out, &PlacedBlock { at: block.position(), block: &*block.meta })?;
+    }
+    seal(out)
+}
+
+/// Hash by which a snapshot names the bytes of a part.
+pub fn part_hash(bytes: &[u8]) -> String {
+    format!("{:032x}", xxhash_rust::xxh3::xxh3_128(bytes))
+}
+
+fn seal(mut out: Vec<u8>) -> Result<Bytes> {
     let xxh3 = checksum(&out);
     write_json(&mut out, &Trailer { xxh3 })?;
     Ok(out.into())
@@ -202,13 +317,12 @@ fn checksum(bytes: &[u8]) -> String {
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(bytes))
 }
 
-/// Decodes an object.
-///
-/// # Errors
-/// [`base::ErrorKind::Corrupt`] for damaged bytes, [`base::ErrorKind::Invalid`] for an object of a newer
-/// program.
-pub fn decode(bytes: &[u8]) -> Result<(Header, Change)> {
-    let corrupt = |what: &str| Error::corrupt(format!("damaged catalogue object: {what}"));
+fn corrupt(what: &str) -> Error {
+    Error::corrupt(format!("damaged catalogue object: {what}"))
+}
+
+/// Verifies the checksum. Returns the first line, and those between it and the checksum.
+fn checked_lines(bytes: &[u8]) -> Result<(&[u8], impl Iterator<Item = &[u8]>)> {
     let without_end = bytes.strip_suffix(b"\n").ok_or_else(|| corrupt("it is truncated"))?;
     let last =
         without_end.iter().rposition(|byte| *byte == b'\n').ok_or_else(|| corrupt("it is truncated"))? + 1;
@@ -219,31 +333,83 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Change)> {
         return Err(corrupt("the checksum is wrong"));
     }
     let mut lines = body.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    let first = lines.next().ok_or_else(|| corrupt("the header is missing"))?;
-    let newer = |line: &[u8], e: serde_json::Error| {
+    Ok((lines.next().ok_or_else(|| corrupt("the header is missing"))?, lines))
+}
+
+/// Parses a line of an object whose checksum is correct. So an unreadable line is not damaged but comes from a newer program.
+fn parse_line<'l, T: Deserialize<'l>>(line: &'l [u8]) -> Result<T> {
+    serde_json::from_slice(line).map_err(|e| {
         let line = String::from_utf8_lossy(line);
         Error::invalid(format!("unknown catalogue line, written by a newer program: {line}")).with_source(e)
-    };
-    let header: Header = serde_json::from_slice(first).map_err(|e| newer(first, e))?;
-    if header.format != FORMAT || ![VERSION, VERSION_WITH_TAKEN].contains(&header.version) {
+    })
+}
+
+/// Decodes an object that has its blocks itself.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`] for damaged bytes, [`base::ErrorKind::Invalid`] for an object of a newer
+/// program, and for one with parts: its change alone would pass for an empty catalogue.
+pub fn decode(bytes: &[u8]) -> Result<(Header, Change)> {
+    let (header, change, list) = decode_with_parts(bytes)?;
+    match list.parts.is_empty() {
+        true => Ok((header, change)),
+        false => Err(Error::invalid("a catalogue object has parts where none are expected")),
+    }
+}
+
+/// Decodes an entry or a snapshot. One with parts has `reset`, and adds no blocks itself.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`] for damaged bytes, [`base::ErrorKind::Invalid`] for an object of a newer
+/// program.
+pub fn decode_with_parts(bytes: &[u8]) -> Result<(Header, Change, PartList)> {
+    let (first, lines) = checked_lines(bytes)?;
+    let header: Header = parse_line(first)?;
+    if header.format != FORMAT || !(VERSION..=VERSION_WITH_PARTS).contains(&header.version) {
         let (format, version) = (&header.format, header.version);
         return Err(Error::invalid(format!(
-            "the catalogue has format {format:?} version {version}, this program reads only {FORMAT:?} versions {VERSION} and {VERSION_WITH_TAKEN}"
+            "the catalogue has format {format:?} version {version}, this program reads only {FORMAT:?} versions {VERSION} to {VERSION_WITH_PARTS}"
         )));
     }
-    let mut change = Change::default();
+    let (mut change, mut list) = (Change::default(), PartList::default());
     for line in lines {
-        // The checksum is correct, so an unreadable line is not damaged but comes from a newer program.
-        match serde_json::from_slice(line).map_err(|e| newer(line, e))? {
+        match parse_line(line)? {
             ChangeRecord::Reset(reset) => change.reset = reset,
             ChangeRecord::Added(meta) => change.added.push(meta),
             ChangeRecord::Removed(removed) => change.removed.push(removed),
             ChangeRecord::Deleted(name) => change.deleted.push(name),
             ChangeRecord::Covered(checkpoint) => change.checkpoints.push(checkpoint),
             ChangeRecord::Taken(taken) => change.taken.push(taken),
+            ChangeRecord::Part(part) => list.parts.push(part),
+            ChangeRecord::Tenant(tenant) => list.tenants.push(tenant),
         }
     }
-    Ok((header, change))
+    let may_have_parts = change.reset && change.added.is_empty();
+    if !list.parts.is_empty() && !may_have_parts {
+        return Err(Error::invalid(
+            "a newer program has written a catalogue object that mixes parts with blocks",
+        ));
+    }
+    Ok((header, change, list))
+}
+
+/// Decodes a part.
+///
+/// # Errors
+/// Errors of [`decode_with_parts`].
+pub fn decode_part(bytes: &[u8]) -> Result<Vec<ListedBlock>> {
+    let (first, lines) = checked_lines(bytes)?;
+    if parse_line::<PartHeader>(first)? != PartHeader::new() {
+        let first = String::from_utf8_lossy(first);
+        return Err(Error::invalid(format!(
+            "a part of the catalogue begins with {first}, this program reads only parts of version {VERSION_WITH_PARTS}"
+        )));
+    }
+    let decode_line = |line| {
+        let PlacedBlock::<BlockPosition, BlockMeta> { at, block } = parse_line(line)?;
+        ListedBlock::placed(at, Arc::new(block)).ok_or_else(|| corrupt("a block has an impossible position"))
+    };
+    lines.map(decode_line).collect()
 }
 
 #[cfg(test)]

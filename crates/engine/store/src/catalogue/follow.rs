@@ -1,11 +1,12 @@
 //! Following the log: reads the entries of other writers, and notices when the bucket has lost objects of the log.
 
 use super::listing::Listing;
-use super::load::{LogObject, unless_missing};
+use super::load::{FETCHES_IN_FLIGHT, LogObject, unless_missing};
 use super::{Catalogue, LogStatus, ObjectKind, forget_restored, object_name};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
 use bucket::OtherServers;
+use futures_util::StreamExt as _;
 use model::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,7 @@ const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
 const MARK_AGE: Duration = Duration::from_secs(5);
 /// Time between two listings of the log, unless there is a reason for one.
 const AUDIT_NS: i64 = HOUR_NS;
-/// Most entries that a query reads one by one. For more, the whole log is read.
+/// Most entries that a query reads one by one. For more, the whole log is read, unless the process does without it.
 const FOLLOWED_MAX: u64 = 128;
 
 impl Catalogue {
@@ -100,11 +101,44 @@ impl Catalogue {
     pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let now_ns = self.clock.now_ns();
-            if self.is_stale(log) || !self.is_anchored(self.anchor()).await? || !self.follow(u64::MAX).await?
-            {
+            let is_continued = match self.is_stale(log) {
+                true => self.reads_by_day() && self.resume(log).await?,
+                false => self.is_anchored(self.anchor()).await? && self.follow(u64::MAX).await?,
+            };
+            if !is_continued {
                 return self.reload(log).await;
             }
             log.read_ns = Some(now_ns);
+            Ok(())
+        })
+    }
+
+    /// Follows the log from a stale state, so that an outage does not make each node read all blocks. Returns false unless a listing
+    /// shows that the log continues this state.
+    async fn resume(&self, log: &LogStatus) -> Result<bool> {
+        let (anchor, listing) = (self.anchor(), self.list_log().await?);
+        if anchor.is_none() || log.has_new_strays(&listing) || !self.is_anchored(anchor).await? {
+            return Ok(false);
+        }
+        self.follow_in_parallel(listing.last()).await?;
+        // Old entries are deleted lowest number first. While the anchor is there, a free number has therefore never been used.
+        Ok(self.state().sequence >= listing.last()
+            && self.follow(u64::MAX).await?
+            && self.is_anchored(anchor).await?)
+    }
+
+    /// Applies entries up to `last`, which should all exist. Ends before one that is missing, damaged or has `reset`.
+    fn follow_in_parallel(&self, last: u64) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let numbers = futures_util::stream::iter(self.state().sequence + 1..=last);
+            let mut entries = numbers.map(|next| self.read_entry(next)).buffered(FETCHES_IN_FLIGHT);
+            while let Some(read) = entries.next().await {
+                match read {
+                    Ok(entry) if !entry.change.reset => self.accept(&entry).await,
+                    Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => return Err(e),
+                    _ => break,
+                }
+            }
             Ok(())
         })
     }
@@ -146,7 +180,9 @@ impl Catalogue {
         // The usual case does without the lock of the log, which a commit holds until its requests time out.
         let _turn = self.following.lock().await;
         let behind = sequence.saturating_sub(self.state().sequence);
-        if (1..=FOLLOWED_MAX).contains(&behind) && self.is_anchored(self.anchor()).await? {
+        if behind > 0 && self.reads_by_day() && self.is_anchored(self.anchor()).await? {
+            self.follow_in_parallel(sequence).await?;
+        } else if (1..=FOLLOWED_MAX).contains(&behind) && self.is_anchored(self.anchor()).await? {
             self.follow(sequence).await?;
         }
         if self.state().sequence >= sequence {
@@ -181,16 +217,15 @@ impl Catalogue {
             return false;
         }
         state.apply(entry.id.0, change);
+        if !state.is_complete() {
+            self.older.note_entry(entry.id.0, change);
+        }
         self.state.store(Arc::new(state));
         tip.anchor = Some(entry.anchor());
         forget_restored(&mut tip.deleted, change);
         tip.note_deleted(&change.deleted);
         tip.entries += 1;
-        tip.lines += change.added.len()
-            + change.removed.len()
-            + change.deleted.len()
-            + change.checkpoints.len()
-            + change.taken.len();
+        tip.lines += change.line_count();
         true
     }
 }

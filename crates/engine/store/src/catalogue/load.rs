@@ -1,7 +1,8 @@
 //! Reading of single objects of the catalogue, and of the whole log.
 
-use super::entry::{Change, ObjectKind, decode};
+use super::entry::{Change, ObjectKind, PartList, decode_with_parts};
 use super::listing::{Listing, ObjectId, READS_MAX, changes_too_fast};
+use super::parts::{PartSet, StoredDays};
 use super::{Catalogue, State, forget_restored, object_name, run_snapshot_job};
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
@@ -30,7 +31,23 @@ pub(super) struct Anchor {
 pub(super) struct LogObject {
     pub id: ObjectId,
     pub bytes: Bytes,
+    /// Lacks the blocks that are in parts. It has `reset` then.
     pub change: Change,
+    pub list: PartList,
+}
+
+/// Entry or snapshot whose parts were read, too.
+pub(super) struct WholeObject {
+    object: LogObject,
+    /// The state after an object with parts.
+    from_parts: Option<(State, StoredDays)>,
+}
+
+impl WholeObject {
+    /// `None` if `object` has parts.
+    pub fn without_parts(object: LogObject) -> Option<Self> {
+        object.list.parts.is_empty().then_some(Self { object, from_parts: None })
+    }
 }
 
 impl LogObject {
@@ -46,6 +63,8 @@ pub(super) struct LoadedLog {
     /// Has the number of the last object, even if that cannot be read.
     pub state: State,
     pub anchor: Option<Anchor>,
+    /// Parts of `base`.
+    pub days: StoredDays,
     /// Snapshot or entry with `reset` at which the state begins; `None` for the first entry.
     pub base: Option<ObjectId>,
     pub listing: Listing,
@@ -62,14 +81,17 @@ impl LoadedLog {
     ///
     /// # Errors
     /// That of `read`, unless the entry is damaged.
-    pub fn apply(&mut self, sequence: u64, read: Result<LogObject>) -> Result<()> {
+    pub fn apply(&mut self, sequence: u64, read: Result<WholeObject>) -> Result<()> {
         match read {
-            Ok(entry) => {
+            Ok(WholeObject { object: entry, from_parts }) => {
                 let follows = sequence == self.state.sequence + 1;
                 self.is_damaged = !entry.change.reset && (self.is_damaged || !follows);
                 self.base = entry.change.reset.then_some(entry.id).or(self.base);
                 self.anchor = Some(entry.anchor());
-                self.state.apply(sequence, &entry.change);
+                match from_parts {
+                    Some(from_parts) => (self.state, self.days) = from_parts,
+                    None => self.state.apply(sequence, &entry.change),
+                }
                 forget_restored(&mut self.deleted, &entry.change);
                 self.deleted.extend(entry.change.deleted);
             }
@@ -98,14 +120,34 @@ impl Catalogue {
             let name = object_name(self.signal, id.0, id.1);
             let bytes = bucket.get(&name).await?;
             run_snapshot_job(bytes.len() / LINE_BYTES, move || {
-                let (header, change) = decode(&bytes)?;
+                let (header, change, list) = decode_with_parts(&bytes)?;
                 match (header.sequence, header.kind) == id {
-                    true => Ok(LogObject { id, bytes, change }),
+                    true => Ok(LogObject { id, bytes, change, list }),
                     false => Err(Error::corrupt(format!("{name} contains object {}", header.sequence))),
                 }
             })
             .await
         })
+    }
+
+    /// Reads an object with its parts. It counts as damaged if one of them is lost or damaged; that part is added to `unreadable`.
+    pub(super) fn read_whole_object<'a>(
+        &'a self,
+        id: ObjectId,
+        unreadable: &'a mut PartSet,
+    ) -> BoxFuture<'a, Result<WholeObject>> {
+        Box::pin(async move {
+            let object = self.read_object(&self.bucket, id).await?;
+            let from_parts = match object.list.parts.is_empty() {
+                true => None,
+                false => Some(self.read_state_from_parts(&object, unreadable).await?),
+            };
+            Ok(WholeObject { object, from_parts })
+        })
+    }
+
+    pub(super) async fn read_whole_entry(&self, sequence: u64) -> Result<WholeObject> {
+        self.read_whole_object((sequence, ObjectKind::Entry), &mut PartSet::new()).await
     }
 
     /// Whether the bucket still has the object `anchor`. Without one, whether the log begins with the first entry, if it has any.
@@ -141,14 +183,18 @@ impl Catalogue {
     async fn load_listed(&self) -> Result<LoadedLog> {
         let (listing, mut loaded) = (self.list_log().await?, LoadedLog::default());
         let snapshots: Vec<u64> = listing.numbers(ObjectKind::Snapshot).rev().collect();
+        let mut unreadable = PartSet::new();
         for sequence in snapshots {
-            match self.read_object(&self.bucket, (sequence, ObjectKind::Snapshot)).await {
-                Ok(snapshot) => {
+            match self.read_whole_object((sequence, ObjectKind::Snapshot), &mut unreadable).await {
+                Ok(WholeObject { object: snapshot, from_parts }) => {
                     (loaded.anchor, loaded.base) = (Some(snapshot.anchor()), Some(snapshot.id));
                     let change = snapshot.change;
-                    loaded.state =
-                        run_snapshot_job(change.added.len(), move || Ok(State::new(sequence, &change)))
-                            .await?;
+                    let lines = change.added.len();
+                    let from_lines = move || Ok((State::new(sequence, &change), StoredDays::default()));
+                    (loaded.state, loaded.days) = match from_parts {
+                        Some(from_parts) => from_parts,
+                        None => run_snapshot_job(lines, from_lines).await?,
+                    };
                     break;
                 }
                 // An older snapshot and the entries behind it give the same state, if they still exist.
@@ -161,7 +207,7 @@ impl Catalogue {
         let entries: Vec<u64> =
             listing.numbers(ObjectKind::Entry).filter(|sequence| *sequence > loaded.state.sequence).collect();
         let fetched = futures_util::stream::iter(entries)
-            .map(|sequence| async move { (sequence, self.read_entry(sequence).await) });
+            .map(|sequence| async move { (sequence, self.read_whole_entry(sequence).await) });
         let mut fetched = fetched.buffered(FETCHES_IN_FLIGHT);
         while let Some((sequence, read)) = fetched.next().await {
             loaded.apply(sequence, read)?;

@@ -2,19 +2,20 @@
 //!
 //! ```text
 //! start ─▶ newest outline and the entries behind it ─▶ ready: appends, flushes, queries of recent rows
-//!                                                        └─▶ snapshot and entries ─▶ all other queries, merges, retention
+//!                                                        ├─▶ some parts and the entries behind them ─▶ other queries
+//!                                                        └─▶ snapshot and entries ─▶ merges, retention
 //! ```
 //!
 //! An outline repeats what the log says. Whatever is wrong with it, the whole log is read instead.
 
 use super::entry::{Header, ObjectKind, decode, encode};
-use super::load::{LoadedLog, unless_missing};
+use super::load::{LoadedLog, WholeObject, unless_missing};
 use super::{Catalogue, State, key_prefix, object_name, parse_name, run_snapshot_job};
 use base::{Error, Result};
 use bucket::Bucket;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use model::{BoxFuture, TimeRange};
+use model::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -100,7 +101,9 @@ impl Catalogue {
         let entries = futures_util::stream::iter(sequence + 1..=last).map(|next| self.read_entry(next));
         let mut entries = entries.buffered(super::load::FETCHES_IN_FLIGHT);
         while let Some(entry) = entries.try_next().await? {
-            loaded.apply(entry.id.0, Ok(entry))?;
+            let sequence = entry.id.0;
+            let Some(entry) = WholeObject::without_parts(entry) else { return Ok(None) };
+            loaded.apply(sequence, Ok(entry))?;
         }
         // The writer of an entry with `reset` may have known less than the local copy.
         Ok(loaded.base.is_none().then_some(loaded))
@@ -121,7 +124,8 @@ impl Catalogue {
 
     /// Writes an outline of `state` if one is due, and deletes all but the one before it.
     pub(super) async fn write_outline(&self, state: &Arc<State>) -> Result<()> {
-        if !state.sequence.is_multiple_of(OUTLINE_ENTRIES) || state.block_count() < 2 * OUTLINE_BLOCKS {
+        let is_small = state.is_complete() && state.block_count() < 2 * OUTLINE_BLOCKS;
+        if !state.sequence.is_multiple_of(OUTLINE_ENTRIES) || is_small {
             return Ok(());
         }
         let bytes = self.encode_outline(state, OUTLINE_BLOCKS).await?;
@@ -132,22 +136,17 @@ impl Catalogue {
         Ok(())
     }
 
-    /// A state with all blocks that may have rows in `range`.
-    ///
-    /// # Errors
-    /// Errors of [`Catalogue::complete_state`].
-    pub async fn state_of(&self, range: TimeRange) -> Result<Arc<State>> {
-        match self.state() {
-            state if state.covers(range) => Ok(state),
-            _ => self.bucket.unless_away(self.complete_state()).await,
-        }
-    }
-
     /// The state with all blocks, as the bucket has confirmed it. After this has succeeded, each later state has them. Commits go on while they are read.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
     pub fn complete_state(&self) -> BoxFuture<'_, Result<Arc<State>>> {
+        self.needs_all_blocks.store(true, Ordering::SeqCst);
+        self.read_all_blocks()
+    }
+
+    /// Like [`Catalogue::complete_state`], but later states may lack older blocks again.
+    pub(super) fn read_all_blocks(&self) -> BoxFuture<'_, Result<Arc<State>>> {
         Box::pin(async move {
             let _turn = self.completing.lock().await;
             if self.is_read() && self.state().is_complete() {
@@ -159,7 +158,7 @@ impl Catalogue {
             // Rows have left the heads for blocks of the entries that were committed meanwhile.
             loop {
                 let next = loaded.state.sequence + 1;
-                let Some(read) = unless_missing(self.read_entry(next).await).transpose() else { break };
+                let Some(read) = unless_missing(self.read_whole_entry(next).await).transpose() else { break };
                 loaded.apply(next, read)?;
             }
             self.use_loaded(&mut log, loaded, now_ns).await?;

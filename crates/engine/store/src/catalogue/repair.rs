@@ -10,11 +10,12 @@
 //! nobody knows which numbers were used, and it jumps to one that the clock gives. Deleting the objects before the gap takes the
 //! anchors of their writers away, and the next load finds what they have committed until then.
 
-use super::entry::{Change, Header, ObjectKind, encode};
+use super::entry::{Header, ObjectKind};
 use super::listing::ObjectId;
 use super::load::LoadedLog;
+use super::parts::StoredDays;
 use super::union::Knowledge;
-use super::{Catalogue, LogStatus, RACES_MAX, State, object_name, run_snapshot_job, too_many_races};
+use super::{Catalogue, LogStatus, RACES_MAX, State, object_name, too_many_races};
 use base::{Error, ErrorKind, Result};
 use bucket::RepairKind;
 use model::BoxFuture;
@@ -107,6 +108,8 @@ impl Catalogue {
         let snapshots = loaded.listing.numbers(ObjectKind::Snapshot);
         log.snapshots = snapshots.map(|at| (at, since_ns(at).unwrap_or(self.clock.now_ns()))).collect();
         log.base = loaded.base;
+        log.days = loaded.days;
+        self.older.clear();
         self.state.store(Arc::new(loaded.state));
         true
     }
@@ -121,6 +124,8 @@ impl Catalogue {
         if state.sequence < loaded.state.sequence {
             return Ok(false);
         }
+        // Any of the parts may be the damaged object.
+        log.days.forget_parts();
         if self.write_snapshot(log, &state).await? {
             let name = object_name(self.signal, state.sequence, ObjectKind::Snapshot);
             self.bucket.note_repair(RepairKind::Catalogue, &name);
@@ -161,7 +166,9 @@ impl Catalogue {
                 let now_us = u64::try_from(self.clock.now_ns() / 1000).unwrap_or(0);
                 let sequence = if jumps { now_us.max(known.max(last) + JUMP_MIN) } else { last + 1 };
                 let (state, deleted) = united.unwrap_or_else(|| (loaded.state.clone(), Vec::new()));
-                if !self.write_reset(sequence, state, deleted).await? {
+                let mut days = log.days.clone();
+                days.forget_parts();
+                if !self.write_reset(sequence, state, deleted, days).await? {
                     return Ok(true);
                 }
                 if jumps {
@@ -177,15 +184,20 @@ impl Catalogue {
 
     /// Commits `state` as an entry with `reset`, at `sequence` or behind the entries that were faster. Returns false if one of them
     /// is a repair, too.
-    async fn write_reset(&self, mut sequence: u64, mut state: State, deleted: Vec<String>) -> Result<bool> {
+    async fn write_reset(
+        &self,
+        mut sequence: u64,
+        mut state: State,
+        deleted: Vec<String>,
+        mut days: StoredDays,
+    ) -> Result<bool> {
         for _ in 0..RACES_MAX {
             let header =
                 Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), rand::random());
             let deleted = deleted.iter().filter(|name| !state.has_tombstone(name)).cloned().collect();
-            let (shared, now_ns) = (state.clone(), self.clock.now_ns());
-            let job = move || encode(&header, &Change { deleted, ..shared.as_change(now_ns) });
+            let bytes = self.encode_state(header, &state, deleted, &mut days).await?;
             let name = object_name(self.signal, sequence, ObjectKind::Entry);
-            if self.bucket.create(&name, run_snapshot_job(state.line_count(), job).await?).await? {
+            if self.bucket.create(&name, bytes).await? {
                 self.bucket.note_repair(RepairKind::Catalogue, &name);
                 return Ok(true);
             }

@@ -1,12 +1,12 @@
 //! State of the catalogue after an entry.
 
-use super::blocks::{ListedBlock, TenantBlocks};
-use super::entry::{Change, Checkpoint, TakenRecords, Tombstone};
+use super::blocks::{Day, ListedBlock, TenantBlocks};
+use super::entry::{Change, Checkpoint, PartMeta, TakenRecords, Tombstone};
 use crate::block::BlockMeta;
 use base::unit::DAY_NS;
 use model::{Tenant, TimeRange};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 use wal::Position;
 
@@ -20,8 +20,10 @@ const TAKEN_KEPT_NS: i64 = 30 * DAY_NS;
 pub struct State {
     /// Number of the last entry.
     pub sequence: u64,
-    /// Set after a start from an outline: blocks without a row from this time on may be missing.
+    /// Set unless the state has all blocks: those without a row from this time on may be missing.
     pub(super) since_ns: Option<i64>,
+    /// Parts whose blocks are missing, too.
+    unread: Arc<[PartMeta]>,
     /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end, merged
     /// blocks take the position of their inputs.
     blocks: BTreeMap<Tenant, Arc<TenantBlocks>>,
@@ -39,6 +41,31 @@ impl State {
         let mut state = Self::default();
         state.apply(sequence, snapshot);
         state
+    }
+
+    /// An empty state for reads, that gets the blocks of all parts but those that are `unread`. It never counts as complete, because it
+    /// has no checkpoints.
+    pub(super) fn for_reads(unread: Vec<PartMeta>) -> Self {
+        Self { since_ns: Some(i64::MIN), unread: unread.into(), ..Self::default() }
+    }
+
+    /// Adds blocks at the positions that they have. All of them must come before the first change.
+    pub(super) fn place(&mut self, blocks: &[ListedBlock]) {
+        for of_tenant in blocks.chunk_by(|one, next| one.meta.tenant == next.meta.tenant) {
+            let listed = Arc::make_mut(self.blocks.entry(of_tenant[0].meta.tenant.clone()).or_default());
+            of_tenant.iter().for_each(|block| listed.place(block));
+        }
+    }
+
+    /// The blocks of all tenants by the last folder in their names, lowest tenant first.
+    pub(super) fn days(&self) -> BTreeMap<String, Vec<Arc<Day>>> {
+        let mut days: BTreeMap<String, Vec<Arc<Day>>> = BTreeMap::new();
+        for (folder, day) in self.blocks.values().flat_map(|blocks| blocks.all_days()) {
+            days.entry(folder.rsplit('/').next().unwrap_or_default().to_owned())
+                .or_default()
+                .push(day.clone());
+        }
+        days
     }
 
     /// Applies entry `sequence`.
@@ -91,13 +118,7 @@ impl State {
 
     /// The same with at most `count` blocks, the newest. Returns also the time from which on no other block has rows.
     pub(super) fn outline(&self, count: usize, now_ns: i64) -> (i64, Change) {
-        let blocks = self.blocks.values().flat_map(|blocks| blocks.overlapping(TimeRange::ALL));
-        let mut ends_ns: Vec<_> = blocks.map(|block| Reverse(block.meta.max_ns)).collect();
-        let since_ns = match count < ends_ns.len() {
-            true => ends_ns.select_nth_unstable(count).1.0.saturating_add(1),
-            false => i64::MIN,
-        };
-        let since_ns = since_ns.max(self.since_ns.unwrap_or(i64::MIN));
+        let since_ns = self.start_of_newest(count);
         let newest =
             self.tenants().flat_map(|tenant| self.blocks(tenant, TimeRange::new(since_ns, i64::MAX)));
         (
@@ -106,14 +127,50 @@ impl State {
         )
     }
 
+    /// Earliest time from which on at most `count` blocks have rows, and none is missing.
+    fn start_of_newest(&self, count: usize) -> i64 {
+        let mut days: Vec<_> = self.blocks.values().flat_map(|blocks| blocks.all_days()).collect();
+        days.sort_unstable_by_key(|(_, day)| Reverse(day.max_ns()));
+        // Holds the ends of the newest blocks, and of one more.
+        let mut ends_ns: BinaryHeap<Reverse<i64>> = BinaryHeap::new();
+        let last_left_out = |ends_ns: &BinaryHeap<Reverse<i64>>| {
+            ends_ns.peek().filter(|_| ends_ns.len() > count).map(|end_ns| end_ns.0)
+        };
+        for (_, day) in days {
+            if last_left_out(&ends_ns) >= Some(day.max_ns()) {
+                break;
+            }
+            for end_ns in day.blocks().map(ListedBlock::max_ns) {
+                if last_left_out(&ends_ns) < Some(end_ns) {
+                    ends_ns.push(Reverse(end_ns));
+                    if ends_ns.len() > count + 1 {
+                        ends_ns.pop();
+                    }
+                }
+            }
+        }
+        last_left_out(&ends_ns).map(|end_ns| end_ns.saturating_add(1)).max(self.since_ns).unwrap_or(i64::MIN)
+    }
+
+    /// This state with at most `count` blocks, the newest.
+    pub(super) fn newest(&self, count: usize) -> Self {
+        let since_ns = self.start_of_newest(count);
+        let mut newest = Self { since_ns: Some(since_ns), blocks: BTreeMap::new(), ..self.clone() };
+        let range = TimeRange::new(since_ns, i64::MAX);
+        newest
+            .place(&self.blocks.values().flat_map(|all| all.overlapping(range)).cloned().collect::<Vec<_>>());
+        newest
+    }
+
     /// Whether no block is missing. Work that changes or deletes blocks needs that.
     pub fn is_complete(&self) -> bool {
         self.since_ns.is_none()
     }
 
-    /// Whether no block with rows in `range` is missing.
-    pub fn covers(&self, range: TimeRange) -> bool {
+    /// Whether no block of `tenant` with rows in `range` is missing.
+    pub fn covers(&self, tenant: &Tenant, range: TimeRange) -> bool {
         self.since_ns.is_none_or(|since_ns| since_ns <= range.start_ns)
+            && !self.unread.iter().any(|part| part.overlaps(tenant, range))
     }
 
     pub(super) fn without_blocks(&self, now_ns: i64) -> Change {
@@ -213,7 +270,7 @@ impl State {
     /// # Panics
     /// Unless the state [`State::covers`] the range.
     pub fn blocks(&self, tenant: &Tenant, range: TimeRange) -> Vec<Arc<BlockMeta>> {
-        assert!(self.covers(range), "older blocks are not read yet");
+        assert!(self.covers(tenant, range), "older blocks are not read yet");
         self.known_blocks_in(tenant, range)
     }
 
@@ -238,7 +295,7 @@ impl State {
     }
 
     /// Blocks of all tenants, as far as the state has them.
-    pub(super) fn known_blocks(&self) -> impl Iterator<Item = &Arc<BlockMeta>> {
+    pub(crate) fn known_blocks(&self) -> impl Iterator<Item = &Arc<BlockMeta>> {
         self.blocks.values().flat_map(|blocks| blocks.all())
     }
 

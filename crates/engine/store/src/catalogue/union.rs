@@ -6,6 +6,7 @@
 use super::blocks::folder_of;
 use super::entry::{Change, Tombstone};
 use super::load::{LoadedLog, unless_missing};
+use super::parts::PartSet;
 use super::{Catalogue, DELETED_MAX, State};
 use crate::block::{self, BlockMeta, FOOTER_BYTES};
 use base::unit::MINUTE_NS;
@@ -112,10 +113,11 @@ impl Catalogue {
         if loaded.is_damaged {
             ids.extend(&loaded.listing.run);
         }
-        let mut remains = State::default();
+        let (mut remains, mut seen) = (State::default(), PartSet::new());
         for id in ids {
             match self.read_object(&self.bucket, id).await {
                 Ok(object) => {
+                    self.add_readable_parts(&mut remains, object.list.parts, &mut seen).await?;
                     let change = Change { reset: false, ..object.change };
                     remains.apply(id.0, &change);
                     deleted.extend(change.deleted);

@@ -57,7 +57,7 @@ pub async fn find_blocks(
     stats: &ScanStats,
     completeness: &Completeness,
 ) -> Result<Vec<Arc<BlockMeta>>> {
-    let state = engine.state_for_read(range, completeness).await?;
+    let state = engine.state_for_read(tenant, range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant) else { return Ok(Vec::new()) };
     let count = blocks.overlapping(range).take(KEYS_MAX / KEYS_PER_BLOCK).count();
     if count >= BLOCKS_MIN {

@@ -30,7 +30,7 @@ pub async fn find_label_texts(
     texts: &Arc<Mutex<TextSet>>,
     completeness: &Completeness,
 ) -> Result<Vec<Arc<BlockMeta>>> {
-    let state = engine.state_for_read(range, completeness).await?;
+    let state = engine.state_for_read(tenant, range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant).cloned() else { return Ok(Vec::new()) };
     let summaries = async {
         blocks.overlapping(range).nth(BLOCKS_MIN - 1)?;

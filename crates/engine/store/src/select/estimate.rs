@@ -33,8 +33,8 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
         RowConditions { matchers: &plan.matchers, request: Some(&plan.request), fields: &selection.fields };
     let metas =
         find_blocks(engine, (&selection.tenant, range), wanted, &plan.stats, &plan.completeness).await?;
-    let in_range =
-        engine.known_state().blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
+    let state = engine.known_state_of(&selection.tenant, range).unwrap_or_else(|| engine.known_state());
+    let in_range = state.blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
     estimate.blocks_in_range = in_range.saturating_sub(metas.len()) as u64;
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let plan = plan.clone();

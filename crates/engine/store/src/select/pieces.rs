@@ -25,14 +25,16 @@ const PIECES_PER_QUERIER: usize = 2;
 const CACHED_PART: u64 = 8;
 
 /// Divides the time of `selection` at whole hours, oldest piece first. Without a piece, dividing is not worth it.
-pub fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
+pub async fn divide(engine: &Engine, selection: &Selection) -> Vec<TimeRange> {
     if !windows::counts_only(selection) || engine.peers.get().is_none_or(|peers| peers.queriers() < 2) {
         return Vec::new();
     }
-    let (state, mut bytes_by_hour) = (engine.known_state(), BTreeMap::<i64, u64>::new());
-    if !state.covers(selection.range) {
+    // The undivided scan meets the same error, and reports it.
+    let required = model::Completeness::REQUIRED;
+    let Ok(state) = engine.state_for_read(&selection.tenant, selection.range, &required).await else {
         return Vec::new();
-    }
+    };
+    let mut bytes_by_hour = BTreeMap::<i64, u64>::new();
     for meta in state.blocks(&selection.tenant, selection.range) {
         *bytes_by_hour.entry(meta.min_ns.div_euclid(HOUR_NS)).or_default() += meta.raw_bytes;
     }
@@ -156,7 +158,7 @@ async fn count(
     }
     let key = || {
         // During an outage, the newest blocks of another node may have replaced the state since the range was divided.
-        let state = Some(engine.known_state()).filter(|state| state.covers(selection.range))?;
+        let state = engine.known_state_of(&selection.tenant, selection.range)?;
         Some(ResultKey::new(&selection, &state.blocks(&selection.tenant, selection.range)))
     };
     // No other query has the same hint, and its values must not outlive their query.

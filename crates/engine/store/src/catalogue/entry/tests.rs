@@ -3,6 +3,8 @@ use proptest::prelude::*;
 
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/catalogue/entry/golden.jsonl");
 const GOLDEN_2: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/catalogue/entry/golden-2.jsonl");
+const GOLDEN_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/catalogue/entry/golden-3.jsonl");
+const GOLDEN_PART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/catalogue/entry/golden-part.jsonl");
 
 fn meta(number: i64) -> BlockMeta {
     BlockMeta {
@@ -56,6 +58,70 @@ fn the_encoding_matches_the_golden_file() {
     }
 }
 
+/// The blocks of a part. The first two have replaced one block.
+fn part() -> Vec<ListedBlock> {
+    let mut state = crate::catalogue::State::default();
+    let removed = vec![Tombstone { tenant: meta(1).tenant, name: meta(1).name, at_ns: 0 }];
+    state.apply(1, &Change { added: vec![meta(1), meta(2)], ..Change::default() });
+    state.apply(2, &Change { added: vec![meta(3), meta(4)], removed, ..Change::default() });
+    let blocks = state.blocks_of(&meta(1).tenant).unwrap();
+    [3, 4, 2].map(|number| blocks.get(&meta(number).name).unwrap().clone()).to_vec()
+}
+
+/// A snapshot of version 3, whose blocks are in that part.
+fn with_parts() -> (Header, Change, PartList) {
+    let ((header, change), bytes, tenant) = (with_taken(), encode_part(&part()).unwrap(), meta(1).tenant);
+    let part = PartMeta {
+        sequence: 40,
+        nonce: u64::MAX,
+        size_bytes: bytes.len() as u64,
+        xxh3: part_hash(&bytes),
+        day: "2025-03-10".to_owned(),
+        blocks: 3,
+        first_tenant: tenant.clone(),
+        last_tenant: tenant.clone(),
+        min_ns: 2,
+        max_ns: 14,
+    };
+    let removed = vec![Tombstone { tenant: tenant.clone(), name: meta(1).name, at_ns: 99 }];
+    (
+        Header { version: VERSION_WITH_PARTS, kind: ObjectKind::Snapshot, ..header },
+        Change { added: Vec::new(), removed, deleted: Vec::new(), ..change },
+        PartList { parts: vec![part], tenants: vec![tenant] },
+    )
+}
+
+#[test]
+fn parts_and_their_snapshot_match_the_golden_files() {
+    let (header, change, list) = with_parts();
+    let encoded = [encode_with_parts(&header, &change, &list).unwrap(), encode_part(&part()).unwrap()];
+    let [snapshot, golden_part] =
+        [(GOLDEN_3, &encoded[0]), (GOLDEN_PART, &encoded[1])].map(|(file, bytes)| {
+            if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
+                std::fs::write(file, bytes).unwrap();
+            }
+            let golden = std::fs::read(file).unwrap();
+            assert_eq!(String::from_utf8_lossy(bytes), String::from_utf8_lossy(&golden));
+            golden
+        });
+    assert_eq!(decode_with_parts(&snapshot).unwrap(), (header, change, list));
+    assert_eq!(decode_part(&golden_part).unwrap(), part());
+}
+
+#[test]
+fn an_object_with_parts_never_passes_for_one_without_blocks() {
+    let (header, change, list) = with_parts();
+    let encoded = |change: &Change| encode_with_parts(&header, change, &list).unwrap();
+    let errors = [
+        decode(&encoded(&change)).unwrap_err(),
+        decode(&encode_part(&part()).unwrap()).unwrap_err(),
+        decode_part(&encoded(&change)).unwrap_err(),
+        decode_with_parts(&encoded(&Change { reset: false, ..change.clone() })).unwrap_err(),
+        decode_with_parts(&encoded(&Change { added: vec![meta(9)], ..change.clone() })).unwrap_err(),
+    ];
+    assert_eq!(errors.map(|error| error.kind()), [base::ErrorKind::Invalid; 5]);
+}
+
 /// Entries from before samples were downsampled lack the field, as the golden files do.
 #[test]
 fn a_block_may_say_how_its_samples_were_thinned_out() {
@@ -75,7 +141,7 @@ fn a_newer_version_is_not_reported_as_damage() {
     let text = String::from_utf8(encode(&header, &change).unwrap().to_vec()).unwrap();
     let body = &text[..text.rfind("{\"xxh3\"").unwrap()];
     let kind = |text: &str| decode(text.as_bytes()).unwrap_err().kind();
-    assert_eq!(kind(&seal(&body.replace("\"version\":1", "\"version\":3"))), base::ErrorKind::Invalid);
+    assert_eq!(kind(&seal(&body.replace("\"version\":1", "\"version\":4"))), base::ErrorKind::Invalid);
     assert_eq!(kind(&seal(&format!("{body}{{\"merged\":1}}\n"))), base::ErrorKind::Invalid);
     assert_eq!(kind(&text.replace("1881", "1882")), base::ErrorKind::Corrupt);
     assert_eq!(kind(&text[..text.len() - 1]), base::ErrorKind::Corrupt);

@@ -4,6 +4,7 @@ use super::*;
 use crate::block::BlockMeta;
 use base::Clock;
 use bucket::Bucket;
+use model::TimeRange;
 
 const BLOCKS: i64 = 2 * OUTLINE_BLOCKS as i64;
 
@@ -37,7 +38,7 @@ async fn a_start_reads_the_newest_blocks_and_a_question_about_older_ones_the_oth
         let (catalogue, range) = (started(&bucket, &clock).await, TimeRange::new(start_ns, NOW_NS));
         assert_eq!(catalogue.state().block_count(), OUTLINE_BLOCKS + 6);
         assert_eq!(catalogue.state().checkpoints(), writer.state().checkpoints());
-        let state = catalogue.state_of(range).await.unwrap();
+        let state = catalogue.state_of(&tenant(), range).await.unwrap();
         assert_eq!(state.blocks(&tenant(), range), writer.state().blocks(&tenant(), range));
         assert_eq!(state.is_complete(), start_ns < BLOCKS / 2 + 63, "{start_ns}");
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::block::BlockMeta;
-use crate::catalogue::{Change, OUTLINE_ENTRIES};
+use crate::catalogue::{Catalogue, Change, OUTLINE_ENTRIES, PartPolicy};
 use base::unit::HOUR_NS;
 
 /// Opens a store with one row, which is older than thousands of blocks of another tenant.
@@ -62,6 +62,37 @@ async fn each_question_and_each_operation_sees_the_older_blocks() {
         assert_eq!(store.engine.catalogue.state().all_blocks().count(), 5001);
         kill(store).await;
     }
+}
+
+#[tokio::test]
+async fn a_store_reads_all_parts_only_when_it_maintains_them() {
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+    let setup = TestSetup::new();
+    kill(started_from_outline(&setup).await).await;
+    let policy =
+        PartPolicy { all_read_parts: Some(Arc::new(|| true)), large_blocks: 0, ..PartPolicy::default() };
+    let writer = Catalogue::new(setup.bucket.clone(), Signal::Line, "w".to_owned(), setup.clock.clone());
+    let writer = writer.with_policy(policy);
+    for _ in 0..OUTLINE_ENTRIES + 1 {
+        writer.commit(&Change::default()).await.unwrap();
+    }
+    let maintains = Arc::new(AtomicBool::new(false));
+    let shared = maintains.clone();
+    let shared = setup.shared().with_maintenance(Arc::new(move |_| shared.load(Relaxed)));
+    let store = Store::open(Signal::Line, shared).await.unwrap();
+    store.started().await.unwrap();
+    assert_eq!(texts(&store).await, ["old"]);
+    Store::clean_caches(&[&store]).await.unwrap();
+    tokio::time::pause();
+    tokio::time::sleep(std::time::Duration::from_secs(25)).await;
+    let catalogue = &store.engine.catalogue;
+    assert!(!catalogue.state().is_complete());
+    assert_eq!((store.tenants_with_blocks().len(), catalogue.block_count()), (2, 5001));
+    maintains.store(true, Relaxed);
+    for _ in 0..100 {
+        tokio::time::sleep(setup.config.tuning.tick.duration()).await;
+    }
+    assert_eq!(blocks(&store), 5001);
 }
 
 #[tokio::test(flavor = "multi_thread")]
