@@ -20,6 +20,8 @@ const SEGMENTS_MAX: usize = 4;
 const KEYS_MAX: usize = 4096;
 /// Lookups that cost as much as searching a block.
 const KEYS_PER_BLOCK: usize = 16;
+/// The same for blocks whose tails have the keys of their rows.
+const KEYS_PER_SUMMARIZED_BLOCK: usize = 4;
 /// Keys of an alternative that are looked up first. The others follow if more blocks than this are left.
 const FIRST_KEYS: usize = 3;
 /// Keys that are looked up in an index at the same time.
@@ -62,11 +64,13 @@ pub async fn find_blocks(
 ) -> Result<Vec<Arc<BlockMeta>>> {
     let state = engine.state_for_read(tenant, range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant) else { return Ok(Vec::new()) };
-    let count = blocks.overlapping(range).take(KEYS_MAX / KEYS_PER_BLOCK).count();
+    let has_summaries = page::is_read_by_key(engine.signal);
+    let keys_per_block = if has_summaries { KEYS_PER_SUMMARIZED_BLOCK } else { KEYS_PER_BLOCK };
+    let count = blocks.overlapping(range).take(KEYS_MAX / keys_per_block).count();
     if count >= BLOCKS_MIN {
         let mut conditions = required_keys(engine.signal, wanted.matchers, wanted.request);
         conditions.extend(wanted.fields.iter().filter_map(field_keys));
-        conditions.retain(|alternatives| alternatives.iter().flatten().count() <= count * KEYS_PER_BLOCK);
+        conditions.retain(|alternatives| alternatives.iter().flatten().count() <= count * keys_per_block);
         let lookup = Lookup { engine, tenant, conditions, stats };
         match tokio::time::timeout(TIMEOUT, lookup.blocks(blocks.clone(), range)).await {
             Ok(Ok(Some(found))) => return Ok(found),
