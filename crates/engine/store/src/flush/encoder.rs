@@ -109,7 +109,7 @@ impl HeadEncoder {
     /// Runs the next step. Returns the encoder for the step after it.
     pub fn step(mut self) -> (Self, Result<EncodeStep>) {
         let step = self.advance();
-        if let Ok(EncodeStep::Block(meta, _)) = &step {
+        if let Ok(EncodeStep::Block(meta, ..)) = &step {
             self.returned_bytes += meta.raw_bytes;
         }
         (self, step)

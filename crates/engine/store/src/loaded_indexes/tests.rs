@@ -22,6 +22,7 @@ fn meta(number: i64) -> BlockMeta {
         size_bytes: 1,
         tail_bytes: 1,
         downsampled: None,
+        is_dense: false,
     }
 }
 
