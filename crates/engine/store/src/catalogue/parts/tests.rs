@@ -162,9 +162,13 @@ impl World {
     /// Commits on node 0 until it has written a snapshot.
     async fn snapshot(&self) {
         self.nodes[0].commit(&Change::default()).await.unwrap();
-        while self.nodes[0].tip.lock().entries > 0 {
+        for _ in 0..5 {
+            if self.nodes[0].tip.lock().entries == 0 {
+                return;
+            }
             self.nodes[0].commit(&Change::default()).await.unwrap();
         }
+        panic!("no snapshot was written");
     }
 
     /// The snapshots in the bucket, oldest first, with their numbers.
@@ -235,8 +239,8 @@ impl World {
     async fn step(&mut self, random: &mut StdRng, damages: bool) -> bool {
         let (at, tenant) = (random.random_range(0..3), tenant(random.random_range(0..3)));
         let start_ns = random.random_range(0..DAYS * DAY_NS);
-        let end_ns =
-            start_ns + random.random_range(1..[HOUR_NS, HOUR_NS, 2 * DAY_NS][random.random_range(0..3)]);
+        let longest_ns = if random.random_bool(0.3) { 2 * DAY_NS } else { HOUR_NS };
+        let end_ns = start_ns + random.random_range(1..longest_ns);
         self.clock.advance(2 * SECOND_NS);
         match random.random_range(0..40) {
             0..12 => self.flush(at, tenant, (start_ns, end_ns)).await,
@@ -445,7 +449,6 @@ async fn no_part_is_written_while_a_server_cannot_read_it() {
         for number in 0..20 {
             world.flush(0, tenant(number), (number * HOUR_NS, number * HOUR_NS)).await;
         }
-        world.snapshot().await;
         world.pass(11 * MINUTE_NS).await;
         assert_eq!(world.part_keys().await != before, has_parts);
         let (_, snapshot) = world.snapshots().await.pop().unwrap();

@@ -1,5 +1,5 @@
 use super::super::tests::{add, block, open, tenant};
-use super::super::{Checkpoint, Tombstone, decode, parse_name};
+use super::super::{Change, Checkpoint, Tombstone, decode, encode, parse_name};
 use super::*;
 use base::Clock;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
