@@ -9,6 +9,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
+/// Number of blocks from which on a day has [`SHARDS`] tables. Each entry of the log would otherwise copy all blocks of its day.
+const SHARDED_BLOCKS: usize = 4096;
+const SHARDS: usize = 256;
+
 /// Position of a block in the order of the catalogue. Several blocks that replace one get its position and a further number.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Position(u64, Box<[u32]>);
@@ -62,7 +66,9 @@ impl ListedBlock {
 /// Blocks whose names have the same folder.
 #[derive(Clone, Debug)]
 pub struct Day {
-    blocks: HashTable<ListedBlock>,
+    /// One table, or [`SHARDS`]. Clones share them.
+    shards: Vec<Arc<HashTable<ListedBlock>>>,
+    len: usize,
     /// No row is older than the first or newer than the second.
     times_ns: (i64, i64),
 }
@@ -70,17 +76,55 @@ pub struct Day {
 impl Day {
     /// The blocks, in any order.
     pub fn blocks(&self) -> impl Iterator<Item = &ListedBlock> {
-        self.blocks.iter()
+        self.shards.iter().flat_map(|shard| shard.iter())
     }
 
     /// Number of blocks.
     pub(super) fn block_count(&self) -> usize {
-        self.blocks.len()
+        self.len
     }
 
     /// Time that no row exceeds.
     pub(super) fn max_ns(&self) -> i64 {
         self.times_ns.1
+    }
+
+    /// Index of the table for a name with `hash`. The tables themselves use the lowest and the highest bits.
+    fn shard_of(&self, hash: u64) -> usize {
+        (hash >> 40) as usize & (self.shards.len() - 1)
+    }
+
+    fn get(&self, name: &str) -> Option<&ListedBlock> {
+        let name_hash = hash(name);
+        self.shards[self.shard_of(name_hash)].find(name_hash, |block| block.meta.name == name)
+    }
+
+    /// Adds `block`, or replaces the one with its name.
+    fn insert(&mut self, block: ListedBlock) {
+        if self.len == SHARDED_BLOCKS && self.shards.len() == 1 {
+            let all = std::mem::replace(&mut self.shards, (0..SHARDS).map(|_| Arc::default()).collect());
+            self.len = 0;
+            all[0].iter().for_each(|known| self.insert(known.clone()));
+        }
+        self.times_ns = (self.times_ns.0.min(block.times_ns.0), self.times_ns.1.max(block.times_ns.1));
+        let name_hash = hash(&block.meta.name);
+        let at = self.shard_of(name_hash);
+        let shard = Arc::make_mut(&mut self.shards[at]);
+        let before = shard.len();
+        let is_it = |known: &ListedBlock| known.meta.name == block.meta.name;
+        shard.entry(name_hash, is_it, |known| hash(&known.meta.name)).insert(block);
+        self.len += shard.len() - before;
+    }
+
+    fn remove(&mut self, name: &str) {
+        let name_hash = hash(name);
+        let at = self.shard_of(name_hash);
+        if let Ok(found) =
+            Arc::make_mut(&mut self.shards[at]).find_entry(name_hash, |block| block.meta.name == name)
+        {
+            found.remove();
+            self.len -= 1;
+        }
     }
 }
 
@@ -117,7 +161,7 @@ impl TenantBlocks {
 
     /// The block `name`.
     pub fn get(&self, name: &str) -> Option<&ListedBlock> {
-        self.days.get(folder_of(name))?.blocks.find(hash(name), |block| block.meta.name == name)
+        self.days.get(folder_of(name))?.get(name)
     }
 
     /// Days that may have rows in `range`, with their folders.
@@ -166,14 +210,11 @@ impl TenantBlocks {
 
     fn insert(&mut self, position: Position, meta: Arc<BlockMeta>) {
         let times_ns = (meta.min_ns, meta.max_ns);
-        let new = || Arc::new(Day { blocks: HashTable::new(), times_ns });
+        let new = || Arc::new(Day { shards: vec![Arc::default()], len: 0, times_ns });
         let day = Arc::make_mut(self.days.entry(folder_of(&meta.name).into()).or_insert_with(new));
-        day.times_ns = (day.times_ns.0.min(meta.min_ns), day.times_ns.1.max(meta.max_ns));
-        let before = day.blocks.len();
-        let is_it = |block: &ListedBlock| block.meta.name == meta.name;
-        let slot = day.blocks.entry(hash(&meta.name), is_it, |block| hash(&block.meta.name));
-        slot.insert(ListedBlock { position, times_ns, meta });
-        self.len += day.blocks.len() - before;
+        let before = day.len;
+        day.insert(ListedBlock { position, times_ns, meta });
+        self.len += day.len - before;
     }
 
     /// Removes the block `name`, if it is listed.
@@ -183,11 +224,9 @@ impl TenantBlocks {
             return;
         }
         let Some(day) = self.days.get_mut(folder_of(name)).map(Arc::make_mut) else { return };
-        if let Ok(found) = day.blocks.find_entry(hash(name), |block| block.meta.name == name) {
-            found.remove();
-            self.len -= 1;
-        }
-        if day.blocks.is_empty() {
+        day.remove(name);
+        self.len -= 1;
+        if day.len == 0 {
             self.days.remove(folder_of(name));
         }
     }

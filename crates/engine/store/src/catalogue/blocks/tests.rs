@@ -36,6 +36,26 @@ fn apply(list: &mut Vec<BlockMeta>, change: &Change) {
     list.retain(|meta| !is_removed(meta));
 }
 
+#[test]
+fn a_day_with_several_tables_is_listed_as_a_plain_list() {
+    let count = super::SHARDED_BLOCKS as i64 + 100;
+    let (mut state, mut list) =
+        (State::default(), Vec::from_iter((0..count).map(|number| meta(4 * number, 0))));
+    state.apply(1, &Change { added: list.clone(), ..Change::default() });
+    let (before, listed_before) = (state.clone(), list.clone());
+    let tombstone = |number| Tombstone { tenant: Tenant::single(), name: meta(number, 0).name, at_ns: 0 };
+    let (added, removed) =
+        (vec![meta(4 * count, 1), meta(8, 1)], [40, 4 * count - 4].map(tombstone).to_vec());
+    let change = Change { added, removed, ..Change::default() };
+    state.apply(2, &change);
+    apply(&mut list, &change);
+    for (state, list) in [(before, listed_before), (state, list)] {
+        assert!(state.all_blocks().map(|meta| &**meta).eq(&list));
+        assert_eq!(state.block_count(), list.len());
+        assert!(list.iter().all(|meta| state.has(&meta.tenant, &meta.name)));
+    }
+}
+
 proptest! {
     #[test]
     fn blocks_are_listed_as_in_a_plain_list(
