@@ -127,21 +127,28 @@ async fn bench_old_blocks(folder: &Path, name: &str, range: TimeRange) -> Result
     Ok(())
 }
 
-/// Commits a change of the day of `block` until two snapshots are written.
-async fn bench_commits(catalogue: &Catalogue, block: BlockMeta) -> Result<()> {
+fn count_snapshots(folder: &Path) -> Result<usize> {
+    let files = std::fs::read_dir(folder.join("catalogue/traces"))?.flatten();
+    Ok(files.filter(|file| file.file_name().to_string_lossy().ends_with(".snapshot")).count())
+}
+
+/// Commits a change of the day of `block` until at least two snapshots are written.
+async fn bench_commits(catalogue: &Catalogue, folder: &Path, block: BlockMeta) -> Result<()> {
     let (change, mut commits_ms, mut snapshots_ms) =
         (Change { added: vec![block], ..Change::default() }, Vec::new(), Vec::new());
+    let before = count_snapshots(folder)?;
     // A start finds half as many entries behind the outline as there can be.
-    while catalogue.state().sequence < OUTLINE_ENTRIES * 5 / 2 {
+    let last = catalogue.state().sequence.next_multiple_of(OUTLINE_ENTRIES) + OUTLINE_ENTRIES * 5 / 2;
+    while catalogue.state().sequence < last {
         let cpu_ms = own_cpu_ms(catalogue.commit(&change)).await?;
-        match catalogue.state().sequence.is_multiple_of(OUTLINE_ENTRIES) {
+        match count_snapshots(folder)? > snapshots_ms.len() + before {
             true => snapshots_ms.push(cpu_ms),
             false => commits_ms.push(cpu_ms),
         }
     }
     commits_ms.sort_by(f64::total_cmp);
     println!(
-        "  with all blocks: a commit takes {:.1} CPU ms; the first snapshot and one after a change of a day {snapshots_ms:.0?}",
+        "  with all blocks: a commit takes {:.1} CPU ms; the first snapshot and those after a change of a day {snapshots_ms:.0?}",
         commits_ms[commits_ms.len() / 2]
     );
     Ok(())
@@ -165,7 +172,7 @@ async fn add_blocks(folder: &Path, count: usize, range: TimeRange) -> Result<()>
     }
     let changed = added[count / 4].clone();
     catalogue.commit(&Change { added, ..Change::default() }).await?;
-    bench_commits(&catalogue, changed).await?;
+    bench_commits(&catalogue, folder, changed).await?;
     drop(catalogue);
     let mut merger = KeyMerger::of_entries(indexed, entries, 16 << 20);
     loop {
