@@ -336,6 +336,9 @@ impl Catalogue {
                     self.audit_parts(&mut log).await?;
                 }
             }
+            if self.older.has_met_damage() {
+                self.read_all_blocks().await?;
+            }
             self.limit_memory().await
         })
     }
@@ -350,7 +353,8 @@ impl Catalogue {
         }
         let is_worth_it = lines * SNAPSHOT_RATIO >= state.line_count();
         if !self.writes_parts(state, &log.days) {
-            return is_worth_it;
+            // The cluster cannot vouch for its servers while one is down. That must not make every node read all blocks.
+            return is_worth_it && (!log.days.has_parts() || entries >= UNMAINTAINED_ENTRIES);
         }
         // Processes number the positions of blocks differently, so that they could not use each other's parts.
         match (self.policy.maintains)() {

@@ -57,6 +57,10 @@ struct DayCache {
     tenants: BTreeSet<Tenant>,
     /// Number of blocks in the catalogue when the view was made.
     block_count: usize,
+    /// Number of the last snapshot that had no parts. It is large, and is not read again.
+    whole_snapshot: Option<u64>,
+    /// Whether a view could not be made because of damage. The query that began the repair may be cancelled before its end.
+    has_met_damage: bool,
 }
 
 /// What reads need of a snapshot with parts.
@@ -79,6 +83,11 @@ impl OlderDays {
     pub fn clear(&self) {
         let mut cache = self.cache.lock();
         *cache = DayCache { epoch: cache.epoch + 1, ..DayCache::default() };
+    }
+
+    /// Whether the whole log must be read, because a query has found an object lost or damaged.
+    pub fn has_met_damage(&self) -> bool {
+        self.cache.lock().has_met_damage
     }
 
     /// Keeps an entry that the state of the catalogue is about to get.
@@ -257,6 +266,8 @@ impl Catalogue {
                     built => return built,
                 }
             }
+            let (_tip, mut cache) = (self.tip.lock(), self.older.cache.lock());
+            cache.has_met_damage = !self.state().is_complete();
             Ok(None)
         })
     }
@@ -336,10 +347,16 @@ impl Catalogue {
         if let Some(known) = known.filter(|known| known.sequence == at) {
             return Ok(Some(known));
         }
+        if self.older.cache.lock().whole_snapshot == Some(at) {
+            return Ok(None);
+        }
         let object = self.read_object(&self.bucket, (at, ObjectKind::Snapshot)).await?;
+        if object.list.parts.is_empty() {
+            self.older.cache.lock().whole_snapshot = Some(at);
+            return Ok(None);
+        }
         let change = Change { removed: object.change.removed, ..Change::default() };
-        let snapshot = Snapshot { sequence: at, list: object.list, change };
-        Ok((!snapshot.list.parts.is_empty()).then(|| Arc::new(snapshot)))
+        Ok(Some(Arc::new(Snapshot { sequence: at, list: object.list, change })))
     }
 
     /// The entries behind `snapshot` up to `last`, with their numbers.

@@ -171,6 +171,15 @@ impl World {
         panic!("no snapshot was written");
     }
 
+    /// Makes the parts of the newest snapshot the only list of the old blocks. All nodes keep their anchors.
+    async fn delete_old_entries(&self) {
+        self.nodes[0].commit(&Change::default()).await.unwrap();
+        for _ in 0..8 {
+            self.pass(9 * MINUTE_NS).await;
+        }
+        self.nodes[0].delete_superseded(&mut *self.nodes[0].log.lock().await).await.unwrap();
+    }
+
     /// The snapshots in the bucket, oldest first, with their numbers.
     async fn snapshots(&self) -> Vec<(u64, Bytes)> {
         let mut snapshots = Vec::new();
@@ -394,15 +403,12 @@ async fn a_node_whose_entries_were_deleted_during_its_pause_uses_no_number_again
 async fn a_query_that_meets_a_lost_or_damaged_part_repairs_the_catalogue() {
     for stays in [false, true] {
         let mut world = World::large().await;
-        // Without the entries, the parts are the only list of the old blocks.
-        world.clock.advance(2 * HOUR_NS);
-        world.nodes[0].delete_superseded(&mut *world.nodes[0].log.lock().await).await.unwrap();
+        world.delete_old_entries().await;
         let part = world.newest_parts().await.remove(0);
         world.damage(&world.nodes[0].part_name(&part), stays).await;
         // The object of a block in that part is lost, too. Only the maintaining node remembers it.
         let lost = world.expected.remove(0);
         world.bucket.delete(&lost.name).await.unwrap();
-        world.nodes[0].log.lock().await.read_ns = Some(world.clock.now_ns());
         world.query(1, &tenant(0), day(0)).await;
         assert_eq!(world.nodes[1].bucket.repairs().len(), 1);
         let repair = world.nodes[1].read_entry(world.nodes[1].state().sequence).await.unwrap();
@@ -441,16 +447,17 @@ async fn the_maintaining_node_puts_lost_parts_back_and_deletes_unused_ones() {
 }
 
 #[tokio::test]
-async fn no_part_is_written_while_a_server_cannot_read_it() {
+async fn no_part_is_written_while_a_server_may_not_read_it() {
     let mut world = World::new().await;
-    for has_parts in [false, true, false] {
-        world.all_read_parts.store(has_parts, Ordering::Relaxed);
+    // In the end the catalogue keeps its last snapshot, because one without parts would make all nodes read all blocks.
+    for (may_write, has_parts) in [(false, false), (true, true), (false, true)] {
+        world.all_read_parts.store(may_write, Ordering::Relaxed);
         let before = world.part_keys().await;
         for number in 0..20 {
             world.flush(0, tenant(number), (number * HOUR_NS, number * HOUR_NS)).await;
         }
         world.pass(11 * MINUTE_NS).await;
-        assert_eq!(world.part_keys().await != before, has_parts);
+        assert_eq!(world.part_keys().await != before, may_write);
         let (_, snapshot) = world.snapshots().await.pop().unwrap();
         assert_eq!(
             decode(&snapshot).err().map(|error| error.kind()),
@@ -459,4 +466,41 @@ async fn no_part_is_written_while_a_server_cannot_read_it() {
         world.query(1, &tenant(0), day(0)).await;
         assert_eq!(world.complete_nodes()[1], !has_parts);
     }
+}
+
+#[tokio::test]
+async fn a_snapshot_without_parts_is_not_read_again() {
+    let world = World::large().await;
+    world.all_read_parts.store(false, Ordering::Relaxed);
+    let (writer, reader) = (&world.nodes[0], &world.nodes[1]);
+    writer.commit(&Change::default()).await.unwrap();
+    assert!(writer.write_snapshot(&mut *writer.log.lock().await, &writer.state()).await.unwrap());
+    world.pass(11 * MINUTE_NS).await;
+    world.query(1, &tenant(0), day(0)).await;
+    reader.maintain().await.unwrap();
+    // Reading this object would fail, as that of a newer program.
+    let name = object_name(Signal::Line, writer.state().sequence, ObjectKind::Snapshot);
+    writer.commit(&Change::default()).await.unwrap();
+    reader.refresh().await.unwrap();
+    world.bucket.delete(&name).await.unwrap();
+    world.bucket.put(&name, encode_part(&[]).unwrap()).await.unwrap();
+    reader.maintain().await.unwrap();
+    assert!(reader.state().is_complete());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_repair_that_a_cancelled_query_began_is_done_in_the_background() {
+    let mut world = World::large().await;
+    world.delete_old_entries().await;
+    let name = world.nodes[0].part_name(&world.newest_parts().await[0]);
+    world.damage(&name, true).await;
+    let (node, owner) = (&world.nodes[1], tenant(0));
+    let turn = node.completing.lock().await;
+    assert!(
+        tokio::time::timeout(std::time::Duration::from_secs(1), node.state_of(&owner, day(0))).await.is_err()
+    );
+    drop(turn);
+    node.maintain().await.unwrap();
+    assert_eq!(node.bucket.repairs().len(), 1);
+    assert!(!world.check_whole().await);
 }
