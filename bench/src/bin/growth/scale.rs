@@ -59,6 +59,10 @@ async fn bench_catalogue(
     let old_ns = end_ns - days / 2 * DAY_NS;
     for (name, length_ns) in [("hour", HOUR_NS), ("day", DAY_NS)] {
         bench_old_blocks(bucket, name, TimeRange::new(old_ns - length_ns, old_ns)).await?;
+        // A query of few blocks opens them without asking a key index, and these do not exist.
+        if blocks as i64 / days < 200 {
+            continue;
+        }
         let search = Period::until(old_ns, length_ns).search("{ span.request.id = \"0123456789abcdef\" }");
         let search = Request { results: 0..=0, ..search };
         server.restart().await?;

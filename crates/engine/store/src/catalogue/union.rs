@@ -44,6 +44,8 @@ struct Sides<'a> {
     own: &'a State,
     /// Combined effect of the objects that are no part of an intact log.
     remains: &'a State,
+    /// Blocks that a log lists whose only damage is in parts.
+    beside_lost_parts: &'a State,
     /// Blocks that any side has deleted.
     deleted: HashSet<&'a str>,
 }
@@ -87,8 +89,15 @@ impl Catalogue {
             let mut deleted = [knowledge.deleted.as_slice(), &loaded.deleted].concat();
             let remains = self.read_remains(loaded, &mut deleted).await?;
             let mut log = if loaded.is_damaged { State::default() } else { loaded.state.clone() };
+            let beside_lost_parts = &self.read_beside_lost_parts(loaded, knowledge.own.sequence).await?;
             let names = deleted.iter().map(String::as_str).collect();
-            let sides = Sides { log: &log, own: &knowledge.own, remains: &remains, deleted: names };
+            let sides = Sides {
+                log: &log,
+                own: &knowledge.own,
+                remains: &remains,
+                beside_lost_parts,
+                deleted: names,
+            };
             let mut change = self.missing_blocks(&sides, &knowledge).await?;
             for side in [sides.own, sides.remains] {
                 let Change { checkpoints, taken, .. } = side.without_blocks(self.clock.now_ns());
@@ -129,6 +138,28 @@ impl Catalogue {
         Ok(remains)
     }
 
+    /// The blocks of the readable parts of a damaged log, after all its entries. Empty if it has other damage, or ends before `known`.
+    async fn read_beside_lost_parts(&self, loaded: &LoadedLog, known: u64) -> Result<State> {
+        let (mut state, mut changes) = (State::default(), Vec::new());
+        if !loaded.is_damaged || loaded.listing.last() < known || self.list_parts().await?.is_empty() {
+            return Ok(state);
+        }
+        for id in loaded.listing.run.iter().rev() {
+            let object = match self.read_object(&self.bucket, *id).await {
+                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => break,
+                object => object?,
+            };
+            let is_base = object.change.reset;
+            changes.push(Change { reset: false, ..object.change });
+            if is_base {
+                self.add_readable_parts(&mut state, object.list.parts, &mut PartSet::new()).await?;
+                changes.iter().rev().for_each(|change| state.apply(0, change));
+                break;
+            }
+        }
+        Ok(state)
+    }
+
     /// The blocks and tombstones that the log lacks.
     async fn missing_blocks(&self, sides: &Sides<'_>, knowledge: &Knowledge) -> Result<Change> {
         // The blocks are listed after the entries are read, so no checkpoint covers a block that the listing has missed.
@@ -164,7 +195,9 @@ impl Catalogue {
         });
         let is_own = |meta: &BlockMeta| sides.own.is_complete() && sides.own.has(&meta.tenant, &meta.name);
         added.retain(|meta| {
-            exists(&meta.name) || knowledge.vouches_for_blocks && is_own(meta) && is_lost(&meta.name)
+            let is_vouched = knowledge.vouches_for_blocks && is_own(meta)
+                || sides.beside_lost_parts.has(&meta.tenant, &meta.name);
+            exists(&meta.name) || is_vouched && is_lost(&meta.name)
         });
         let mut known: HashSet<&str> = removed.iter().map(|tombstone| tombstone.name.as_str()).collect();
         added.retain(|meta| known.insert(&meta.name));

@@ -420,6 +420,16 @@ async fn a_query_that_meets_a_lost_or_damaged_part_repairs_the_catalogue() {
 }
 
 #[tokio::test]
+async fn a_new_process_that_repairs_a_part_keeps_the_lost_blocks_of_other_parts_listed() {
+    let mut world = World::large().await;
+    world.delete_old_entries().await;
+    let name = world.nodes[0].part_name(&world.newest_parts().await[0]);
+    world.damage(&name, false).await;
+    world.bucket.delete(&world.expected[30].name).await.unwrap();
+    assert!(world.check_whole().await);
+}
+
+#[tokio::test]
 async fn the_maintaining_node_puts_lost_parts_back_and_deletes_unused_ones() {
     let mut world = World::large().await;
     let keys = world.part_keys().await;
