@@ -1,11 +1,13 @@
 //! Request to scan pages, prepared once for all pages.
 
 use crate::condition::{Condition, FilterProbe, Filters};
+use crate::line::FieldTester;
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
+use crate::summary::WantedKeys;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// Request for rows of pages. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -16,6 +18,8 @@ pub struct ScanRequest {
     pub projection: Projection,
     /// Hint that less than complete rows is enough.
     reduction: Option<Arc<Reduction>>,
+    /// Testers of the fields that the reduction only tests. All pages share them.
+    testers: Arc<[FieldTester]>,
     /// Number of rows that are enough, and the end of time to which they are nearest.
     row_limit: Option<(Direction, usize)>,
     prepared: Arc<PreparedPredicates>,
@@ -25,6 +29,14 @@ pub struct ScanRequest {
 struct PreparedPredicates {
     conditions: Vec<Condition>,
     filter_probes: Vec<FilterProbe>,
+    /// Computed for the first page with a summary, because a request may have a million keys.
+    wanted_keys: OnceLock<Vec<WantedKeys>>,
+}
+
+impl PreparedPredicates {
+    fn new(conditions: Vec<Condition>, filter_probes: Vec<FilterProbe>) -> Self {
+        Self { conditions, filter_probes, wanted_keys: OnceLock::new() }
+    }
 }
 
 impl ScanRequest {
@@ -36,8 +48,9 @@ impl ScanRequest {
             range,
             projection,
             reduction: None,
+            testers: Arc::default(),
             row_limit: None,
-            prepared: Arc::new(PreparedPredicates { conditions, filter_probes }),
+            prepared: Arc::new(PreparedPredicates::new(conditions, filter_probes)),
         }
     }
 
@@ -49,7 +62,9 @@ impl ScanRequest {
     /// The same request with a reduction.
     #[must_use]
     pub fn with_reduction(self, reduction: Option<Arc<Reduction>>) -> Self {
-        Self { reduction, ..self }
+        let fields = reduction.as_ref().and_then(|reduction| reduction.fields.as_ref());
+        let testers = fields.iter().flat_map(|fields| &fields.tested).map(FieldTester::new).collect();
+        Self { reduction, testers, ..self }
     }
 
     /// The same request for at most `rows` rows, nearest to the start of `direction`. A hint: a page may return more.
@@ -73,7 +88,7 @@ impl ScanRequest {
             condition => matches!(condition, Condition::Keys(_)),
         };
         let conditions = self.conditions().iter().filter(is_open).cloned().collect();
-        let prepared = PreparedPredicates { conditions, filter_probes: Vec::new() };
+        let prepared = PreparedPredicates::new(conditions, Vec::new());
         Self { prepared: Arc::new(prepared), ..self.clone() }
     }
 
@@ -100,6 +115,11 @@ impl ScanRequest {
     /// Hint that less than complete rows is enough.
     pub(crate) fn reduction(&self) -> Option<&Reduction> {
         self.reduction.as_deref()
+    }
+
+    /// Testers of the tested ones of [`ScanRequest::fields`].
+    pub(crate) fn testers(&self) -> &[FieldTester] {
+        &self.testers
     }
 
     /// Whether samples may be returned as floats. Nothing but their times is tested then.
@@ -148,6 +168,18 @@ impl ScanRequest {
     /// Whether filters can rule out pages.
     pub fn can_use_filters(&self) -> bool {
         !self.prepared.filter_probes.is_empty()
+    }
+
+    /// The same for filters that have the keys of bodies, or lack them.
+    pub(crate) fn can_use_filters_of(&self, has_body_keys: bool) -> bool {
+        self.prepared.filter_probes.iter().any(|probe| has_body_keys || !probe.has_body_keys)
+    }
+
+    /// Keys of each condition on the keys of bodies.
+    pub(crate) fn wanted_keys(&self) -> &[WantedKeys] {
+        self.prepared
+            .wanted_keys
+            .get_or_init(|| self.conditions().iter().filter_map(WantedKeys::of).collect())
     }
 
     /// Whether the filter in section `tag` can rule out pages.
