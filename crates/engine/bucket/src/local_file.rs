@@ -3,6 +3,9 @@
 //! Blocking reads run on tokio's blocking threads, into buffers that the calling thread has allocated. The
 //! blocking threads are many and short-lived: buffers of their own would be fresh memory each time, and zeroing
 //! it takes several times as long as reading.
+//!
+//! Several ranges are announced to the kernel first. It then reads them from the disk at the same time and without read-ahead,
+//! and the thread sleeps once instead of once for each range.
 
 use bytes::Bytes;
 use object_store::Error;
@@ -12,6 +15,11 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+
+/// Ranges with a smaller gap between them are one request to the disk. Reading this much into the kernel's cache takes about as
+/// much CPU time as a request.
+#[cfg(target_os = "linux")]
+const DISK_GAP_BYTES: u64 = 32 << 10;
 
 /// Buffer for the bytes of one range.
 struct RangeBuffer {
@@ -38,6 +46,10 @@ pub async fn read_ranges(path: PathBuf, ranges: &[Range<u64>]) -> object_store::
 
 fn fill(path: &Path, buffers: Vec<RangeBuffer>) -> io::Result<Vec<Bytes>> {
     let file = File::open(path)?;
+    #[cfg(target_os = "linux")]
+    if buffers.len() > 1 {
+        announce(&file, &buffers);
+    }
     let fill_one = |RangeBuffer { start, length, mut bytes }: RangeBuffer| {
         while bytes.len() < length {
             let offset = start + bytes.len() as u64;
@@ -51,6 +63,22 @@ fn fill(path: &Path, buffers: Vec<RangeBuffer>) -> io::Result<Vec<Bytes>> {
         Ok(Bytes::from(bytes))
     };
     buffers.into_iter().map(fill_one).collect()
+}
+
+/// Lets the kernel begin to read the ranges of `buffers`.
+#[cfg(target_os = "linux")]
+fn announce(file: &File, buffers: &[RangeBuffer]) {
+    let ranges: Vec<_> =
+        buffers.iter().map(|buffer| buffer.start..buffer.start + buffer.length as u64).collect();
+    for range in crate::ranges::join(&ranges, DISK_GAP_BYTES, u64::MAX) {
+        // Without the advice the same bytes are read, one range after the other.
+        let _ = rustix::fs::fadvise(
+            file,
+            range.start,
+            std::num::NonZero::new(range.end - range.start),
+            rustix::fs::Advice::WillNeed,
+        );
+    }
 }
 
 fn store_error(path: &Path, source: io::Error) -> Error {

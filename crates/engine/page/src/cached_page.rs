@@ -114,10 +114,22 @@ impl CachedPage {
 
     /// Adds stored bytes of the body from offset `start` on. Copies them, because the buffer of the fetch may be much larger.
     pub fn add(&self, start: u64, bytes: &[u8]) {
+        self.add_parts(start, bytes.len(), |within| Bytes::copy_from_slice(&bytes[within]));
+    }
+
+    /// Like [`CachedPage::add`], for bytes that have a buffer of their own. Keeps the buffer if all of it is new.
+    pub fn add_buffer(&self, start: u64, bytes: &Bytes) {
+        self.add_parts(start, bytes.len(), |within| match within.len() == bytes.len() {
+            true => bytes.clone(),
+            false => Bytes::copy_from_slice(&bytes[within]),
+        });
+    }
+
+    fn add_parts(&self, start: u64, len: usize, bytes_of: impl Fn(Range<usize>) -> Bytes) {
         let mut parts = self.parts.lock();
-        for new in missing_ranges(&(start..start + bytes.len() as u64), &parts) {
+        for new in missing_ranges(&(start..start + len as u64), &parts) {
             let within = (new.start - start) as usize..(new.end - start) as usize;
-            let part = Part { start: new.start, bytes: Bytes::copy_from_slice(&bytes[within]) };
+            let part = Part { start: new.start, bytes: bytes_of(within) };
             self.held_bytes.fetch_add(part.bytes.len() as u64, Ordering::Relaxed);
             let place = parts.partition_point(|other| other.start < part.start);
             parts.insert(place, part);

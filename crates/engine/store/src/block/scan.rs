@@ -301,7 +301,7 @@ impl Block {
     }
 
     /// Like [`Block::scan_page`], for a page that is partly cached. `fetched` has the bytes of the ranges
-    /// `missing`, which are added to the cached page.
+    /// `missing`, which are added to the cached page. They are copied unless each of them `has_own_buffer`.
     ///
     /// # Errors
     /// Errors of [`Block::scan_page`].
@@ -310,12 +310,16 @@ impl Block {
         page: &PagePlan,
         cached: &CachedPage,
         (missing, fetched): (&[Range<u64>], &[Bytes]),
+        has_own_buffer: bool,
         request: &ScanRequest,
         stats: &ScanStats,
     ) -> Result<Vec<(u32, RunRows)>> {
         self.scan(page, request, |placed, run_numbers, summaries, request| {
             for (range, bytes) in missing.iter().zip(fetched) {
-                cached.add(range.start - placed.body_start, bytes);
+                match has_own_buffer {
+                    true => cached.add_buffer(range.start - placed.body_start, bytes),
+                    false => cached.add(range.start - placed.body_start, bytes),
+                }
             }
             placed.page.scan_cached(cached, run_numbers, summaries, request, stats)
         })

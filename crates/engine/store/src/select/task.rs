@@ -272,6 +272,8 @@ struct CachedPagesScan {
     /// Pages that are not in `output` yet.
     pages: Vec<PendingPage>,
     output: TaskOutput,
+    /// Whether the block is a local file, whose ranges are read into buffers of their own.
+    is_local: bool,
     request: ScanRequest,
     stats: Arc<ScanStats>,
     cache: BlockCache,
@@ -323,6 +325,7 @@ impl CachedPagesScan {
             open,
             pages,
             output: TaskOutput::default(),
+            is_local,
             request,
             stats,
             cache,
@@ -378,7 +381,14 @@ impl CachedPagesScan {
         let attempt_stats = ScanStats::default();
         let stats: &ScanStats = if page.attempts_left > 0 { &attempt_stats } else { &self.stats };
         let fetched = (page.missing.as_slice(), parts);
-        let scanned = block.scan_cached_page(&page.plan, &page.cached.page, fetched, &self.request, stats);
+        let scanned = block.scan_cached_page(
+            &page.plan,
+            &page.cached.page,
+            fetched,
+            self.is_local,
+            &self.request,
+            stats,
+        );
         if page.attempts_left > 0 {
             let unfetched = scanned.as_ref().err().and_then(|error| block.unfetched_range(number, error));
             if let Some(range) = unfetched {

@@ -11,6 +11,8 @@ impl IndexCoding {
     /// [`base::ErrorKind::Corrupt`].
     pub fn decode(self, stored: &[u8], count: usize, limit: usize) -> Result<Vec<u32>> {
         let indexes = match self {
+            // Pages of memory that are never read cost nothing.
+            Self::Zero if limit > 0 => return Ok(vec![0; count]),
             Self::Zero => Some(vec![0; count]),
             Self::BytePlanes(width) => read_planes(stored, count, width),
             Self::MoveToFront(width) => read_move_to_front(stored, count, width),

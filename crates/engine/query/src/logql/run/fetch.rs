@@ -6,7 +6,7 @@ use base::{Error, ErrorKind, Lease, Result};
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, SelectAll};
 use futures_util::{FutureExt, Stream, StreamExt};
-use model::{BoxFuture, Direction, Labels, Run, RunStream, Selection, Tenant};
+use model::{BoxFuture, Direction, Labels, Run, RunRows, RunStream, Selection, Tenant};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -27,6 +27,11 @@ pub(super) trait RunSink: Send + Sync + 'static {
     /// Whether rows at `bound_ns` and beyond, in the direction of the selections, cannot change the result
     /// any more.
     fn is_done(&self, bound_ns: i64) -> bool;
+
+    /// Work of consuming `rows`, in rows that go through the pipeline.
+    fn work(&self, rows: &RunRows) -> usize {
+        rows.len()
+    }
 }
 
 /// A run with the labels of its stream.
@@ -134,6 +139,7 @@ enum Event {
 struct Job {
     runs: Vec<FetchedRun>,
     leases: Vec<Lease>,
+    /// Sum of the [`RunSink::work`] for the runs.
     rows: usize,
 }
 
@@ -142,8 +148,8 @@ impl Job {
         self.rows >= rows_max || self.runs.len() >= JOB_RUNS
     }
 
-    fn add(&mut self, run: FetchedRun, lease: Lease) {
-        self.rows += run.run.rows.len();
+    fn add(&mut self, run: FetchedRun, lease: Lease, work: usize) {
+        self.rows += work;
         self.runs.push(run);
         self.leases.push(lease);
     }
@@ -258,7 +264,8 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
             return Err(Error::bug("a run of an unknown selection"));
         };
         let labels = context.stream_labels(tenant_id, &run.stream);
-        job.add(FetchedRun { tenant: *tenant, labels, run }, lease);
+        let work = self.sink.work(&run.rows);
+        job.add(FetchedRun { tenant: *tenant, labels, run }, lease, work);
         Ok(())
     }
 

@@ -88,6 +88,8 @@ impl LineReader<'_> {
             let mut selections = self.selections(prefiltered.range, limit);
             for selection in &mut selections {
                 selection.predicates.push(Predicate::Times(prefiltered.times.clone()));
+                // All lines of these times are needed, so it would not pay to read them in small steps.
+                selection.limit_hint = None;
             }
             lines = self.fetch(selections, limit).await?;
         }

@@ -114,13 +114,18 @@ impl<T: Copy> Memo<T> {
             return None;
         }
         let mut hashes = vec![ContentHash::default(); rows.shared_contents()];
+        let mut unknown = hashes.len();
         for at in 0..rows.len() {
+            if unknown == 0 {
+                break;
+            }
             if let Some(hash) =
                 hashes.get_mut(rows.content(at)).filter(|hash| **hash == ContentHash::default())
             {
                 let row = rows.row(at);
                 let row = if with_bodies { row } else { RowRef { body: &[], ..row } };
                 *hash = ContentHash(hash_content(self.seed, row, rows.body_len(at)));
+                unknown -= 1;
             }
         }
         Some(hashes)

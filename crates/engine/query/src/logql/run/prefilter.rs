@@ -12,7 +12,7 @@ use super::pipeline::{Pipeline, Scratch};
 use base::pool::is_cancelled;
 use base::{Lease, Result};
 use model::filter::TimeSet;
-use model::{Direction, Projection, RowsRef, Selection, TimeRange};
+use model::{Direction, Projection, RowsRef, RunRows, Selection, TimeRange};
 use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -21,6 +21,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Most stream groups that a thread keeps for its next job.
 const GROUPS_MAX: usize = 16_384;
+
+/// Rows with a shared content that are looked at in the time in which one goes through the pipeline.
+const SHARED_ROWS_PER_EVALUATION: usize = 256;
 
 /// Result of the prefilter.
 pub(super) struct PrefilteredLines {
@@ -123,16 +126,22 @@ struct Prefilter {
 
 impl RunSink for Prefilter {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
-        let mut ranks = Vec::new();
         let mut cache = self.caches.lock().pop().unwrap_or_default();
         for FetchedRun { labels, run, .. } in runs {
             let group = cache.groups.group_of(&self.pipeline, self.used_labels.as_deref(), labels);
-            self.filter(&mut cache, group, run.rows.as_ref(), &mut ranks);
+            self.add(self.passing_ranks(&mut cache, group, run.rows.as_ref()))?;
         }
         if cache.groups.count() <= GROUPS_MAX {
             self.caches.lock().push(cache);
         }
-        self.add(ranks)
+        Ok(())
+    }
+
+    fn work(&self, rows: &RunRows) -> usize {
+        match rows.as_ref().shared_contents() {
+            0 => rows.len(),
+            contents => contents + rows.len() / SHARED_ROWS_PER_EVALUATION,
+        }
     }
 
     fn is_done(&self, bound_ns: i64) -> bool {
@@ -142,22 +151,28 @@ impl RunSink for Prefilter {
 }
 
 impl Prefilter {
-    /// Appends the ranks of rows that pass. Rows with equal contents go through the pipeline once.
-    fn filter(&self, cache: &mut ThreadCache, group: usize, rows: RowsRef<'_>, ranks: &mut Vec<i64>) {
-        let Some(pipeline) = cache.groups.pipeline(group) else { return };
+    /// Ranks of the first rows that pass, as far as they may be within the limit. Rows with equal contents go through the
+    /// pipeline once.
+    fn passing_ranks(&self, cache: &mut ThreadCache, group: usize, rows: RowsRef<'_>) -> Vec<i64> {
+        let is_backward = self.direction == Direction::Backward;
+        let positions = (0..rows.len()).map(|at| if is_backward { rows.len() - 1 - at } else { at });
+        let mut candidates = positions
+            .filter_map(|at| Some((at, time_rank(self.direction, *rows.ts_ns.get(at)?))))
+            .take_while(|(_, rank)| *rank >= self.last_rank.load(Ordering::Relaxed))
+            .peekable();
+        let mut ranks = Vec::new();
+        let Some(pipeline) = candidates.peek().and_then(|_| cache.groups.pipeline(group)) else {
+            return ranks;
+        };
         let mut scratch = Scratch::default();
         let hashes = cache.memo.content_hashes(group, rows, true);
         let mut results = match &hashes {
             Some(hashes) => cache.memo.lookup(group, hashes),
             None => vec![None; rows.shared_contents()],
         };
-        for (at, ts_ns) in rows.ts_ns.iter().enumerate() {
-            let rank = time_rank(self.direction, *ts_ns);
-            if rank < self.last_rank.load(Ordering::Relaxed) {
-                continue;
-            }
-            if is_cancelled() {
-                return;
+        for (at, rank) in candidates {
+            if ranks.len() >= self.limit || is_cancelled() {
+                break;
             }
             let mut evaluate = || pipeline.line(&mut scratch, rows.row(at)).is_some();
             let content = rows.content(at);
@@ -176,6 +191,7 @@ impl Prefilter {
                 ranks.push(rank);
             }
         }
+        ranks
     }
 
     fn add(&self, ranks: Vec<i64>) -> Result<()> {
