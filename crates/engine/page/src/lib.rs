@@ -8,8 +8,9 @@
 //! |---|---|
 //! | `rows` | times, lengths and metadata of rows of any signal; scanning |
 //! | `line`, `sample`, `span` | bodies of the signals |
-//! | `filter`, `counts` | filters and row counts, which avoid reading pages |
+//! | `summary`, `filter`, `counts` | hashes, filters and row counts, which avoid reading pages |
 //! | `index_keys` | keys of rows and requests, which avoid opening blocks |
+//! | `dense` | pages of old blocks |
 //! | `section`, `codec`, `planes`, `tag` | stored form of columns |
 
 mod bitmap;
@@ -18,6 +19,7 @@ mod codec;
 mod condition;
 mod counts;
 mod deferred;
+mod dense;
 mod describe;
 pub mod filter;
 pub mod index_keys;
@@ -31,6 +33,7 @@ mod scan_request;
 mod sealed;
 mod section;
 mod span;
+mod summary;
 mod tag;
 mod untrusted;
 mod value_ids;
@@ -38,6 +41,7 @@ mod value_ids;
 pub use cached_page::CachedPage;
 pub use codec::Codec;
 pub use counts::{CountAccumulator, CountQuery, CountTable};
+pub use dense::has_dense_encoding;
 pub use describe::PageDescription;
 pub use line::{ColumnStats, TemplateStats};
 pub use page::{Page, PageKind};
@@ -48,6 +52,7 @@ pub use rows::{
 };
 pub use sample::downsample;
 pub use scan_request::ScanRequest;
-pub use sealed::{SealedPage, seal, seal_as};
+pub use sealed::{SealOptions, SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};
+pub use summary::is_read_by_key;
 pub use untrusted::decode_untrusted;

@@ -87,6 +87,11 @@ static FLUSH_SECONDS: Metric = Metric::histogram(
 );
 static APPEND_WAITS: Metric =
     Metric::counter("trefoil_store_append_waits_total", "Appends that had to wait for memory.", &["signal"]);
+static PACED_APPENDS: Metric = Metric::counter(
+    "trefoil_store_paced_appends_total",
+    "Appends that waited briefly because rows arrived faster than they were flushed.",
+    &["signal"],
+);
 static ROWS: Metric = Metric::counter("trefoil_store_rows_total", "Appended rows.", &["signal"]);
 static DUPLICATES: Metric = Metric::counter(
     "trefoil_store_duplicates_total",
@@ -125,6 +130,11 @@ static COMPACTIONS: Metric =
 static COMPACTION_RAW_BYTES: Metric = Metric::counter(
     "trefoil_store_compaction_raw_bytes_total",
     "Bytes of bodies and metadata in blocks merged.",
+    &["signal"],
+);
+static DENSE_SAVED_BYTES: Metric = Metric::counter(
+    "trefoil_store_dense_saved_bytes_total",
+    "Stored bytes that the dense encoding of old blocks has saved.",
     &["signal"],
 );
 static COMPACTION_FAILURES: Metric = Metric::counter(
@@ -328,6 +338,8 @@ pub struct Metrics {
     pub flush_seconds: Histogram,
     /// Appends that waited for memory.
     pub append_waits: Counter,
+    /// Appends that waited for a flush to catch up.
+    pub paced_appends: Counter,
     /// Appended rows.
     pub rows: Counter,
     /// Rows dropped as duplicates.
@@ -342,6 +354,8 @@ pub struct Metrics {
     pub compactions: Counter,
     /// Bytes of bodies and metadata in merged blocks.
     pub compaction_raw_bytes: Counter,
+    /// Stored bytes that the dense encoding has saved.
+    pub dense_saved_bytes: Counter,
     /// Merges that failed because a block cannot be read.
     pub compaction_failures: Counter,
     /// Orphaned objects that were marked for deletion.
@@ -384,6 +398,7 @@ impl Metrics {
             block_stored_bytes: counter(&BLOCK_STORED_BYTES),
             flush_seconds: registry.histogram(&FLUSH_SECONDS, &word),
             append_waits: counter(&APPEND_WAITS),
+            paced_appends: counter(&PACED_APPENDS),
             rows: counter(&ROWS),
             duplicates: counter(&DUPLICATES),
             blocks_retired: counter(&BLOCKS_RETIRED),
@@ -391,6 +406,7 @@ impl Metrics {
             damaged_reads: counter(&DAMAGED_READS),
             compactions: counter(&COMPACTIONS),
             compaction_raw_bytes: counter(&COMPACTION_RAW_BYTES),
+            dense_saved_bytes: counter(&DENSE_SAVED_BYTES),
             compaction_failures: counter(&COMPACTION_FAILURES),
             orphans: counter(&ORPHANS),
         };

@@ -1,26 +1,30 @@
 //! Encodes the rows of a page into sections.
 
+use super::dictionary_column::ValueColumn;
 use super::metadata_encoder::MetadataEncoder;
 use super::row_buffer::RowBuffer;
 use super::{BODIES_TAG, LENGTHS_TAG, TIMES_TAG, times};
 use crate::codec::Codec;
 use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
-use crate::line::{self, EncodedLines};
+use crate::line::{self, EncodedLines, RowSources};
 use crate::sample;
+use crate::sealed::SealOptions;
 use crate::section::{Section, SectionWriter, Tag, checksum};
 use crate::span;
+use crate::summary::PageSummary;
 use base::Result;
-use model::Signal;
+use model::{LabelsRef, Signal};
 
 /// Choice of how to store the bodies of a page.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum BodyEncoding {
     /// One zstd frame of text.
     Text,
     /// Columns, if that is possible at all, regardless of their size.
     Columns,
     /// Columns if they are clearly smaller than text.
+    #[default]
     Smallest,
 }
 
@@ -52,17 +56,27 @@ const BODY_BYTES_PER_COUNTS_BYTE: usize = 100;
 pub struct EncodedRows {
     /// Whether bodies are stored in columns.
     pub has_columns: bool,
+    /// Whether some of these columns refer to the times or the metadata of the rows.
+    pub has_references: bool,
     /// Stored bytes of the body, and all sections; those in the search region come last.
     pub writer: SectionWriter,
+    /// Grams of the words of log lines.
+    pub words: Option<WordGrams>,
     /// Stored bytes for the search region.
     pub search: Vec<u8>,
+    /// Summary for the directory entry.
+    pub summary: Option<PageSummary>,
 }
 
 /// Encodes `rows`, of which each run must be sorted by time.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] if a codec fails or a section is longer than readers accept.
-pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> Result<EncodedRows> {
+pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<EncodedRows> {
+    let encoding = options.encoding;
+    if signal == Signal::Span && options.has_summary && encoding != BodyEncoding::Text {
+        return encode_spans_with_summary(rows);
+    }
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
     let mut writer = SectionWriter::default();
     writer.bytes.reserve(text.len() / COMPRESSION_RATIO);
@@ -77,7 +91,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> R
     }
     writer.add_planes(LENGTHS_TAG, lengths)?;
     metadata.write(&mut writer)?;
-    let mut filter_keys = PageFilterKeys::default();
+    let (mut filter_keys, mut has_references) = (PageFilterKeys::default(), false);
     let has_columns = match samples {
         Some(samples) => {
             writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Samples))?;
@@ -90,11 +104,9 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> R
             true
         }
         None if signal == Signal::Line => {
-            let lines = match encoding {
-                BodyEncoding::Text => None,
-                _ => line::encode(text, lengths, encoding == BodyEncoding::Columns),
-            };
+            let lines = encode_lines(rows, options);
             let has_columns = write_lines(text, lines.as_ref(), encoding, &mut writer)?;
+            has_references = has_columns && lines.as_ref().is_some_and(|lines| lines.has_references);
             filter_keys = PageFilterKeys::for_lines(text, lengths, lines);
             has_columns
         }
@@ -106,9 +118,11 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> R
     if signal == Signal::Span {
         trace_id_keys(text, lengths).for_each(|key| filter_keys.ids.add(key));
     }
+    let words = filter_keys.words.clone();
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal == Signal::Line {
-        let limit = writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
+        // References may halve the body, and the counts must not become coarser for that.
+        let limit = (1 + usize::from(has_references)) * writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
         let run_times = rows.runs().map(|run| run.ts_ns);
         let counts = counts::encode(run_times, metadata.sets(), metadata.row_numbers(), limit)?;
         if let Some(mut counts) = counts {
@@ -116,7 +130,57 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> R
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, writer, search })
+    Ok(EncodedRows { has_columns, has_references, words, writer, search, summary: None })
+}
+
+/// Templates and columns of log lines, if `options` permit them and the lines have enough in common.
+fn encode_lines(rows: &RowBuffer<'_>, options: SealOptions) -> Option<EncodedLines> {
+    let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
+    let allow_few_lines = options.encoding == BodyEncoding::Columns;
+    match options.encoding {
+        BodyEncoding::Text => None,
+        _ if options.is_dense => {
+            let sets =
+                metadata.row_numbers().iter().map(|set| metadata.get(*set).unwrap_or(LabelsRef::EMPTY));
+            line::encode_with(
+                text,
+                lengths,
+                allow_few_lines,
+                Some(&RowSources { ts_ns, metadata: sets.collect() }),
+            )
+        }
+        _ => line::encode(text, lengths, allow_few_lines),
+    }
+}
+
+/// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
+fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
+    let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
+    let mut writer = SectionWriter::default();
+    writer.bytes.reserve(text.len());
+    writer.add_planes(LENGTHS_TAG, lengths)?;
+    let (columns, others) = metadata.value_columns();
+    metadata.write_dictionaries(&columns, !others.is_empty(), &mut writer)?;
+    writer.add(TIMES_TAG, 8 * ts_ns.len(), |out| times::encode(rows.runs().map(|run| run.ts_ns), out))?;
+    writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Spans))?;
+    let spans = span::encode(text, lengths);
+    spans.write_for_searches(&mut writer)?;
+    let mut ids = KeySet::default();
+    for ValueColumn { name, values, .. } in columns.iter().chain(&others) {
+        values.iter().for_each(|value| ids.add(filter::value_key(name, value)));
+    }
+    let search = PageFilterKeys { ids, words: None }.write_filters(&mut writer);
+    let [column_names, other_names]: [Vec<&[u8]>; 2] =
+        [&columns, &others].map(|columns| columns.iter().map(|column| column.name).collect());
+    let summary = PageSummary::new(spans.trace_ids(), &column_names, &other_names);
+    Ok(EncodedRows {
+        has_columns: true,
+        has_references: false,
+        words: None,
+        writer,
+        search,
+        summary: Some(summary),
+    })
 }
 
 #[derive(Default)]
@@ -141,13 +205,17 @@ impl<'t> PageFilterKeys<'t> {
         Self { ids, words: Some(word_grams(text, lengths)) }
     }
 
-    /// Adds the keys of all metadata values, and writes the filters. Their stored bytes are returned, because they belong to the
-    /// search region.
-    fn write(self, metadata: &MetadataEncoder<'_>, writer: &mut SectionWriter) -> Vec<u8> {
-        let Self { mut ids, words } = self;
+    /// Adds the keys of all metadata values, and writes the filters.
+    fn write(mut self, metadata: &MetadataEncoder<'_>, writer: &mut SectionWriter) -> Vec<u8> {
         for (name, value) in metadata.pairs() {
-            ids.add(filter::value_key(name, value));
+            self.ids.add(filter::value_key(name, value));
         }
+        self.write_filters(writer)
+    }
+
+    /// Writes the filters. Their stored bytes are returned, because they belong to the search region.
+    fn write_filters(self, writer: &mut SectionWriter) -> Vec<u8> {
+        let Self { ids, words } = self;
         let words = words.and_then(|grams| filter::build(grams.keys()?));
         let mut search = Vec::new();
         for (tag, bytes) in [(Tag::FILTER, filter::build(ids.keys())), (Tag::WORD_FILTER, words)] {
