@@ -3,12 +3,16 @@
 //! Which columns a count needs is known only from the templates of the page, and a column of ids may be half of its bytes. So
 //! large sections are left out at first. A scan that needs one fails with an error that names it, and runs again when it is
 //! there; what it has decoded stays in the [`CachedPage`](crate::CachedPage). A wrong guess costs time and changes no result.
+//!
+//! The filter of words can be fetched without the other parts of the search region, too.
 
+use crate::condition::Filters;
+use crate::filter::Filter;
 use crate::page::Page;
 use crate::rows::{self, TIMES_TAG};
 use crate::scan_request::ScanRequest;
 use crate::section::{self, Tag};
-use base::Error;
+use base::{Error, Result};
 use model::RunStats;
 use std::ops::Range;
 
@@ -57,5 +61,40 @@ impl Page {
         let mut causes = std::iter::successors(std::error::Error::source(error), |cause| (*cause).source());
         let Unfetched(unfetched) = causes.find_map(|cause| cause.downcast_ref::<Unfetched>())?;
         section::ranges(&self.sections, |tag| tag == *unfetched).pop()
+    }
+
+    /// Byte range of the filter of words within the page's part of the search region. Empty if the page has none.
+    pub fn word_filter_range(&self) -> Range<u64> {
+        let mut start = 0;
+        for section in self.sections.iter().filter(|section| section.tag.in_search()) {
+            let end = start + u64::from(section.stored_len);
+            if section.tag == Tag::WORD_FILTER {
+                return start..end;
+            }
+            start = end;
+        }
+        0..0
+    }
+
+    /// Compares the checksum of the bytes at [`Page::word_filter_range`]. Must be called once before [`Page::may_match_words`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn check_word_filter(&self, stored: &[u8]) -> Result<()> {
+        match self.sections.iter().find(|section| section.tag == Tag::WORD_FILTER) {
+            Some(section) if section::checksum(stored) != section.checksum => {
+                Err(Error::corrupt("search region: wrong checksum of the filter of words"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Like [`Page::may_match`], with only the bytes at [`Page::word_filter_range`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`] if the filter has a wrong layout.
+    pub fn may_match_words(&self, stored: &[u8], request: &ScanRequest) -> Result<bool> {
+        let words = (!stored.is_empty()).then(|| Filter::read(stored)).transpose()?;
+        Ok(request.may_match(&Filters { words, ..Filters::default() }))
     }
 }

@@ -191,6 +191,11 @@ impl ScanRequest {
         })
     }
 
+    /// Whether the filters of ids can rule out no page. They are much larger than those of words.
+    pub fn needs_only_word_filters(&self) -> bool {
+        !self.can_use_filter(Tag::FILTER)
+    }
+
     /// Whether a page with these filters may have a matching row.
     pub(crate) fn may_match(&self, filters: &Filters<'_>) -> bool {
         self.prepared.filter_probes.iter().all(|probe| probe.may_match(filters))

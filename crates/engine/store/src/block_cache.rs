@@ -11,7 +11,7 @@ use config::MemoryPlan;
 use hashbrown::HashSet;
 use index::keys::{LabelSummary, PartMeta};
 use model::ScanStats;
-use page::CachedPage;
+use page::{CachedPage, ScanRequest};
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder};
 use std::hash::Hash;
@@ -37,8 +37,8 @@ const KEY_SHARE: u64 = 8;
 pub struct BlockCache {
     bucket: Bucket,
     blocks: Arc<Cache<String, Arc<Block>, ByteWeighter>>,
-    /// Filters and counts of all pages of a block, by name.
-    filters: Arc<Cache<String, SearchRegions, ByteWeighter>>,
+    /// Filters and counts of all pages of a block, or only their filters of words.
+    filters: Arc<Cache<FilterKey, SearchRegions, ByteWeighter>>,
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
     /// Directories, segments and label summaries of key indexes.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
@@ -52,6 +52,15 @@ type KeyRange = (u128, u64);
 
 fn summary_key(name: &str) -> KeyRange {
     (xxhash_rust::xxh3::xxh3_128(name.as_bytes()), 0)
+}
+
+/// Name of a block, and the part of its search region.
+type FilterKey = (Arc<str>, SearchPart);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum SearchPart {
+    All,
+    WordFilters,
 }
 
 /// Name of a block and number of a page in it.
@@ -80,8 +89,8 @@ impl quick_cache::Weighter<String, Arc<Block>> for ByteWeighter {
     }
 }
 
-impl quick_cache::Weighter<String, SearchRegions> for ByteWeighter {
-    fn weight(&self, name: &String, search: &SearchRegions) -> u64 {
+impl quick_cache::Weighter<FilterKey, SearchRegions> for ByteWeighter {
+    fn weight(&self, (name, _): &FilterKey, search: &SearchRegions) -> u64 {
         name.len() as u64 + search.bytes()
     }
 }
@@ -206,7 +215,7 @@ impl BlockCache {
     }
 
     /// Returns filters and counts of `block` that contain `range`. Reads and caches all of them, unless only
-    /// a small part is needed.
+    /// a small part is needed, or `request` needs only the filters of words of a local file.
     ///
     /// # Errors
     /// Errors of [`BlockCache::fetch_ranges`].
@@ -214,6 +223,7 @@ impl BlockCache {
         &self,
         block: &Block,
         range: Range<u64>,
+        request: &ScanRequest,
         stats: &ScanStats,
         round_trips: &RoundTrips,
     ) -> Result<SearchRegions> {
@@ -224,15 +234,24 @@ impl BlockCache {
                 fetched.pop().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))?;
             block.check_search(range, bytes)
         };
-        let (name, all) = (&block.meta().name, block.search_range());
+        let (key, all) = ((block.name().clone(), SearchPart::All), block.search_range());
+        if let Some(cached) = self.filters.get(&key) {
+            return Ok(cached);
+        }
         let len = |range: &Range<u64>| range.end.saturating_sub(range.start);
         if len(&range) * PARTIAL_READ_FACTOR < len(&all) {
-            return match self.filters.get(name) {
-                Some(cached) => Ok(cached),
-                None => read(range).await,
-            };
+            return read(range).await;
         }
-        self.filters.get_or_insert_async(name, read(all)).await
+        // An object store would send what lies between them as well.
+        if request.needs_only_word_filters() && self.bucket.local_directory().is_some() {
+            let read = async {
+                let filters =
+                    self.fetch_ranges(block.meta(), &block.word_filter_ranges(), stats, round_trips).await?;
+                Ok(block.check_word_filters(&filters))
+            };
+            return self.filters.get_or_insert_async(&(key.0, SearchPart::WordFilters), read).await;
+        }
+        self.filters.get_or_insert_async(&key, read(all)).await
     }
 
     /// Reads `ranges` of a block at the same time and adds the cost to `stats`.
@@ -325,7 +344,7 @@ impl BlockCache {
     /// Errors of [`Bucket::retain_cached`].
     pub async fn retain(&self, names: &HashSet<&str>) -> Result<()> {
         self.blocks.retain(|name, _| names.contains(&**name));
-        self.filters.retain(|name, _| names.contains(&**name));
+        self.filters.retain(|(name, _), _| names.contains(&**name));
         self.pages.retain(|(name, _), _| names.contains(&**name));
         self.bucket.retain_cached(&Vec::from_iter(names.iter().copied())).await
     }
@@ -336,7 +355,9 @@ impl BlockCache {
             (0..block.page_count() as u32)
                 .for_each(|page| drop(self.pages.remove(&(block.name().clone(), page))));
         }
-        self.filters.remove(name);
+        for part in [SearchPart::All, SearchPart::WordFilters] {
+            self.filters.remove(&(Arc::<str>::from(name), part));
+        }
         self.bucket.note_deleted(name);
     }
 }

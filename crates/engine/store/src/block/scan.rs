@@ -7,6 +7,7 @@ use bytes::Bytes;
 use model::{ReducedRows, RunRows, RunStats, ScanStats};
 use page::{CachedPage, RunSummary, ScanRequest};
 use std::ops::Range;
+use std::sync::Arc;
 
 /// Pages of a block that a scan request has to read.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +24,8 @@ pub struct SearchRegions {
     /// Offset of the first byte in the object.
     start: u64,
     bytes: Bytes,
+    /// Set if `bytes` has nothing but the filters of words of all pages: the range of each in them.
+    word_filters: Option<Arc<[Range<usize>]>>,
     /// Pages with a wrong checksum. Their filters exclude nothing.
     damaged_pages: Vec<u32>,
 }
@@ -35,7 +38,7 @@ impl SearchRegions {
 
     /// Size in bytes.
     pub fn bytes(&self) -> u64 {
-        self.bytes.len() as u64
+        (self.bytes.len() + self.word_filters.as_deref().map_or(0, size_of_val)) as u64
     }
 }
 
@@ -216,19 +219,51 @@ impl Block {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] when `bytes` is too short.
     pub fn check_search(&self, range: Range<u64>, bytes: Bytes) -> Result<SearchRegions> {
-        let mut search = SearchRegions { start: range.start, bytes, damaged_pages: Vec::new() };
+        let mut search =
+            SearchRegions { start: range.start, bytes, word_filters: None, damaged_pages: Vec::new() };
         let inside = |placed: &PlacedPage| {
             let own = placed.search_range();
             range.start <= own.start && own.end <= range.end
         };
         for (page, placed) in (0..).zip(&self.pages).filter(|(_, placed)| inside(placed)) {
             if let Err(error) = placed.page.check_search(self.search_of(placed, &search)?) {
-                let block = &self.meta().name;
-                tracing::error!(block, page, %error, "the filters of a page are damaged; queries read its rows");
-                search.damaged_pages.push(page);
+                self.note_damaged_filters(page, &error, &mut search.damaged_pages);
             }
         }
         Ok(search)
+    }
+
+    fn note_damaged_filters(&self, page: u32, error: &Error, damaged_pages: &mut Vec<u32>) {
+        let block = &self.meta().name;
+        tracing::error!(block, page, %error, "the filters of a page are damaged; queries read its rows");
+        damaged_pages.push(page);
+    }
+
+    /// Range of the filter of words of each page in the object.
+    pub fn word_filter_ranges(&self) -> Vec<Range<u64>> {
+        let range_of = |placed: &PlacedPage| {
+            let within = placed.page.word_filter_range();
+            placed.search_start + within.start..placed.search_start + within.end
+        };
+        self.pages.iter().map(range_of).collect()
+    }
+
+    /// Like [`Block::check_search`], for the bytes at [`Block::word_filter_ranges`].
+    pub fn check_word_filters(&self, filters: &[Bytes]) -> SearchRegions {
+        let (mut ranges, mut damaged_pages) = (Vec::<Range<usize>>::new(), Vec::new());
+        for ((page, placed), filter) in (0..).zip(&self.pages).zip(filters) {
+            if let Err(error) = placed.page.check_word_filter(filter) {
+                self.note_damaged_filters(page, &error, &mut damaged_pages);
+            }
+            let start = ranges.last().map_or(0, |last| last.end);
+            ranges.push(start..start + filter.len());
+        }
+        SearchRegions {
+            start: 0,
+            bytes: filters.concat().into(),
+            word_filters: Some(ranges.into()),
+            damaged_pages,
+        }
     }
 
     /// Filters and counts of one page.
@@ -258,9 +293,16 @@ impl Block {
         for page in plan.pages.drain(..) {
             let placed =
                 self.pages.get(page.page as usize).ok_or_else(|| self.missing_page_error(page.page))?;
-            if search.is_damaged(page.page)
-                || placed.page.may_match(self.search_of(placed, search)?, request)?
-            {
+            let may_match = match &search.word_filters {
+                _ if search.is_damaged(page.page) => true,
+                Some(ranges) => {
+                    let filter =
+                        ranges.get(page.page as usize).and_then(|range| search.bytes.get(range.clone()));
+                    placed.page.may_match_words(filter.unwrap_or_default(), request)?
+                }
+                None => placed.page.may_match(self.search_of(placed, search)?, request)?,
+            };
+            if may_match {
                 remaining.push(page);
             }
         }

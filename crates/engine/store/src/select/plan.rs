@@ -134,7 +134,7 @@ pub async fn plan_block(
             return Ok(None);
         }
         let range = block.planned_search_range(&scan);
-        engine.block_cache.search_regions(&block, range, stats, &round_trips).await.map(Some)
+        engine.block_cache.search_regions(&block, range, &plan.request, stats, &round_trips).await.map(Some)
     };
     let (counts, filters) = match futures_util::future::try_join(read_counts, read_filters).await {
         // Both only save work, and the pages may be cached.

@@ -98,3 +98,33 @@ async fn counts_over_a_directory_fetch_only_the_large_sections_that_they_read() 
         kill(store).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_for_words_in_a_directory_fetches_no_filter_of_ids() {
+    let mut setup = TestSetup::new();
+    setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
+    fill(&setup).await;
+    let search = async |store: &Store, text: &str| counts(store, &counting(&[], Some(text), SECOND_NS)).await;
+    let store = setup.open().await;
+    let (found, work) = search(&store, "absent").await;
+    assert_eq!((found.len(), work.pages_skipped), (0, 1));
+    assert!(work.fetched_bytes < 1000, "{work:?}");
+    let warnings = search(&store, "warn").await.0;
+    assert!(!warnings.is_empty());
+    // The filters of words in the cache do not stand for those of ids.
+    let (found, work) = search(&store, "0123456789abcdef0123456789abcdef").await;
+    assert_eq!((found.len(), work.pages_skipped), (0, 1));
+    // A damaged filter excludes nothing.
+    let meta = store.engine.catalogue.state().all_blocks().next().unwrap().clone();
+    let block =
+        store.engine.block_cache.get(&meta, &ScanStats::default(), &Default::default()).await.unwrap();
+    let filter = block.word_filter_ranges().remove(0);
+    kill(store).await;
+    let file = setup.bucket.local_directory().unwrap().join(&meta.name);
+    let mut bytes = std::fs::read(&file).unwrap();
+    bytes[filter.start as usize..filter.end as usize].fill(0);
+    std::fs::write(file, bytes).unwrap();
+    let store = setup.open().await;
+    assert_eq!(search(&store, "warn").await.0, warnings);
+    assert_eq!(search(&store, "absent").await.1.pages_skipped, 0);
+}
