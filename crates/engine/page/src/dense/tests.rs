@@ -7,9 +7,11 @@ use crate::section::PageBody;
 use crate::untrusted::decode_untrusted;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
 use bytes::Bytes;
+use model::fields::{LineFormat, PatternPiece};
 use model::go_regex::GoRegex;
 use model::{
-    Labels, LineFilter, Needle, Predicate, Projection, RowColumns, RowRef, ScanStats, TimeRange, varint,
+    FieldProjection, Labels, LineFilter, Needle, Predicate, Projection, Reduction, RowColumns, RowRef,
+    ScanStats, TimeRange, varint,
 };
 use proptest::prelude::*;
 use std::path::Path;
@@ -136,6 +138,54 @@ fn times_that_do_not_follow_their_rows_are_no_references() {
     let dense = seal(&rows(900, u64::MAX, |_| 6), BodyEncoding::Columns, true);
     assert_eq!((dense.page.kind(), references(&dense).as_str()), (PageKind::LineColumns, ""));
     assert!(dense.page.is_dense());
+}
+
+#[test]
+fn fields_of_references_are_those_of_usual_columns() {
+    let text = |text: &str| PatternPiece::Text(text.as_bytes().into());
+    let pattern = [PatternPiece::Capture(Some("clock".into())), text(" INFO "), PatternPiece::Capture(None)];
+    let cases = [
+        (0, LineFormat::Json, "time"),
+        (1, LineFormat::Pattern(pattern.into()), "clock"),
+        (2, LineFormat::Json, "ts"),
+        (4, LineFormat::Logfmt, "span_id"),
+    ];
+    for (format, parser, name) in cases {
+        let fields = Some(FieldProjection::new(parser, vec![name.to_owned()]));
+        let request = ScanRequest::new(TimeRange::ALL, &[], Projection { body: true, metadata: false })
+            .with_reduction(Some(Reduction { fields, ..Reduction::default() }.into()));
+        let rows = rows(300, u64::MAX, |_| format);
+        let [usual, dense] = [false, true].map(|is_dense| {
+            let SealedPage { page, body, .. } = seal(&rows, BodyEncoding::Columns, is_dense);
+            assert_eq!(page.kind() == PageKind::LineReferences, is_dense);
+            scan(&page, &body, &[0, 1], &request)
+        });
+        assert_eq!(dense, usual, "format {format}");
+        assert_ne!(dense, naive_scan(&rows, |_, _| true), "format {format}: the other fields are left out");
+    }
+}
+
+#[test]
+fn lines_with_too_many_templates_become_a_table_of_references() {
+    let word =
+        |n: u64| -> String { (0..9).map(|at| char::from(b'g' + (random(at, n) % 20) as u8)).collect() };
+    let row = |n: u64| {
+        let ts_ns = START_NS + (n * 1_000_000 + random(12, n) % 1_000_000) as i64;
+        let (clock, fraction) = clock(ts_ns);
+        (ts_ns, format!("{clock}.{fraction} {}", word(n / 2)))
+    };
+    let lines: Vec<_> = (0..400).map(row).collect();
+    let metadata = model::LabelsRef::EMPTY;
+    let rows = RowColumns::from_rows(lines.iter().map(|(ts_ns, text)| RowRef {
+        ts_ns: *ts_ns,
+        body: text.as_bytes(),
+        metadata,
+    }));
+    let [usual, dense] = [false, true].map(|is_dense| seal(&rows, BodyEncoding::Columns, is_dense));
+    assert_eq!((usual.page.kind(), dense.page.kind()), (PageKind::Text, PageKind::LineReferences));
+    let request = search(Needle::text(&lines[77].1.as_bytes()[12..]));
+    assert!(dense.page.may_match(&dense.search, &request).unwrap());
+    assert_eq!(scan(&dense.page, &dense.body, &[0, 1], &request), naive_scan(&rows, |at, _| at == 77));
 }
 
 #[test]
