@@ -147,7 +147,7 @@ fn fields_of_references_are_those_of_usual_columns() {
     let cases = [
         (0, LineFormat::Json, "time"),
         (1, LineFormat::Pattern(pattern.into()), "clock"),
-        (2, LineFormat::Json, "ts"),
+        (3, LineFormat::Logfmt, "ts"),
         (4, LineFormat::Logfmt, "span_id"),
     ];
     for (format, parser, name) in cases {
