@@ -423,8 +423,10 @@ impl Operate for Store {
     fn compact(&self) -> BoxFuture<'_, Result<()>> {
         let store = self.clone();
         Box::pin(async move {
-            let merging =
-                task::spawn_job("forced_compaction", async move { store.compact_now().await.map(drop) });
+            let merging = task::spawn_job("forced_compaction", async move {
+                store.compact_now().await?;
+                store.engine.delete_removed(store.engine.clock.now_ns()).await.map(drop)
+            });
             merging.await.map_err(|e| Error::bug("a compaction panicked").with_source(e))?
         })
     }

@@ -80,6 +80,18 @@ async fn an_old_block_is_rewritten_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_forced_compaction_deletes_the_objects_that_are_due() {
+    let setup = setup();
+    let store = setup.open().await;
+    flush_block(&store, true).await;
+    for (pause_ns, objects) in [(DAY_NS, 2), (setup.config.compactor.retention_delete_delay.ns(), 1)] {
+        setup.clock.advance(pause_ns);
+        store.compact().await.unwrap();
+        assert_eq!(setup.bucket.list("fake").await.unwrap().len(), objects);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_block_stays_if_it_would_gain_little() {
     let setup = setup();
     let store = setup.open().await;
