@@ -61,7 +61,11 @@ impl Engine {
                 entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns))
             };
             let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
-            let was_empty = maintenance.inventory.as_ref().is_some_and(|last| last.tenants.is_empty());
+            // Another process may store an index for a tenant that is large only between two rounds.
+            let is_recent =
+                |last: &Inventory| state.sequence == 0 || now_ns.abs_diff(last.listed_ns) < DAY_NS as u64;
+            let was_empty =
+                maintenance.inventory.as_ref().is_some_and(|last| last.tenants.is_empty() && is_recent(last));
             let has_news =
                 self.key_indexes.has_new_index.swap(false, Relaxed) || self.key_indexes.has_damage();
             if !has_news && (is_quiet || tenants.is_empty() && was_empty) {

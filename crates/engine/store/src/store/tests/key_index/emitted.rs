@@ -219,3 +219,20 @@ async fn an_index_loses_its_removed_blocks_within_a_week_unless_it_expires() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_index_of_a_tenant_that_was_large_only_between_two_rounds_is_deleted() {
+    let setup = full_blocks();
+    let (writer, node) = (setup.open().await, other_node(&setup));
+    let compactor = node.open().await;
+    maintain(&compactor).await;
+    write_indexes(&writer, 0..8).await;
+    let blocks: Vec<_> = writer.engine.catalogue.state().all_blocks().cloned().collect();
+    assert!(writer.engine.replace(&blocks, Vec::new()).await.unwrap());
+    compactor.engine.catalogue.refresh().await.unwrap();
+    for (wait_ns, left) in [(DAY_NS, 2), (HOUR_NS, 0)] {
+        setup.clock.advance(wait_ns);
+        maintain(&compactor).await;
+        assert_eq!(objects(&setup, "").await.len(), left);
+    }
+}
