@@ -2,6 +2,7 @@
 
 use crate::cached_page::{CacheKey, CachedPage, HeapSize};
 use crate::codec::{self, Codec};
+use crate::deferred::Unfetched;
 use crate::planes;
 pub use crate::tag::Tag;
 use base::{Error, Result};
@@ -183,6 +184,8 @@ pub fn ranges(sections: &[Section], is_needed: impl Fn(Tag) -> bool) -> Vec<Rang
 #[derive(Clone, Copy, Debug)]
 pub struct PageBody<'a> {
     pub sections: &'a [Section],
+    /// Number of rows of each run.
+    pub run_rows: &'a [u32],
     /// Offset of each part in the body.
     pub starts: &'a [u64],
     /// Stored bytes.
@@ -281,7 +284,7 @@ impl<'a> PageBody<'a> {
     fn slice(&self, section: &Section, start: u64) -> Result<&'a [u8]> {
         let (tag, len) = (section.tag.number(), section.stored_len as usize);
         let bytes = if len == 0 { Some(&[][..]) } else { self.find(start, len) };
-        let bytes = bytes.ok_or_else(|| Error::bug(format!("section {tag} was not fetched")))?;
+        let bytes = bytes.ok_or_else(|| Error::bug("incomplete page").with_source(Unfetched(section.tag)))?;
         if self.has_checksums && checksum(bytes) != section.checksum {
             return Err(Error::corrupt(format!("section {tag}: wrong checksum")));
         }

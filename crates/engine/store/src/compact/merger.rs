@@ -67,10 +67,20 @@ pub enum MergeStep {
     Continue,
     /// Fetch these ranges of the input with this index, and pass them to [`Merger::add_fetched`].
     Fetch(usize, Vec<Range<u64>>),
-    /// A complete block: its catalogue data, its bytes, and the keys of its rows.
-    Block(Box<BlockMeta>, Bytes, Option<Box<BlockKeys>>),
+    /// A complete block.
+    Block(Box<MergedBlock>),
     /// All blocks were returned.
     End,
+}
+
+/// Block that a merge has encoded.
+pub struct MergedBlock {
+    /// Its catalogue data.
+    pub meta: BlockMeta,
+    /// Its object.
+    pub bytes: Bytes,
+    /// Keys of its rows, if they were collected.
+    pub keys: Option<Box<BlockKeys>>,
 }
 
 /// Reason why a merge failed.
@@ -282,6 +292,6 @@ impl Merger {
         self.label_bytes = 0;
         let (meta, bytes, keys) = builder.finish_with_keys()?;
         self.update_lease()?;
-        Ok(MergeStep::Block(Box::new(meta), bytes, keys))
+        Ok(MergeStep::Block(Box::new(MergedBlock { meta, bytes, keys })))
     }
 }

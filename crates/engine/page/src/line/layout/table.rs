@@ -7,8 +7,10 @@
 use super::hex::HexCase;
 use super::index_coding::IndexCoding;
 use super::integers::IntegerLayout;
+use super::reference::Reference;
 use super::span::Span;
 use super::streams::StreamId;
+use bytes::Bytes;
 
 /// Texts as templates and columns of values. The outermost table holds the lines of a page, a nested one the
 /// values of a column.
@@ -96,6 +98,8 @@ pub enum ColumnEncoding {
     },
     /// Values as texts of a nested table.
     Table(Box<Table>),
+    /// Values that repeat the times or the metadata of their rows.
+    Reference(Reference),
 }
 
 /// Stored byte of each [`ColumnEncoding`].
@@ -107,6 +111,18 @@ pub mod encoding_byte {
     pub const RAW: u8 = 4;
     pub const FIXED: u8 = 5;
     pub const TABLE: u8 = 6;
+    pub const METADATA: u8 = 7;
+    pub const TIME: u8 = 8;
+}
+
+impl Table {
+    /// Whether a column of this table, or of one within it, is a reference.
+    pub fn has_references(&self) -> bool {
+        self.columns.iter().any(|column| match &column.encoding {
+            ColumnEncoding::Table(table) => table.has_references(),
+            other => matches!(other, ColumnEncoding::Reference(_)),
+        })
+    }
 }
 
 impl Templates {
@@ -166,5 +182,5 @@ pub struct LineTable {
     /// Templates and columns of the lines.
     pub table: Table,
     /// Literals of all tables, with [`PADDING_BYTES`](super::streams::PADDING_BYTES) zeros behind them.
-    pub literals: Vec<u8>,
+    pub literals: Bytes,
 }

@@ -15,7 +15,7 @@ impl<'a> Reader<'a> {
         let LineTable { table, literals } = self.lines();
         let mut table = table.clone();
         make_lowercase(&mut table);
-        let lines = LineTable { table, literals: literals.to_ascii_lowercase() };
+        let lines = LineTable { table, literals: literals.to_ascii_lowercase().into() };
         Ok(self.with_lines(lines, self.streams.to_lowercase()?))
     }
 }
@@ -30,7 +30,8 @@ fn make_lowercase(table: &mut Table) {
             ColumnEncoding::Integer { .. }
             | ColumnEncoding::Dictionary { .. }
             | ColumnEncoding::Raw { .. }
-            | ColumnEncoding::Fixed { .. } => {}
+            | ColumnEncoding::Fixed { .. }
+            | ColumnEncoding::Reference(_) => {}
         }
     }
 }
