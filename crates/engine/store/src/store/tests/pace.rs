@@ -20,7 +20,7 @@ fn patient_setup() -> TestSetup {
 
 async fn push_row(store: Store) {
     static NEXT_NS: AtomicI64 = AtomicI64::new(1);
-    let text = "a long line.... ".repeat(ROW_BYTES as usize / 16);
+    let text = "x".repeat(ROW_BYTES as usize);
     push(&store, "a", &[(NEXT_NS.fetch_add(1, Ordering::Relaxed), &text)]).await;
 }
 
