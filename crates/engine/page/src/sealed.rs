@@ -2,6 +2,8 @@
 
 mod verification;
 
+use crate::dense;
+use crate::filter::word::WordGrams;
 use crate::page::{Page, PageKind};
 use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice};
 use crate::section::PageBody;
@@ -24,6 +26,19 @@ pub struct SealedPage {
     pub search: Vec<u8>,
     /// Statistics of each run.
     pub run_stats: Vec<RunStats>,
+    /// Grams of the words of log lines, for [`crate::index_keys::BlockKeys::add_page`].
+    pub words: Option<WordGrams>,
+}
+
+/// Choices for the encoding of a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SealOptions {
+    /// Encoding of the bodies.
+    pub encoding: BodyEncoding,
+    /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
+    pub has_summary: bool,
+    /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
+    pub is_dense: bool,
 }
 
 /// Seals rows of `signal` into a page. There must be 1 to [`PAGE_ROWS_MAX`] rows, no empty slice, and each run must be sorted
@@ -32,47 +47,81 @@ pub struct SealedPage {
 /// # Errors
 /// [`base::ErrorKind::Bug`] if the slices violate these conditions, or if the page was read back and differs from the rows.
 pub fn seal(signal: Signal, slices: &[RunSlice<'_>]) -> Result<SealedPage> {
-    seal_as(signal, slices, BodyEncoding::Smallest)
+    seal_with(signal, slices, SealOptions::default())
 }
 
-/// Like [`seal`], with a choice of encoding. If a page with columns differs from its rows, it is sealed again as text.
+/// Like [`seal`], with a choice of encoding.
 ///
 /// # Errors
 /// See [`seal`].
 pub fn seal_as(signal: Signal, slices: &[RunSlice<'_>], encoding: BodyEncoding) -> Result<SealedPage> {
+    seal_with(signal, slices, SealOptions { encoding, ..SealOptions::default() })
+}
+
+/// Like [`seal`], with `options`. If a page with columns differs from its rows, it is sealed again as text.
+///
+/// # Errors
+/// See [`seal`].
+pub fn seal_with(signal: Signal, slices: &[RunSlice<'_>], options: SealOptions) -> Result<SealedPage> {
     let rows: usize = slices.iter().map(|slice| slice.range.len()).sum();
     if rows == 0 || rows > PAGE_ROWS_MAX {
         return Err(Error::bug(format!("page of {rows} rows, limit {PAGE_ROWS_MAX}")));
     }
     let rows = RowBuffer::new(slices)?;
-    let sealed = seal_rows(signal, &rows, encoding);
+    let sealed = seal_rows(signal, &rows, options);
     rows.recycle();
     sealed
 }
 
-fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, encoding: BodyEncoding) -> Result<SealedPage> {
-    let encoded = rows::encode(signal, rows, encoding)?;
+fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<SealedPage> {
+    let mut encoded = rows::encode(signal, rows, options)?;
+    if options.is_dense {
+        encoded.writer = dense::compress_again(&encoded.writer)?;
+    }
     let page = Page {
-        kind: PageKind::new(signal, encoded.has_columns),
+        kind: match encoded.summary {
+            Some(_) => PageKind::SummarizedSpans,
+            None if encoded.has_references => PageKind::LineReferences,
+            None => PageKind::new(signal, encoded.has_columns),
+        },
+        summary: encoded.summary.map(Box::new),
         run_rows: rows.run_rows.clone(),
         sections: encoded.writer.sections,
     };
     page.check().map_err(|e| Error::bug("sealed page is too large").with_source(e))?;
     let body = Bytes::from(encoded.writer.bytes);
-    let is_verified = cfg!(debug_assertions) || VERIFICATION.is_selected(&page.sections);
+    // A dense page replaces one that is known to be good.
+    let is_verified = cfg!(debug_assertions) || options.is_dense || VERIFICATION.is_selected(&page.sections);
     match if is_verified { verify(&page, &body, rows) } else { Ok(()) } {
-        Ok(()) => Ok(SealedPage { page, body, search: encoded.search, run_stats: rows.run_stats.clone() }),
+        Ok(()) => Ok(SealedPage {
+            page,
+            body,
+            search: encoded.search,
+            run_stats: rows.run_stats.clone(),
+            words: encoded.words,
+        }),
         Err(e) => {
             VERIFICATION.record_failure();
             debug_assert!(!encoded.has_columns, "{e}");
-            if encoded.has_columns { seal_rows(signal, rows, BodyEncoding::Text) } else { Err(e) }
+            if options.is_dense {
+                return seal_rows(signal, rows, SealOptions { is_dense: false, ..options });
+            }
+            let as_text = SealOptions { encoding: BodyEncoding::Text, ..options };
+            if encoded.has_columns { seal_rows(signal, rows, as_text) } else { Err(e) }
         }
     }
 }
 
 fn verify(page: &Page, body: &Bytes, rows: &RowBuffer<'_>) -> Result<()> {
     let parts = std::slice::from_ref(body);
-    let body = PageBody { sections: &page.sections, starts: &[0], parts, has_checksums: true, cache: None };
+    let body = PageBody {
+        sections: &page.sections,
+        run_rows: &page.run_rows,
+        starts: &[0],
+        parts,
+        has_checksums: true,
+        cache: None,
+    };
     if !rows::contains_exactly(&body, rows)? {
         return Err(Error::bug("a sealed page differs from its rows"));
     }

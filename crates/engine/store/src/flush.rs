@@ -237,21 +237,26 @@ impl Engine {
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;
             let (name, signal, frozen) = (tenant.clone(), self.signal, head.clone());
-            let new = move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes);
+            let options = self.block_options();
+            let new =
+                move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
-            let mut metas = Vec::new();
+            let (mut metas, raw_bytes) = (Vec::new(), self.bytes_with_keys(head).await?);
+            encoder.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
-                let (next, step) = self.pool.run(move || encoder.step()).await?;
+                let (mut next, step) = self.pool.run(move || encoder.step()).await?;
                 if let Some(pacer) = &mut pacer {
                     pacer.advance(next.encoded_bytes());
                 }
                 match step? {
                     EncodeStep::Continue => {}
-                    EncodeStep::Block(meta, bytes) => {
+                    EncodeStep::Block(meta, bytes, keys) => {
                         let what = format!("put block {}", meta.name);
                         self.retry_until_done(&what, || self.put_block(&meta, bytes.clone())).await?;
                         self.sync_points.reach(SyncPoint::BlockPut).await;
+                        self.keep_keys(&meta, bytes, keys).await;
                         metas.push(*meta);
+                        next.next_keys = self.key_collector(raw_bytes, &metas);
                     }
                     EncodeStep::End => return Ok((metas, next.duplicates())),
                 }

@@ -5,7 +5,9 @@ mod compact;
 mod copies;
 mod crash;
 mod damage;
+mod deferred;
 mod deletion;
+mod dense;
 mod downsampling;
 mod estimate;
 mod full_log;
@@ -19,6 +21,7 @@ mod pins;
 mod requests;
 mod retention;
 mod signals;
+mod slices;
 mod spans;
 mod twin;
 
