@@ -217,6 +217,7 @@ impl SpanAccumulation<'_> {
         let columns = self.aggregate.columns();
         let mut runs = self.fetcher.prefiltered_runs(&prefilters, range, &columns, None);
         let mut newer = NewerVersions::new(self.fetcher.budget.lease(0)?);
+        let mut held_pages = HashSet::new();
         let (mut jobs, mut shared, mut has_more): (_, Vec<SharedSpans>, _) =
             (FuturesUnordered::new(), Vec::new(), true);
         loop {
@@ -228,8 +229,14 @@ impl SpanAccumulation<'_> {
                 for PrefilteredRun { run, lease, .. } in ready {
                     let replaced = newer.replaced(&run);
                     if let Some(part) = shared_part(&run, &replaced) {
-                        let lease = self.fetcher.budget.lease(part.spans.held_bytes())?;
-                        shared.push((part, lease));
+                        // Parts of one page share its distinct values and keep them alive, so the first pays for them.
+                        let page = Arc::as_ptr(&part.spans.columns.trace_ids.values).addr();
+                        let bytes = if held_pages.insert(page) {
+                            part.spans.held_bytes()
+                        } else {
+                            run.spans.columns.row_bytes() * part.spans.len() as u64
+                        };
+                        shared.push((part, self.fetcher.budget.lease(bytes)?));
                     }
                     own.push((run, replaced, lease));
                 }
