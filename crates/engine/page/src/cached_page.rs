@@ -62,6 +62,8 @@ pub enum CacheKey {
     Sets,
     /// A metadata column.
     Metadata(Tag),
+    /// Names of the metadata that has no column.
+    RestNames,
     /// A column of spans.
     Spans(Tag),
     /// Lines with only these fields.

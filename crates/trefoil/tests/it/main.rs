@@ -65,6 +65,7 @@ mod sign_in;
 mod signals;
 mod slos;
 mod snapshot;
+mod span_pages;
 mod statsd;
 mod suite;
 mod targets;

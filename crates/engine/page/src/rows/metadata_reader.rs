@@ -354,14 +354,25 @@ pub fn lacks_name(body: &PageBody<'_>, name: &str) -> Result<bool> {
 /// [`base::ErrorKind::Corrupt`].
 pub fn read_all_names(body: &PageBody<'_>, rows: usize, request: &ScanRequest) -> Result<Vec<String>> {
     let mut names = read_names(body)?;
-    if body.has(REST_TAG)
-        && let Some(reader) = MetadataReader::open(body, rows, request)?
-    {
-        let pairs = (0..reader.sets.count).flat_map(|index| reader.rest_pairs(index));
-        let others: HashSet<&str> = pairs.map(|(name, _)| name).collect();
-        names.extend(others.into_iter().map(str::to_owned));
+    if body.has(REST_TAG) {
+        let others = body.get_or_decode(CacheKey::RestNames, || {
+            let reader = MetadataReader::open(body, rows, request)?.unwrap_or_default();
+            let pairs = (0..reader.sets.count).flat_map(|index| reader.rest_pairs(index));
+            let others: HashSet<&str> = pairs.map(|(name, _)| name).collect();
+            Ok(RestNames(others.into_iter().map(str::to_owned).collect()))
+        })?;
+        names.extend_from_slice(&others.0);
     }
     Ok(names)
+}
+
+/// Distinct names of the pairs that have no column.
+struct RestNames(Vec<String>);
+
+impl HeapSize for RestNames {
+    fn heap_bytes(&self) -> usize {
+        self.0.heap_bytes() + self.0.iter().map(String::len).sum::<usize>()
+    }
 }
 
 fn decode_names(mut raw: &[u8]) -> Result<Vec<String>> {

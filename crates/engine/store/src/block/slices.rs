@@ -3,13 +3,15 @@
 //! The spans of a trace belong to many streams, but start at nearly the same time. So the rows of a block are first divided by
 //! time, and only the rows of one slice are sorted by stream. A trace then lies in one page.
 
+use hashbrown::HashMap;
 use model::{RunStats, TimeRange};
 
 /// Bytes of rows in a slice, unless it has many streams. Half a page, so that a slice fits into one although its size is
 /// estimated.
 const SLICE_BYTES: u64 = page::PAGE_BYTES / 2;
 
-/// Fewest rows of a stream in a slice, on average. A query spends as much time on a run as on some dozens of rows.
+/// Fewest rows in a slice for each stream that goes on after it, and so gets one more run. A query spends as much time on a run
+/// as on some dozens of rows.
 const RUN_ROWS_MIN: u64 = 48;
 
 /// Bytes of rows for which one time stands.
@@ -20,44 +22,54 @@ const SAMPLE_BYTES: u64 = 16 << 10;
 pub struct SlicePlanner {
     /// Times with the bytes that each stands for.
     samples: Vec<(i64, u64)>,
+    /// First and last time of each stream.
+    streams: HashMap<u64, (i64, i64)>,
     runs: u64,
     rows: u64,
     bytes: u64,
 }
 
 impl SlicePlanner {
-    /// Adds a run whose rows have the times `ts_ns`, in any order.
-    pub fn add_rows(&mut self, run: &RunStats, ts_ns: &[i64]) {
-        self.add(run, |position| ts_ns.get(position.of(ts_ns.len() as u64) as usize).copied());
+    /// Adds a run whose rows have the times `ts_ns`, in any order. `stream` is any number that identifies its stream.
+    pub fn add_rows(&mut self, stream: u64, run: &RunStats, ts_ns: &[i64]) {
+        self.add(stream, run, |position| ts_ns.get(position.of(ts_ns.len() as u64) as usize).copied());
     }
 
     /// Adds a run whose rows are assumed to be evenly spread over its time.
-    pub fn add_run(&mut self, run: &RunStats) {
+    pub fn add_run(&mut self, stream: u64, run: &RunStats) {
         let length_ns = run.max_ns.abs_diff(run.min_ns);
-        self.add(run, |position| Some(run.min_ns.saturating_add_unsigned(position.of(length_ns))));
+        self.add(stream, run, |position| Some(run.min_ns.saturating_add_unsigned(position.of(length_ns))));
     }
 
-    fn add(&mut self, run: &RunStats, time_at: impl Fn(Fraction) -> Option<i64>) {
+    fn add(&mut self, stream: u64, run: &RunStats, time_at: impl Fn(Fraction) -> Option<i64>) {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
         let count = run.bytes.div_ceil(SAMPLE_BYTES).clamp(1, run.rows.max(1));
         // Each run is shifted differently, so that many small runs over the same range do not all give one time.
         let (step, shift) = (u64::MAX / count, self.runs.wrapping_mul(GOLDEN_RATIO) / count);
         let times = (0..count).filter_map(|at| time_at(Fraction((at * step).saturating_add(shift))));
         self.samples.extend(times.map(|ts_ns| (ts_ns, run.bytes / count)));
+        let (first_ns, last_ns) = self.streams.entry(stream).or_insert((run.min_ns, run.max_ns));
+        (*first_ns, *last_ns) = (run.min_ns.min(*first_ns), run.max_ns.max(*last_ns));
         self.runs += 1;
         self.rows = self.rows.saturating_add(run.rows);
         self.bytes = self.bytes.saturating_add(run.bytes);
     }
 
-    /// Returns the slices for runs of `stream_count` streams. They ascend and cover all times without gaps, and each but the last
-    /// has about `bytes_min` or more.
-    pub fn slices(mut self, stream_count: usize, bytes_min: u64) -> Vec<TimeRange> {
-        let for_streams = (stream_count as u64 * RUN_ROWS_MIN).saturating_mul(self.bytes / self.rows.max(1));
-        let slice_bytes = SLICE_BYTES.max(for_streams).max(bytes_min);
+    /// Returns the slices. They ascend and cover all times without gaps, and each but the last has about `bytes_min` or more.
+    pub fn slices(mut self, bytes_min: u64) -> Vec<TimeRange> {
+        let (mut firsts_ns, mut lasts_ns): (Vec<i64>, Vec<i64>) = self.streams.into_values().unzip();
+        firsts_ns.sort_unstable();
+        lasts_ns.sort_unstable();
+        let run_bytes = RUN_ROWS_MIN.saturating_mul(self.bytes / self.rows.max(1));
+        let bytes_to_end_at = |end_ns: i64| {
+            let before = |times_ns: &[i64]| times_ns.partition_point(|ts_ns| *ts_ns < end_ns) as u64;
+            let continued_streams = before(&firsts_ns).saturating_sub(before(&lasts_ns));
+            continued_streams.saturating_mul(run_bytes).max(SLICE_BYTES).max(bytes_min)
+        };
         self.samples.sort_unstable();
         let (mut slices, mut start_ns, mut bytes) = (Vec::new(), i64::MIN, 0u64);
         for (ts_ns, sample_bytes) in self.samples {
-            if bytes >= slice_bytes && start_ns < ts_ns && ts_ns < i64::MAX {
+            if bytes >= bytes_to_end_at(ts_ns) && start_ns < ts_ns && ts_ns < i64::MAX {
                 slices.push(TimeRange::new(start_ns, ts_ns));
                 (start_ns, bytes) = (ts_ns, 0);
             }

@@ -8,7 +8,6 @@ use crate::block::{
 };
 use base::{ByteBudget, Error, Lease, Result};
 use bytes::Bytes;
-use hashbrown::HashSet;
 use model::{Deletion, RowColumns, Signal, Tenant, TimeRange};
 use page::index_keys::BlockKeys;
 use std::collections::VecDeque;
@@ -205,18 +204,19 @@ impl Merger {
         if self.target.options.layout != Layout::TimeSlices {
             return Ok(Vec::new());
         }
-        let (mut planner, mut streams, mut by_stream_bytes) =
-            (SlicePlanner::default(), HashSet::<&u64>::new(), 0u64);
+        let (mut planner, mut by_stream_bytes) = (SlicePlanner::default(), 0u64);
         for (number, input) in self.inputs.iter().enumerate() {
             let fingerprints =
                 input.block.fingerprints().map_err(|error| MergeError::Input(number, error))?;
-            streams.extend(input.planned_runs().filter_map(|run| fingerprints.get(run.ordinal as usize)));
-            input.planned_runs().for_each(|run| planner.add_run(&run.stats()));
+            for run in input.planned_runs() {
+                let stream = fingerprints.get(run.ordinal as usize).copied().unwrap_or_default();
+                planner.add_run(stream, &run.stats());
+            }
             if input.block.layout() == Layout::ByStream {
                 by_stream_bytes = by_stream_bytes.max(input.block.meta().raw_bytes);
             }
         }
-        Ok(planner.slices(streams.len(), by_stream_bytes / SLICES_OF_STREAMS_MAX))
+        Ok(planner.slices(by_stream_bytes / SLICES_OF_STREAMS_MAX))
     }
 
     /// Moves the inputs to the next time slice. Returns false if there is none.

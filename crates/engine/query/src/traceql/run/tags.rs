@@ -3,7 +3,7 @@
 //! Attributes of resources and instrumentation scopes are labels of streams, so they are listed without reading rows. Those of
 //! spans, events and links come from the dictionaries of pages. Only a condition needs the spans themselves.
 
-use super::fetch::{SpanFetcher, SpanRun};
+use super::fetch::{PrefilteredRun, SpanFetcher, SpanRun};
 use super::needed_columns::NeededColumns;
 use super::pipeline::{OriginSpan, Trace, Value};
 use super::run_filter::{Decisive, RunFilter};
@@ -240,21 +240,21 @@ async fn visit_spans(
     let prefilters = condition.map_or_else(|| vec![Prefilter::default()], plan::filter_prefilters);
     let filter = condition.map(|condition| Arc::new(RunFilter::new(condition)));
     let mut runs = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
-    while let Some(prefiltered) = fetcher.next_run(&mut runs).await? {
-        let (run, filter) = (prefiltered.run, filter.clone());
-        let (run, rows) = fetcher
-            .pool
-            .run(move || {
-                let all = || run.spans.range.clone().map(|row| row as u32).collect();
-                let rows = filter.map_or_else(all, |filter| filter.rows(&run));
-                (run, rows)
-            })
-            .await?;
-        if !rows.is_empty() && !visit(&run, &rows) {
-            break;
+    loop {
+        let (ready, filter) = (fetcher.next_runs(&mut runs).await?, filter.clone());
+        if ready.is_empty() {
+            return Ok(());
+        }
+        let with_rows = move |prefiltered: PrefilteredRun| {
+            let all = || prefiltered.run.spans.range.clone().map(|row| row as u32).collect();
+            let rows = filter.as_ref().map_or_else(all, |filter| filter.rows(&prefiltered.run));
+            (prefiltered, rows)
+        };
+        let ready: Vec<_> = fetcher.pool.run(move || ready.into_iter().map(with_rows).collect()).await?;
+        if !ready.iter().all(|(prefiltered, rows)| rows.is_empty() || visit(&prefiltered.run, rows)) {
+            return Ok(());
         }
     }
-    Ok(())
 }
 
 fn add_names(attributes: &Attributes, names: &mut BTreeSet<String>) {

@@ -43,8 +43,10 @@ impl HeadSlices {
     pub fn new(streams: &[(Arc<Stream>, Vec<Arc<Run>>)]) -> Self {
         let times = |run: &Run| run.rows_and_metadata().0.ts_ns;
         let mut planner = SlicePlanner::default();
-        streams.iter().flat_map(|(_, runs)| runs).for_each(|run| planner.add_rows(&run.stats, &times(run)));
-        let slices = planner.slices(streams.len(), 0);
+        for (number, (_, runs)) in (0..).zip(streams) {
+            runs.iter().for_each(|run| planner.add_rows(number, &run.stats, &times(run)));
+        }
+        let slices = planner.slices(0);
         let mut by_slice: Vec<Vec<SlicePiece>> = slices.iter().map(|_| Vec::new()).collect();
         for (stream, run) in
             streams.iter().flat_map(|(stream, runs)| runs.iter().map(move |run| (stream, run)))
