@@ -83,7 +83,7 @@ impl Engine {
             if !is_outdated {
                 break;
             }
-            self.key_indexes.of(tenant).expire(&set);
+            self.key_indexes.of(tenant).expire(|listed| Arc::ptr_eq(listed, &set));
         }
         indexes.retain(|index| range.overlaps(index.times_ns.0, index.times_ns.1));
         Some(indexes).filter(|indexes| !indexes.is_empty())

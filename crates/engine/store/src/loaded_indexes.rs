@@ -220,11 +220,9 @@ impl TenantIndexes {
         *set = set.iter().filter(|index| stays(&index.name)).cloned().chain(added).collect();
     }
 
-    /// Makes the next query list the indexes again, unless that has happened since `outdated` was listed.
-    pub fn expire(&self, outdated: &IndexSet) {
-        if let Some((_, listed_ns)) =
-            self.listed.lock().as_mut().filter(|(set, _)| Arc::ptr_eq(set, outdated))
-        {
+    /// Makes the next query list the indexes again, if the present list `is_outdated`.
+    pub fn expire(&self, is_outdated: impl Fn(&IndexSet) -> bool) {
+        if let Some((_, listed_ns)) = self.listed.lock().as_mut().filter(|(set, _)| is_outdated(set)) {
             *listed_ns = i64::MIN;
         }
     }

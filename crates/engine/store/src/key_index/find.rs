@@ -134,8 +134,13 @@ impl Lookup<'_> {
         }
         match self.search(index).await {
             Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
-                tracing::warn!(index = index.name, %error, "a key index is damaged; queries open its blocks");
+                tracing::warn!(index = index.name, %error, "a key index is damaged or was deleted; the query opens its blocks");
                 index.is_damaged.store(true, Relaxed);
+                // The next listing shows whether it was merged into another one.
+                self.engine
+                    .key_indexes
+                    .of(self.tenant)
+                    .expire(|set| set.iter().any(|listed| listed.name == index.name));
                 Ok(None)
             }
             numbers => numbers,

@@ -149,7 +149,10 @@ impl Engine {
             let is_busy = mode == CompactionMode::Background && small_indexes >= BUSY_INDEXES;
             let is_busy = slot.is_busy.fetch_or(is_busy, Relaxed) || is_busy;
             let mut new = self.blocks_to_index(&work).await?.into_iter();
-            self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+            // Otherwise they are merged together with the index of the new blocks.
+            if is_busy || new.len() == 0 {
+                self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+            }
             self.drop_removed_blocks(&mut work, SMALL, &mut unused).await?;
             drop(unused);
             while new.len() > 0 {

@@ -10,6 +10,7 @@ use crate::loaded_indexes::UnusedObjects;
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS};
 use futures_util::{StreamExt as _, TryStreamExt as _};
+use hashbrown::HashMap;
 use model::{BoxFuture, Tenant};
 use std::ops::Range;
 use std::sync::Arc;
@@ -124,7 +125,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Deletes the manifests of `inputs`, for which `output` was stored. Their other objects become `unused`.
+    /// Deletes the manifests of `inputs`, for which `output` was stored. Their other objects become `unused`, or are deleted
+    /// too if replaced blocks get no delay either.
     pub(super) async fn replace_indexes(
         &self,
         work: &mut Workspace<'_>,
@@ -144,7 +146,25 @@ impl Engine {
         self.key_indexes.of(work.tenant).replace(&names, output.as_ref(), now_ns);
         work.indexes.retain(|index| !names.contains(&&*index.name) && !is_output(index));
         work.indexes.extend(output);
+        if self.config.compactor.retention_delete_delay.ns() == 0 {
+            self.delete_replaced(work, inputs).await?;
+        }
         Ok(())
+    }
+
+    /// Deletes the parts and summaries of the `replaced` indexes at once, unless one of `work` has the same.
+    async fn delete_replaced(&self, work: &Workspace<'_>, replaced: &[Arc<KeyIndex>]) -> Result<()> {
+        let (mut parts, mut names) = (HashMap::new(), Vec::new());
+        for index in replaced.iter().filter(|index| work.indexes.iter().all(|used| used.name != index.name)) {
+            parts.extend(index.manifest.parts.iter().map(|part| (part.hash, part)));
+            names.push(index.summary_name());
+        }
+        work.indexes
+            .iter()
+            .flat_map(|index| &index.manifest.parts)
+            .for_each(|used| _ = parts.remove(&used.hash));
+        names.extend(parts.into_values().map(|part| part_name(self.signal, work.tenant, part)));
+        self.delete_objects(&names.iter().map(String::as_str).collect::<Vec<_>>()).await
     }
 
     pub(super) fn delete_objects<'a>(&'a self, names: &[&'a str]) -> BoxFuture<'a, Result<()>> {

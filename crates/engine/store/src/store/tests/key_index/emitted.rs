@@ -236,3 +236,17 @@ async fn the_index_of_a_tenant_that_was_large_only_between_two_rounds_is_deleted
         assert_eq!(objects(&setup, "").await.len(), left);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_delay_replaced_parts_are_deleted_at_once_and_other_nodes_list_again() {
+    let mut setup = full_blocks();
+    setup.config.compactor.retention_delete_delay = Period(0);
+    let (writer, node) = (setup.open().await, other_node(&setup));
+    write_indexes(&writer, 0..DAYS).await;
+    let querier = node.open().await;
+    // This reads the manifests, and no part.
+    assert_eq!(check_apps(&querier, 0..DAYS, DAYS).await, 0);
+    maintain(&writer).await;
+    assert_eq!((objects(&setup, "").await.len(), opened(&writer, 20).await), (3, 1));
+    assert_eq!([opened(&querier, 20).await, opened(&querier, 20).await], [DAYS as u64, 1]);
+}
