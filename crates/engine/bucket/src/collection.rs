@@ -338,7 +338,7 @@ impl Collection {
     /// result are as in [`Collection::write`].
     ///
     /// # Errors
-    /// Those of [`Collection::write`]; [`ErrorKind::Unavailable`] also if a version stays.
+    /// Errors of [`Collection::write`]; [`ErrorKind::Unavailable`] also if a version stays.
     pub fn erase_history<'a>(
         &'a mut self,
         all: &'a (dyn Fn() -> Result<Vec<Record>> + Sync),

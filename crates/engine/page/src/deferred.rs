@@ -11,7 +11,7 @@ use crate::filter::Filter;
 use crate::page::Page;
 use crate::rows::{self, TIMES_TAG};
 use crate::scan_request::ScanRequest;
-use crate::section::{self, Tag};
+use crate::section::{self, MissingSection, Tag};
 use base::{Error, Result};
 use model::RunStats;
 use std::ops::Range;
@@ -19,18 +19,6 @@ use std::ops::Range;
 /// Stored length from which a section is not fetched before a scan asks for it. Reading this much from a disk takes about as much
 /// CPU time as another request.
 const DEFERRED_BYTES_MIN: u32 = 16 << 10;
-
-/// Cause of the error of a scan that needs this section.
-#[derive(Debug)]
-pub(crate) struct Unfetched(pub Tag);
-
-impl std::fmt::Display for Unfetched {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "section {} was not fetched", self.0.number())
-    }
-}
-
-impl std::error::Error for Unfetched {}
 
 impl Page {
     /// The part of [`Page::needed_ranges`] to fetch before the first scan of runs with these statistics. `None` if all of them
@@ -59,7 +47,7 @@ impl Page {
     /// Byte range of the section for lack of which a scan has failed with `error`. `None` if it had another cause.
     pub fn unfetched_range(&self, error: &Error) -> Option<Range<u64>> {
         let mut causes = std::iter::successors(std::error::Error::source(error), |cause| (*cause).source());
-        let Unfetched(unfetched) = causes.find_map(|cause| cause.downcast_ref::<Unfetched>())?;
+        let MissingSection(unfetched) = causes.find_map(|cause| cause.downcast_ref::<MissingSection>())?;
         section::ranges(&self.sections, |tag| tag == *unfetched).pop()
     }
 

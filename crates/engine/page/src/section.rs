@@ -2,7 +2,6 @@
 
 use crate::cached_page::{CacheKey, CachedPage, HeapSize};
 use crate::codec::{self, Codec};
-use crate::deferred::Unfetched;
 use crate::planes;
 pub use crate::tag::Tag;
 use base::{Error, Result};
@@ -14,6 +13,18 @@ use std::sync::Arc;
 
 /// Most sections of a page.
 const SECTIONS_MAX: u64 = 1024;
+
+/// Cause of the error of a scan that needs this section.
+#[derive(Debug)]
+pub(crate) struct MissingSection(pub Tag);
+
+impl std::fmt::Display for MissingSection {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "section {} was not fetched", self.0.number())
+    }
+}
+
+impl std::error::Error for MissingSection {}
 
 /// Directory entry of a section. The sections of a body follow each other without gaps, and so do the sections of a page in
 /// the search region. So the offset of a section is the sum of the lengths before it.
@@ -284,7 +295,8 @@ impl<'a> PageBody<'a> {
     fn slice(&self, section: &Section, start: u64) -> Result<&'a [u8]> {
         let (tag, len) = (section.tag.number(), section.stored_len as usize);
         let bytes = if len == 0 { Some(&[][..]) } else { self.find(start, len) };
-        let bytes = bytes.ok_or_else(|| Error::bug("incomplete page").with_source(Unfetched(section.tag)))?;
+        let bytes =
+            bytes.ok_or_else(|| Error::bug("incomplete page").with_source(MissingSection(section.tag)))?;
         if self.has_checksums && checksum(bytes) != section.checksum {
             return Err(Error::corrupt(format!("section {tag}: wrong checksum")));
         }

@@ -11,8 +11,6 @@ use crate::head::Head;
 use crate::tenant::TenantState;
 use model::Tenant;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::watch;
 
 /// Fraction of `flush_bytes` by which the active head may grow before any row is encoded.
 const LEAD_SHARE: u64 = 8;
@@ -22,37 +20,7 @@ const GROWTH_RATIO: f64 = 0.625;
 /// Longest wait, as a fraction of the time that an append waits for memory.
 const TIMEOUT_SHARE: u32 = 10;
 
-/// Size in bytes from which appends to the active head of a tenant wait; `None` while they never wait.
-#[derive(Debug, Default)]
-pub struct PaceLimit(watch::Sender<Option<u64>>);
-
-impl PaceLimit {
-    /// Raises the limit by `bytes`. Without a limit, it begins at `active_bytes`.
-    fn raise(&self, bytes: u64, active_bytes: u64) {
-        self.0.send_modify(|limit| *limit = Some(limit.unwrap_or(active_bytes).saturating_add(bytes)));
-    }
-
-    /// Lets all appends pass until the limit is raised again.
-    pub fn lift(&self) {
-        self.0.send_replace(None);
-    }
-
-    fn is_reached(&self, active_bytes: u64) -> bool {
-        self.0.borrow().is_some_and(|limit| active_bytes >= limit)
-    }
-
-    /// Waits until the active head is below the limit. Lifts the limit after `timeout`.
-    async fn wait(&self, active_bytes: impl Fn() -> u64, timeout: Duration) {
-        let mut limit = self.0.subscribe();
-        let below = limit.wait_for(|limit| limit.is_none_or(|limit| active_bytes() < limit));
-        let is_late = tokio::time::timeout(timeout, below).await.is_err();
-        if is_late {
-            self.lift();
-        }
-    }
-}
-
-/// Raises the [`PaceLimit`] of a tenant while its frozen head is encoded.
+/// Raises the [`PaceLimit`](crate::pace_limit::PaceLimit) of a tenant while its frozen head is encoded.
 pub struct Pacer {
     tenant: Arc<TenantState>,
     /// Growth of the active head for each encoded byte of text and metadata.
@@ -98,6 +66,3 @@ impl Engine {
         tenant.pace_limit.wait(active_bytes, timeout).await;
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -74,6 +74,7 @@ mod lost_blocks;
 mod metrics;
 mod on_drop;
 mod outage;
+mod pace_limit;
 mod recent;
 mod record_ranges;
 mod replay;

@@ -227,7 +227,7 @@ impl TenantIndexes {
         }
     }
 
-    /// Those of `blocks` with rows in `range` that are in none of `indexes`, in any order.
+    /// Returns the `blocks` with rows in `range` that are in none of `indexes`, in any order.
     pub fn unindexed(
         &self,
         blocks: &TenantBlocks,

@@ -1,9 +1,9 @@
 //! State of one tenant in a store.
 
 use crate::admission::Admission;
-use crate::flush_pace::PaceLimit;
 use crate::head::{Head, HeadBudget};
 use crate::metrics::TenantMetrics;
+use crate::pace_limit::PaceLimit;
 use crate::sample_log::LoggedSeries;
 use arc_swap::ArcSwap;
 use model::Tenant;

@@ -137,17 +137,23 @@ impl<'s> TableSearch<'_, 's, '_> {
                 let nested = self.nested.get_mut(at).map(|place| place.insert(nested));
                 nested.map_or(Ok(MatchSet::None), |nested| nested.find(kind, range))
             }
-            ColumnEncoding::Reference(reference) => {
-                let can_match = part.iter().all(|byte| reference.source.bytes().contains(byte));
-                if can_match { context.search_restored(column, kind, part) } else { Ok(MatchSet::None) }
-            }
+            ColumnEncoding::Reference(to) => context.search_restored(column, to.source.bytes(), kind, part),
         }
     }
 }
 
 impl SearchContext<'_, '_> {
-    /// Restores the values of `column`, and searches them for `part`.
-    fn search_restored(&self, column: &Column, kind: MatchKind, part: &[u8]) -> Result<MatchSet, SearchStop> {
+    /// Restores the values of `column`, and searches them for `part`. They have only bytes of `alphabet`.
+    fn search_restored(
+        &self,
+        column: &Column,
+        alphabet: &[u8],
+        kind: MatchKind,
+        part: &[u8],
+    ) -> Result<MatchSet, SearchStop> {
+        if !part.iter().all(|byte| alphabet.contains(byte)) {
+            return Ok(MatchSet::None);
+        }
         self.charge(column.value_count as usize * 8)?;
         let (values, finder) = (self.reader.read_column(column, None)?, Finder::new(part));
         if finder.find(&values.bytes).is_none() {

@@ -30,7 +30,7 @@ async fn one_timeout_frees_all_appends_until_the_flush_continues() {
     assert_eq!(started.elapsed(), TIMEOUT);
     assert!(later.now_or_never().is_some());
     assert!(!limit.is_reached(1000));
-    // What has arrived meanwhile is not held against later appends.
+    // Rows that have arrived meanwhile are not held against later appends.
     limit.raise(10, 1000);
     assert_eq!([1009, 1010].map(|active_bytes| limit.is_reached(active_bytes)), [false, true]);
 }
