@@ -41,6 +41,7 @@ mod kubernetes_api;
 mod kubernetes_objects;
 mod label_aggregation;
 mod label_lists;
+mod line_limits;
 mod load;
 mod log_protocols;
 mod metrics;
