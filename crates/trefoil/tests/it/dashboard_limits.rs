@@ -132,3 +132,15 @@ async fn a_report_is_not_drawn_with_the_token_of_another_tenant() {
     assert!(!text.contains("till"), "{text}");
     assert_eq!(send(&till).await.0, 404);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn simultaneous_writes_without_a_version_all_succeed() {
+    let mut server = Server::new("");
+    server.start().await;
+    for number in 0..10 {
+        let (path, view) = (format!("/trefoil/api/v1/documents/view/v{number}"), json!({"title": "x"}));
+        let write = || call(&server, "", Method::PUT, &path, &view);
+        let (one, other) = tokio::join!(write(), write());
+        assert!(one.0 < 300 && other.0 < 300, "{one:?} {other:?}");
+    }
+}

@@ -11,6 +11,9 @@ use quota::{Charge, ObjectKind, limit};
 use std::sync::Arc;
 use tokio::sync::SemaphorePermit;
 
+/// Times that a write without an expected version is repeated after another writer was faster.
+const RETRIES: usize = 8;
+
 /// Deleted documents of each kind that stay in the bucket with their histories.
 pub(super) const DELETED_MAX: usize = 1000;
 
@@ -71,23 +74,31 @@ impl TenantDashboards {
             let path = kind.path(valid_name(name)?);
             self.refresh_usage().await?;
             let _copies = self.reserve_copies(kind, name, content).await?;
-            let present = self.objects.read(&path, None).await?;
-            let version = present.as_ref().map_or(0, |document| document.version);
-            let present = present.filter(|document| !document.content.is_empty());
-            self.check_write(kind, name, present.as_ref(), content).await?;
-            let outdated = || {
-                let text = format!("somebody else changed the {} {name:?}; read it again", kind.name());
-                WriteError::Outdated(Error::new(ErrorKind::Conflict, text))
+            let mut retries = 0..RETRIES;
+            let (version, present) = loop {
+                let present = self.objects.read(&path, None).await?;
+                let version = present.as_ref().map_or(0, |document| document.version);
+                let present = present.filter(|document| !document.content.is_empty());
+                self.check_write(kind, name, present.as_ref(), content).await?;
+                let outdated = || {
+                    let text = format!("somebody else changed the {} {name:?}; read it again", kind.name());
+                    WriteError::Outdated(Error::new(ErrorKind::Conflict, text))
+                };
+                if expected
+                    .is_some_and(|expected| expected != version && (expected != 0 || present.is_some()))
+                {
+                    return Err(outdated());
+                }
+                if content.is_empty() && present.is_none() {
+                    return Ok(version);
+                }
+                if self.replace(kind, name, version, present.as_ref(), content).await? {
+                    break (version, present);
+                }
+                if expected.is_some() || retries.next().is_none() {
+                    return Err(outdated());
+                }
             };
-            if expected.is_some_and(|expected| expected != version && (expected != 0 || present.is_some())) {
-                return Err(outdated());
-            }
-            if content.is_empty() && present.is_none() {
-                return Ok(version);
-            }
-            if !self.replace(kind, name, version, present.as_ref(), content).await? {
-                return Err(outdated());
-            }
             if kind == Kind::Dashboard {
                 self.add_version(name, present, version + 1, content, author).await;
             }
