@@ -217,6 +217,8 @@ pub fn is_answered_here(cluster: &dyn Cluster, role: Role, work: &str, request: 
 /// Lets the owner of `work` among the members with `role` answer `request`.
 pub async fn ask_owner(cluster: &dyn Cluster, role: Role, work: String, mut request: Request) -> Response {
     request.headers_mut().insert(FOR_OWNER, HeaderValue::from_static("1"));
+    // An owner of an older release may leave the request to another role. The header above prevents a loop.
+    request.headers_mut().remove(FORWARDED);
     keep_client(&mut request);
     match restore(&mut request, role) {
         None => cluster.forward_to_owner(role, work, request).await,

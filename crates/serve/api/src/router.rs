@@ -432,7 +432,6 @@ fn delete_endpoints() -> Table {
                 Removes(DeleteRequest),
             ),
         )
-        .route("/compactor/delete_tenant_status", get(delete_series::tenant_status))
 }
 
 /// Data that is kept beyond retention.

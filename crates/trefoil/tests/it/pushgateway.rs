@@ -130,3 +130,20 @@ async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted()
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_deletion_of_the_tenant_keeps_its_groups() {
+    let mut server = Server::new("");
+    server.start().await;
+    let post = async |path: &str, body: String| {
+        let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+        let request = request.header("content-type", "application/x-www-form-urlencoded");
+        request.body(body).send().await.unwrap().status().as_u16()
+    };
+    assert_eq!(post("/metrics/job/backup", "m 1\n".into()).await, 200);
+    let selectors = Vec::from_iter((0..1000).map(|number| format!("match[]=other{number}")));
+    assert_eq!(post("/api/v1/admin/tsdb/delete_series", selectors.join("&")).await, 204);
+    assert_eq!(post("/compactor/delete_tenant", String::new()).await, 400);
+    let groups = reqwest::get(format!("{}/trefoil/api/v1/pushgateway/groups", server.url())).await.unwrap();
+    assert!(groups.text().await.unwrap().contains("backup"));
+}

@@ -297,6 +297,15 @@ impl DeleteRequests {
         Ok(found.map(|parsed| parsed.request.id.clone()))
     }
 
+    /// Checks that `tenant` may add requests for `queries`.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Limit`] with too many requests, and errors of the bucket.
+    pub async fn ensure_room(&self, tenant: &Tenant, queries: &[(Signal, &str)]) -> Result<()> {
+        self.forget_expired(tenant).await?;
+        self.check_room(tenant, &self.of_tenant(tenant)?.requests, queries)
+    }
+
     /// Adds requests for the rows of all `queries` in `range`, and returns their common identity. Rows that are loaded from then on
     /// are not concerned.
     ///
@@ -310,8 +319,7 @@ impl DeleteRequests {
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
             let (id, created_ns) = (format!("{:08x}", rand::random::<u32>()), self.clock.now_ns());
-            self.forget_expired(tenant).await?;
-            self.check_room(tenant, &self.of_tenant(tenant)?.requests, queries)?;
+            self.ensure_room(tenant, queries).await?;
             let new = queries.iter().map(|(signal, query)| DeleteRequest {
                 id: id.clone(),
                 signal: *signal,

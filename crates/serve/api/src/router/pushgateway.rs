@@ -6,7 +6,7 @@ use super::table::Table;
 use super::{DELETE, POST_OR_PUT};
 use crate::context::Context;
 use crate::push::pushgateway::{delete, delete_by_id, list, on_owner, push};
-use crate::query::prometheus::delete_series::delete_tenant;
+use crate::query::prometheus::delete_series::{delete_tenant, tenant_status};
 use axum::middleware::from_fn_with_state;
 use quota::ObjectKind::{DeleteRequest, PushGroup};
 
@@ -19,5 +19,7 @@ pub fn endpoints(context: &Context) -> Table {
         .route("/trefoil/api/v1/pushgateway/groups/{id}", on(DELETE, delete_by_id, Removes(PushGroup)))
         // It deletes the groups too, and only their owner can stop sampling them at once.
         .route("/compactor/delete_tenant", post(delete_tenant, Stores(DeleteRequest)))
+        // Another node may know only an earlier request, which is finished.
+        .route("/compactor/delete_tenant_status", get(tenant_status))
         .map(|router| router.route_layer(from_fn_with_state(context.clone(), on_owner)))
 }

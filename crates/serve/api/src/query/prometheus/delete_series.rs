@@ -88,12 +88,13 @@ const ALL_SERIES: &str = "{}";
 /// `POST /compactor/delete_tenant`: deletes the tenant's Pushgateway groups, and all samples that it has now.
 pub async fn delete_tenant(State(context): State<Context>, tenants: Tenants) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
+    let queries = [(Signal::Sample, ALL_SERIES)];
+    requests(&context)?.ensure_room(tenants.single()?, &queries).await?;
     // The groups go first, because the request spares samples that arrive after it.
     if let Some(groups) = &context.services().pushgateway {
         groups.delete_all(tenants.single()?).await?;
     }
     let range = TimeRange::new(i64::MIN, context.clock().now_ns().saturating_add(1));
-    let queries = [(Signal::Sample, ALL_SERIES)];
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     Ok((StatusCode::OK, Extension(Change::deletion(&id, &queries, range))).into_response())
 }
