@@ -178,7 +178,7 @@ impl<'a> SampleAdmission<'a> {
     /// Admits the series of a message of remote write 1.0.
     ///
     /// The generic decoders are compiled in the crate that calls them. That must be this one, because the crate of the handlers is
-    /// compiled for size, and their loops take three times as long there.
+    /// compiled for size, and would call a function for each label that they copy.
     ///
     /// # Errors
     /// Errors of [`write_v1::decode`].
