@@ -3,30 +3,22 @@
 //! Which columns a count needs is known only from the templates of the page, and a column of ids may be half of its bytes. So
 //! large sections are left out at first. A scan that needs one fails with an error that names it, and runs again when it is
 //! there; what it has decoded stays in the [`CachedPage`](crate::CachedPage). A wrong guess costs time and changes no result.
+//!
+//! The filter of words can be fetched without the other parts of the search region, too.
 
+use crate::condition::Filters;
+use crate::filter::Filter;
 use crate::page::Page;
 use crate::rows::{self, TIMES_TAG};
 use crate::scan_request::ScanRequest;
-use crate::section::{self, Tag};
-use base::Error;
+use crate::section::{self, MissingSection, Tag};
+use base::{Error, Result};
 use model::RunStats;
 use std::ops::Range;
 
 /// Stored length from which a section is not fetched before a scan asks for it. Reading this much from a disk takes about as much
 /// CPU time as another request.
 const DEFERRED_BYTES_MIN: u32 = 16 << 10;
-
-/// Cause of the error of a scan that needs this section.
-#[derive(Debug)]
-pub(crate) struct Unfetched(pub Tag);
-
-impl std::fmt::Display for Unfetched {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "section {} was not fetched", self.0.number())
-    }
-}
-
-impl std::error::Error for Unfetched {}
 
 impl Page {
     /// The part of [`Page::needed_ranges`] to fetch before the first scan of runs with these statistics. `None` if all of them
@@ -55,7 +47,42 @@ impl Page {
     /// Byte range of the section for lack of which a scan has failed with `error`. `None` if it had another cause.
     pub fn unfetched_range(&self, error: &Error) -> Option<Range<u64>> {
         let mut causes = std::iter::successors(std::error::Error::source(error), |cause| (*cause).source());
-        let Unfetched(unfetched) = causes.find_map(|cause| cause.downcast_ref::<Unfetched>())?;
+        let MissingSection(unfetched) = causes.find_map(|cause| cause.downcast_ref::<MissingSection>())?;
         section::ranges(&self.sections, |tag| tag == *unfetched).pop()
+    }
+
+    /// Byte range of the filter of words within the page's part of the search region. Empty if the page has none.
+    pub fn word_filter_range(&self) -> Range<u64> {
+        let mut start = 0;
+        for section in self.sections.iter().filter(|section| section.tag.in_search()) {
+            let end = start + u64::from(section.stored_len);
+            if section.tag == Tag::WORD_FILTER {
+                return start..end;
+            }
+            start = end;
+        }
+        0..0
+    }
+
+    /// Compares the checksum of the bytes at [`Page::word_filter_range`]. Must be called once before [`Page::may_match_words`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn check_word_filter(&self, stored: &[u8]) -> Result<()> {
+        match self.sections.iter().find(|section| section.tag == Tag::WORD_FILTER) {
+            Some(section) if section::checksum(stored) != section.checksum => {
+                Err(Error::corrupt("search region: wrong checksum of the filter of words"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Like [`Page::may_match`], with only the bytes at [`Page::word_filter_range`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`] if the filter has a wrong layout.
+    pub fn may_match_words(&self, stored: &[u8], request: &ScanRequest) -> Result<bool> {
+        let words = (!stored.is_empty()).then(|| Filter::read(stored)).transpose()?;
+        Ok(request.may_match(&Filters { words, ..Filters::default() }))
     }
 }
