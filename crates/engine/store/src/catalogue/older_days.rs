@@ -30,7 +30,7 @@ const SNAPSHOT_AGE_NS: i64 = 10 * MINUTE_NS;
 const IDLE_NS: i64 = 10 * MINUTE_NS;
 
 /// Blocks that a query needs; `None` for no further ones.
-type Wanted<'w> = Option<(&'w Tenant, TimeRange)>;
+type QueryScope<'w> = Option<(&'w Tenant, TimeRange)>;
 
 /// Cache of the blocks that the state of the catalogue lacks.
 #[derive(Debug, Default)]
@@ -63,7 +63,7 @@ struct DayCache {
     has_met_damage: bool,
 }
 
-/// What reads need of a snapshot with parts.
+/// The content of a snapshot with parts that reads need.
 #[derive(Debug)]
 struct Snapshot {
     sequence: u64,
@@ -99,7 +99,7 @@ impl OlderDays {
 }
 
 impl Snapshot {
-    fn parts_of<'s>(&'s self, wanted: Wanted<'s>) -> impl Iterator<Item = &'s PartMeta> {
+    fn parts_of<'s>(&'s self, wanted: QueryScope<'s>) -> impl Iterator<Item = &'s PartMeta> {
         self.list
             .parts
             .iter()
@@ -119,7 +119,7 @@ impl DayCache {
         }
     }
 
-    fn note_use(&mut self, snapshot: &Snapshot, wanted: Wanted<'_>, now_ns: i64) {
+    fn note_use(&mut self, snapshot: &Snapshot, wanted: QueryScope<'_>, now_ns: i64) {
         for part in snapshot.parts_of(wanted) {
             if let Some(cached) = self.parts.get_mut(&part.xxh3) {
                 cached.used_ns = now_ns;
@@ -223,7 +223,7 @@ impl Catalogue {
     }
 
     /// The view after all entries of the state, if it has the `wanted` blocks and the entries are in memory.
-    fn cached_view(&self, wanted: Wanted<'_>) -> Option<Arc<State>> {
+    fn cached_view(&self, wanted: QueryScope<'_>) -> Option<Arc<State>> {
         let (sequence, mut cache) = (self.state().sequence, self.older.cache.lock());
         let (known, (snapshot, _)) = cache.view.clone().zip(cache.snapshot.clone())?;
         if wanted.is_some_and(|(tenant, range)| !known.covers(tenant, range)) {
@@ -250,7 +250,7 @@ impl Catalogue {
     /// holds `building`.
     fn build_view<'a>(
         &'a self,
-        wanted: Wanted<'a>,
+        wanted: QueryScope<'a>,
         is_forced: bool,
     ) -> BoxFuture<'a, Result<Option<Arc<State>>>> {
         Box::pin(async move {
@@ -272,7 +272,7 @@ impl Catalogue {
         })
     }
 
-    async fn try_build_view(&self, wanted: Wanted<'_>, looks_again: bool) -> Result<Option<Arc<State>>> {
+    async fn try_build_view(&self, wanted: QueryScope<'_>, looks_again: bool) -> Result<Option<Arc<State>>> {
         let (sequence, anchor, epoch, known) = {
             let (tip, cache) = (self.tip.lock(), self.older.cache.lock());
             (self.state().sequence, tip.anchor, cache.epoch, cache.snapshot.clone())
@@ -382,7 +382,7 @@ impl Catalogue {
     }
 
     /// Reads the parts with the `wanted` blocks into the cache, in the place of those that were used longest ago.
-    async fn cache_parts(&self, snapshot: &Snapshot, wanted: Wanted<'_>) -> Result<()> {
+    async fn cache_parts(&self, snapshot: &Snapshot, wanted: QueryScope<'_>) -> Result<()> {
         let now_ns = self.clock.now_ns();
         let missing: Vec<PartMeta> = {
             let mut cache = self.older.cache.lock();
