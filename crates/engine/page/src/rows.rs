@@ -26,6 +26,7 @@ mod metadata_sets;
 mod page_scan;
 mod row_buffer;
 mod row_filter;
+mod row_values;
 mod scan;
 mod span_rows;
 mod text_search;

@@ -27,6 +27,7 @@ pub use describe::{ColumnStats, TemplateStats};
 pub use hex::HexUnpacker;
 pub use integers::NarrowPlanes;
 pub use positions::{Positions, select};
+pub use references::RowValues;
 pub use slots::SlotProjection;
 pub use streams::{StreamBytes, StreamReader};
 

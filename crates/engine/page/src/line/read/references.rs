@@ -8,13 +8,35 @@ use crate::codec;
 use crate::line::layout::reference::{ID_LENS, Reference, Source, TimeFormat};
 use crate::line::layout::span::Span;
 use crate::line::layout::streams::{PADDING_BYTES, StreamId};
-use crate::rows::{MetadataReader, read_times};
 use base::Result;
 use model::varint;
 use std::borrow::Cow;
+use std::sync::Arc;
 
 /// Usual length of a value, for the capacity of buffers.
 const VALUE_BYTES: usize = 32;
+
+/// The columns of a page's rows to which lines refer.
+pub trait RowValues {
+    /// Times of all rows.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    fn row_times(&self) -> Result<Arc<Vec<i64>>>;
+
+    /// Converts the value of the metadata `name` of each of `rows`, and appends the results to `out`. Neighbours with equal
+    /// metadata share a result. Returns false if no row of the page has that name.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`], and errors of `convert`.
+    fn map_metadata<T: Copy>(
+        &self,
+        name: &str,
+        rows: &[u32],
+        out: &mut Vec<T>,
+        convert: impl FnMut(Option<&[u8]>) -> Result<T>,
+    ) -> Result<bool>;
+}
 
 impl Reader<'_> {
     /// Values at `positions` of a column with `count` values.
@@ -42,24 +64,16 @@ impl Reader<'_> {
             }
             Source::Metadata(name) => {
                 let missing = || corrupt("reference to metadata");
-                let metadata = MetadataReader::open_name(self.streams.body(), name)?.ok_or_else(missing)?;
-                let value_of = metadata.values_of(name);
                 let rows =
                     self.streams.get_or_decode(CacheKey::Indexes(rows.0), || self.read_rows(*rows, count))?;
-                let mut last: Option<(usize, Span)> = None;
-                for row in &*select(Cow::Borrowed(rows.as_slice()), positions) {
-                    let set = metadata.row_number(*row as usize);
-                    let span = match last {
-                        Some((last_set, span)) if last_set == set => span,
-                        _ => {
-                            let value = value_of(set).filter(|value| ID_LENS.contains(&value.len()));
-                            let start = bytes.len();
-                            bytes.extend_from_slice(value.ok_or_else(missing)?);
-                            Span::new(start..bytes.len())
-                        }
-                    };
-                    last = Some((set, span));
-                    spans.push(span);
+                let rows = select(Cow::Borrowed(rows.as_slice()), positions);
+                let append = |value: Option<&[u8]>| {
+                    let (value, start) = (value.filter(|value| ID_LENS.contains(&value.len())), bytes.len());
+                    bytes.extend_from_slice(value.ok_or_else(missing)?);
+                    Ok(Span::new(start..bytes.len()))
+                };
+                if !self.streams.body().map_metadata(name, &rows, &mut spans, append)? {
+                    return Err(missing());
                 }
             }
         }
@@ -88,8 +102,7 @@ impl Reader<'_> {
         offsets: StreamId,
         count: usize,
     ) -> Result<Vec<u64>> {
-        let body = self.streams.body();
-        let (ts_ns, ticks_of) = (read_times(body, body.run_rows, |_| true)?, format.ticks());
+        let (ts_ns, ticks_of) = (self.streams.body().row_times()?, format.ticks());
         let mut numbers = vec![0u64; count];
         codec::decompress_numbers(self.streams.get(offsets)?.bytes, &mut numbers)?;
         for (number, row) in numbers.iter_mut().zip(self.read_rows(rows, count)?) {
