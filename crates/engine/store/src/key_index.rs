@@ -53,6 +53,9 @@ const QUIET_NS: i64 = HOUR_NS;
 /// Time after which a query does without indexes, because its blocks may be cached while the bucket does not answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
+/// An index, or the reason why its manifest cannot be used.
+type ManifestOutcome = Result<Arc<KeyIndex>, ErrorKind>;
+
 impl Engine {
     /// Indexes of `tenant` with rows in `range`, for a query. Only their manifests are read. `None` if there is no such index.
     async fn current_key_indexes(
@@ -138,7 +141,7 @@ impl Engine {
     fn load_manifests<'a>(
         &'a self,
         listed: &'a [Arc<ListedIndex>],
-    ) -> BoxFuture<'a, Result<Vec<Result<Arc<KeyIndex>, ErrorKind>>>> {
+    ) -> BoxFuture<'a, Result<Vec<ManifestOutcome>>> {
         let loads: Vec<_> = listed.iter().map(|index| self.load_manifest(index)).collect();
         Box::pin(futures_util::stream::iter(loads).buffered(PARALLEL_REQUESTS).try_collect())
     }

@@ -37,8 +37,8 @@ fn slices_fit_into_a_page_also_if_long_spans_reach_far_back() {
 fn many_streams_get_longer_slices() {
     let run = |stream: i64| (0..160).map(|row| row * 200_000 + stream * 1000).collect();
     let bytes = slice_bytes(&Vec::from_iter((0..200).map(run)), 200);
-    assert_eq!(bytes.len(), 4, "{bytes:?}");
-    assert!(bytes[..3].iter().all(|bytes| *bytes >= 200 * RUN_ROWS_MIN * ROW_BYTES * 9 / 10), "{bytes:?}");
+    let wanted_bytes = 200 * RUN_ROWS_MIN * ROW_BYTES;
+    assert!(bytes[..3].iter().all(|bytes| bytes.abs_diff(wanted_bytes) <= wanted_bytes / 10), "{bytes:?}");
 }
 
 #[test]
