@@ -23,6 +23,7 @@ mod dense;
 mod describe;
 pub mod filter;
 pub mod index_keys;
+mod key_hash;
 mod line;
 mod page;
 mod planes;
@@ -47,12 +48,12 @@ pub use line::{ColumnStats, TemplateStats};
 pub use page::{Page, PageKind};
 pub use required_bytes::RequiredBytes;
 pub use rows::{
-    BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, filter_rows, filter_spans,
-    is_well_formed, merge, sort, sort_rows, span_columns,
+    BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, SealOptions, filter_rows,
+    filter_spans, is_well_formed, merge, sort, sort_rows, span_columns,
 };
 pub use sample::downsample;
 pub use scan_request::ScanRequest;
-pub use sealed::{SealOptions, SealedPage, seal, seal_as, seal_with};
+pub use sealed::{SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};
 pub use summary::is_read_by_key;
 pub use untrusted::decode_untrusted;

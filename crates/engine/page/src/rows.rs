@@ -33,8 +33,8 @@ mod text_search;
 mod times;
 mod verify;
 
-pub use encode::BodyEncoding;
 pub(crate) use encode::encode;
+pub use encode::{BodyEncoding, SealOptions};
 pub use merge::{merge, sort, sort_rows};
 pub(crate) use metadata_reader::{MetadataReader, read_names as metadata_names};
 pub use metadata_sets::MetadataSets;

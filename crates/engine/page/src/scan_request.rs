@@ -1,10 +1,10 @@
 //! Request to scan pages, prepared once for all pages.
 
 use crate::condition::{Condition, FilterProbe, Filters};
+use crate::key_hash::WantedKeys;
 use crate::line::FieldTester;
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
-use crate::summary::WantedKeys;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};

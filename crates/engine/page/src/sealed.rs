@@ -5,7 +5,7 @@ mod verification;
 use crate::dense;
 use crate::filter::word::WordGrams;
 use crate::page::{Page, PageKind};
-use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice};
+use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice, SealOptions};
 use crate::section::PageBody;
 use base::{Error, Result};
 use bytes::Bytes;
@@ -28,17 +28,6 @@ pub struct SealedPage {
     pub run_stats: Vec<RunStats>,
     /// Grams of the words of log lines, for [`crate::index_keys::BlockKeys::add_page`].
     pub words: Option<WordGrams>,
-}
-
-/// Choices for the encoding of a page.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SealOptions {
-    /// Encoding of the bodies.
-    pub encoding: BodyEncoding,
-    /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
-    pub has_summary: bool,
-    /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
-    pub is_dense: bool,
 }
 
 /// Seals rows of `signal` into a page. There must be 1 to [`PAGE_ROWS_MAX`] rows, no empty slice, and each run must be sorted

@@ -3,9 +3,9 @@
 //! A query for traces or for an attribute chooses its pages and their columns from the directory, without another request.
 
 use crate::condition::Condition;
+use crate::key_hash::{KeyHash, WantedKeys, as_number, key_hash};
 use crate::scan_request::ScanRequest;
 use base::{Error, Result};
-use hashbrown::HashSet;
 use model::filter::BodyKey;
 use model::{Signal, varint};
 use xxhash_rust::xxh3::xxh3_64;
@@ -16,9 +16,6 @@ const OTHER_NAMES_MAX: usize = 1024;
 /// Keys of a page that are compared in the time of one binary search among them.
 const KEYS_PER_SEARCH: usize = 8;
 
-/// Hash of a key, with the highest byte first. Of 250 traces in a page, one has that of another trace in 1 of 67,000 cases.
-type KeyHash = [u8; 3];
-
 type NameHash = [u8; 4];
 
 /// Whether rows of `signal` are looked up by their keys, which rows of many streams share: spans, by their trace ids.
@@ -26,34 +23,8 @@ pub fn is_read_by_key(signal: Signal) -> bool {
     signal == Signal::Span
 }
 
-fn key_hash(key: &BodyKey) -> KeyHash {
-    let [first, second, third, ..] = xxh3_64(key).to_be_bytes();
-    [first, second, third]
-}
-
 fn name_hash(name: &[u8]) -> NameHash {
     (xxh3_64(name) as u32).to_le_bytes()
-}
-
-/// Arrays of bytes are compared by a call of `memcmp`, and numbers by one instruction.
-fn as_number([first, second, third]: KeyHash) -> u32 {
-    u32::from_be_bytes([0, first, second, third])
-}
-
-/// Hashes of the keys of which a matching row has one.
-#[derive(Debug)]
-pub struct WantedKeys(HashSet<u32, foldhash::fast::RandomState>);
-
-impl WantedKeys {
-    /// Keys of `condition`; `None` if it is a condition on something else.
-    pub fn of(condition: &Condition) -> Option<Self> {
-        let number = |key: &BodyKey| as_number(key_hash(key));
-        match condition {
-            Condition::Key(key) => Some(Self([number(key)].into_iter().collect())),
-            Condition::Keys(keys) => Some(Self(keys.iter().map(number).collect())),
-            Condition::Text(_) | Condition::Metadata(_) | Condition::Times(_) => None,
-        }
-    }
 }
 
 /// Hashes of the keys and metadata names of a page.

@@ -9,7 +9,6 @@ use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
 use crate::line::{self, EncodedLines, RowSources};
 use crate::sample;
-use crate::sealed::SealOptions;
 use crate::section::{Section, SectionWriter, Tag, checksum};
 use crate::span;
 use crate::summary::PageSummary;
@@ -26,6 +25,17 @@ pub enum BodyEncoding {
     /// Columns if they are clearly smaller than text.
     #[default]
     Smallest,
+}
+
+/// Choices for the encoding of a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SealOptions {
+    /// Encoding of the bodies.
+    pub encoding: BodyEncoding,
+    /// Whether a page of spans gets a summary and dictionaries, which only blocks of version 2 may have.
+    pub has_summary: bool,
+    /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
+    pub is_dense: bool,
 }
 
 /// Lines are stored in columns if text would take at least this percentage of their size. Restoring lines from columns takes up to
