@@ -1,8 +1,9 @@
 use super::*;
 use crate::page::{Page, PageKind};
+use crate::rows::SealOptions;
 use crate::rows::{BodyEncoding, RunSlice};
 use crate::scan_request::ScanRequest;
-use crate::sealed::{SealOptions, SealedPage, seal_with};
+use crate::sealed::{SealedPage, seal_with};
 use crate::section::PageBody;
 use crate::untrusted::decode_untrusted;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
