@@ -1,4 +1,4 @@
-"""Measures joins, and asks the ten questions of docs/guide/ten-questions.md.
+"""Measures joins, and asks the ten questions of docs/guide/example-queries.md.
 
     python measure_joins.py PROGRAM              # 1 GB of lines and a million spans; trace ids are metadata
     python measure_joins.py PROGRAM --ids text   # the same, with trace ids in the text of lines
@@ -28,7 +28,7 @@ SECOND_NS = 10**9
 MS_NS = 10**6
 HOUR_S = 3600
 RUNS = 15
-QUESTIONS = Path(__file__).parents[2] / "docs/guide/ten-questions.md"
+QUESTIONS = Path(__file__).parents[2] / "docs/guide/example-queries.md"
 SHOP = '{namespace="shop"}'
 EXHAUSTED = '{service_name="payment"} |= "exhausted"'
 
