@@ -1,0 +1,53 @@
+"""Runs the commands of the README and of the guides word for word, and validates their YAML examples."""
+
+import argparse
+import os
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import plan
+import sandbox
+from trial import Trial
+
+# Pages spend most of their time waiting for a server.
+PARALLEL_PAGES = 3
+
+
+def run_isolated(page: Path, trefoil: Path) -> bool:
+    started = time.monotonic()
+    command = sandbox.isolated([sys.executable, __file__, "--isolated", "--trefoil", str(trefoil), str(page)])
+    result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    print(f"{page.name} ({time.monotonic() - started:.0f}s)\n{result.stdout}", end="", flush=True)
+    return result.returncode == 0
+
+
+def main() -> str | None:
+    all_pages = [sandbox.ROOT / "README.md", *sorted((sandbox.ROOT / "docs/guide").glob("*.md"))]
+    target = Path(os.environ.get("CARGO_TARGET_DIR", sandbox.ROOT / "target"))
+    parser = argparse.ArgumentParser(prog=".ci/guides", description=__doc__)
+    parser.add_argument("--trefoil", type=Path, default=target / "debug/trefoil", help="the program to run")
+    parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("pages", nargs="*", metavar="PAGE", type=Path, default=all_pages)
+    options = parser.parse_args()
+    trefoil: Path = options.trefoil.resolve()
+    pages: list[Path] = [page.resolve() for page in options.pages]
+
+    if options.isolated:
+        trial = Trial(pages[0], trefoil)
+        trial.run()
+        return f"{trial.failures} failed" if trial.failures else None
+
+    if orphans := {path.stem for path in plan.FOLDER.glob("*.toml")} - {page.stem for page in all_pages}:
+        return f"guides: these plans have no page: {', '.join(sorted(orphans))}"
+    sandbox.require_namespaces()
+    with ThreadPoolExecutor(PARALLEL_PAGES) as pool:
+        results = list(pool.map(lambda page: run_isolated(page, trefoil), pages))
+    failed = [page.name for page, has_passed in zip(pages, results, strict=True) if not has_passed]
+    return f"guides: these pages do not work as written: {', '.join(failed)}" if failed else None
+
+
+if __name__ == "__main__":
+    sys.exit(main())
