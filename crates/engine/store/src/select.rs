@@ -26,6 +26,7 @@ mod row_hash;
 mod run_merger;
 mod scan;
 mod task;
+mod time_parts;
 mod windows;
 
 use crate::block::BlockMeta;

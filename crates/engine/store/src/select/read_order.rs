@@ -38,6 +38,12 @@ impl ReadOrder {
         (range.start_ns <= max_ns).then(|| self.key_range(range.start_ns, max_ns))
     }
 
+    /// Times of `keys`, which must lie within the keys of a time range.
+    pub fn times_of(self, keys: KeyRange) -> TimeRange {
+        let (a, b) = (self.key(keys.near), self.key(keys.far));
+        TimeRange::new(a.min(b), a.max(b).saturating_add(1))
+    }
+
     /// Value of [`model::Run::bound_ns`] for the last run of a selection of `range`.
     pub fn end_ns(self, range: TimeRange) -> i64 {
         match self.0 {

@@ -177,11 +177,18 @@ impl RunMerger {
     /// Whether the rows that `stream` has in `source` and `within` these keys overlap rows of the stream in another source. Such
     /// rows may be duplicates.
     pub fn overlaps_other_source(&self, stream: u32, source: u32, within: KeyRange) -> bool {
-        let Some(state) = self.streams.get(stream as usize) else { return false };
-        let own = state.source_keys.iter().find(|(other, _)| *other == source);
-        own.and_then(|(_, own)| own.intersection(within)).is_some_and(|own| {
-            state.source_keys.iter().any(|(other, keys)| *other != source && keys.overlaps(&own))
-        })
+        self.shared_keys(stream, source, within).next().is_some()
+    }
+
+    /// Keys `within` at which `stream` has rows in `source` and in another source, once for each other source.
+    pub fn shared_keys(&self, stream: u32, source: u32, within: KeyRange) -> impl Iterator<Item = KeyRange> {
+        let sources = self.streams.get(stream as usize).map_or(&[][..], |state| &state.source_keys);
+        let own = sources.iter().find(|(other, _)| *other == source);
+        let own = own.and_then(|(_, own)| own.intersection(within));
+        sources
+            .iter()
+            .filter(move |(other, _)| *other != source)
+            .filter_map(move |(_, keys)| keys.intersection(own?))
     }
 
     /// Marks an expected run as finished, whether it had rows or not. `near` is the near key it was expected

@@ -4,6 +4,7 @@ use super::plan::{self, BlockPlan, ReadPlan};
 use super::read_order::KeyRange;
 use super::run_merger::{MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
 use super::task::{ExpectedRun, ScanTask, StartedTask, TaskInput, TaskOutput};
+use super::time_parts;
 use crate::block::BlockMeta;
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, StreamView};
@@ -339,16 +340,36 @@ impl Scan {
             }
             _ => (has_overlap(&task), true),
         };
-        let request = match has_overlap && !self.plan.request.returns_spans() {
+        self.tasks.extend(later_tasks);
+        if has_grid
+            && has_overlap
+            && let Some(parts) = time_parts::split(&task, &mut self.merger, self.plan.order)
+        {
+            // The statistics count a page once for each task that reads it.
+            let repeated =
+                parts.iter().map(ScanTask::page_count).sum::<u64>().saturating_sub(task.page_count());
+            self.plan.stats.pages_considered.fetch_add(repeated, Relaxed);
+            self.tasks.extend(parts);
+            return Ok(true);
+        }
+        let mut request = match has_overlap && !self.plan.request.returns_spans() {
             true => self.full_request.clone(),
             false => self.plan.request.clone(),
         };
-        self.tasks.extend(later_tasks);
+        if has_grid && matches!(task.input, TaskInput::Pages(..)) {
+            // Other tasks may read the other times of the same pages.
+            request.range = self.plan.order.times_of(task.keys);
+        }
+        self.spawn(task, request, needs_merge, lease);
+        Ok(true)
+    }
+
+    fn spawn(&mut self, task: ScanTask, request: ScanRequest, needs_merge: bool, lease: Lease) {
         let number = self.next_number;
         self.next_number += 1;
         self.running.insert(number, task.keys.near);
         let expected = task.expected.clone();
-        let deletions = self.deletions.get(&source).filter(|deletions| !deletions.is_empty()).cloned();
+        let deletions = self.deletions.get(&task.source).filter(|deletions| !deletions.is_empty()).cloned();
         let deletions = deletions.map(|deletions| {
             let streams = expected.iter().map(|(stream, _)| (*stream, self.merger.labels(*stream)));
             (deletions, streams.collect::<HashMap<_, _>>())
@@ -366,7 +387,6 @@ impl Scan {
             true => drop(self.jobs.spawn_job("scan_fetch", finished)),
             false => self.computing.push(Box::pin(finished)),
         }
-        Ok(true)
     }
 
     /// Handles the result of a job. Returns false if the receiver was dropped.

@@ -106,6 +106,14 @@ impl ScanTask {
         }
     }
 
+    /// Number of pages whose rows the task reads.
+    pub fn page_count(&self) -> u64 {
+        match &self.input {
+            TaskInput::Pages(_, pages) => pages.len() as u64,
+            _ => 0,
+        }
+    }
+
     pub fn add_counted_page(&mut self, page: PagePlan, expected: Vec<ExpectedRun>) {
         if let TaskInput::CountedPages(_, pages) = &mut self.input {
             pages.push((page, expected));

@@ -16,6 +16,7 @@ mod label_aggregation;
 mod lost_files;
 mod outage;
 mod outline;
+mod overlap;
 mod pace;
 mod pins;
 mod requests;
