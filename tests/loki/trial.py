@@ -1,6 +1,6 @@
 """Fills a bucket with a real Loki, imports it, and compares the answers of Loki and Trefoil to random queries.
 
-docs/reference/loki-bucket.md says how to run it.
+README.md says how to run it.
 """
 
 import argparse
