@@ -51,7 +51,7 @@ impl StageCosts {
             ("bodies to batches", self.prepare),
             ("batches to log and heads, flushes meanwhile", self.append),
             ("heads to blocks", self.flush),
-            ("merging blocks", self.merge),
+            ("compacting blocks", self.merge),
         ];
         for (name, seconds) in stages.into_iter().filter(|(_, seconds)| *seconds > 0.0) {
             Row::new(name, "CPU s/GB", seconds / (raw_bytes / 1e9)).print();

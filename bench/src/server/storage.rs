@@ -96,7 +96,7 @@ impl Server {
 
     async fn merge_victoria(&self, active_merges: &str) -> Result<()> {
         if !self.get("metrics", &[]).await?.contains(active_merges) {
-            bail!("{:?} lacks the metric {active_merges}, which shows the end of a merge", self.kind());
+            bail!("{:?} lacks the metric {active_merges}, which shows the end of a compaction", self.kind());
         }
         self.post("internal/force_merge").await?;
         loop {

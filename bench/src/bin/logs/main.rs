@@ -142,11 +142,11 @@ async fn bench_write_path(corpus: &Corpus, lines: &Corpus) -> Result<()> {
     let costs = write_path::measure(bodies.into_iter(), write_path::Stage::Flush, FLUSH_BYTES).await?;
     // Measured before and after, because the speed of the host varies.
     let yardstick = f64::midpoint(before, measure::columns_seconds_per_gb(lines)?);
-    Row::new("yardstick: columns with zstd -1", "CPU s/GB", yardstick).print();
+    Row::new("baseline: columns with zstd -1", "CPU s/GB", yardstick).print();
     costs.print(corpus.raw_bytes() as f64);
     let total = costs.total() / gb;
     Row::new("all of it", "CPU s/GB", total)
-        .with_note(format!("{:.2} times the yardstick", total / yardstick))
+        .with_note(format!("{:.2} times the baseline", total / yardstick))
         .print();
     Ok(())
 }
@@ -162,7 +162,7 @@ async fn bench_memory_queries(program: &Path, corpus: &Corpus) -> Result<()> {
     let memory = server.resident_memory_mb()? - empty;
     Row::new("memory", "MB", memory).with_note(format!("{:.3} of the text", memory * 1e6 / raw)).print();
     let memmem = measure::memmem_in_memory(corpus);
-    Row::new("yardstick: memmem over memory", "ns/KiB", memmem).print();
+    Row::new("baseline: memmem over memory", "ns/KiB", memmem).print();
     for query in queries::needle_queries(corpus) {
         let cost = server.query(&query, corpus).await?;
         let row = Row::new(query.name, "ms CPU", cost.cpu_seconds * 1e3);
@@ -197,9 +197,9 @@ async fn memory_mb_for(program: &Path, corpus: &Corpus) -> Result<f64> {
 async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
     let raw = corpus.raw_bytes() as f64;
     let yardsticks = measure::yardsticks(corpus)?;
-    Row::new("yardstick: memmem over raw", "ns/KiB", yardsticks.memmem_ns_per_kib).print();
-    Row::new("yardstick: zstd -1 and a regex", "ns/KiB", yardsticks.regex_ns_per_kib).print();
-    Row::new("yardstick: zstd -1", "CPU s/GB", yardsticks.zstd_seconds / (raw / 1e9)).print();
+    Row::new("baseline: memmem over raw", "ns/KiB", yardsticks.memmem_ns_per_kib).print();
+    Row::new("baseline: zstd -1 and a regex", "ns/KiB", yardsticks.regex_ns_per_kib).print();
+    Row::new("baseline: zstd -1", "CPU s/GB", yardsticks.zstd_seconds / (raw / 1e9)).print();
     let pushed = server.push(corpus).await?;
     let wall = format!("{:.1} MB/s", raw / 1e6 / pushed.wall_seconds);
     Row::new("push, flushes meanwhile", "CPU s/GB", pushed.cpu_seconds / (raw / 1e9)).with_note(wall).print();
@@ -212,14 +212,14 @@ async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
     Row::new("push and flush", "CPU s/GB", both / (raw / 1e9)).with_note(times).print();
     Row::new("peak memory of the server", "MB", server.process.usage()?.peak_memory_mb).print();
     let (objects, bytes) = server.stored_objects()?;
-    Row::new("stored, before merging", "MB", bytes as f64 / 1e6)
+    Row::new("stored, before compaction", "MB", bytes as f64 / 1e6)
         .with_note(format!("{objects} objects"))
         .print();
     let merged = server.operate("compact").await?;
     Row::new("merging", "CPU s/GB", merged.cpu_seconds / (raw / 1e9)).print();
     let (objects, bytes) = server.stored_objects()?;
     let stored = bytes as f64;
-    let note = format!("{objects} objects, with those that were merged");
+    let note = format!("{objects} objects, including the compacted ones");
     Row::new("stored, all parts", "MB", stored / 1e6).with_note(note).print();
     Row::new("blocks with snappy / stored", "ratio", yardsticks.snappy_bytes as f64 / stored).print();
     Row::new("blocks with gzip / stored", "ratio", yardsticks.gzip_bytes as f64 / stored).print();

@@ -22,7 +22,7 @@ impl Container {
             Some(path) => (Path::new("/sys/fs/cgroup/memory").join(path), "memory.limit_in_bytes"),
             // In version 2 a group with processes cannot have groups with limits, so this one is a sibling.
             None => {
-                let own = own("0::/").context("this machine has no control groups for memory")?;
+                let own = own("0::/").context("this host has no control groups for memory")?;
                 (
                     Path::new("/sys/fs/cgroup").join(Path::new(&own).parent().unwrap_or(Path::new(""))),
                     "memory.max",

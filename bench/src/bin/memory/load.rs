@@ -124,7 +124,7 @@ impl Client {
             }
             tokio::time::sleep(RETRY).await;
         }
-        bail!("{path}: a push was refused {ATTEMPTS} times")
+        bail!("{path}: a push was rejected {ATTEMPTS} times")
     }
 
     /// Sends all three signals without an end. A sender that falls behind catches up.

@@ -135,7 +135,7 @@ impl Phases<'_> {
         };
         println!(
             "{:<28}{:>10}{:>10}{:>10}{:>16}{:>16}",
-            "", "peak, MB", "end, MB", "cores", "pushes refused", "queries failed"
+            "", "peak, MB", "end, MB", "cores", "pushes rejected", "queries failed"
         );
         let crowd = self.crowd;
         self.measure("the load", wait(steady)).await?;
@@ -184,7 +184,7 @@ async fn write(options: &Options, megabytes: usize) -> Result<()> {
         for body in &bodies {
             client.push(server.push_path(model::Signal::Line), body.clone()).await?;
         }
-        ensure!(client.take_counts().refused == 0, "{name} refused pushes");
+        ensure!(client.take_counts().refused == 0, "{name} rejected pushes");
         let seconds = started.elapsed().as_secs_f64();
         server.flush().await?;
         if server.kind() == Kind::Trefoil {
@@ -193,7 +193,8 @@ async fn write(options: &Options, megabytes: usize) -> Result<()> {
         tokio::time::sleep(QUIET).await;
         let usage = server.usage()?;
         println!(
-            "{name}: peak {:.0} MB, quiet {:.0} MB, {seconds:.1} s for the pushes, {:.1} CPU seconds with merges, {:.0} MB written to the disk",
+            "{name}: peak {:.0} MB, quiet {:.0} MB, {seconds:.1} s for the pushes, {:.1} CPU seconds with \
+             compaction, {:.0} MB written to the disk",
             usage.peak_memory_mb,
             usage.memory_mb,
             usage.cpu_seconds,

@@ -70,7 +70,7 @@ pub async fn run(
     let evaluations = ruler.metric("cortex_prometheus_rule_evaluations_total").await?;
     let failures = ruler.metric("cortex_prometheus_rule_evaluation_failures_total").await?;
     println!(
-        "{} of {} pushes refused, {} of {} queries failed, {failures} of {evaluations} evaluations failed",
+        "{} of {} pushes rejected, {} of {} queries failed, {failures} of {evaluations} evaluations failed",
         pushes.refused, pushes.pushes, queries.failed, queries.queries
     );
     sender.check_lines().await?;

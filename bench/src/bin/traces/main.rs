@@ -108,7 +108,7 @@ async fn measure(kind: Kind, program: &Path, traces: &Traces, range_seconds: (i6
     let spans = traces.counts.spans as f64;
     let mut rows: Vec<Row> = vec![
         (
-            "write, flush and merge".into(),
+            "write, flush and compact".into(),
             "us CPU/span",
             Some((written.cpu_seconds - before.cpu_seconds) * 1e6 / spans),
         ),

@@ -178,7 +178,8 @@ fn producer(config: &ClientConfig) -> Result<Option<Producer>> {
         || config.client_options() != ClientConfig::default().client_options()
     {
         return Err(Error::invalid(
-            "a client with kafka_producer has no URL and no options of HTTP; TLS and credentials stand in kafka_producer.authentication",
+            "a client with kafka_producer has no URL and no options of HTTP; TLS and credentials belong in \
+             kafka_producer.authentication",
         ));
     }
     Producer::new(kafka).map(Some).map_err(|error| Error::invalid(format!("kafka_producer: {error}")))
@@ -382,7 +383,10 @@ impl Client {
         let lines = refused.min(request.lines());
         let reason = format!("status {status}: {}", start_of(text.trim(), REASON_BYTES_MAX));
         let stream = request.describe();
-        tracing::warn!(%stream, refused, %reason, server = masked::url(&self.name), "the server rejects data for good; they are dropped");
+        tracing::warn!(
+            %stream, refused, %reason, server = masked::url(&self.name),
+            "the server rejects data permanently; the data is dropped"
+        );
         self.metrics.count_rejected(&status.to_string(), lines);
         self.metrics.sent_lines.add((request.lines() - lines) as f64);
         let mut state = self.status.lock();

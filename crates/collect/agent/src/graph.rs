@@ -550,7 +550,10 @@ impl Graph {
             Step::Processor(processor) => match processor.process_for(tenant, data, now_ns) {
                 Ok(data) => self.telemetry(&node.next[data.signal], data, tenant, now_ns, out),
                 Err(error) => {
-                    tracing::warn!(processor = %node.name, %error, "a rule has failed; the data go no further");
+                    tracing::warn!(
+                        processor = %node.name, %error,
+                        "a rule has failed; the data is not passed on"
+                    );
                     out.failure = Some(format!("processor {:?}: {error}", node.name));
                 }
             },
@@ -642,7 +645,7 @@ impl Graph {
             for (tenant, body) in due {
                 let request = SignalRequest { protocol: Protocol::OtlpMetrics, tenant, body: body.into() };
                 if let Err(error) = self.request(&node.next.metrics, request, None, now_ns, &mut out) {
-                    tracing::error!(connector = %node.name, %error, "metrics of spans are lost");
+                    tracing::error!(connector = %node.name, %error, "span metrics are lost");
                 }
             }
         }

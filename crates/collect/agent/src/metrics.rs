@@ -12,25 +12,31 @@ static ENCODED_BYTES: Metric =
     Metric::counter("promtail_encoded_bytes_total", "Bytes of requests that were sent.", &["host"]);
 static DROPPED_ENTRIES: Metric = Metric::counter(
     "promtail_dropped_entries_total",
-    "Lines that a server has refused for good.",
+    "Log lines that a server has permanently rejected.",
     &["host", "reason"],
 );
 static RETRIES: Metric =
     Metric::counter("promtail_batch_retries_total", "Requests that were sent again.", &["host"]);
-static OUTBOX_BYTES: Metric =
-    Metric::gauge("trefoil_agent_outbox_bytes", "Bytes on the disk that wait for a server.", &[]);
+static OUTBOX_BYTES: Metric = Metric::gauge(
+    "trefoil_agent_outbox_bytes",
+    "Bytes in the disk buffer that have not been sent to a server yet.",
+    &[],
+);
 static OUTBOX_DROPPED: Metric = Metric::counter(
     "trefoil_agent_outbox_dropped_lines_total",
-    "Lines that were dropped because the outbox was full.",
+    "Lines that were dropped because the disk buffer was full.",
     &["importance", "level"],
 );
 static DROPPED_REQUESTS: Metric = Metric::counter(
     "trefoil_agent_outbox_dropped_requests_total",
-    "Requests with metrics or traces that were dropped because the outbox was full.",
+    "Requests with metrics or traces that were dropped because the disk buffer was full.",
     &[],
 );
-static APPENDED: Metric =
-    Metric::counter("trefoil_agent_outbox_lines_total", "Lines that the outbox has taken.", &[]);
+static APPENDED: Metric = Metric::counter(
+    "trefoil_agent_outbox_lines_total",
+    "Log lines that were written to the disk buffer.",
+    &[],
+);
 
 static REQUEST_SECONDS: Metric = Metric::histogram(
     "promtail_request_duration_seconds",

@@ -334,7 +334,8 @@ impl Agent {
             stop_task(state.membership.take()).await;
             if tokio::time::timeout(SOURCES_TIMEOUT, self.stop_sources(&mut state)).await.is_err() {
                 tracing::warn!(
-                    "the disk buffer takes no more lines; files are read from there on after the next start"
+                    "the disk buffer accepts no more lines; the remaining lines are read after the \
+                     next start"
                 );
             }
             self.outbox.wait_until_sent(timeout).await;

@@ -173,13 +173,13 @@ impl Sampling {
         let log = self.log(outbox, now_ns).await?;
         if self.queue.lock().is_overloaded() {
             return Err(Error::unavailable(
-                "spans come faster than they can be sent on; send them again later",
+                "spans arrive faster than they can be forwarded; send them again later",
             ));
         }
         let _adding = self.adding.read().await;
         let position = log.append(&request).await;
         let position =
-            position.ok_or_else(|| Error::unavailable("the agent is ending, or its disk is full"))?;
+            position.ok_or_else(|| Error::unavailable("the agent is shutting down, or its disk is full"))?;
         self.queue.lock().add(request, position, now_ns);
         Ok(())
     }

@@ -151,7 +151,7 @@ impl AzureSource {
             if private.is_empty() {
                 let name = json_text(&machine.resource["name"]);
                 return Err(Error::unavailable(format!(
-                    "the machine {name} of Azure has no private address"
+                    "the Azure virtual machine {name} has no private address"
                 )));
             }
             labels

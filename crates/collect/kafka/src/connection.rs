@@ -126,7 +126,7 @@ impl Connection {
         let mut answer = Reader(answer.into());
         match answer.i32()? == self.requests {
             true => Ok(answer),
-            false => Err(Error::corrupt("the answer is that to another request; the port may need TLS")),
+            false => Err(Error::corrupt("the response belongs to another request; the port may need TLS")),
         }
     }
 }

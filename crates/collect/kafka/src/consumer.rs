@@ -267,7 +267,8 @@ impl Consumer {
             Code::REBALANCE_IN_PROGRESS | Code::MEMBER_ID_REQUIRED => Ok(false),
             Code::ILLEGAL_GENERATION | Code::UNKNOWN_MEMBER => {
                 self.client.warn(&format!(
-                    "Kafka group {} has gone on without this member, which joins again; if this repeats, raise session_timeout of {}",
+                    "Kafka group {} has removed this member, which rejoins; if this repeats, raise \
+                     session_timeout of {}",
                     self.config.group_id, self.config.session_timeout
                 ));
                 Ok(false)

@@ -270,8 +270,9 @@ impl Producer {
         let (next, name) =
             if used == Compression::Gzip { (Compression::None, "none") } else { (Compression::Gzip, "gzip") };
         *self.compression.lock() = next;
-        self.client
-            .warn(&format!("the Kafka broker rejects {used:?} batches; going on with `compression: {name}`"));
+        self.client.warn(&format!(
+            "the Kafka broker rejects {used:?} batches; continuing with `compression: {name}`"
+        ));
         true
     }
 }

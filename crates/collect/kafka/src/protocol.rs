@@ -104,10 +104,10 @@ impl Code {
             14..=16 => "the coordinator of the group is not available",
             17 => "the name of the topic is not valid",
             19 | 20 => "too few replicas are in sync",
-            22 | 25 => "the group has gone on without this member",
+            22 | 25 => "the group has removed this member",
             23 => "the other members of the group are of another kind; choose another group_id",
             26 => "the brokers do not allow this session_timeout",
-            27 => "the group shares its partitions anew",
+            27 => "the group is rebalancing",
             29 => "the user has no permission for the topic",
             30 => "the user has no permission for the group",
             32 => {

@@ -211,7 +211,7 @@ fn in_cluster(options: &mut ClientOptions) -> Result<String> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let server = variable("KUBERNETES_SERVICE_HOST").zip(variable("KUBERNETES_SERVICE_PORT"));
     let (host, port) = server.ok_or_else(|| {
-        Error::invalid("this process runs in no cluster of Kubernetes; set api_server or kubeconfig_file")
+        Error::invalid("this process does not run in a Kubernetes cluster; set api_server or kubeconfig_file")
     })?;
     options.authorization.credentials_file = format!("{SERVICE_ACCOUNT}/token").into();
     options.tls_config.ca_file = format!("{SERVICE_ACCOUNT}/ca.crt").into();

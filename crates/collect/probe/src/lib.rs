@@ -77,7 +77,7 @@ impl Prober {
                 |error: &dyn std::fmt::Display| Error::invalid(format!("probes: module {name:?}: {error}"));
             let module = Module::new(module).map_err(|error| invalid(&error))?;
             if modules.insert(name.clone(), module).is_some() {
-                return Err(invalid(&"it stands in modules and in config_file; remove one"));
+                return Err(invalid(&"it is defined in modules and in config_file; remove one"));
             }
         }
         let allowed = config.allowed_targets.iter().map(|text| {

@@ -37,7 +37,7 @@ static LABEL_LIMITS: Metric = Metric::counter(
 );
 static TARGET_LIMIT: Metric = Metric::counter(
     "prometheus_target_scrape_pool_exceeded_target_limit_total",
-    "Searches that found more targets than target_limit.",
+    "Service discovery runs that found more targets than target_limit.",
     &[],
 );
 

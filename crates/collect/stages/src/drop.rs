@@ -29,7 +29,7 @@ impl Drop {
             return Err(Error::invalid("set at least one of source, expression, older_than and longer_than"));
         }
         if config.value.is_some() && (config.source.0.is_empty() || config.expression.is_some()) {
-            return Err(Error::invalid("`value` needs `source`, and cannot stand beside `expression`"));
+            return Err(Error::invalid("`value` needs `source`, and cannot be combined with `expression`"));
         }
         let regex = config.expression.as_deref().map(GoRegex::new).transpose()?;
         let (clock, metrics) = (context.clock.clone(), context.metrics.clone());

@@ -140,7 +140,8 @@ impl Inner {
         let (name, limit, Refusal { kind, advice }) = (self.name, self.limit_bytes, self.refusal);
         let separator = if advice.is_empty() { "" } else { "; " };
         let text = format!(
-            "{name} memory limit exceeded: {used} bytes in use, {more} more asked, limit {limit} bytes{separator}{advice}"
+            "{name} memory limit exceeded: {used} bytes in use, {more} more requested, limit {limit} \
+             bytes{separator}{advice}"
         );
         Error::new(kind, text)
     }

@@ -53,7 +53,7 @@ impl<T: PartialEq> Reload<T> {
         if let Some(error) = &error
             && self.error.as_ref() != Some(error)
         {
-            tracing::error!(%error, "cannot load {}; what was in force before stays", self.name);
+            tracing::error!(%error, "cannot load {}; the previous version stays in effect", self.name);
         }
         self.error = error;
         self.error.is_none()

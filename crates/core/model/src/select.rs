@@ -185,7 +185,9 @@ pub trait Operate: Send + Sync {
     /// this is done.
     fn delete(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<u64>> {
         drop(deletion);
-        Box::pin(std::future::ready(Err(Error::invalid("this store cannot delete single rows"))))
+        Box::pin(std::future::ready(Err(Error::invalid(
+            "this store cannot delete individual log lines, samples or spans",
+        ))))
     }
 
     /// Does one step of leaving no byte of earlier rows in logs. Only blocks have these rows when all steps are done.

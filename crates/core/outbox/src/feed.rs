@@ -90,7 +90,7 @@ impl<T: Send + 'static> Feed<T> {
             weight += read.iter().map(|record| weight_of(record, self.weigh)).sum::<u64>();
             records.extend(read);
             if let Err(error) = result {
-                tracing::error!(%error, server = self.server, "cannot read what waits for a server");
+                tracing::error!(%error, server = self.server, "cannot read the queued data for a server");
                 sleep(DISK_PAUSE).await;
                 if records.is_empty() {
                     continue;

@@ -23,7 +23,10 @@ pub fn load(path: &Path) -> Positions {
         Ok(text) => text,
         Err(error) => {
             if error.kind() != std::io::ErrorKind::NotFound {
-                tracing::error!(file = %path.display(), %error, "cannot read up to where servers have the queue; they get all of it again");
+                tracing::error!(
+                    file = %path.display(), %error,
+                    "cannot read the positions of the servers in the queue; the whole queue is sent again"
+                );
             }
             return Positions::new();
         }

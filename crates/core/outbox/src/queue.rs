@@ -187,7 +187,7 @@ impl Queue {
         self.0.reading.lock().segments.retain(|name, _| names.contains(name));
         // At once: a server without a position would miss what is added before it has got anything.
         if let Err(error) = self.0.save_positions() {
-            tracing::error!(%error, "cannot note which servers get the queue");
+            tracing::error!(%error, "cannot record which servers receive the queue");
         }
     }
 
@@ -355,7 +355,10 @@ impl Queue {
     pub fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if let Err(error) = self.0.save_positions() {
-                tracing::warn!(%error, "cannot note what was sent; it is sent again after the next start");
+                tracing::warn!(
+                    %error,
+                    "cannot record which data was sent; it is sent again after the next start"
+                );
             }
             self.0.disk.lock().is_closed = true;
             self.0.wal.close().await;
@@ -406,7 +409,7 @@ async fn maintain(queue: Weak<Inner>) {
         match saved.and(queue.remove_confirmed().await) {
             Ok(()) => is_failing = false,
             Err(error) if !std::mem::replace(&mut is_failing, true) => {
-                tracing::warn!(%error, "cannot note what was sent, or remove it from the disk");
+                tracing::warn!(%error, "cannot record which data was sent, or remove it from the disk");
             }
             Err(_) => {}
         }

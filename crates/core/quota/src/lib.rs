@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 static REFUSALS: Metric = Metric::counter(
     "trefoil_object_refusals_total",
-    "Rule groups, alerts, silences, dashboards and other objects that were refused, by the setting with the limit.",
+    "Rule groups, alerts, silences, dashboards and other objects that were rejected, by the exceeded limit.",
     &["tenant", "kind", "limit"],
 );
 

@@ -236,9 +236,9 @@ impl Wal {
                     .while_locked(Directory::remove_spares)
                     .map_err(|e| Error::unavailable(failed).with_source(e))
             });
-            removed
-                .await
-                .unwrap_or_else(|e| Err(Error::bug("deleting files of the log panicked").with_source(e)))
+            removed.await.unwrap_or_else(|e| {
+                Err(Error::bug("deleting files of the write-ahead log panicked").with_source(e))
+            })
         })
     }
 

@@ -16,7 +16,7 @@ static CORRUPTIONS: Metric = Metric::counter(
 );
 static DISK_FULL: Metric = Metric::counter(
     "trefoil_wal_disk_full_failures_total",
-    "Records refused because the disk of the write-ahead log was full.",
+    "Records rejected because the disk of the write-ahead log was full.",
     &["log"],
 );
 static SYNC_SECONDS: Metric = Metric::histogram(

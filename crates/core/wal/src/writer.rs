@@ -193,7 +193,7 @@ impl Writer {
                 }
                 if !std::mem::replace(&mut self.is_failing, true) {
                     tracing::error!(
-                        "cannot write to the write-ahead log, appends are refused: {}",
+                        "cannot write to the write-ahead log, appends are rejected: {}",
                         failure.message
                     );
                 }

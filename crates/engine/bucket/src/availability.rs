@@ -48,7 +48,10 @@ impl Availability {
         let (mut outage, now) = (self.outage.lock(), Instant::now());
         if outage.is_none() {
             self.gauge.set(0.0);
-            tracing::warn!(error = %cause, "the bucket does not answer; going on with what this server knows");
+            tracing::warn!(
+                error = %cause,
+                "the bucket does not answer; continuing with the state that this server last read"
+            );
             *outage = Some(Outage { since: now, probed_at: now, cause: cause.to_string() });
         }
     }

@@ -204,7 +204,7 @@ impl Collection {
             }
         }
         let address = self.documents.bucket().address();
-        Err(Error::unavailable(format!("{address}: document {} changes all the time", self.name)))
+        Err(Error::unavailable(format!("{address}: document {} keeps changing", self.name)))
     }
 
     fn no_update(&self) -> Update {

@@ -70,7 +70,7 @@ impl Bucket {
                 }
                 Err(ErrorKind::Invalid) => {
                     let text = format!(
-                        "{address} refuses puts that must create an object (If-None-Match: *), {ADVICE}"
+                        "{address} rejects puts that must create an object (If-None-Match: *), {ADVICE}"
                     );
                     return first.map_err(|error| Error::invalid(text).with_source(error));
                 }

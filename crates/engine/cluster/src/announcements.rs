@@ -205,7 +205,10 @@ impl Announcements {
         let written = timeout_at(deadline, self.list.write(&disk, reaches.clone())).await;
         let is_listed = matches!(written, Ok(Ok(())));
         if let (Ok(Err(error)), false) = (written, list.is_behind) {
-            tracing::warn!(%error, "cannot note in the bucket which nodes have copies of new rows; will try again");
+            tracing::warn!(
+                %error,
+                "cannot record in the bucket which nodes have copies of new data; will try again"
+            );
         }
         (list.is_behind, list.disk) = (!is_listed, disk.id.clone());
         self.members.update_own(|own| {

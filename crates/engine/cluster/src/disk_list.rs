@@ -143,7 +143,10 @@ impl DiskList {
                 Ok(())
             };
             if let Ok(Err::<(), Error>(error)) = timeout(DELETE_TIMEOUT, deleting).await {
-                tracing::warn!(%error, "cannot delete outdated objects in {PREFIX}; they count no more, but take space");
+                tracing::warn!(
+                    %error,
+                    "cannot delete outdated objects in {PREFIX}; they are ignored, but take space"
+                );
             }
             if self.bucket.other_servers() != OtherServers::Announcing {
                 self.bucket.announce_change().await;

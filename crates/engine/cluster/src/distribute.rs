@@ -119,12 +119,12 @@ impl Inner {
         if push.view.ring().names().iter().all(|name| names.contains(name)) {
             names.clear();
         }
-        let passed_over = SkippedIngesters { names, reason: "no ingester takes rows now".to_owned() };
+        let passed_over = SkippedIngesters { names, reason: "no ingester accepts data now".to_owned() };
         let sent = timeout_at(push.deadline, self.send(&push, batch, passed_over)).await;
         sent.unwrap_or_else(|_| {
             let seconds = APPEND_TIMEOUT.as_secs();
             Err(Error::unavailable(format!(
-                "the ingesters did not acknowledge the rows within {seconds} s; send them again"
+                "the ingesters did not acknowledge the data within {seconds} s; send it again"
             )))
         })
     }
@@ -174,7 +174,7 @@ impl Inner {
             }
             Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => {
                 self.suspects.add(leader);
-                let reason = format!("ingester {leader} took no rows: {error}");
+                let reason = format!("ingester {leader} accepted no data: {error}");
                 return self.send(push, batch, passed_over.with(leader, reason)).await;
             }
             Ok(Err(error)) => return Err(error),

@@ -218,7 +218,7 @@ impl Handoff {
             || survey.has_few_copies(&own_name, copies, will_be_there)
             || survey.is_distrusted(&own_name, copies, will_be_there)
         {
-            tracing::info!("some rows are in too few write-ahead logs; writing all recent rows to blocks");
+            tracing::info!("some data is in too few write-ahead logs; flushing all recent data to blocks");
             let (stores, report) = (self.stores.clone(), self.report.clone());
             progress.own =
                 Some(task::spawn_job("handoff_flush", async move { flush(&stores, &report).await }));
@@ -242,7 +242,7 @@ impl Handoff {
             let (store, report) = (self.stores[number].copies.clone(), self.report.clone());
             let writing = async move {
                 if let Err(error) = store.write_copies(log).await {
-                    report.note_failure("write the rows of a node that is gone", &error);
+                    report.note_failure("flush the data of a removed node", &error);
                 }
             };
             progress.copies.insert(key, task::spawn_job("handoff_copies", writing));
@@ -262,9 +262,9 @@ impl Handoff {
         }
         for disk in released {
             if let Err(error) = self.list.remove(&disk.id, disk.number).await {
-                self.report.note_failure("remove the disk of an ingester that is gone from the list", &error);
+                self.report.note_failure("take the disk of a removed ingester off the list", &error);
             }
-            tracing::info!(node = %disk.node, "all rows of an ingester that is gone are in blocks");
+            tracing::info!(node = %disk.node, "all data of a removed ingester is in blocks");
             self.list.release(&disk, &self.members);
         }
     }
@@ -318,7 +318,7 @@ impl Handoff {
                 for ((number, log), _) in orphans {
                     has_orphans = true;
                     if let Err(error) = self.stores[number].copies.write_copies(log).await {
-                        self.report.note_failure("write the rows of a node that is gone", &error);
+                        self.report.note_failure("flush the data of a removed node", &error);
                     }
                 }
                 let is_done = !has_orphans
@@ -333,7 +333,10 @@ impl Handoff {
                 sleep(LEAVE_INTERVAL).await;
             }
             if is_ingester && let Err(error) = self.replicator.withdraw().await {
-                tracing::warn!(%error, "cannot remove this disk from the list of those that may have rows in no block");
+                tracing::warn!(
+                    %error,
+                    "cannot remove this disk from the list of disks that may have unflushed data"
+                );
             }
             self.members.update_own(|own| own.has_written_all = true);
         })
@@ -366,6 +369,6 @@ impl Handoff {
 async fn flush(stores: &[LocalStore; 3], report: &ReportService) {
     let flushed = join_all(stores.iter().map(|store| store.operate.flush(None))).await;
     for error in flushed.into_iter().filter_map(Result::err) {
-        report.note_failure("write recent rows to blocks", &error);
+        report.note_failure("flush recent data to blocks", &error);
     }
 }

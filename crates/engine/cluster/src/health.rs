@@ -47,8 +47,9 @@ impl std::fmt::Display for Problem {
         match self {
             Self::MayBeLost(node) => write!(
                 f,
-                "newest rows of {node} may be lost, because it is gone together with others that had copies: start it with its disk, \
-                 or give these rows up with `trefoil cluster confirm-loss {node}`"
+                "newest data of {node} may be lost, because it is down together with the nodes that had \
+                 copies: start it with its disk, or accept the loss with `trefoil cluster confirm-loss \
+                 {node}`"
             ),
             Self::Failure(node, cause) => write!(f, "{node} {cause}"),
             Self::LostWrites(node) => {
@@ -57,14 +58,14 @@ impl std::fmt::Display for Problem {
                     "the disk of {node} has lost data or is a clone; the data is being flushed to blocks"
                 )
             }
-            Self::Unknown => write!(f, "the bucket has not told yet which ingesters there were"),
+            Self::Unknown => write!(f, "the list of ingesters has not been read from the bucket yet"),
             Self::Silent(node) => {
-                write!(f, "{node} does not answer; the others will write its rows to blocks")
+                write!(f, "{node} does not answer; the other ingesters will flush its data to blocks")
             }
             Self::Replaying(node) => write!(f, "{node} reads its write-ahead log"),
-            Self::FewCopies(node) => write!(f, "{node} writes rows to blocks that have too few copies"),
-            Self::Copies(node) => write!(f, "{node} writes rows of an ingester that is gone to blocks"),
-            Self::Leaving(node) => write!(f, "{node} writes its rows to blocks and leaves"),
+            Self::FewCopies(node) => write!(f, "{node} is flushing data that has too few copies"),
+            Self::Copies(node) => write!(f, "{node} is flushing the data of a removed ingester"),
+            Self::Leaving(node) => write!(f, "{node} is flushing its data and leaving the cluster"),
         }
     }
 }

@@ -34,7 +34,10 @@ impl LostRows {
     pub fn warning(&self, start_ns: i64) -> Option<String> {
         let before = rfc3339(self.before_ns);
         (start_ns <= self.before_ns).then(|| {
-            format!("rows from before {before} may be missing, because a disk was lost; see `trefoil cluster status`")
+            format!(
+                "data from before {before} may be missing, because a disk was lost; see `trefoil cluster \
+                 status`"
+            )
         })
     }
 }
@@ -43,8 +46,8 @@ impl fmt::Display for LostRows {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "rows from before {} that were in no block are lost with the disk of {}; start the server with this disk, or give the rows \
-             up with `trefoil cluster confirm-loss --all`",
+            "unflushed data from before {} is lost with the disk of {}; start the server with this disk, or \
+             accept the loss with `trefoil cluster confirm-loss --all`",
             rfc3339(self.before_ns),
             names_text(&self.names)
         )

@@ -75,7 +75,7 @@ impl OperateAll {
         let others = || view.all_ingesters().filter(|status| !view.is_own(&status.member.name));
         if let Some(missing) = others().find(|status| !status.is_healthy) {
             return Err(Error::unavailable(format!(
-                "the ingester {} may have rows that are to be deleted, but it does not answer; start it",
+                "the ingester {} may have data that is to be deleted, but it does not answer; start it",
                 missing.member.name
             )));
         }

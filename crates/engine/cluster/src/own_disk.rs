@@ -140,16 +140,16 @@ impl OwnDisk {
                     self.replace_id(&*volume, &format!("it is a clone of the disk of {owner}")).await
                 }
                 None if !is_complete => {
-                    self.replace_id(&*volume, "files of its logs are missing or damaged").await
+                    self.replace_id(&*volume, "files of its write-ahead logs are missing or damaged").await
                 }
                 None => self.compare(&*volume).await,
             }
             if let Err(error) = volume.accept_losses(Losses { own: true, copies: true, history: false }).await
             {
-                tracing::warn!(%error, "cannot note which segments the write-ahead logs have");
+                tracing::warn!(%error, "cannot record which segments the write-ahead logs have");
             }
             if let Err(error) = self.store(&*volume).await {
-                tracing::warn!(%error, "cannot note how far the write-ahead logs reach; will try again");
+                tracing::warn!(%error, "cannot record how far the write-ahead logs reach; will try again");
             }
             let _ = self.volume.set(volume);
             self.members.reaches().note(self.reach(self.id()).as_slice());
@@ -164,7 +164,7 @@ impl OwnDisk {
             self.members.reaches().note(self.reach(self.id()).as_slice());
             self.compare(&**volume).await;
             if let Err(error) = self.repair(&**volume, volume.find_losses().await).await {
-                tracing::error!(%error, "cannot go on after the loss of files; will try again");
+                tracing::error!(%error, "cannot continue after the loss of files; will try again");
             }
             // The start has reported a disk that does not take the history.
             let _ = self.store(&**volume).await;
@@ -189,7 +189,7 @@ impl OwnDisk {
             state.file.lacks_rows && state.lost_to.is_empty()
         };
         if losses.own || is_unfinished {
-            tracing::error!("files of the write-ahead log were removed; writing all recent rows to blocks");
+            tracing::error!("files of the write-ahead log were removed; flushing all recent data to blocks");
             {
                 let state = &mut *self.state.lock();
                 state.file.lacks_rows = true;

@@ -47,7 +47,7 @@ const WAITING_BYTES_MAX: u64 = 64 << 20;
 
 static INCOMPLETE: Metric = Metric::gauge(
     "trefoil_copies_missing_records",
-    "Records since the last repair that are in fewer write-ahead logs than common.replication_factor asks for.",
+    "Records since the last repair that are in fewer write-ahead logs than common.replication_factor.",
     &[],
 );
 
@@ -302,8 +302,8 @@ impl Inner {
         }
         if let Some(enough) = enough {
             let _ = enough.send(Err(Error::unavailable(format!(
-                "the rows are in {} of the {} write-ahead logs that they must be in, because other ingesters do not take \
-                 copies: {reason}",
+                "the data is in {} of the {} write-ahead logs that it must be in, because other ingesters do \
+                 not accept copies: {reason}",
                 stored.len() + 1,
                 needed + 1
             ))));

@@ -40,8 +40,9 @@ pub struct NoTransport;
 
 impl Transport for NoTransport {
     fn send(&self, address: &str, _: Request) -> BoxFuture<'_, Result<Bytes>> {
-        let error =
-            Error::unavailable(format!("this process belongs to no cluster, and cannot ask {address}"));
+        let error = Error::unavailable(format!(
+            "this process belongs to no cluster, and cannot send a request to {address}"
+        ));
         Box::pin(std::future::ready(Err(error)))
     }
 

@@ -187,7 +187,7 @@ async fn run_copies_loop(engine: &Engine) {
             && let Some(copies) = engine.copies.get()
             && let Err(error) = copies.clean(&engine.catalogue.state()).await
         {
-            tracing::warn!(%error, "cannot drop copies of rows that are in blocks; will try again");
+            tracing::warn!(%error, "cannot drop copies of data that is already in blocks; will try again");
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -214,7 +214,7 @@ async fn run_compaction_loop(engine: &Engine) {
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.drop_expired_rows(now_ns, CompactionMode::Background).await
         {
-            tracing::warn!(%error, "cannot remove expired rows from blocks; will try again");
+            tracing::warn!(%error, "cannot remove expired data from blocks; will try again");
         }
         if aggregation.is_due(now_ns) && (engine.maintains)(engine.signal) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
@@ -378,7 +378,10 @@ fn spawn_flush(engine: &Arc<Engine>, tenant: &Arc<TenantState>, reason: FlushRea
         tokio::select! {
             done = flush => {
                 if let Err(error) = done {
-                    tracing::warn!(tenant = %tenant.name, %error, "a flush failed; its rows stay in memory and in the write-ahead log");
+                    tracing::warn!(
+                        tenant = %tenant.name, %error,
+                        "a flush failed; its data stays in memory and in the write-ahead log"
+                    );
                 }
             }
             _ = phase.wait_for(|phase| *phase == Phase::Closed) => {}

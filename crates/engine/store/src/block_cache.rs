@@ -281,8 +281,8 @@ impl BlockCache {
                 let (name, rfc3339) = (&meta.name, model::time::rfc3339);
                 let (min, max) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
                 Error::corrupt(format!(
-                    "block {name} with rows from {min} to {max} is in the catalogue, but its object is missing in the \
-                     bucket: restore it from a backup"
+                    "block {name} with data from {min} to {max} is in the catalogue, but its object is \
+                     missing in the bucket: restore it from a backup"
                 ))
                 .with_source(error)
             }

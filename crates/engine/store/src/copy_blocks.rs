@@ -191,7 +191,7 @@ impl BlockCopy {
     pub fn hand_over_losses(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let Err(error) = self.check_complete() else { return Ok(()) };
-            tracing::error!(%error, "rows are missing");
+            tracing::error!(%error, "data is missing");
             self.target.commit(&Change { added: self.lost(), ..Change::default() }).await?;
             self.to.announce_change().await;
             Ok(())

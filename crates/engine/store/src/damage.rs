@@ -6,8 +6,8 @@ use base::{Error, ErrorKind, Result};
 use model::Completeness;
 
 /// Ways to end the warnings about a block.
-pub const ADVICE: &str = "delete what is left of its object, then run `trefoil restore` with a backup, or give its rows up with \
-                          `trefoil cluster confirm-loss --all`";
+pub const ADVICE: &str = "delete what is left of its object, then run `trefoil restore` with a backup, or \
+     accept the loss of its data with `trefoil cluster confirm-loss --all`";
 
 /// Part of a block that a query cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,12 +34,12 @@ pub fn skip_damaged(
         return Err(error);
     }
     let name = &meta.name;
-    tracing::error!(block = name, ?part, %error, "a query leaves out rows that cannot be read");
+    tracing::error!(block = name, ?part, %error, "a query leaves out data that cannot be read");
     skipped.inc();
     completeness.report_missing(match part {
-        DamagedPart::Block => format!("rows are missing: block {name} is damaged or was deleted; {ADVICE}"),
+        DamagedPart::Block => format!("data is missing: block {name} is damaged or was deleted; {ADVICE}"),
         DamagedPart::Page(page) => {
-            format!("rows are missing: page {page} of block {name} is damaged; {ADVICE}")
+            format!("data is missing: page {page} of block {name} is damaged; {ADVICE}")
         }
     })
 }

@@ -114,7 +114,7 @@ impl Engine {
             if ended > 0 {
                 tenant.metrics.streams_removed.add(ended as f64);
                 tenant.metrics.streams.set(tenant.admission.len() as f64);
-                tracing::info!(tenant = %tenant.name, streams = ended, "ended streams whose rows are deleted");
+                tracing::info!(tenant = %tenant.name, streams = ended, "ended streams whose data is deleted");
             }
             Ok(())
         })
@@ -162,7 +162,7 @@ impl Engine {
                     }
                     deleted += result.map_err(|error| match error {
                         MergeError::Input(_, error) | MergeError::Other(error) => {
-                            let text = format!("cannot delete rows from the block {}", meta.name);
+                            let text = format!("cannot delete data from the block {}", meta.name);
                             Error::new(error.kind(), text).with_source(error)
                         }
                     })?;
@@ -177,8 +177,8 @@ impl Engine {
         match lost.iter().find(|meta| state.has(&meta.tenant, &meta.name)) {
             None => Ok(()),
             Some(meta) => Err(Error::corrupt(format!(
-                "cannot delete rows from the block {}, whose object is missing; run `trefoil restore` with a backup, or give the block \
-                 up with `trefoil cluster confirm-loss --all`",
+                "cannot delete data from the block {}, whose object is missing; run `trefoil restore` with a \
+                 backup, or accept the loss of the block with `trefoil cluster confirm-loss --all`",
                 meta.name
             ))),
         }
@@ -218,7 +218,10 @@ impl Engine {
             return Ok(0);
         }
         clean.extend(names);
-        tracing::info!(tenant = %meta.tenant, block = meta.name, rows = output.deleted, "deleted rows from a block");
+        tracing::info!(
+            tenant = %meta.tenant, block = meta.name, rows = output.deleted,
+            "deleted data from a block"
+        );
         Ok(output.deleted)
     }
 

@@ -110,12 +110,16 @@ async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRow
     match engine.trim(meta, RowRetention::all(meta), pinned, CompactionMode::Forced).await {
         Ok(None) => 0,
         Ok(Some(remaining_bytes)) => {
-            tracing::warn!(%tenant, block, "kept only the pinned rows of the oldest block, because less than compactor.retention_free_space is free");
+            tracing::warn!(%tenant, block, "kept only the pinned data of the oldest block, because less than \
+                 compactor.retention_free_space is free");
             meta.size_bytes.saturating_sub(remaining_bytes)
         }
         // The disk may be too full for a rewrite, and the next block can still make room.
         Err(error) => {
-            tracing::warn!(%tenant, block, %error, "cannot reduce a block to its pinned rows; will try again");
+            tracing::warn!(
+                %tenant, block, %error,
+                "cannot reduce a block to its pinned data; will try again"
+            );
             0
         }
     }

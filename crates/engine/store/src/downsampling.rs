@@ -153,7 +153,7 @@ impl Engine {
                 }
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                     let (tenant, block) = (&meta.tenant, &meta.name);
-                    tracing::error!(%tenant, block, %error, "cannot downsample the rows of a block; will try again");
+                    tracing::error!(%tenant, block, %error, "cannot downsample a block; will try again");
                     self.metrics.compaction_failures.inc();
                     Ok(false)
                 }
@@ -197,7 +197,7 @@ impl Engine {
         self.metrics.blocks_rewritten.inc();
         tracing::info!(
             tenant = %meta.tenant, block = meta.name, removed = output.deleted, rows = meta.rows,
-            from_bytes = meta.size_bytes, to_bytes = size_bytes, "downsampled the rows of a block"
+            from_bytes = meta.size_bytes, to_bytes = size_bytes, "downsampled a block"
         );
         Ok(true)
     }

@@ -353,7 +353,10 @@ impl Engine {
                         .get_or_insert_with(|| self.bucket.begin_write_failure(self.signal.name()))
                         .set_cause(&error);
                     *self.failure.lock() = Some(format!("cannot {what}: {error}"));
-                    tracing::error!(attempt, %error, next_in = ?wait, "failed to {what}, trying again; no rows are lost");
+                    tracing::error!(
+                        attempt, %error, next_in = ?wait,
+                        "failed to {what}, trying again; no data is lost"
+                    );
                 }
             }
             tokio::select! {

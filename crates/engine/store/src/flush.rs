@@ -221,7 +221,10 @@ impl Engine {
         self.metrics.flushed(reason.name()).add(head.run_count() as f64);
         let (rows, blocks) = (change.added.iter().map(|meta| meta.rows).sum::<u64>(), change.added.len());
         let signal = self.signal.name();
-        tracing::info!(tenant = %name, signal, reason = reason.name(), rows, blocks, "flushed rows into blocks");
+        tracing::info!(
+            tenant = %name, signal, reason = reason.name(), rows, blocks,
+            "flushed data to blocks"
+        );
         Ok(())
     }
 

@@ -284,7 +284,7 @@ impl OpenCopyLog {
             let needed = self.index.lock().first_segment();
             if needed.is_some_and(|segment| segment < self.erase_before.load(Ordering::Relaxed)) {
                 return Err(Error::unavailable(
-                    "rows of an ingester that does not answer are in no block yet",
+                    "data of an ingester that does not answer is not flushed yet",
                 ));
             }
             self.wal.remove_spares().await
@@ -331,7 +331,8 @@ pub fn keep_aside(copy: &LogCopy, damage: &Error, dir: &Path) -> Result<()> {
     replace_file(&file, &copy.encode())?;
     tracing::error!(
         tenant = %copy.owner()?.1, error = %damage, file = %file.display(),
-        "a copy of rows of another ingester is damaged and was kept aside; unless others have these rows, they are missing"
+        "a copy of another ingester's data is damaged and was kept aside; unless another node has this data, \
+         it is missing"
     );
     Ok(())
 }

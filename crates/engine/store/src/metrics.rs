@@ -21,7 +21,7 @@ static STREAMS_REMOVED: Metric = Metric::counter(
 );
 static STREAMS_REFUSED: Metric = Metric::counter(
     "trefoil_store_refused_streams_total",
-    "New streams that were refused, by the selector of those who have used up the tenant's limit; empty if it is nobody in particular.",
+    "New streams that were rejected, by the selector that has used up the tenant's limit, if there is one.",
     &["signal", "tenant", "selector"],
 );
 static RUNS: Metric = Metric::gauge("trefoil_store_runs", "Runs of rows in memory.", &["signal"]);
@@ -64,7 +64,7 @@ static REPLAY_CORRUPT: Metric = Metric::counter(
 );
 static HEAD_BYTES: Metric = Metric::gauge(
     "trefoil_store_head_bytes",
-    "Bytes of memory taken by rows that are not in blocks yet.",
+    "Bytes of memory taken by data that is not in blocks yet.",
     &["signal"],
 );
 static WAL_BYTES: Metric =
@@ -81,7 +81,7 @@ static BLOCK_STORED_BYTES: Metric =
     Metric::counter("trefoil_store_block_stored_bytes_total", "Bytes of blocks written.", &["signal"]);
 static FLUSH_SECONDS: Metric = Metric::histogram(
     "trefoil_store_flush_seconds",
-    "Duration in seconds from freezing the rows of a tenant to committing their blocks.",
+    "Duration in seconds from freezing the head of a tenant to committing its blocks.",
     &["signal"],
     base::metrics::SECONDS_BUCKETS,
 );
@@ -89,13 +89,14 @@ static APPEND_WAITS: Metric =
     Metric::counter("trefoil_store_append_waits_total", "Appends that had to wait for memory.", &["signal"]);
 static PACED_APPENDS: Metric = Metric::counter(
     "trefoil_store_paced_appends_total",
-    "Appends that waited briefly because rows arrived faster than they were flushed.",
+    "Appends that waited briefly because data arrived faster than it was flushed.",
     &["signal"],
 );
-static ROWS: Metric = Metric::counter("trefoil_store_rows_total", "Appended rows.", &["signal"]);
+static ROWS: Metric =
+    Metric::counter("trefoil_store_rows_total", "Appended log lines, samples or spans.", &["signal"]);
 static DUPLICATES: Metric = Metric::counter(
     "trefoil_store_duplicates_total",
-    "Duplicate rows that were dropped when rows were inserted, flushed or merged.",
+    "Duplicate log lines, samples or spans that were dropped during ingestion, flushes or compaction.",
     &["signal"],
 );
 static BLOCKS_RETIRED: Metric = Metric::counter(
@@ -126,10 +127,10 @@ static DAMAGED_READS: Metric = Metric::counter(
     &["signal"],
 );
 static COMPACTIONS: Metric =
-    Metric::counter("trefoil_store_compactions_total", "Merges of small blocks.", &["signal"]);
+    Metric::counter("trefoil_store_compactions_total", "Compactions of small blocks.", &["signal"]);
 static COMPACTION_RAW_BYTES: Metric = Metric::counter(
     "trefoil_store_compaction_raw_bytes_total",
-    "Bytes of bodies and metadata in blocks merged.",
+    "Bytes of bodies and metadata in compacted blocks.",
     &["signal"],
 );
 static DENSE_SAVED_BYTES: Metric = Metric::counter(
@@ -139,7 +140,7 @@ static DENSE_SAVED_BYTES: Metric = Metric::counter(
 );
 static COMPACTION_FAILURES: Metric = Metric::counter(
     "trefoil_store_compaction_failures_total",
-    "Merges that failed because a block could not be read.",
+    "Compactions that failed because a block could not be read.",
     &["signal"],
 );
 static ORPHANS: Metric = Metric::counter(
@@ -154,7 +155,7 @@ static RESULT_CACHE_BYTES: Metric =
     Metric::gauge("trefoil_result_cache_bytes", "Bytes of memory taken by the cache of counts.", &[]);
 static RESULT_CACHE_REQUESTS: Metric = Metric::counter(
     "trefoil_result_cache_requests_total",
-    "Parts of queries that count rows of whole hours: hit if the counts were in the cache, otherwise miss.",
+    "Parts of queries that count the data of whole hours: hit if the counts were cached, otherwise miss.",
     &["result"],
 );
 static PAGE_CACHE_REQUESTS: Metric = Metric::counter(
@@ -265,7 +266,7 @@ mod loki {
     );
     pub static LOG_DISK_FULL: Metric = Metric::counter(
         "loki_ingester_wal_disk_full_failures_total",
-        "Records refused because the disk of the write-ahead log was full.",
+        "Records rejected because the disk of the write-ahead log was full.",
         &[],
     );
 }

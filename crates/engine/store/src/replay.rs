@@ -223,7 +223,7 @@ impl Engine {
                 self.bucket.unless_away(Box::pin(self.repeat_checkpoints(&name))).await.is_err();
         }
         if !self.is_copied {
-            self.retry_until_done("write the rows of other nodes to blocks", || self.take_over_all()).await?;
+            self.retry_until_done("flush the data of other nodes to blocks", || self.take_over_all()).await?;
         }
         self.enter_phase(Phase::Ready);
         self.wake.notify_one();
@@ -300,7 +300,7 @@ impl Engine {
                 false => self.catalogue.commit(&Change { taken, ..Change::default() }).await,
             }
         };
-        if self.retry_until_done("write the replayed rows to blocks", write).await.is_ok() {
+        if self.retry_until_done("flush the replayed data to blocks", write).await.is_ok() {
             *self.replayed.lock() = None;
         }
     }

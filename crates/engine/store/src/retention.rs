@@ -55,7 +55,10 @@ impl Engine {
         let Some(pins) = &self.pins else { return Some(PinnedRows::default()) };
         let pinned = pins.pinned_rows(tenant, self.signal, now_ns).await;
         if let Err(error) = &pinned {
-            tracing::error!(%tenant, %error, "cannot read the pins; no rows of this tenant expire until they can be read");
+            tracing::error!(
+                %tenant, %error,
+                "cannot read the pins; no data of this tenant expires until the pins can be read"
+            );
             // An outage of the bucket has its own alert.
             if error.kind() != base::ErrorKind::Unavailable {
                 self.metrics.compaction_failures.inc();

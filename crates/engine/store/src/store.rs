@@ -254,9 +254,12 @@ impl Store {
                     .map_err(|_| Error::unavailable("the time limit of the shutdown has passed"))
                     .flatten()
                 {
-                    Ok(()) => tracing::info!("flushed all rows into blocks"),
+                    Ok(()) => tracing::info!("flushed all data to blocks"),
                     Err(error) => {
-                        tracing::warn!(%error, "could not flush all rows; the next start replays them from the write-ahead log")
+                        tracing::warn!(
+                            %error,
+                            "could not flush all data; the next start replays it from the write-ahead log"
+                        )
                     }
                 }
             }

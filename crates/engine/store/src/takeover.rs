@@ -86,7 +86,7 @@ impl Engine {
             let change = Change { added, taken: taken.clone(), ..Change::default() };
             if self.catalogue.commit_when(&change, |_| true).await? {
                 let (blocks, signal) = (change.added.len(), self.signal.name());
-                tracing::info!(%log, signal, rows, blocks, "wrote rows of a node that is gone into blocks");
+                tracing::info!(%log, signal, rows, blocks, "flushed the data of a removed node to blocks");
                 return Ok(());
             }
             // The blocks lay in the bucket uncommitted for so long that they were taken for orphans.

@@ -183,7 +183,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             self.stream.write_all(format!("{line}\r\n").as_bytes()).await?;
             self.stream.flush().await
         };
-        sent.await.map_err(|error| Error::unavailable("the mail server has gone").with_source(error))?;
+        sent.await.map_err(|error| {
+            Error::unavailable("the connection to the mail server was lost").with_source(error)
+        })?;
         self.expect(expected).await
     }
 
@@ -193,7 +195,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         loop {
             let mut line = Vec::new();
             let read = answer.read_until(b'\n', &mut line).await;
-            read.map_err(|error| Error::unavailable("the mail server has gone").with_source(error))?;
+            read.map_err(|error| {
+                Error::unavailable("the connection to the mail server was lost").with_source(error)
+            })?;
             // Greetings come in any encoding.
             let line = String::from_utf8_lossy(&line);
             if !line.ends_with('\n') {

@@ -149,7 +149,7 @@ impl AuditLog {
         // A backfill batch has no rate limit, so a flood of changes cannot keep an entry out of the log.
         let ack = self.append.append(batch.build().into_backfill()).await?;
         match ack.rejected.first() {
-            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} refuses it", self.tenant))),
+            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} rejects it", self.tenant))),
             None => Ok(()),
         }
     }

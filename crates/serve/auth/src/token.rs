@@ -206,7 +206,8 @@ fn check(
         return Err(Error::invalid(format!("a token needs a permission: {names}")));
     }
     if tenants.is_empty() && permissions.given().any(|permission| !permission.is_of_server()) {
-        let text = "a token that permits more than to administer needs a tenant; that of servers without tenants is fake";
+        let text = "a token with permissions other than admin needs a tenant; on a server without tenants, \
+             the tenant is called fake";
         return Err(Error::invalid(text));
     }
     if let Some(expires_ns) = expires_ns.filter(|expires_ns| *expires_ns <= now_ns) {

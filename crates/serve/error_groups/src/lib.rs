@@ -184,7 +184,7 @@ impl Reader {
         let engine = Engine::new(self.stores[Signal::Line].clone(), self.pool.clone());
         match engine.check(&selector, range, &self.tenants, &self.limits).await {
             Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
-                Ok(Some(format!("Log lines were not read, because {selector} is refused: {error}.")))
+                Ok(Some(format!("Log lines were not read, because {selector} is rejected: {error}.")))
             }
             checked => checked.map(|()| None),
         }

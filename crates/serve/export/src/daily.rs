@@ -20,8 +20,11 @@ static FAILURES: Metric = Metric::counter(
     "Failed attempts of the daily export.",
     &["signal"],
 );
-static ROWS: Metric =
-    Metric::counter("trefoil_daily_export_rows_total", "Rows of the days that were exported.", &["signal"]);
+static ROWS: Metric = Metric::counter(
+    "trefoil_daily_export_rows_total",
+    "Log lines, samples and spans that the daily export has written.",
+    &["signal"],
+);
 static PENDING: Metric = Metric::gauge(
     "trefoil_daily_export_pending_days",
     "Days that were due but not exported after the last check, summed over tenants.",

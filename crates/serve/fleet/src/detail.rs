@@ -122,8 +122,8 @@ impl TenantDocument {
                 |open: &DetailRequest| is_same_origin(open) && now_ms - open.created_ms > RANGE_MS;
             let oldest = self.requests.iter().position(is_answered).ok_or_else(|| {
                 Error::limit(format!(
-                    "detail was asked for {requests_max} times within ten minutes, which is the limit; \
-                     wait, or ask for more streams at once"
+                    "detail was requested {requests_max} times within ten minutes, which is the limit; wait, \
+                     or request more streams at once"
                 ))
             })?;
             self.requests.remove(oldest);
@@ -192,7 +192,7 @@ impl DetailRequests {
                 return Ok(result);
             }
         }
-        Err(Error::unavailable("other nodes change the requests for detail all the time; ask again"))
+        Err(Error::unavailable("other nodes keep changing the requests for detail; try again"))
     }
 
     async fn read(&self, tenant: &Tenant) -> Result<CachedDocument> {
@@ -226,8 +226,8 @@ impl DetailRequests {
         }
         if !(1..=RANGE_MS).contains(&end_ms.saturating_sub(start_ms)) || start_ms > created_ms {
             return Err(Error::invalid(format!(
-                "detail is fetched for at most ten minutes that have begun, not from {start_ms} to {end_ms} (Unix milliseconds); \
-                 ask for longer ranges in parts"
+                "detail is fetched for at most ten minutes that have begun, not from {start_ms} to {end_ms} \
+                 (Unix milliseconds); request longer ranges in parts"
             )));
         }
         let request = DetailRequest { id: String::new(), selector, start_ms, end_ms, created_ms, origin };

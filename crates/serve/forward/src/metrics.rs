@@ -12,7 +12,7 @@ static SAMPLES: Metric = Metric::counter(
 
 static FAILED: Metric = Metric::counter(
     "prometheus_remote_storage_samples_failed_total",
-    "Samples that the other server has refused for ever.",
+    "Samples that the other server has permanently rejected.",
     REMOTE,
 );
 

@@ -89,7 +89,7 @@ impl IncidentFile {
     /// [`base::ErrorKind::Invalid`] for other files and those of newer programs, [`base::ErrorKind::Corrupt`] for damaged ones.
     pub fn decode(bytes: &Bytes) -> Result<Self> {
         let Some(rest) = bytes.strip_prefix(MAGIC) else {
-            return Err(Error::invalid("this is no file of an incident; `trefoil incident` makes one"));
+            return Err(Error::invalid("this is not an incident file; `trefoil incident` makes one"));
         };
         if let Some(version) = rest.first().filter(|version| **version != VERSION) {
             return Err(Error::invalid(format!(

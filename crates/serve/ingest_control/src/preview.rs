@@ -311,20 +311,22 @@ impl Preview {
         let mut warnings = trial.warnings.clone();
         if let Some(share) = read_share {
             warnings.push(format!(
-                "The numbers are estimates from an even sample of {} rows, which is {:.2} % of the data.",
+                "The numbers are estimates from an even sample of {} log lines, samples or spans, which is \
+                 {:.2} % of the data.",
                 trial.read_rows,
                 share * 100.0
             ));
             if trial.affected_rows < AFFECTED_ROWS_MIN {
                 warnings.push(format!(
-                    "The rule affects only {} rows of the sample, so the estimate is rough. Choose a shorter time for exact numbers.",
+                    "The rule affects only {} items of the sample, so the estimate is rough. Choose a \
+                     shorter time for exact numbers.",
                     trial.affected_rows
                 ));
             }
         }
         if let Some(reason) = &trial.rejection {
             warnings.push(format!(
-                "Some rows count as saved because they would be rejected after the rule: {reason}"
+                "Some data counts as saved because it would be rejected after the rule: {reason}"
             ));
         }
         if self.rules.iter().any(|rule| rule.action == "hash") {

@@ -206,8 +206,7 @@ const ACK_BYTES_MAX: usize = 1 << 20;
 /// The request is too large, or has no list of ids.
 pub fn acknowledgements(body: &[u8]) -> Result<String, WireError> {
     if body.len() > ACK_BYTES_MAX {
-        let text =
-            format!("the request has {} bytes, more than {ACK_BYTES_MAX}; ask for fewer ids", body.len());
+        let text = format!("the request has {} bytes, more than {ACK_BYTES_MAX}; send fewer ids", body.len());
         return Err(WireError::too_large(text));
     }
     let mut ids = None;

@@ -243,7 +243,7 @@ async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'
     }
     let time = rfc3339(last_ns / MINUTE_NS * MINUTE_NS);
     let since = deployment.map_or(time.clone(), |change| format!("{service} {} ({time})", change.version));
-    let cause = renaming.map_or(format!("{service} goes on sending other data"), |renaming| renaming.text);
+    let cause = renaming.map_or(format!("{service} still sends other data"), |renaming| renaming.text);
     let selector = renaming::shortened(&selector.to_string());
     let summary = format!("Since {since}, {selector} matches nothing; {cause}.");
     Ok(Verdict::Blind(BlindSelector { selector, since_ns: last_ns, summary }))

@@ -64,7 +64,7 @@ pub(crate) fn alert_periods_within(
             if started.elapsed() > time_max {
                 let name = rule.definition.name();
                 return Err(Error::limit(format!(
-                    "the replay of {name} takes longer than {time_max:?}; ask for a shorter time"
+                    "the replay of {name} takes longer than {time_max:?}; choose a shorter time range"
                 )));
             }
             let labels = expander.labels(sample, size)?;

@@ -98,8 +98,9 @@ pub fn noise<'a>(
             }
             lease.grow(bytes as u64)?;
             if changes.len() > CHANGES_MAX {
-                let text =
-                    format!("there are more than {CHANGES_MAX} changes of alerts; ask for a shorter time");
+                let text = format!(
+                    "there are more than {CHANGES_MAX} changes of alerts; choose a shorter time range"
+                );
                 return Err(Error::new(ErrorKind::Limit, text));
             }
         }

@@ -175,7 +175,7 @@ impl TargetGroup {
         loop {
             let found = self.discovery.find().await;
             if let Some(error) = &found.error {
-                tracing::warn!(%error, "cannot find all Alertmanagers; the known ones go on getting alerts");
+                tracing::warn!(%error, "cannot find all Alertmanagers; the known ones still receive alerts");
             }
             self.set_targets(found.urls, found.error.is_none());
             let Some(interval) = self.discovery.refresh_interval() else { return };

@@ -119,7 +119,8 @@ impl Ruler {
                     if samples > SAMPLES_MAX {
                         let name = rule.definition.name();
                         let text = format!(
-                            "the results of {name} have more than {SAMPLES_MAX} samples; ask for a shorter time"
+                            "the results of {name} have more than {SAMPLES_MAX} samples; choose a shorter \
+                             time range"
                         );
                         return Err(Error::new(ErrorKind::Limit, text));
                     }

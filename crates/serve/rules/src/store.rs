@@ -373,7 +373,7 @@ async fn write(rules: &TenantRules, collection: &mut Collection, changes: &[Reco
 }
 
 fn conflict() -> Error {
-    Error::new(ErrorKind::Conflict, "the rules are changed by others all the time; try again")
+    Error::new(ErrorKind::Conflict, "other requests keep changing the rules; try again")
 }
 
 /// Names of the documents behind the tenant.

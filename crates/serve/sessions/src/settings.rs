@@ -37,7 +37,7 @@ pub fn check(config: &Config) -> Result<()> {
         let is_unused = |key: &&str| *key != "session_secret" || config.trefoil.hidden_fields.is_empty();
         return match settings.changed_keys(&SignInConfig::default()).into_iter().find(is_unused) {
             Some(key) => invalid(&format!(
-                "{key} is set, but nobody is asked to sign in; add users, oidc, proxy or ldap"
+                "{key} is set, but no sign-in method is configured; add users, oidc, proxy or ldap"
             )),
             None => Ok(()),
         };

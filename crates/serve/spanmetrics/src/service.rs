@@ -18,7 +18,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 static SERIES: Metric = Metric::gauge(
     "tempo_metrics_generator_registry_active_series",
-    "Series that are made of spans.",
+    "Series that are generated from spans.",
     &["tenant"],
 );
 
@@ -195,10 +195,13 @@ impl SpanMetrics {
             Ok(ack) if ack.rejected.is_empty() => {}
             Ok(ack) => {
                 let rejected = ack.rejected.len();
-                tracing::warn!(%tenant, series, rejected, "the tenant has too many series for the metrics of its spans");
+                tracing::warn!(
+                    %tenant, series, rejected,
+                    "the tenant has too many series for its span metrics"
+                );
             }
             // Counters go on, so the next samples make up for these.
-            Err(error) => tracing::warn!(%tenant, series, %error, "cannot store the metrics of spans"),
+            Err(error) => tracing::warn!(%tenant, series, %error, "cannot store span metrics"),
         }
     }
 

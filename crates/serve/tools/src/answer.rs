@@ -90,7 +90,7 @@ pub fn finish(mut answer: Value, mut notes: Vec<String>) -> Value {
         notes.truncate(own_notes);
         notes.extend(shortened.iter().map(|(name, all)| {
             let shown = items(&answer[name]).len();
-            format!("{name} was cut from {all} to {shown} items to keep the answer small; ask more narrowly")
+            format!("{name} was cut from {all} to {shown} items to keep the answer small; narrow the query")
         }));
         if !notes.is_empty() {
             answer["notes"] = notes.clone().into();

@@ -15,8 +15,8 @@ pub fn document(prefix: &str) -> Value {
         "info": {
             "title": "Tools of Trefoil",
             "version": "1",
-            "description": "Questions about logs, metrics and traces with answers of at most 12 kB. The same tools are served \
-                over the Model Context Protocol at /mcp.",
+            "description": "Queries of logs, metrics and traces with answers of at most 12 kB. The same \
+                 tools are served over the Model Context Protocol at /mcp.",
         },
         "servers": [{"url": if prefix.is_empty() { "/" } else { prefix }}],
         "security": [{}, {"token": []}, {"password": []}],
@@ -34,8 +34,9 @@ pub fn document(prefix: &str) -> Value {
                 "schema": text(""),
             }},
             "responses": {"error": {
-                "description": "400 for wrong arguments and exceeded limits, 401 and 403 without the right, 404 for what does \
-                    not exist, 422 for too many results, 429 and 5xx to try again. JSON if Accept names it, else text.",
+                "description": "400 for wrong arguments and exceeded limits, 401 and 403 without \
+                     permission, 404 for what does not exist, 422 for too many results, 429 and 5xx to try \
+                     again. JSON if Accept names it, else text.",
                 "content": {"application/json": {"schema": error}, "text/plain": {"schema": text("")}},
             }},
         },

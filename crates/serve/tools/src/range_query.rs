@@ -51,7 +51,7 @@ pub async fn fine_series(
     let (mut all, mut step_seconds) = (series::read(coarse_answer), series::step_seconds(range));
     // In TraceQL the step is also the window, so every span counts, and another step would change the meaning of the values.
     if language == Language::Traceql {
-        call.note(format!("each value covers {step_seconds}s; ask for a shorter range to see shorter peaks"));
+        call.note(format!("each value covers {step_seconds}s; choose a shorter range to see shorter peaks"));
         return (all, step_seconds);
     }
     let request_steps = (REQUEST_POINTS_MAX / all.len().max(1) as i64).clamp(1, REQUEST_STEPS_MAX);
@@ -68,8 +68,8 @@ pub async fn fine_series(
     }
     if step_seconds > EXACT_STEP_SECONDS {
         call.note(format!(
-            "the query was evaluated only every {step_seconds}s, so shorter peaks and series are missing; ask for a shorter \
-             range or fewer series, or use max_over_time(…[{step_seconds}s])"
+            "the query was evaluated only every {step_seconds}s, so shorter peaks and series are missing; \
+             choose a shorter range or fewer series, or use max_over_time(…[{step_seconds}s])"
         ));
     }
     (all, step_seconds)

@@ -94,7 +94,7 @@ impl Tool {
     }
 
     pub(crate) fn output_schema(&self) -> Value {
-        let notes = schema::texts("What the answer lacks, and how to go on.");
+        let notes = schema::texts("What the answer lacks, and what to do next.");
         let incomplete = schema::text("Says why stored data may be missing. Tell the user.");
         schema::object((self.fields)().into_iter().chain([("incomplete?", incomplete), ("notes?", notes)]))
     }

@@ -51,5 +51,5 @@ async fn only_a_token_that_may_change_receivers_sees_their_secrets() {
         assert!(status == expected && !text.contains("hidden"), "{status} {text}");
     }
     let (status, text) = set(&CONFIG.replace("hidden2", "<secret 2>")).await;
-    assert!(status == 400 && text.contains("stands for no secret"), "{status} {text}");
+    assert!(status == 400 && text.contains("matches no secret"), "{status} {text}");
 }

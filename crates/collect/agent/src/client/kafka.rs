@@ -38,7 +38,8 @@ impl Client {
         self.metrics.encoded_bytes.add(written.bytes as f64);
         self.metrics.sent_bytes.add(written.bytes as f64);
         if written.too_large > 0 {
-            let text = "a row is larger than the topic's max.message.bytes or the broker's request limit";
+            let text = "a log line, sample or span is larger than the topic's max.message.bytes or the \
+                 broker's request limit";
             return self.note_rejection(request, written.too_large, 413, text);
         }
         self.note_sent(request);

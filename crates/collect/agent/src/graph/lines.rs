@@ -39,7 +39,7 @@ pub fn as_loki_stores(body: &[u8], tenant: Option<&Tenant>, now_ns: i64) -> Vec<
     match push {
         Ok(push) => of_push(&push, tenant, now_ns),
         Err(error) => {
-            tracing::error!(%error, "log records cannot be made lines, and are lost");
+            tracing::error!(%error, "log records cannot be converted to log lines, and are lost");
             Vec::new()
         }
     }

@@ -28,7 +28,8 @@ impl super::Graph {
         while !self.pods.is_listed() {
             if start.elapsed() >= needs.wait {
                 tracing::error!(
-                    "no list of pods arrived within wait_for_metadata_timeout; data go on without their metadata"
+                    "no list of pods arrived within wait_for_metadata_timeout; data is sent without pod \
+                     metadata"
                 );
                 return;
             }

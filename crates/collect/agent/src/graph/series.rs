@@ -285,10 +285,13 @@ impl SeriesOptions {
         });
         match translated {
             Ok(rejected) if rejected.count > 0 => {
-                tracing::warn!(points = rejected.count, reason = ?rejected.reasons.first(), "metrics have no form in Prometheus, and are lost");
+                tracing::warn!(
+                    points = rejected.count, reason = ?rejected.reasons.first(),
+                    "metrics cannot be represented in Prometheus, and are lost"
+                );
             }
             Ok(_) => {}
-            Err(error) => tracing::error!(%error, "metrics cannot be made series, and are lost"),
+            Err(error) => tracing::error!(%error, "metrics cannot be converted to series, and are lost"),
         }
         if rows.deltas > 0 {
             tracing::warn!(

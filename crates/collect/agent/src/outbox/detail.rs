@@ -90,7 +90,8 @@ pub fn check(config: &AgentConfig) -> Result<()> {
             && client.kafka_producer.is_none()
             && !client.report_interval.is_zero()
     }) {
-        "detail.enabled needs a client with a url and a report_interval above 0, whose server can ask for it"
+        "detail.enabled needs a client with a url and a report_interval above 0, so that its server can \
+         request detail"
             .to_owned()
     } else {
         return Ok(());

@@ -550,7 +550,7 @@ impl FileFollower {
     /// Reads a file from its start again, because it was cut. Text that was not read before is in its copy.
     async fn restart_file(&mut self, path: &Path, log: &mut Log) {
         let Some(current) = &mut log.current else { return };
-        tracing::info!(file = %path.display(), "log file was cut; reading it from its start");
+        tracing::info!(file = %path.display(), "log file was truncated; reading it from its start");
         self.finish(current).await;
         current.reader.restart();
         current.records = None;

@@ -36,7 +36,7 @@ use wire::port::{MessageFormat, PushError, PushOutcome};
 
 /// Reason for which the agent has not taken a request.
 const NOT_STORED: &str =
-    "the agent is ending, its disk is full, or more spans wait for sampling than it can hold";
+    "the agent is shutting down, its disk is full, or more spans wait for sampling than it can hold";
 
 /// Reason for which the agent rejects a request: taken and dropped, its rows would be missed much later.
 const NOT_SENT: &str =

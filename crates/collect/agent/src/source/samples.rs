@@ -31,7 +31,7 @@ pub async fn store_series<'s>(
     let delivery = graph_input.series(|| encode(&series), rows, ts_ms.saturating_mul(1_000_000))?;
     match intake.submit(delivery).await {
         true => Ok(()),
-        false => Err(Error::unavailable("the agent is ending")),
+        false => Err(Error::unavailable("the agent is shutting down")),
     }
 }
 

@@ -177,7 +177,7 @@ impl Receiver for ScrapedSamples {
             let delivery = self.graph_input.series(requests, rows, self.clock.now_ns())?;
             match self.intake.submit(delivery).await {
                 true => Ok(()),
-                false => Err(Error::unavailable("the agent is ending")),
+                false => Err(Error::unavailable("the agent is shutting down")),
             }
         })
     }

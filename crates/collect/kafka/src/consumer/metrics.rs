@@ -17,7 +17,7 @@ static BROKEN: Metric = Metric::counter(
 );
 static REFUSED: Metric = Metric::counter(
     "trefoil_kafka_refused_rows_total",
-    "Rows in records of Kafka that a limit has refused for good.",
+    "Log lines, samples and spans from Kafka that a limit has permanently rejected.",
     TOPIC,
 );
 static LOST_RECORDS: Metric = Metric::counter(
@@ -27,7 +27,7 @@ static LOST_RECORDS: Metric = Metric::counter(
 );
 static LOST_ROWS: Metric = Metric::counter(
     "trefoil_kafka_lost_rows_total",
-    "Rows in the records that Kafka has removed before they were read, estimated from the records before them.",
+    "Log lines, samples and spans that Kafka removed before they were read, estimated from earlier records.",
     TOPIC,
 );
 static LAG: Metric = Metric::gauge(
@@ -49,7 +49,7 @@ static LEADERLESS: Metric = Metric::gauge(
 );
 static REBALANCES: Metric = Metric::counter(
     "trefoil_kafka_rebalances_total",
-    "Times that this process has got its partitions anew.",
+    "Rebalances in which this process was assigned its partitions.",
     GROUP,
 );
 static ERRORS: Metric = Metric::counter(

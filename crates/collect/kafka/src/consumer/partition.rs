@@ -395,7 +395,7 @@ impl Partition {
             tracing::warn!(
                 group = %session.member.group, topic = %self.id.topic, partition = self.id.index, offset = records[0].offset,
                 records = records.len(), rows = outcome.rejected, reason = %format_args!("{:.500}", error.message()),
-                "rows from Kafka are permanently rejected"
+                "data from Kafka is permanently rejected"
             );
         }
         let mut state = self.state.lock();

@@ -38,7 +38,7 @@ impl Topics {
                 if let Some(other) = all.iter().find(|other| other.names.contains(name)) {
                     let (first, second) = (section(other.signal), section(signal));
                     return Err(Error::invalid(format!(
-                        "the topic {name} stands in {first} and in {second}; a topic holds one signal"
+                        "the topic {name} is listed in {first} and in {second}; a topic holds one signal"
                     )));
                 }
             }

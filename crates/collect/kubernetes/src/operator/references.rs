@@ -192,7 +192,7 @@ impl References {
         let text = match self.data.get(&holder) {
             Some((Ok(data), _)) => data[key].as_str().ok_or_else(|| invalid("it has no such key")),
             Some((Err(error), _)) => Err(invalid(&error.to_string())),
-            None => Err(invalid("it was not asked for")),
+            None => Err(invalid("it was not requested")),
         };
         Some(text.and_then(|text| match holder.is_secret {
             true => {

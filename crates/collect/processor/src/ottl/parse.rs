@@ -218,7 +218,7 @@ impl Parser {
             count += 1;
             if count > OPERATIONS_MAX {
                 return Err(Error::invalid(format!(
-                    "more than {OPERATIONS_MAX} operations stand one after the other"
+                    "more than {OPERATIONS_MAX} operations follow each other"
                 )));
             }
             let operator = OPERATORS.iter().find(|(other, _)| other == mark).map(|(_, operator)| *operator);

@@ -18,8 +18,8 @@ const SCHEMA_URL_FIELD: u32 = 3;
 
 const HARMLESS: Harmless = &[
     ("system", "it has no effect without the detector system"),
-    ("timeout", "the agent's detectors ask no server"),
-    ("fail_on_missing_metadata", "the agent's detectors ask no server"),
+    ("timeout", "the agent's detectors make no network requests"),
+    ("fail_on_missing_metadata", "the agent's detectors make no network requests"),
     ("refresh_interval", "the environment and the identity of the host do not change while the agent runs"),
 ];
 

@@ -15,7 +15,7 @@ impl Settings {
         let root = Self::open(Keys::new("", value));
         let result = root.attempt(read);
         root.0.finish()?;
-        result.ok_or_else(|| Error::bug("the settings were refused without a reason"))
+        result.ok_or_else(|| Error::bug("the settings were rejected without a reason"))
     }
 
     /// Opens a section. Its findings stay in `keys`.

@@ -44,7 +44,7 @@ impl RunRows {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn decode(bytes: &mut &[u8]) -> Result<Self> {
-        let corrupt = || Error::corrupt("damaged rows of another node");
+        let corrupt = || Error::corrupt("another node sent damaged data");
         let rows = take(bytes).ok_or_else(corrupt)?;
         let metadata = match &rows {
             Self::Plain(rows) => (&rows.metadata, &rows.metadata_ends),

@@ -141,7 +141,7 @@ fn too_deep() -> String {
 
 /// Text for the client about a rejected span.
 fn reason(span: &Span, error: &str) -> String {
-    format!("span {:?} of trace {} refused: {error}", span.name, hex::encode(&span.trace_id))
+    format!("span {:?} of trace {} rejected: {error}", span.name, hex::encode(&span.trace_id))
 }
 
 /// Adds the spans of a scope to `traces`, unless attributes of the resource or the scope cannot be stored.

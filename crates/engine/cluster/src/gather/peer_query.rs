@@ -237,14 +237,18 @@ impl PeerQuery {
     /// Text that names the nodes whose rows of `tenant` in `range` may be missing.
     pub fn warning(&self, tenant: &Tenant, range: TimeRange) -> Option<String> {
         if !self.view.knows_disks() {
-            return Some("the newest rows may be missing, because the bucket has not told yet which ingesters there are".to_owned());
+            return Some(
+                "the newest data may be missing, because the list of ingesters has not been read from the \
+                 bucket yet"
+                    .to_owned(),
+            );
         }
         let mut disks = self.disks_with_missing_rows();
         disks.retain(|disk| range.start_ns <= self.latest_row_ns(disk, tenant));
         let owners: BTreeSet<Arc<str>> = disks.into_iter().map(|disk| disk.node).collect();
         let (silent, replaced): (Vec<Arc<str>>, Vec<Arc<str>>) =
             owners.into_iter().partition(|name| self.silent.contains(name) || !self.view.is_healthy(name));
-        let text = "the newest rows may be missing, because";
+        let text = "the newest data may be missing, because";
         match (silent.is_empty(), replaced.is_empty()) {
             (true, true) => None,
             (true, false) => {

@@ -21,7 +21,7 @@ static CLUSTER_MEMBERS: Metric = Metric::gauge(
 
 static HEALTHY: Metric = Metric::gauge(
     "trefoil_cluster_healthy",
-    "Whether each acknowledged row survives the loss of one more node, as this node sees it.",
+    "Whether all acknowledged data survives the loss of one more node, as this node sees it.",
     &[],
 );
 

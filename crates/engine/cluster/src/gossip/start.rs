@@ -155,7 +155,9 @@ impl Gossip {
         // Members that call this node do not count: they know an earlier start of it.
         match refusal {
             Some(refusal) if others.is_empty() => return Err(refusal),
-            Some(refusal) => tracing::warn!(error = %refusal, "a join address leads to a node of others"),
+            Some(refusal) => {
+                tracing::warn!(error = %refusal, "a join address leads to a node of another cluster")
+            }
             None => {}
         }
         Ok(others)

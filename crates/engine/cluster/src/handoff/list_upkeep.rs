@@ -52,7 +52,7 @@ impl Handoff {
                     (upkeep.read_at, upkeep.releases) = (Some(Instant::now()), releases);
                 }
             }
-            Err(error) => self.report.note_failure("read which ingesters may have rows in no block", &error),
+            Err(error) => self.report.note_failure("read which ingesters may have unflushed data", &error),
         }
     }
 

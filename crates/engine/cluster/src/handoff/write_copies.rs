@@ -46,7 +46,8 @@ impl Handoff {
             match names.is_empty() {
                 true => Ok(()),
                 false => Err(Error::unavailable(format!(
-                    "the newest rows of these ingesters are in no block, because they do not answer: {}; start them, and try again",
+                    "the newest data of these ingesters is not flushed, because they do not answer: {}; \
+                     start them, and try again",
                     names_text(&names)
                 ))),
             }

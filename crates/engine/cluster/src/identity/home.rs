@@ -73,7 +73,7 @@ impl Home {
         let cause = match (note.place.may_be(place), id) {
             (true, Some(_)) => format!("{place}, which has the id of another cluster now; {RESET}"),
             (true, None) => format!("{place}, which is empty now; check its volume and its prefix"),
-            (false, _) => format!("{}, but common.storage is {place}, which has not got them", note.place),
+            (false, _) => format!("{}, but common.storage is {place}, which does not have them", note.place),
         };
         let text = format!(
             "this node belongs to a cluster with blocks in {cause}; {MOVE}; if the blocks were restored there, or to begin without \

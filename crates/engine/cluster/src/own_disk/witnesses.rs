@@ -57,7 +57,7 @@ impl Service for DisksService {
             let Call { receiver, disk, reaches, news } = serde_json::from_slice(&body).map_err(damaged)?;
             let (members, own) = (&self.0, self.0.own());
             if receiver != own.incarnation {
-                return Err(Error::unavailable("the process that was asked about disks has ended"));
+                return Err(Error::unavailable("the process that was queried about disks has ended"));
             }
             members.reaches().note(&reaches);
             // Gossip finds a conflict of names.

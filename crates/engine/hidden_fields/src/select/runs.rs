@@ -125,7 +125,7 @@ impl ReadPlan {
             RunRows::Spans(spans) => {
                 let fields = self.stored.reduction.as_ref().and_then(|reduction| reduction.spans);
                 let fields =
-                    fields.ok_or_else(|| Error::bug("spans came in columns that nobody asked for"))?;
+                    fields.ok_or_else(|| Error::bug("spans came in columns that were not requested"))?;
                 self.count(spans.len(), spans.len() * REDUCED_ROW_BYTES);
                 RunRows::Spans(self.masker.span_rows(&spans, fields.attribute_names, lease)?.unwrap_or(spans))
             }

@@ -150,7 +150,7 @@ fn check_plan(limits: &Limits, query: &str, plan: &Plan, is_instant: bool) -> Re
         limits::check_matchers(limits, matchers)?;
     }
     if is_instant && matches!(plan, Plan::Table(_)) {
-        return Err(Error::invalid("stats needs a time range and not a single time: ask query_range"));
+        return Err(Error::invalid("stats needs a time range and not a single time: use query_range"));
     }
     let Plan::Metric(plan) = plan else { return Ok(()) };
     limits::check_ranges(limits, plan, is_instant)?;

@@ -156,8 +156,8 @@ impl Joins {
 /// Error for a join where rows are tested as they come, or where there is only one store.
 pub(crate) fn unsupported() -> Error {
     Error::invalid(
-        "a join needs the stored rows of a time range: use it in queries and rules, not in a live tail, \
-         a request to delete or an agent",
+        "a join needs the stored data of a time range: use it in queries and rules, not in a live tail, a \
+         delete request or an agent",
     )
 }
 

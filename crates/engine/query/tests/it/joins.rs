@@ -389,7 +389,7 @@ fn a_joined_query_has_the_limits_of_the_tenant() {
         let error =
             stores.logs().with_memory(memory.clone()).range(query(), &Limits::default()).await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::Limit);
-        assert!(error.message().contains("values; let the joined query select fewer rows"), "{error}");
+        assert!(error.message().contains("values; let the joined query select less data"), "{error}");
 
         let too_short = Period(9 * MINUTE_NS);
         for (joined, limits, name) in [

@@ -341,7 +341,10 @@ impl DeleteRequests {
             self.separate_later(tenant, &parsed);
             let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
             if let Err(error) = separated.unwrap_or_else(|_| Err(Error::unavailable("it takes too long"))) {
-                tracing::warn!(%tenant, request = id, %error, "new rows may be hidden until those to delete are stored apart; will try again");
+                tracing::warn!(
+                    %tenant, request = id, %error,
+                    "new data may be hidden until the data to delete is stored separately; will try again"
+                );
             }
             if let Err(error) = self.end_streams().await {
                 tracing::warn!(%tenant, request = id, %error, "deleted streams count as active for now; will try again");
@@ -676,7 +679,7 @@ impl DeleteRequests {
 pub fn with_forgotten(earlier: &[u8], newer: &[u8]) -> Result<Vec<u8>> {
     let read = |content: &[u8]| {
         serde_json::from_slice::<Vec<DeleteRequest>>(content)
-            .map_err(|error| Error::corrupt("requests to delete rows cannot be read").with_source(error))
+            .map_err(|error| Error::corrupt("delete requests cannot be read").with_source(error))
     };
     let (mut requests, newer) = (read(earlier)?, read(newer)?);
     requests.retain(|earlier| {
@@ -697,7 +700,7 @@ fn decode<T: DeserializeOwned>(tenant: &Tenant, document: &Document) -> Result<T
 }
 
 fn busy() -> Error {
-    Error::new(ErrorKind::Conflict, "the delete requests are changed by others all the time; try again")
+    Error::new(ErrorKind::Conflict, "other requests keep changing the delete requests; try again")
 }
 
 /// Replaces the requests of a tenant, unless newer ones are known already.
@@ -718,7 +721,7 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
     let deletion = RowDeletion::new(request.signal, tenant, &request.query, range)?;
     if matches!(origin, Origin::New) && deletion.names_audit_log() {
         return Err(Error::invalid(
-            "lines of the audit log cannot be deleted; they go with the retention of their tenant",
+            "lines of the audit log cannot be deleted; they expire with the retention of their tenant",
         ));
     }
     let deletion = deletion.received_until(request.received_until_ns());
@@ -733,7 +736,7 @@ fn missing() -> Error {
 }
 
 fn not_ready() -> Error {
-    Error::unavailable("the requests to delete rows are not read yet")
+    Error::unavailable("the delete requests are not read yet")
 }
 
 #[cfg(test)]

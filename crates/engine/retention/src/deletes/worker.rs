@@ -29,11 +29,14 @@ pub fn run(
         loop {
             let were_current = requests.are_current();
             if let Err(error) = requests.refresh().await {
-                tracing::warn!(%error, "cannot read the requests to delete rows; will try again");
+                tracing::warn!(%error, "cannot read the delete requests; will try again");
             } else if were_current && requests.are_current() {
                 // The local copy may have a request that was cancelled since, so it only hides rows.
                 if let Err(error) = requests.separate().await {
-                    tracing::debug!(%error, "rows to delete are not stored apart from later ones yet");
+                    tracing::debug!(
+                        %error,
+                        "the data to delete is not stored separately from newer data yet"
+                    );
                 }
                 if let Err(error) = requests.end_streams().await {
                     tracing::debug!(%error, "deleted streams count as active for now");
@@ -57,10 +60,13 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
             Ok::<_, base::Error>(rows)
         };
         match finished.await {
-            Ok(rows) => tracing::info!(%tenant, request = id, signal, rows, "deleted rows"),
+            Ok(rows) => tracing::info!(%tenant, request = id, signal, rows, "deleted data"),
             Err(error) if error.kind() == ErrorKind::Missing => {}
             Err(error) => {
-                tracing::error!(%tenant, request = id, signal, %error, "cannot delete rows yet; they stay hidden");
+                tracing::error!(
+                    %tenant, request = id, signal, %error,
+                    "cannot delete the data yet; it stays hidden"
+                );
             }
         }
     }

@@ -163,7 +163,7 @@ impl Sampler {
                 })
                 .await?;
         if !fits {
-            tracing::warn!(%tenant, "too many traces of a window stay for a reason, so all of them do");
+            tracing::warn!(%tenant, "too many traces of a window must be kept, so the whole window is kept");
             return Ok(());
         }
         let (share, weights) = (limits.trace_sampling_share.clamp(0.0, 1.0), SpanWeights::new(limits));

@@ -235,7 +235,10 @@ impl Block {
 
     fn note_damaged_filters(&self, page: u32, error: &Error, damaged_pages: &mut Vec<u32>) {
         let block = &self.meta().name;
-        tracing::error!(block, page, %error, "the filters of a page are damaged; queries read its rows");
+        tracing::error!(
+            block, page, %error,
+            "the filters of a page are damaged; queries read the whole page"
+        );
         damaged_pages.push(page);
     }
 

@@ -39,7 +39,7 @@ impl State {
     pub fn decode_from_peer(signal: Signal, bytes: &[u8]) -> Result<Self> {
         let (header, change) = decode(bytes)?;
         if header.kind != ObjectKind::Snapshot || header.signal != signal || header.since_ns.is_none() {
-            return Err(Error::corrupt("another node sent something else than an outline of the catalogue"));
+            return Err(Error::corrupt("another node sent something other than an outline of the catalogue"));
         }
         let mut state = Self::default();
         state.apply(header.sequence, &change);

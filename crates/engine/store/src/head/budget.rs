@@ -132,8 +132,8 @@ impl HeadBudget {
         };
         tokio::time::timeout(wait, waiting).await.map_err(|_| {
             Error::busy(format!(
-                "memory for new rows is full until blocks are written to the bucket: {} of {} bytes are in use, \
-                 {bytes} more are needed; try again later or raise trefoil.head_memory",
+                "memory for new data is full until blocks are written to the bucket: {} of {} bytes are in \
+                 use, {bytes} more are needed; try again later or raise trefoil.head_memory",
                 self.used_bytes(),
                 self.inner.limit_bytes
             ))

@@ -48,7 +48,7 @@ pub async fn run_key_loops(engine: &Engine) {
             if (engine.maintains)(engine.signal)
                 && let Err(error) = engine.merge_new_indexes().await
             {
-                tracing::warn!(%error, "cannot merge new key indexes; will try again");
+                tracing::warn!(%error, "cannot compact new key indexes; will try again");
             }
         }
     };

@@ -184,7 +184,11 @@ impl Engine {
     ) -> Result<Option<Vec<Arc<KeyIndex>>>> {
         let loaded = self.load_manifests(set).await?;
         if loaded.iter().any(|index| matches!(index, Err(ErrorKind::Invalid))) {
-            tracing::warn!(%tenant, "key indexes are of a newer program, and none are merged; update, or delete keys/ in the bucket");
+            tracing::warn!(
+                %tenant,
+                "a newer release wrote the key indexes, so they are not compacted; upgrade, or delete keys/ \
+                 in the bucket"
+            );
             return Ok(None);
         }
         if !set.is_empty() && self.bucket.other_servers() != OtherServers::None {

@@ -303,7 +303,7 @@ impl Nearest {
         }
         let ts_ns = self.order.key(!overflow.0);
         Err(Error::limit(format!(
-            "one stream has more than {BYTES_MAX} bytes of matching rows with the time {}; add a filter",
+            "one stream has more than {BYTES_MAX} bytes of matching data with the time {}; add a filter",
             model::time::rfc3339(ts_ns)
         )))
     }

@@ -111,7 +111,11 @@ impl Engine {
                 }
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                     let (tenant, block) = (&meta.tenant, &meta.name);
-                    tracing::error!(%tenant, block, %error, "cannot remove expired rows from a pinned block; it stays as it is until the next start");
+                    tracing::error!(
+                        %tenant, block, %error,
+                        "cannot remove expired data from a pinned block; it stays as it is until the next \
+                         start"
+                    );
                     self.metrics.compaction_failures.inc();
                 }
             }
@@ -154,7 +158,10 @@ impl Engine {
             0 => self.metrics.blocks_retired.inc(),
             _ => self.metrics.blocks_rewritten.inc(),
         }
-        tracing::info!(tenant = %meta.tenant, block = meta.name, remaining_bytes, "removed the expired rows of a block that are not pinned");
+        tracing::info!(
+            tenant = %meta.tenant, block = meta.name, remaining_bytes,
+            "removed the expired data of a block, except the pinned data"
+        );
         Ok(Some(remaining_bytes))
     }
 }

@@ -30,7 +30,10 @@ impl<'l> RulesByTenant<'l> {
         let rules = match RetentionRules::new(default, &streams, |text| (self.parse_selector)(signal, text)) {
             Ok(rules) => Some(Arc::new(rules)),
             Err(error) => {
-                tracing::error!(%tenant, %error, "invalid retention_stream; no rows of this tenant are deleted");
+                tracing::error!(
+                    %tenant, %error,
+                    "invalid retention_stream; no data of this tenant is deleted"
+                );
                 None
             }
         };

@@ -84,7 +84,7 @@ impl EditableText {
             let (Some(secret), Some(after)) = (secret, after[digits..].strip_prefix('>')) else {
                 let placeholder = &rest[at..at + PLACEHOLDER.len() + digits];
                 return Err(Error::invalid(format!(
-                    "{placeholder}> stands for no secret of the stored configuration; write the value itself"
+                    "{placeholder}> matches no secret of the stored configuration; write the value itself"
                 )));
             };
             // The secret has its own quotation marks where it needs some.

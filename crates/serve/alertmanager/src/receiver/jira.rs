@@ -219,7 +219,7 @@ fn request(method: Method, url: String, body: &Value) -> Request {
 async fn json_answer(request: Request, client: &HttpClient) -> Result<Value> {
     let answer = request.send(client).await?;
     serde_json::from_str(&answer.text)
-        .map_err(|error| Error::unavailable("Jira answers with other texts than JSON").with_source(error))
+        .map_err(|error| Error::unavailable("Jira's response is not JSON").with_source(error))
 }
 
 impl Receiver for JiraConfig {

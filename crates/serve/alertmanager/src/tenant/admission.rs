@@ -181,7 +181,7 @@ impl AlertmanagerState {
                 &problems,
                 total,
                 now_ns,
-                "receivers will not learn of the end of some alerts from before the start",
+                "receivers will not be notified when some alerts from before the restart resolve",
             );
         })
         .await;

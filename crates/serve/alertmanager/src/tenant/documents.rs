@@ -32,7 +32,7 @@ impl Alertmanager {
 }
 
 pub fn changes_too_often(subject: &str) -> Error {
-    Error::new(ErrorKind::Conflict, format!("{subject} of the Alertmanager changes all the time; try again"))
+    Error::new(ErrorKind::Conflict, format!("{subject} of the Alertmanager keeps changing; try again"))
 }
 
 /// Random identity of a silence, in the form of a UUID.

@@ -126,7 +126,8 @@ impl AlertmanagerState {
                 tracing::warn!(
                     tenant = %self.tenant,
                     entries,
-                    "the log of notifications does not fit into memory, so some may be repeated or lack their end; raise trefoil.object_memory"
+                    "the log of notifications does not fit into memory, so some may be repeated or never be \
+                     resolved; raise trefoil.object_memory"
                 );
             }
         }

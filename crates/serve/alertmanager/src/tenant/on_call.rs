@@ -217,11 +217,12 @@ impl Alertmanager {
                 return Err(no_schedule(&entry.schedule));
             }
             if !setup.is_person(&entry.person) {
-                let text = format!("{:?} cannot stand in: there is no receiver of this name", entry.person);
+                let text =
+                    format!("{:?} cannot take an override: there is no receiver of this name", entry.person);
                 return Err(Error::invalid(text));
             }
             if entry.starts_ns >= entry.ends_ns || entry.ends_ns <= now_ns {
-                return Err(Error::invalid("the end must come after the start, and may not be over"));
+                return Err(Error::invalid("the end must be after the start, and must not be in the past"));
             }
             let id = new_id();
             self.add_overrides(&[Override { id: id.clone(), ..entry }], None).await?;

@@ -81,7 +81,8 @@ impl Setup {
         }
         Err(Error::new(
             ErrorKind::Limit,
-            "the replay looks at groups of alerts too often; ask for a shorter time, or set a longer group_interval",
+            "the replay looks at groups of alerts too often; choose a shorter time range, or set a longer \
+             group_interval",
         ))
     }
 

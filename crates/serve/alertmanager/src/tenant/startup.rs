@@ -142,7 +142,10 @@ impl AlertmanagerState {
         }
         // The node that had the tenant may have taken silences and acknowledgements a moment ago.
         if let Err(error) = self.read_documents().await {
-            tracing::warn!(%error, tenant = %self.tenant, "cannot read the newest routes and silences; the last known ones hold");
+            tracing::warn!(
+                %error, tenant = %self.tenant,
+                "cannot read the newest routes and silences; the last known ones stay in effect"
+            );
         }
     }
 

@@ -240,7 +240,7 @@ impl TokenRegistry {
                     if let Some(error) = error.as_ref().filter(|error| last_error.as_ref() != Some(*error)) {
                         tracing::warn!(
                             error,
-                            "cannot read the shared tokens; those that are known stay in force"
+                            "cannot read the shared tokens; the known tokens stay in effect"
                         );
                     }
                     last_error = error;
@@ -315,7 +315,7 @@ impl TokenRegistry {
             }
             self.read_shared(&mut collection).await?;
         }
-        Err(Error::unavailable("others change the tokens all the time; try again"))
+        Err(Error::unavailable("other requests keep changing the tokens; try again"))
     }
 
     /// Fails while the local copy answers instead of the bucket: it may lack a token that another node has created.

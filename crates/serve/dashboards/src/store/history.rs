@@ -111,7 +111,7 @@ pub async fn add(objects: &Objects, name: &str, versions: Vec<Version>, bytes_ma
             return Ok(content.len() as u64);
         }
     }
-    Err(Error::unavailable("others change the dashboard all the time"))
+    Err(Error::unavailable("other requests keep changing the dashboard"))
 }
 
 fn merge(stored: &[u8], added: &[Version], bytes_max: u64) -> Result<Vec<u8>> {

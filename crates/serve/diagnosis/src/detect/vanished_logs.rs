@@ -187,7 +187,7 @@ impl<'a> Logger<'a> {
         let (message, _) = largest(family.clone().map(deficit))?;
         let quoted = quote_line(&message.text);
         let text = format!(
-            "{} skipped the log line {quoted} in {} of cases {}, though its requests went on",
+            "{} skipped the log line {quoted} in {} of cases {}, though its requests continued",
             message.service,
             amount(share, Unit::Share),
             window(timeline, &episode.steps)

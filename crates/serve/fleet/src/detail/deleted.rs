@@ -35,7 +35,7 @@ pub fn check_not_deleted(
     match deletes.find(tenant, &concerns)? {
         None => Ok(()),
         Some(id) => Err(Error::invalid(format!(
-            "detail is not fetched, because it may have rows that the delete request {id} has removed; \
+            "detail is not fetched, because it may have data that the delete request {id} has removed; \
              choose a later time or other streams"
         ))),
     }

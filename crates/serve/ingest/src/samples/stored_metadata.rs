@@ -130,7 +130,7 @@ impl StoredMetricMetadata {
                 return Ok(());
             }
         }
-        Err(Error::unavailable("other nodes store metadata all the time"))
+        Err(Error::unavailable("other nodes keep changing the metadata"))
     }
 }
 

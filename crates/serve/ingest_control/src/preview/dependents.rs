@@ -104,7 +104,11 @@ pub async fn find(preview: &Preview, trial: &Arc<Trial>, warnings: &mut Vec<Stri
         warnings.push(format!("Not all dashboards were checked: {error}"));
     }
     if preview.signal != Signal::Sample && !trial.has_all_rows() && finder.found.checked_queries > 0 {
-        warnings.push("Dashboards and rules were checked against a sample of the rows, so queries for rare rows may be missing.".to_owned());
+        warnings.push(
+            "Dashboards and rules were checked against a sample of the data, so queries for rare \
+             data may be missing."
+                .to_owned(),
+        );
     }
     Ok(finder.found)
 }

@@ -130,7 +130,7 @@ async fn a_removed_metric_is_reported_until_it_returns_unless_the_rule_fired() {
     write(&store, r#"waiting{job="cart",pod="b"}"#, 30..60).await;
     let found = watch(&store, "waiting > 5", AFTER).await;
     assert_eq!((found[0].0, found[found.len() - 1].0), (14, 31));
-    assert!(found[0].1.ends_with(", waiting matches nothing; cart goes on sending other data."), "{found:?}");
+    assert!(found[0].1.ends_with(", waiting matches nothing; cart still sends other data."), "{found:?}");
     write(&store, r#"ALERTS{alertname="Rule"}"#, -60..0).await;
     assert_eq!(watch(&store, "waiting > 5", AFTER).await, []);
 }

@@ -152,7 +152,7 @@ impl Slo {
         } else if self.requests.is_empty() != self.errors.is_empty() {
             "requests and errors go together: both are selectors of counters".to_owned()
         } else if self.latency.is_some() && !self.requests.is_empty() {
-            "latency is for the metrics of spans; with requests, let errors count the slow ones".to_owned()
+            "latency is for span metrics; with requests, let errors count the slow ones".to_owned()
         } else if self.latency.is_some_and(|latency| latency.ns() <= 0) {
             "latency must be a time such as 500ms".to_owned()
         } else {

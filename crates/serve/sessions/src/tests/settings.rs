@@ -8,7 +8,7 @@ fn parse(sign_in: &str) -> Config {
 #[test]
 fn a_half_configured_method_is_named() {
     for (sign_in, reason) in [
-        ("session_lifetime: 1h", "nobody is asked to sign in"),
+        ("session_lifetime: 1h", "no sign-in method is configured"),
         ("session_secret: short", "at least 16"),
         ("users: {a: {password_hash: plain}}", "users.a.password_hash"),
         ("oidc: {client_id: a}", "oidc.issuer is missing"),

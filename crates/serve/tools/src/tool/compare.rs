@@ -41,7 +41,7 @@ pub const TOOL: Tool = Tool {
 };
 
 fn answer_fields() -> Fields {
-    let share = || number("Share of the rows with this value, from 0 to 1.");
+    let share = || number("Share of the lines or spans with this value, from 0 to 1.");
     let value = object([("value", text("")), ("share", share()), ("baselineShare", share())]);
     let field = object([
         ("name", text("")),
@@ -118,7 +118,7 @@ async fn compare_fields(
     };
     let mut fields: Vec<_> = items(&answer["fields"]).iter().filter_map(field).collect();
     if rows.contains(&0) {
-        call.note("one side has no rows, so nothing can be compared");
+        call.note("one side has no data, so nothing can be compared");
         fields.clear();
     }
     call.keep(&mut fields, call.limit(), "fields that differ");

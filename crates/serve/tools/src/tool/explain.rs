@@ -33,7 +33,7 @@ fn answer_fields() -> Fields {
     let selection = object([
         ("selector", text("")),
         ("stages", list(stage, "")),
-        ("reads", text("Which parts of rows are read, and in which order.")),
+        ("reads", text("Which parts of the data are read, and in which order.")),
         ("streams", integer("")),
         ("lines", integer("Most lines, samples or spans that are read.")),
         ("bytes", integer("Their size.")),

@@ -17,8 +17,9 @@ const QUERY_BYTES_MAX: usize = 600;
 
 pub const TOOL: Tool = Tool {
     name: "findings",
-    description: "Tells what is wrong and which service is the cause: the server's diagnosis of a range, ranked, with the \
-        evidence and the queries behind each finding. What goes on comes before what is over.",
+    description: "Tells what is wrong and which service is the cause: the server's diagnosis of a range, \
+         ranked, with the evidence and the queries behind each finding. Ongoing findings come before ended \
+         ones.",
     parameters: &[
         optional("service", "Only findings in which this service is the cause, a candidate or affected."),
         ENVIRONMENT,
@@ -39,7 +40,8 @@ pub fn headline_fields() -> Fields {
         (
             "section",
             text(
-                "now: it goes on. earlier: it has ended. worth_a_look: it has no visible effect, or is expected.",
+                "now: it is ongoing. earlier: it has ended. worth_a_look: it has no visible effect, or is \
+                 expected.",
             ),
         ),
         ("summary", text("")),
@@ -60,7 +62,7 @@ pub fn schema() -> Value {
     ]);
     object(headline_fields().into_iter().chain([
         ("kind", text("Such as errors, latency, unreachable or silence.")),
-        ("affected", texts("Services that only feel the effects.")),
+        ("affected", texts("Services that are only affected.")),
         ("candidates", texts("Other possible causes, the likeliest first.")),
         ("evidence", list(evidence, "")),
     ]))

@@ -116,7 +116,10 @@ impl Targets {
     pub async fn watch_pods(&mut self) {
         for pods in &mut self.pods {
             if let Err(error) = pods.watch().await {
-                tracing::warn!(%error, "cannot ask the Kubernetes API; pods have only the labels in their paths");
+                tracing::warn!(
+                    %error,
+                    "cannot query the Kubernetes API; pods have only the labels in their paths"
+                );
             }
         }
     }
@@ -264,7 +267,10 @@ impl Targets {
             match read_groups(&path).map_err(|error| error.to_string()) {
                 Ok(read) => (*groups, *failure) = (read, String::new()),
                 Err(error) if *failure != error => {
-                    tracing::warn!(file = %path.display(), %error, "a list of sources cannot be read; those that it had before stay");
+                    tracing::warn!(
+                        file = %path.display(), %error,
+                        "a list of sources cannot be read; its previous sources are kept"
+                    );
                     *failure = error;
                 }
                 Err(_) => {}

@@ -143,7 +143,10 @@ impl AgentGroup {
             Ok(response) => format!("status {}", response.status()),
             Err(error) => error.to_string(),
         };
-        tracing::warn!(agent = %member.address, %reason, "an agent of the group takes no traces; the others do");
+        tracing::warn!(
+            agent = %member.address, %reason,
+            "an agent of the group does not accept traces; they go to the other agents"
+        );
         false
     }
 }

@@ -211,7 +211,7 @@ impl LineReceiver {
     ) -> Result<PushOutcome, PushError> {
         let stored = entries.len() as u64;
         if !self.job.send_durably(&self.name, entries, position).await {
-            return Err(unavailable("the agent is ending"));
+            return Err(unavailable("the agent is shutting down"));
         }
         Ok(PushOutcome { stored, ..PushOutcome::default() })
     }

@@ -230,7 +230,7 @@ fn quoted_fields(line: &str) -> Vec<&str> {
 }
 
 fn clf(line: &str, is_combined: bool) -> Result<Pairs> {
-    let wrong = || Error::invalid("the text has not this format");
+    let wrong = || Error::invalid("the text does not have this format");
     let mut rest = line.trim();
     let mut word = || -> Option<&str> {
         let (word, behind) = rest.split_once(' ').unwrap_or((rest, ""));

@@ -215,7 +215,7 @@ async fn explain_range_aggregation(
     }));
     let mut reads = text::projection(pipeline.projection());
     if PaneSum::for_aggregation(range, &pushdown.remaining_stages).is_some() {
-        reads.push_str("; rows of one series are counted from their times");
+        reads.push_str("; lines of one series are counted from their timestamps");
     }
     let windows = Windows::new(steps, range.range_ns, range.offset_ns.unwrap_or(0));
     let reduction = range_aggregation::reduction(leaf, &pipeline, &windows).map(Arc::new);

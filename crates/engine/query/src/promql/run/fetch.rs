@@ -229,8 +229,8 @@ fn decode(run: Result<Run>) -> Result<(Arc<Stream>, ReadSamples)> {
 /// Error for a query that exceeds its limit of samples. It begins with the text of Prometheus.
 pub(super) fn too_many_samples(limit: u64) -> Error {
     Error::limit(format!(
-        "query processing would load too many samples into memory in query execution (limit {limit}); \
-         ask for a shorter time or fewer series"
+        "query processing would load too many samples into memory in query execution (limit {limit}); query \
+         a shorter time range or fewer series"
     ))
 }
 

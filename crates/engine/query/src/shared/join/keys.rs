@@ -156,7 +156,7 @@ impl KeysBuilder {
         }
         self.lease.resize(self.held_bytes + LEASE_STEP_BYTES).map_err(|error| {
             let count = self.ids.list.len() + self.texts.len();
-            let hint = "let the joined query select fewer rows, or shorten the time range";
+            let hint = "let the joined query select less data, or shorten the time range";
             Error::new(error.kind(), format!("it has more than {count} values; {hint} ({})", error.message()))
         })
     }

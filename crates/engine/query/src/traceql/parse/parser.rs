@@ -218,8 +218,8 @@ impl<'t> Parser<'t> {
     }
 
     fn parent_error(&self) -> Error {
-        let message = "values of a span's parent cannot be asked for: use a structural operator, \
-                       { parent's } > { span's }";
+        let message = "values of a span's parent cannot be queried: use a structural operator, { parent's } \
+             > { span's }";
         parse_error(self.lexer.position(), message)
     }
 }

@@ -58,7 +58,7 @@ async fn a_damaged_page_costs_its_own_rows_alone() {
     kill(store).await;
     damage(&setup, &meta.name, (body.start + body.end) / 2).await;
     let store = setup.open().await;
-    let warning = format!("rows are missing: page 1 of block {} is damaged; {ADVICE}", meta.name);
+    let warning = format!("data is missing: page 1 of block {} is damaged; {ADVICE}", meta.name);
     assert_eq!(query(&store).await, (all - lost, vec![warning]));
 }
 
@@ -70,7 +70,7 @@ async fn a_damaged_or_missing_block_costs_its_own_rows_alone() {
     let meta = state.all_blocks().nth(1).unwrap();
     kill(store).await;
     damage(&setup, &meta.name, meta.size_bytes - 9).await;
-    let warning = format!("rows are missing: block {} is damaged or was deleted; {ADVICE}", meta.name);
+    let warning = format!("data is missing: block {} is damaged or was deleted; {ADVICE}", meta.name);
     let store = setup.open().await;
     assert_eq!(query(&store).await, (2, vec![warning.clone()]));
     setup.bucket.delete(&meta.name).await.unwrap();

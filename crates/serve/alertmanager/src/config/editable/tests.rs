@@ -44,7 +44,7 @@ receivers:
     assert_eq!(document(&editable.restore(moved).unwrap()), expected);
     for unknown in ["a: <secret 7>", "a: <secret 0>", "a: <secret 1", "a: <secret x>"] {
         let error = editable.restore(unknown).unwrap_err().to_string();
-        assert!(error.contains("stands for no secret"), "{error}");
+        assert!(error.contains("matches no secret"), "{error}");
     }
 }
 
