@@ -1,4 +1,4 @@
-//! Queries over the generated data, and the requests that ask each kind of server for them.
+//! Queries over the generated data, and the requests that run them on each kind of server.
 
 pub mod logs;
 pub mod metrics;

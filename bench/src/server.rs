@@ -124,7 +124,7 @@ impl Server {
         Usage::of_process(self.child.id())
     }
 
-    /// Lets the peak of the memory begin anew.
+    /// Resets the recorded peak memory.
     pub fn reset_peak(&self) -> Result<()> {
         Ok(std::fs::write(format!("/proc/{}/clear_refs", self.child.id()), "5")?)
     }

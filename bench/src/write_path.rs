@@ -1,6 +1,6 @@
 //! Measures the write path in this process, without HTTP: push bodies are decoded to batches, batches are
 //! written to the synced write-ahead log and to memory, rows in memory are flushed to blocks, and blocks are
-//! merged.
+//! compacted.
 
 use crate::row::Row;
 use anyhow::Result;
@@ -31,11 +31,11 @@ pub enum Stage {
 pub struct StageCosts {
     /// Decoding push bodies to batches.
     pub prepare: f64,
-    /// Writing batches to the log and to memory, and flushes that happen meanwhile.
+    /// Writing batches to the WAL and to memory, and flushes that happen meanwhile.
     pub append: f64,
     /// Flushing the remaining rows to blocks.
     pub flush: f64,
-    /// Merging blocks.
+    /// Compacting blocks.
     pub merge: f64,
 }
 

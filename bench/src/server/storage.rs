@@ -62,11 +62,11 @@ impl Server {
         }
     }
 
-    /// Does the merges that would follow later. Trefoil also writes its key indexes.
+    /// Does the compactions that would follow later. Trefoil also writes its key indexes.
     pub async fn merge(&self) -> Result<()> {
         match self.kind() {
             Kind::Trefoil => {
-                // Without a delay for deletions, the second run removes what the first one has merged.
+                // Without a delay for deletions, the second run removes what the first one has compacted.
                 self.post("compact").await?;
                 self.post("compact").await
             }

@@ -1,7 +1,8 @@
 //! Requests and bytes to the object store in a day, beside the least that Loki, Mimir and Tempo need with their default sizes.
 //!
-//! The day is replayed without pauses: rows of two hours, a flush, a dashboard over all rows so far, and after every fourth flush a
-//! merge, as the background work does. What a server asks by the clock is counted for an hour.
+//! The day is replayed without pauses: rows of two hours, a flush, a dashboard over all rows so far, and
+//! after every fourth flush a compaction, as the background work does. Requests that a server sends on a
+//! timer are counted for an hour.
 
 use crate::Options;
 use crate::questions::{Period, Request};
@@ -166,9 +167,10 @@ fn loki(lines: &Corpus) -> Result<Bill> {
     ])
 }
 
-/// A block of three objects every two hours, merged into blocks of 12 and of 24 hours. A sample takes the 3.58 bytes that Prometheus
-/// needs in `cargo x bench --metrics`. Each panel reads postings, series and chunks of each block once. Every 15 minutes the bucket
-/// index is read, made of two listings and put, and two components read it.
+/// A block of three objects every two hours, compacted into blocks of 12 and of 24 hours. A sample takes the
+/// 3.58 bytes that Prometheus needs in `cargo x bench --metrics`. Each panel reads postings, series and
+/// chunks of each block once. Every 15 minutes the bucket index is read, made of two listings and put, and
+/// two components read it.
 fn mimir(samples: u64) -> Bill {
     let bytes = samples * 358 / 100;
     [
@@ -179,9 +181,9 @@ fn mimir(samples: u64) -> Bill {
     ]
 }
 
-/// A block of four objects every 30 minutes; those of an hour are merged. A span takes the 79 bytes of `cargo x bench --traces`. Each
-/// panel reads the footer and one column of each block so far. Every five minutes tenants and blocks are listed, and their index is
-/// put and read.
+/// A block of four objects every 30 minutes; those of an hour are compacted. A span takes the 79 bytes of
+/// `cargo x bench --traces`. Each panel reads the footer and one column of each block so far. Every five
+/// minutes tenants and blocks are listed, and their index is put and read.
 fn tempo(spans: u64) -> Bill {
     let (bytes, blocks_asked) = (spans * 79, (1..=FLUSHES).map(|flush| 2 * flush).sum::<u64>());
     [

@@ -7,7 +7,7 @@ use base::unit::{DAY_NS, SECOND_NS};
 use model::{RowRef, Signal};
 use std::ops::RangeInclusive;
 
-/// Different ids or names that are asked for.
+/// Different ids or names that are queried.
 const VARIANTS: usize = 24;
 /// Any number of results but none.
 const SOME: RangeInclusive<usize> = 1..=usize::MAX;

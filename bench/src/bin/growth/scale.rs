@@ -59,7 +59,7 @@ async fn bench_catalogue(
     let old_ns = end_ns - days / 2 * DAY_NS;
     for (name, length_ns) in [("hour", HOUR_NS), ("day", DAY_NS)] {
         bench_old_blocks(bucket, name, TimeRange::new(old_ns - length_ns, old_ns)).await?;
-        // A query of few blocks opens them without asking a key index, and these do not exist.
+        // A query of few blocks opens them without consulting a key index, and these do not exist.
         if blocks as i64 / days < 200 {
             continue;
         }

@@ -51,7 +51,7 @@ impl Server {
         Ok(Self { store, process: launch.start().await? })
     }
 
-    /// Starts the server anew with empty caches. Returns the cost until shortly after it is ready.
+    /// Restarts the server with empty caches. Returns the cost until shortly after it is ready.
     pub async fn restart(&mut self) -> Result<Cost> {
         self.process.kill()?;
         std::fs::remove_dir_all(self.process.data())?;
@@ -111,7 +111,7 @@ impl Server {
         Ok(self.measure(self.process.post(operation)).await?.1)
     }
 
-    /// Asks a query, and checks the number of its results.
+    /// Runs a query, and checks the number of its results.
     pub async fn ask(&self, request: &Request) -> Result<Cost> {
         let Request { path, parameters, list, results } = request;
         let (text, cost) = self.measure(self.process.get(path, parameters)).await?;

@@ -1,4 +1,4 @@
-//! Benchmark: costs of storing and querying lines, compared to yardsticks measured in the same run (zstd for
+//! Benchmark: costs of storing and querying lines, compared to baselines measured in the same run (zstd for
 //! size and encoding, memmem for searching). It measures the CPU time of the server, so that other load on the
 //! host has little influence.
 //!
@@ -193,7 +193,7 @@ async fn memory_mb_for(program: &Path, corpus: &Corpus) -> Result<f64> {
     Ok(server.resident_memory_mb()? - empty)
 }
 
-/// Measures pushes, flushes and merges.
+/// Measures pushes, flushes and compactions.
 async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
     let raw = corpus.raw_bytes() as f64;
     let yardsticks = measure::yardsticks(corpus)?;

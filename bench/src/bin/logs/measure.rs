@@ -1,4 +1,4 @@
-//! Yardsticks: the same text compressed and searched without Trefoil, to which its costs are compared.
+//! Baselines: the same text compressed and searched without Trefoil, to which its costs are compared.
 
 use anyhow::Result;
 use bench::corpus::Corpus;
@@ -30,7 +30,7 @@ pub struct Yardsticks {
 const BLOCK: usize = 1 << 20;
 const CHUNK_BLOCK: usize = 256 << 10;
 
-/// Measures all yardsticks.
+/// Measures all baselines.
 pub fn yardsticks(corpus: &Corpus) -> Result<Yardsticks> {
     let mut totals = Yardsticks::default();
     (totals.snappy_bytes, totals.gzip_bytes) = chunk_bytes(corpus)?;

@@ -265,7 +265,7 @@ impl Pace {
         Self { per_second, due: Instant::now() }
     }
 
-    /// Waits for the time that `count` items take; for ever at a rate of 0.
+    /// Waits for the time that `count` items take; forever at a rate of 0.
     async fn wait(&mut self, count: usize) {
         if self.per_second == 0.0 {
             return std::future::pending().await;

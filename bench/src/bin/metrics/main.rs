@@ -1,4 +1,5 @@
-//! Benchmark of metrics: the same scrapes and queries for Trefoil and, as yardsticks, for VictoriaMetrics and Prometheus.
+//! Benchmark of metrics: the same scrapes and queries for Trefoil and, as baselines, for VictoriaMetrics and
+//! Prometheus.
 //!
 //! `cargo x bench --metrics [--victoria-metrics PATH] [--prometheus PATH]`; see `docs/design/speed.md`.
 

@@ -1,4 +1,5 @@
-//! Scrapes that arrive in real time while dashboards ask: whether a server keeps up, and whether its memory stays flat.
+//! Scrapes that arrive in real time while dashboards run queries: whether a server keeps up, and whether its
+//! memory stays flat.
 
 use anyhow::Result;
 use bench::queries::metrics::{Query, QueryKind};

@@ -68,7 +68,7 @@ pub fn expected(kind: QueryKind, matches: u64) -> usize {
     (if kind == QueryKind::Lines { matches.min(LIMIT) } else { matches }) as usize
 }
 
-/// Asks for the newest lines of `filter`, their count, or their volume by app. Returns the number of lines.
+/// Queries the newest lines of `filter`, their count, or their volume by app. Returns the number of lines.
 pub async fn ask_logql(
     server: &Server,
     filter: &str,

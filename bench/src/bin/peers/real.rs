@@ -228,7 +228,7 @@ async fn count_rows(server: &Server, columns: &str, clauses: &str) -> Result<usi
     Ok(server.sql(format!("SELECT {columns} FROM bench WHERE {clauses}")).await?.lines().count())
 }
 
-/// Asks ClickHouse for counts by hour and `column`, and returns their sum.
+/// Queries ClickHouse for counts by hour and `column`, and returns their sum.
 async fn hourly_volume(server: &Server, condition: &str, column: &str) -> Result<usize> {
     let groups = format!("{column}, intDiv(time, {})", base::unit::HOUR_NS);
     let counts = server.sql(format!("SELECT count() FROM bench WHERE {condition} GROUP BY {groups}")).await?;

@@ -1,4 +1,5 @@
-//! Benchmark of traces: the same spans and searches for Trefoil and, as yardsticks, for VictoriaTraces and Tempo.
+//! Benchmark of traces: the same spans and searches for Trefoil and, as baselines, for VictoriaTraces and
+//! Tempo.
 //!
 //! `cargo x bench --traces [--victoria-traces PATH] [--tempo PATH]`; see `docs/design/speed.md`.
 

@@ -7,7 +7,7 @@
 //!
 //! `--until` ends the measurement after the stage `append`, `flush` or `merge`, so that `perf stat` can be
 //! compared between stages. Use `--mb 1 --streams 100000` for many small streams, and `--flush-mb 4` for blocks
-//! to merge.
+//! to compact.
 
 use anyhow::{Context, Result};
 use bench::row::Row;

@@ -304,8 +304,8 @@ impl Client {
         status.sent_requests += 1;
     }
 
-    /// Sends a request until it is accepted or rejected for good. Of a rejected request, only the smallest part that the server does not
-    /// take is lost.
+    /// Sends a request until it is accepted or permanently rejected. Of a rejected request, only the smallest
+    /// part that the server does not take is lost.
     async fn deliver(&self, mut request: Request<'_>) {
         if self.takes_old_lines.load(Ordering::Relaxed) && request.is_old(Clock::System.now_ns()) {
             request.is_backfill = true;

@@ -108,7 +108,7 @@ enum Step {
     /// Passes everything on in OTLP.
     Otlp(metrics::MetricOptions),
     Hosts(Mutex<Hosts>),
-    /// Makes metrics of spans.
+    /// Generates span metrics.
     Connector(Mutex<SpanConnector>),
     /// Chooses whole traces, whose spans wait for it.
     Sampling(Box<Sampling>),

@@ -5,10 +5,11 @@
 //! source ─▶ stage (parse, change, drop) ─▶ outbox (on the disk, with the position of the source) ─▶ client (one for each server)
 //! ```
 //!
-//! Between stages and outbox stands the graph: steps that only some data pass, and the servers that get them ([`graph`]).
+//! The [`graph`] lies between the stages and the outbox, which is the agent's disk buffer. It routes data
+//! through processors and to servers.
 //!
-//! No line is lost between its source and a server, whichever process or host fails. A push that is repeated has the same lines
-//! with the same times, of which the server keeps one.
+//! No line is lost between its source and a server, whichever process or host fails. A repeated push has the
+//! same lines with the same timestamps, so the server drops the duplicates.
 
 pub mod client;
 pub mod dry_run;

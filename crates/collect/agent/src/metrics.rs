@@ -111,7 +111,7 @@ impl ClientMetrics {
         }
     }
 
-    /// Counts lines that the server has rejected for good.
+    /// Counts lines that the server has permanently rejected.
     pub fn count_rejected(&self, reason: &str, lines: u64) {
         self.registry.counter(&DROPPED_ENTRIES, &[&self.host, reason]).add(lines as f64);
     }

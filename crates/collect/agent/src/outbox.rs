@@ -63,7 +63,7 @@ const SHED_SHARE: f64 = 0.9;
 /// Settings of an outbox.
 #[derive(Clone, Debug)]
 pub struct OutboxOptions {
-    /// Directory of the log and of the positions.
+    /// Directory of the WAL and of the positions.
     pub directory: PathBuf,
     /// Maximum size on the disk.
     pub bytes_max: u64,
@@ -308,7 +308,7 @@ impl Outbox {
         self.queue.feed(client, |payload| Record::decode(&payload), Record::content_bytes)
     }
 
-    /// Saves all positions and closes the log.
+    /// Saves all positions and closes the WAL.
     pub async fn close(&self) {
         self.queue.close().await;
         if let Some(detail) = self.detail() {

@@ -36,7 +36,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// Time in which sources can end. They would wait for ever for a full disk, and for an outbox that no server empties.
+/// Time in which sources can end. They would wait forever for a full disk, and for an outbox that no server
+/// empties.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(5);
 /// Kind of the positions of files.
 const FILE_KIND: &str = "file|";

@@ -38,7 +38,7 @@ static EVICTED: Metric = Metric::counter(
 
 /// The choice of traces, and their spans until then.
 pub struct Sampling {
-    /// Name of the receiver or processor, from which the log has its own.
+    /// Name of the receiver or processor, after which the WAL is named.
     name: String,
     queue: Mutex<TraceQueue>,
     /// Opened at the first use: the disk may be full, and a configuration that is only checked has none.
@@ -120,7 +120,7 @@ impl Sampling {
         Ok(())
     }
 
-    /// Opens the log now, and not at its first use.
+    /// Opens the WAL now, and not at its first use.
     ///
     /// # Errors
     /// Errors of the disk.
@@ -154,7 +154,7 @@ impl Sampling {
         found.requests
     }
 
-    /// The log, whose spans of an earlier process wait again.
+    /// The WAL, whose spans of an earlier process wait again.
     async fn log(&self, outbox: &Outbox, now_ns: i64) -> Result<&WaitingSpans> {
         let open = || async {
             let (waiting, requests) = WaitingSpans::open(outbox, &self.name).await?;
@@ -184,8 +184,9 @@ impl Sampling {
         Ok(())
     }
 
-    /// Passes the chosen spans of requests that have waited long enough to `send`; with `all`, of all requests. They leave the log when
-    /// it returns `true`. If the agent keeps detail, the other spans go there as `prepare` returns them.
+    /// Passes the chosen spans of requests that have waited long enough to `send`; with `all`, of all
+    /// requests. They leave the WAL when it returns `true`. If the agent keeps detail, the other spans go
+    /// there as `prepare` returns them.
     pub async fn release<F: Future<Output = bool>>(
         &self,
         outbox: &Outbox,
@@ -220,7 +221,7 @@ impl Sampling {
         log.remove_before(first).await;
     }
 
-    /// Closes the log, so that it can be opened again.
+    /// Closes the WAL, so that it can be opened again.
     pub async fn close(&self) {
         if let Some(log) = self.waiting.get() {
             log.close().await;

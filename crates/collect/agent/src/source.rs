@@ -94,7 +94,7 @@ pub trait Source: Any + Send + Sync {
         Ok(())
     }
 
-    /// Collects until `stop` is set or the input ends for good.
+    /// Collects until `stop` is set or the input ends permanently.
     ///
     /// # Errors
     /// The driver logs the error, shows it in the status, and calls the function again after a pause.

@@ -58,7 +58,7 @@ pub struct ClientStatus {
     /// Accepted requests since the agent was started.
     #[serde(default)]
     pub sent_requests: u64,
-    /// Lines that it has rejected for good since the agent was started.
+    /// Lines that it has permanently rejected since the agent was started.
     pub rejected_lines: u64,
     /// Stream and reason of the last such lines.
     pub last_rejection: Option<String>,

@@ -1,4 +1,4 @@
-//! Machines of Azure.
+//! Azure virtual machines.
 
 use crate::http_source::json_answer;
 use crate::meta_labels::{MetaLabels, host_and_port, json_items, take_items};
@@ -19,16 +19,17 @@ use std::time::{Duration, Instant};
 
 /// Time for a request.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Version of the API for machines.
+/// Version of the API for virtual machines.
 const COMPUTE_VERSION: &str = "2024-07-01";
-/// Version of the API for networks. It knows those of single machines and of scale sets.
+/// Version of the API for networks. It covers single virtual machines and scale sets.
 const NETWORK_VERSION: &str = "2018-10-01";
 /// Requests that are sent at the same time.
 const REQUESTS_MAX: usize = 8;
-/// Searches after which the addresses of a machine are asked for again. Azure limits the number of requests.
+/// Searches after which the addresses of a virtual machine are fetched again. Azure limits the number of
+/// requests.
 const KEPT_SEARCHES: u32 = 10;
 
-/// Machines of a subscription.
+/// Virtual machines of a subscription.
 pub struct AzureSource {
     config: AzureDiscoveryConfig,
     client: HttpClient,
@@ -38,7 +39,7 @@ pub struct AzureSource {
     interfaces: Mutex<HashMap<String, (Instant, Value)>>,
 }
 
-/// A machine, with the name of the scale set that it belongs to.
+/// A virtual machine, with the name of the scale set that it belongs to.
 struct Machine {
     resource: Value,
     scale_set: String,
@@ -141,7 +142,7 @@ impl AzureSource {
             };
             let properties = &interface["properties"];
             match properties["primary"].as_bool() {
-                // Machines that are switched off have no primary interface.
+                // Virtual machines that are switched off have no primary interface.
                 None if properties.is_object() => return Ok(None),
                 Some(true) => {}
                 _ => continue,

@@ -1,4 +1,4 @@
-//! Machines and databases of DigitalOcean.
+//! Droplets and databases of DigitalOcean.
 
 use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::pages::PagedList;
@@ -14,7 +14,7 @@ const URL: &str = "https://api.digitalocean.com/v2";
 /// Text between several tags or features in a label.
 const SEPARATOR: &str = ",";
 
-/// Machines or databases of an account.
+/// Droplets or databases of an account.
 pub struct DigitalOceanSource {
     config: DigitalOceanDiscoveryConfig,
     client: HttpClient,
@@ -52,7 +52,7 @@ impl DigitalOceanSource {
     }
 }
 
-/// Labels of a machine; `None` if it has no network.
+/// Labels of a droplet; `None` if it has no network.
 fn machine_target(machine: &Value, port: &str) -> Option<Labels> {
     let networks = &machine["networks"];
     json_items(&networks["v4"]).next()?;

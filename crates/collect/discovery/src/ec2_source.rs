@@ -1,4 +1,4 @@
-//! Machines of Amazon EC2.
+//! Instances of Amazon EC2.
 
 mod answer;
 
@@ -26,7 +26,7 @@ const VERSION: &str = "2016-11-15";
 /// Text between several addresses or subnets in a label.
 const SEPARATOR: &str = ",";
 
-/// Machines in a region.
+/// Instances in a region.
 pub struct Ec2Source {
     config: Ec2DiscoveryConfig,
     client: HttpClient,
@@ -74,7 +74,7 @@ impl Ec2Source {
 
     async fn find_all(&self) -> Result<Vec<Labels>> {
         let region = self.identity.region().await?.to_owned();
-        // Not everybody who may list machines may also list zones.
+        // Not everybody who may list instances may also list zones.
         let zones = self.zones.get_or_try_init(|| self.find_zones()).await.ok();
         let mut filters = Vec::new();
         for (at, filter) in (1..).zip(&self.config.filters) {
@@ -165,7 +165,7 @@ fn target(instance: &Instance, port: u16, zones: Option<&BTreeMap<String, String
 
 /// The primary IPv6 addresses of an instance, each at the number of its device, and all its IPv6 addresses.
 fn ipv6_addresses(instance: &Instance) -> (Vec<String>, Vec<String>) {
-    /// Devices that a machine can have, at most.
+    /// Devices that an instance can have, at most.
     const DEVICES_MAX: usize = 256;
     let (mut primary, mut all) = (Vec::new(), Vec::new());
     let interfaces = instance.network_interface_set.item.iter();

@@ -1,4 +1,4 @@
-//! Machines of Google Compute Engine.
+//! Instances of Google Compute Engine.
 
 use crate::http_source::json_answer;
 use crate::meta_labels::{MetaLabels, json_items};
@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const URL: &str = "https://compute.googleapis.com/compute/v1";
 const SCOPE: &str = "https://www.googleapis.com/auth/compute.readonly";
 
-/// Machines in a zone.
+/// Instances in a zone.
 pub struct GceSource {
     config: GceDiscoveryConfig,
     client: HttpClient,

@@ -93,8 +93,8 @@ impl KubernetesSource {
     /// The cluster of `config`.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for an unknown role. A missing API server is only an error when it is asked, so that a
-    /// configuration can be checked outside of its cluster.
+    /// [`base::ErrorKind::Invalid`] for an unknown role. A missing API server is only an error when it is
+    /// queried, so that a configuration can be checked outside of its cluster.
     pub fn new(config: &KubernetesDiscoveryConfig) -> Result<Self> {
         let role = Role::parse(&config.role)?;
         let mut operators = config.match_expressions.iter().map(|requirement| requirement.operator.as_str());

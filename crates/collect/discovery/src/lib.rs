@@ -1,5 +1,5 @@
-//! Finds the addresses of other servers as Prometheus does: [`Discovery`] watches files, DNS, catalogues and clouds, [`relabel`]
-//! changes and drops what it finds.
+//! Service discovery, as in Prometheus: [`Discovery`] watches files, DNS, catalogues and clouds, [`relabel`]
+//! changes or drops the discovered targets.
 
 mod azure_source;
 mod consul_source;

@@ -1,4 +1,4 @@
-//! Machines of Linode.
+//! Instances of Linode.
 
 use crate::meta_labels::{MetaLabels, host_and_port, json_items};
 use crate::pages::PagedList;
@@ -13,14 +13,14 @@ use std::collections::HashMap;
 
 const URL: &str = "https://api.linode.com/v4";
 
-/// Machines of an account.
+/// Instances of an account.
 pub struct LinodeSource {
     config: LinodeDiscoveryConfig,
     client: HttpClient,
     url: String,
 }
 
-/// Address of a machine.
+/// Address of an instance.
 #[derive(Clone, Copy, Debug)]
 struct Address<'a> {
     text: &'a str,
@@ -29,7 +29,7 @@ struct Address<'a> {
     name: &'a str,
 }
 
-/// Addresses of all machines.
+/// Addresses of all instances.
 struct Addresses<'a> {
     by_text: HashMap<&'a str, Address<'a>>,
     /// Ranges of IPv6 with the address that they lead to.

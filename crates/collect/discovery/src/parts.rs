@@ -5,7 +5,8 @@ use model::Labels;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
-/// Targets of each part. One that cannot be asked keeps those that it had, and hides no other.
+/// Targets of each part. A part that cannot be queried keeps its previous targets, and does not hide the
+/// other parts.
 #[derive(Debug, Default)]
 pub struct Parts(Mutex<BTreeMap<String, Part>>);
 

@@ -43,7 +43,8 @@ macro_rules! opens {
     };
 }
 
-/// The same for a place that is asked every `refresh_interval`, with `$source::find_all`. `$name` is its name for the log.
+/// The same for a place that is queried every `refresh_interval`, with `$source::find_all`. `$name` is its
+/// name for the log.
 macro_rules! polls {
     ($config:ty => $source:ty, $name:expr) => {
         crate::source::opens!($config => $source);
@@ -67,7 +68,7 @@ macro_rules! polls {
 
 pub(crate) use {opens, polls};
 
-/// Waits for the interval of a source that is asked regularly.
+/// Waits for the interval of a source that is queried regularly.
 pub fn sleep(interval: Period) -> BoxFuture<'static, ()> {
     /// Shortest interval, in case that a configuration says 0.
     const INTERVAL_MIN: Duration = Duration::from_millis(100);

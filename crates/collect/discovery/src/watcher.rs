@@ -24,7 +24,7 @@ pub struct Discovery {
     found: Arc<Mutex<Vec<Option<Vec<Labels>>>>>,
     /// Failure of the last search, by place.
     errors: Arc<Mutex<Vec<Option<String>>>>,
-    /// Changes with the targets. Holds the number of places that were not asked yet.
+    /// Changes with the targets. Holds the number of places that were not queried yet.
     changes: watch::Receiver<usize>,
     _tasks: task::Group,
 }
@@ -133,12 +133,12 @@ impl Discovery {
         self.errors.lock().iter().flatten().next().cloned()
     }
 
-    /// Whether every place was asked once.
+    /// Whether every place was queried once.
     pub fn is_ready(&self) -> bool {
         *self.changes.borrow() == 0
     }
 
-    /// Returns when every place was asked once.
+    /// Returns when every place was queried once.
     pub async fn ready(&mut self) {
         let _ = self.changes.wait_for(|waiting| *waiting == 0).await;
     }

@@ -29,7 +29,7 @@ pub struct Client {
     id: String,
     tls: Option<TlsClientConfig>,
     sasl: Option<Sasl>,
-    /// Brokers that are asked about the cluster, in the order of their turns.
+    /// Brokers that are queried about the cluster, in the order of their turns.
     known: Mutex<Vec<String>>,
     epochs: Mutex<metadata::Epochs>,
     idle: Mutex<Vec<IdleConnection>>,

@@ -1,8 +1,9 @@
-//! Reads and writes topics of Kafka.
+//! Reads and writes Kafka topics.
 //!
-//! A [`Consumer`] is a member of a consumer group. It gives records to a [`Handler`], and commits their offsets only after that has
-//! stored them. Records that are read again after a crash become the same rows, which the stores count once. A [`Producer`] divides
-//! data among the partitions of a topic, so that a stream or trace stays in one.
+//! A [`Consumer`] is a member of a consumer group. It gives records to a [`Handler`], and commits their
+//! offsets only after the handler has stored them. Records that are read again after a crash become the same
+//! rows, which the stores count once. A [`Producer`] divides data among the partitions of a topic, so that a
+//! stream or trace stays in one partition.
 
 pub mod batch;
 mod client;

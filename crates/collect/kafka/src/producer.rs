@@ -129,8 +129,8 @@ impl Producer {
         })
     }
 
-    /// Returns when all replicas that are in sync have `data` in records with `headers`. After a failure, of which `note` is told, what
-    /// is left is tried again, without an end.
+    /// Returns when all replicas that are in sync have `data` in records with `headers`. After a failure,
+    /// which is reported to `note`, the remaining data is retried indefinitely.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for damaged data. Nothing was written then.
@@ -204,7 +204,7 @@ impl Producer {
     /// Writes the next batch of each partition. A partition without a leader waits, because its streams would be torn apart elsewhere.
     async fn write_batches(&self, pending: &mut Pending<'_>) -> Result<()> {
         let (layout, partitions) = self.layout(pending.topic).await?;
-        // The topic was made anew, with fewer partitions.
+        // The topic was recreated, with fewer partitions.
         for (partition, queue) in pending.queues.split_off(&partitions) {
             pending.queues.entry(partition % partitions).or_default().extend(queue);
         }
@@ -277,7 +277,8 @@ impl Producer {
     }
 }
 
-/// Encodes `records` with the present time. With that of their lines or of an earlier attempt, a topic may reject them for ever.
+/// Encodes `records` with the present time. With that of their lines or of an earlier attempt, a topic may
+/// reject them forever.
 fn encode_now(records: &mut [Record], compression: Compression) -> Result<Vec<u8>> {
     let now_ms = Clock::System.now_ns() / MS_NS;
     records.iter_mut().for_each(|record| record.time_ms = now_ms);
@@ -295,7 +296,7 @@ fn fitting(queue: &VecDeque<Record>, bytes_max: usize) -> usize {
 
 impl Pending<'_> {
     /// Turns repeated disconnects at a batch above `max_message_bytes` into a rejection. A broker gives no other answer to a request
-    /// above its limit, and all later data would wait for ever.
+    /// above its limit, and all later data would wait forever.
     fn judge_oversized(
         &mut self,
         id: &PartitionId,

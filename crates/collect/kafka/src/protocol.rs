@@ -126,7 +126,7 @@ impl Code {
     }
 }
 
-/// Asks for the versions of each API that a broker knows.
+/// Requests the versions of each API that a broker knows.
 pub struct ApiVersions;
 
 impl Request for ApiVersions {

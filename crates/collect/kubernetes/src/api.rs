@@ -123,8 +123,8 @@ impl Api {
         if config.namespaces.own_namespace {
             namespaces.push(own_namespace()?);
         }
-        // Over HTTP/2, all requests share one connection: the 101st watch or log waits for ever, and a few unread answers fill
-        // the window of all others. With HTTP/1.1, each has its own connection.
+        // Over HTTP/2, all requests share one connection: the 101st watch or log waits forever, and a few
+        // unread answers fill the window of all others. With HTTP/1.1, each has its own connection.
         options.enable_http2 = false;
         // Watches last for minutes, so requests have no common timeout.
         let client = HttpClient::new(&options, None)?;

@@ -144,7 +144,7 @@ impl Membership {
     }
 
     /// Keeps `group` up to date until `stop` returns, and hands the work over to the others then. `report` learns the error of each
-    /// renewal. While the API server is away, targets stay where they are and nobody is elected.
+    /// renewal. While the API server is down, targets stay where they are and no agent is elected.
     pub fn run(
         self,
         group: Group,
@@ -303,7 +303,7 @@ impl Membership {
 
     async fn leave(&self, state: &State) -> Result<()> {
         self.api.write(Method::DELETE, &self.path(&self.lease_name(&self.name)), None).await?;
-        // A renewal may have been under way, so the version is asked for.
+        // A renewal may have been under way, so the version is requested.
         if state.leadership.is_some()
             && let Some(object) = self.api.get(&self.path(&self.group)).await?
         {

@@ -1,5 +1,5 @@
-//! The client of the API server of Kubernetes: address and credentials, single objects, copies of objects that a watch keeps up to
-//! date, events, logs of pods, and groups of agents that share work through Leases.
+//! Client of the Kubernetes API server: address and credentials, single objects, copies of objects that a
+//! watch keeps up to date, events, logs of pods, and groups of agents that share work through Leases.
 
 mod api;
 mod events;

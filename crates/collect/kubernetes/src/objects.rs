@@ -167,7 +167,7 @@ impl KubernetesApi {
     }
 }
 
-/// Objects of one kind that are asked for.
+/// Objects of one kind that are requested.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObjectQuery {
     /// `apiVersion` of the objects, such as `v1` or `apps/v1`.
@@ -242,7 +242,7 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
         Self { objects, lists: tasks.len(), changes, _tasks: tasks, kept: PhantomData }
     }
 
-    /// Returns when each namespace was asked once, with or without success.
+    /// Returns when each namespace was queried once, with or without success.
     pub async fn ready(&mut self) {
         while self.objects.list_states().len() < self.lists {
             self.changed().await;

@@ -39,7 +39,7 @@ pub struct LoggingContainer {
     pub labels: Labels,
 }
 
-/// Run of a container whose log is asked for. The kubelet keeps no older ones.
+/// Run of a container whose log is requested. The kubelet keeps no older ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ContainerRun {
     /// The latest run. The answer lasts as long as it does.
@@ -99,7 +99,8 @@ impl PodLogs {
         })
     }
 
-    /// Asks for the lines of a run from the time `since` on, each with its time in front. `None` if there is no previous run.
+    /// Requests the lines of a run from the time `since` on, each with its time in front. `None` if there is
+    /// no previous run.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the reason of the API server or the kubelet.

@@ -161,7 +161,7 @@ impl Changes {
             "watch=1&allowWatchBookmarks=true&timeoutSeconds={WATCH_SECONDS}&resourceVersion={version}"
         );
         let request = api.client.request(Method::GET, &with_parameters(url, &parameters))?;
-        // A connection that is silently gone must not hide changes for ever.
+        // A connection that is silently gone must not hide changes forever.
         let response = api.open(request.timeout(Duration::from_secs(WATCH_SECONDS + 30))).await?;
         match response.status() {
             StatusCode::OK | StatusCode::GONE => Ok(Self { response, buffer: Vec::new() }),

@@ -1,4 +1,5 @@
-//! Reads log files as people keep them: plain, compressed or in archives, in any encoding, with times in any spelling.
+//! Reads log files in their usual forms: plain, compressed or in archives, in any encoding, with timestamps
+//! in any format.
 //!
 //! ```text
 //! path ─▶ open: decompress, unpack ─▶ encoding: UTF-8 ─▶ lines ─▶ records: events of JSON ─▶ entries: time, joined lines

@@ -26,7 +26,7 @@ const SERIES_MAX: usize = 1_000_000;
 /// Passes on the samples of the file at `path`.
 ///
 /// # Errors
-/// A file that cannot be read, a line without a time or with another fault, and the errors of `visit`.
+/// A file that cannot be read, a line without a time or with another error, and the errors of `visit`.
 pub fn read(path: &Path, visit: &mut Visit<'_>) -> Result<()> {
     let named = |error: WireError| Error::invalid(format!("{}: {error}", path.display()));
     let (reader, dialect) = open(path)?;

@@ -191,7 +191,7 @@ impl DnsProbe {
     }
 }
 
-/// The message with the question. The library knows fewer types than can be asked for.
+/// The message with the DNS query. The library knows fewer types than can be requested.
 fn query(config: &DnsProbeConfig) -> Result<Vec<u8>> {
     let name = &config.query_name;
     let mut message = vec![0, 0, u8::from(config.recursion_desired), 0, 0, 1, 0, 0, 0, 0, 0, 0];

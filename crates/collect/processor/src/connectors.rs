@@ -1,4 +1,4 @@
-//! The Collector's connectors that make metrics of spans: `spanmetrics` and `servicegraph`.
+//! The Collector's connectors that generate span metrics: `spanmetrics` and `servicegraph`.
 
 mod histogram;
 mod series;

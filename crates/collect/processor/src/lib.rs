@@ -1,4 +1,5 @@
-//! Changes and chooses logs, metrics and traces in OTLP on their way, as the processors of the OpenTelemetry Collector do.
+//! Transforms and filters logs, metrics and traces in OTLP, as the processors of the OpenTelemetry Collector
+//! do.
 //!
 //! | module | holds |
 //! |---|---|
@@ -7,7 +8,7 @@
 //! | `ottl` | the language of `transform` and `filter` |
 //! | `steps` | the processors, with the keys of the Collector |
 //!
-//! All are functions of a request. None waits, or asks another program.
+//! Each processor is a function of a request. No processor waits or calls another program.
 
 pub mod connectors;
 pub mod data;

@@ -43,7 +43,7 @@ impl FetchError {
     }
 }
 
-/// Asks a target for its metrics. Gives up after the timeout of the target.
+/// Fetches the metrics of a target. Gives up after the timeout of the target.
 ///
 /// # Errors
 /// There is no answer with status 200, or it is too large.

@@ -1,4 +1,4 @@
-//! Fetches the metrics of other programs, as Prometheus does.
+//! Scrapes the metrics of other programs, as Prometheus does.
 //!
 //! A [`Scraper`] gets `scrape_configs` and passes on what it scrapes to a [`Receiver`]: batches of samples, and the descriptions of
 //! metrics. It knows no storage, so a server and an agent use it in the same way.
@@ -38,7 +38,7 @@ pub use wire::series::MetricDescription;
 /// Address of targets that the [`OwnProber`] answers for.
 pub const OWN_PROBER: &str = "self";
 
-/// Makes probes in this process, so that they need no port which others could ask, too.
+/// Makes probes in this process, so that they need no port which others could reach, too.
 pub trait OwnProber: Send + Sync + 'static {
     /// The metrics of a probe as text, in time for a scrape that ends after `timeout`. An empty `module` is the default one.
     ///

@@ -83,7 +83,7 @@ pub struct TargetFilter {
 }
 
 impl TargetFilter {
-    /// Whether the job `name` is asked for.
+    /// Whether the job `name` is requested.
     pub fn allows_pool(&self, name: &str) -> bool {
         self.pool.is_empty() || self.pool == name
     }

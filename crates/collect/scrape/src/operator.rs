@@ -25,8 +25,8 @@ use wire::targets::RejectedObject;
 
 /// Pause after a change, because changes come in groups.
 const CHANGE_PAUSE: Duration = Duration::from_millis(500);
-/// Time after which rejected objects are looked at again: their secret may come a moment after them. It doubles, because each
-/// agent of a cluster asks.
+/// Time after which rejected objects are looked at again: their secret may come a moment after them. It
+/// doubles, because each agent of a cluster sends this request.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Time for the address of a prober.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);

@@ -75,7 +75,7 @@ pub(crate) struct HistogramSettings {
 }
 
 impl HistogramSettings {
-    /// The form that is asked for where there are both.
+    /// The form that is requested where there are both.
     pub fn form(self) -> HistogramForm {
         match (self.has_native, self.keeps_classic) {
             (false, _) => HistogramForm::Classic,

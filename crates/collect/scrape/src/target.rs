@@ -207,7 +207,7 @@ async fn scrape(
     let decoded = decode(shared, state, settings, &time, answer).await;
     let DecodedAnswer { batch, counts, error, exceeds_label_limits } = match decoded {
         Ok(decoded) => decoded,
-        // Only when threads are missing or the program has a fault.
+        // Only when threads are missing or the program has a bug.
         Err(error) => {
             return tracing::error!(%error, url = masked::urls(&settings.endpoint.url), "cannot decode a scrape");
         }

@@ -104,7 +104,7 @@ impl EntryLabels {
         }
     }
 
-    /// Sets all labels anew.
+    /// Replaces all labels.
     pub fn replace(&mut self, labels: Labels) {
         (self.base, self.changed) = (labels, None);
     }

@@ -1,7 +1,7 @@
 //! Stages that parse, change and drop lines, with the names and meanings of Promtail's `pipeline_stages`.
 //!
-//! A stage gets one line and returns it, or nothing. Some keep lines for a while, to join them. They know from where their lines
-//! can be read again, so that a crash loses none.
+//! A stage gets one line and returns it, or nothing. Some stages hold lines back to join them. These stages
+//! know the source position of their lines, so that a crash loses no line.
 
 mod containers;
 mod drop;
@@ -372,7 +372,8 @@ fn parse_stage(name: &str, value: &Value, context: &StageContext) -> Result<Box<
     })
 }
 
-/// Stages that choose lines or change them for good. With a misspelt key they would let through what the file keeps back.
+/// Stages that choose lines or change them permanently. With a misspelt key they would let through what the
+/// file keeps back.
 const CHOOSING: &[&str] =
     &["drop", "limit", "luhn", "match", "replace", "sampling", "secretfilter", "tenant", "transform"];
 

@@ -57,7 +57,7 @@ struct Rule {
 }
 
 impl Rule {
-    /// Returns `None` only after a key was refused.
+    /// Returns `None` only after a key was rejected.
     fn read(keys: &Keys, defaults: &Options, is_regex: bool) -> Option<Self> {
         let mut options = defaults.overridden_by(keys);
         options.drops = choice(keys, "action", &[("map", false), ("drop", true)]).unwrap_or(false);

@@ -88,8 +88,8 @@ impl ByteBudget {
 
     fn take(&self, bytes: i64) -> Result<()> {
         let inner = &*self.0;
-        // One atomic step: if a rejected lease were counted for a moment, smaller leases that fit would be refused
-        // by other threads meanwhile.
+        // One atomic step: if a rejected lease were counted for a moment, smaller leases that fit would be
+        // rejected by other threads meanwhile.
         let add = |used: i64| used.checked_add(bytes).filter(|after| *after <= inner.limit_bytes);
         let previous = inner.used_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
         let before = previous.map_err(|used| inner.exceeded(used, bytes))?;

@@ -1,6 +1,6 @@
 //! Building blocks that know nothing of logs, metrics or traces: errors, a clock that tests can set, byte
-//! budgets, limits that many share, memory and disks of the host, a pool of compute threads, units and bytes with
-//! their text forms, growing pauses, files that are replaced or read again as a whole, and the metrics that the
+//! budgets, shared limits, memory and disks of the host, a pool of compute threads, units and bytes with
+//! their text forms, backoff, files that are replaced or read again as a whole, and the metrics that the
 //! process reports about itself.
 
 #![deny(missing_docs)]

@@ -1,4 +1,4 @@
-//! Compute threads for CPU-bound work: scanning pages, evaluating queries, merging blocks.
+//! Compute threads for CPU-bound work: scanning pages, evaluating queries, compacting blocks.
 //!
 //! Async tasks send such work here and await its result, since it would block the threads that serve
 //! connections. Jobs do no I/O: fetch the bytes first, then start the job.
@@ -201,8 +201,8 @@ impl Drop for CancelOnDrop {
     }
 }
 
-/// Whether nobody waits for the result of the job on this thread any more: the client has left, or the time is over. Long
-/// loops ask this regularly and end. Outside of jobs it is false.
+/// Whether nobody waits for the result of the job on this thread any more: the client has left, or the time
+/// is over. Long loops check this regularly and stop. Outside of jobs it is false.
 pub fn is_cancelled() -> bool {
     CURRENT_JOB.with_borrow(|job| job.as_ref().is_some_and(|job| job.load(Ordering::Relaxed)))
 }

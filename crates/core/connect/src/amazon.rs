@@ -33,7 +33,7 @@ pub struct AmazonIdentity {
     /// Name of the service in signatures, such as `ec2`.
     service: &'static str,
     region: OnceCell<String>,
-    /// Credentials of the environment or the machine.
+    /// Credentials of the environment or the host.
     found: OnceCell<AwsCredentialProvider>,
     /// Credentials of the role in the settings or the profile.
     role: Expiring<Arc<AwsCredential>>,
@@ -76,7 +76,7 @@ impl AmazonIdentity {
         config.access_key.is_empty() || config.region.is_empty() || !config.profile.is_empty()
     }
 
-    /// The region in the settings, the environment or the profile, otherwise that of this machine.
+    /// The region in the settings, the environment or the profile, otherwise that of this host.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when none names one.
@@ -132,7 +132,8 @@ impl AmazonIdentity {
         self.role.get(assume).await
     }
 
-    /// The credentials before any role: those in the settings or the profile, otherwise those of the environment or the machine.
+    /// The credentials before any role: those in the settings or the profile, otherwise those of the
+    /// environment or the host.
     async fn source(&self, profile: Option<Profile>, region: &str) -> Result<Arc<AwsCredential>> {
         let config = &self.config;
         if !config.access_key.is_empty() {
@@ -152,7 +153,7 @@ impl AmazonIdentity {
     }
 }
 
-/// The search of the S3 client: environment, web identity, container and machine.
+/// The search of the S3 client: environment, web identity, container and host.
 fn search(region: &str) -> Result<AwsCredentialProvider> {
     let retry =
         RetryConfig { backoff: BackoffConfig::default(), max_retries: 2, retry_timeout: SEARCH_TIMEOUT };

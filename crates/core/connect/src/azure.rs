@@ -6,7 +6,7 @@ use base::{Error, Result};
 use futures_util::future::BoxFuture;
 use std::time::Duration;
 
-/// Metadata service on every machine of Azure.
+/// Metadata service on every Azure virtual machine.
 const METADATA_URL: &str = "http://169.254.169.254/metadata/identity/oauth2/token";
 /// End of a scope that stands for all permissions.
 const ALL_PERMISSIONS: &str = "/.default";
@@ -83,7 +83,7 @@ pub enum AzureCredential {
         client_id: String,
         token_file: String,
     },
-    /// Identity of the machine.
+    /// Identity of the host.
     Machine {
         /// Id of one of several identities; empty for the only one.
         client_id: String,

@@ -1,4 +1,4 @@
-//! Lookups in DNS. The system finds only addresses of hosts, so servers are asked here for other records.
+//! Lookups in DNS. The system finds only addresses of hosts, so servers are queried here for other records.
 
 use base::{Error, Result};
 use futures_util::future::BoxFuture;
@@ -160,7 +160,7 @@ impl ResolverConfig {
         failure.map_or(Ok(Vec::new()), Err)
     }
 
-    /// Asks one server after the other for the records of the full `name`, until one answers.
+    /// Queries one server after the other for the records of the full `name`, until one answers.
     async fn ask_all(&self, name: &str, kind: RecordKind) -> Result<Vec<Record>> {
         let mut failure = Error::unavailable(format!("{RESOLV_CONF} names no DNS server"));
         for server in &self.servers {
@@ -184,7 +184,7 @@ impl ResolverConfig {
     }
 }
 
-/// Asks `server` for the records of `name`, sorted.
+/// Queries `server` for the records of `name`, sorted.
 async fn ask(server: SocketAddr, name: &str, kind: RecordKind) -> Result<Vec<Record>> {
     let failed = |reason: String| {
         Error::unavailable(format!("the DNS server {server} does not resolve {name}: {reason}"))

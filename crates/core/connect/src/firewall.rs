@@ -18,7 +18,8 @@ pub struct Firewall {
     blocks_private: bool,
 }
 
-/// The reason for a refusal. It has a type of its own, so that it is found among the causes of a failed request.
+/// The reason for a rejection. It has a type of its own, so that it is found among the causes of a failed
+/// request.
 #[derive(Debug)]
 struct Refusal(String);
 
@@ -103,7 +104,7 @@ impl Firewall {
     }
 }
 
-/// The refusal of a firewall among the causes of `error`.
+/// The rejection by a firewall among the causes of `error`.
 pub(crate) fn refusal_in(error: &reqwest::Error) -> Option<Error> {
     let mut causes = std::iter::successors(std::error::Error::source(error), |cause| cause.source());
     causes.find_map(|cause| cause.downcast_ref::<Refusal>()).map(|blocked| Error::invalid(blocked.0.clone()))

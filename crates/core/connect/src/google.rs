@@ -14,12 +14,12 @@ use service_account::ServiceAccount;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Metadata service on every machine of Google.
+/// Metadata service on every Google Compute Engine instance.
 const METADATA_HOST: &str = "metadata.google.internal";
 
 /// Gets tokens for one scope.
 pub struct GoogleIdentity {
-    /// File with credentials; empty for those of the environment or the machine.
+    /// File with credentials; empty for those of the environment or the host.
     credentials_file: String,
     scope: &'static str,
     client: reqwest::Client,
@@ -27,8 +27,8 @@ pub struct GoogleIdentity {
 }
 
 impl GoogleIdentity {
-    /// Tokens with `scope` for the credentials in a file. An empty name stands for those of the environment or the machine. Sends no
-    /// request.
+    /// Tokens with `scope` for the credentials in a file. An empty name stands for those of the environment
+    /// or the host. Sends no request.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when no HTTP client can be created.

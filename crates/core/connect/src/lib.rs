@@ -1,7 +1,7 @@
-//! Connections: an HTTP client with the options of Prometheus, identities that prove to Amazon, Azure and Google who sends a
-//! request, and the encryption of connections in both directions. Changed certificates are used without a restart.
-//! A [`Firewall`] keeps the requests of a client from some addresses.
-//! [`dns`] looks up the records that the resolver of the operating system does not offer.
+//! Connections: an HTTP client with the options of Prometheus, authentication with Amazon, Azure and Google,
+//! and TLS for clients and servers. Changed certificates are used without a restart. A [`Firewall`] blocks a
+//! client's requests to some addresses. [`dns`] looks up the records that the resolver of the operating
+//! system does not offer.
 
 mod amazon;
 mod azure;

@@ -8,7 +8,8 @@ use std::net::IpAddr;
 
 const SOCKS_PORT: u16 = 1080;
 
-/// The proxies of a client. Requests, probes, buckets and the firewall all ask this type, so that they agree.
+/// The proxies of a client. Requests, probes, buckets and the firewall all consult this type, so that they
+/// agree.
 #[derive(Clone, Default)]
 pub struct Proxies {
     http: Option<Url>,

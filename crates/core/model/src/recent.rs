@@ -41,8 +41,9 @@ pub trait Recent: Send + Sync {
         source: RecentSource,
     ) -> BoxFuture<'_, Result<RecentStreams>>;
 
-    /// Learns the catalogue up to `entry`, from the bucket or from other nodes. `confirms` says that all other ingesters have told
-    /// no newer entry, so that this node tells no [`UNCONFIRMED_ENTRY`] afterwards.
+    /// Learns the catalogue up to `entry`, from the bucket or from other nodes. `confirms` says that all
+    /// other ingesters have reported no newer entry, so that this node reports no [`UNCONFIRMED_ENTRY`]
+    /// afterwards.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when nobody has the entry, or the node is not ready.
@@ -66,8 +67,9 @@ pub trait Recent: Send + Sync {
 pub trait Peers: Send + Sync {
     /// Starts to read rows. Returns `None` if there is no other node, so that a query costs nothing more.
     ///
-    /// `local` is the store of this node. It is asked only for copies of rows of others, as the caller has read its own ones.
-    /// `completeness` receives the names of nodes whose rows are missing because they do not answer.
+    /// `local` is the store of this node. It is queried only for copies of rows of others, as the caller has
+    /// read its own ones. `completeness` receives the names of nodes whose rows are missing because they do
+    /// not answer.
     ///
     /// # Errors
     /// The error of [`Completeness::report_missing`].
@@ -171,10 +173,10 @@ pub struct RecentLogs {
     pub catalogue_entry: u64,
 }
 
-/// Whether rows may be in catalogue entries behind the newest one that the ingesters have told.
+/// Whether rows may be in catalogue entries behind the newest one that the ingesters have reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NewerEntries {
-    /// All ingesters have told their entries.
+    /// All ingesters have reported their entries.
     #[default]
     Unneeded,
     /// Some have not, but the others have all that they need. The newest entry is read if the bucket answers, because an ingester

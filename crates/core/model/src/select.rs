@@ -157,7 +157,7 @@ pub trait Operate: Send + Sync {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    /// Merges small blocks, if there are any.
+    /// Compacts small blocks, if there are any.
     fn compact(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(std::future::ready(Ok(())))
     }

@@ -27,8 +27,9 @@ pub fn fingerprint(label_bytes: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(label_bytes)
 }
 
-/// Another hash of a canonical label set, with a secret that each process chooses anew. Fingerprint and check together identify
-/// the labels, even if a client has chosen them so that their fingerprints are equal.
+/// Another hash of a canonical label set, with a secret that each process chooses at its start. Fingerprint
+/// and check together identify the labels, even if a client has chosen them so that their fingerprints are
+/// equal.
 #[inline]
 pub fn label_check(label_bytes: &[u8]) -> u64 {
     static SECRET: LazyLock<RandomState> = LazyLock::new(RandomState::default);

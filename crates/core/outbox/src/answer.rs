@@ -17,13 +17,13 @@ const PAUSE_MAX: Duration = Duration::from_secs(3600);
 pub enum Verdict {
     /// The server has the data.
     Accepted,
-    /// The data are at fault: the server will never take them. It may take a part.
+    /// The data is the cause: the server will never accept it. It may take a part.
     Refused,
     /// The server takes nothing from this sender, and wants it to drop the data.
     Blocked,
-    /// The address is at fault: the server does not take such data there.
+    /// The address is the cause: the server does not accept such data there.
     Unknown,
-    /// The sender is at fault, for example its token. Settings can be put right while the data wait.
+    /// The sender is the cause, for example its token. Settings can be put right while the data wait.
     Denied,
     /// The sender exceeds a rate limit.
     Limited,

@@ -1,11 +1,11 @@
-//! Sends on what must not be lost.
+//! Disk buffer for data that is sent to other servers and must not be lost.
 //!
 //! ```text
 //! append ─▶ Queue (write-ahead log) ─▶ a Feed for each server ─▶ retry, until an Answer is final ─▶ Feed::confirm
 //! ```
 //!
-//! A [`Queue`] knows up to where each server has the records, also after a restart. A process can have several. [`retry`] and
-//! [`Answer`] serve senders without a queue on the disk, too.
+//! A [`Queue`] remembers which records each server has received, also after a restart. A process can have
+//! several queues. [`retry`] and [`Answer`] serve senders without a queue on the disk, too.
 
 mod answer;
 mod feed;

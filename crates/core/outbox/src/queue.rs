@@ -34,9 +34,9 @@ pub struct QueueOptions {
     pub waiting_bytes: u32,
     /// Segments from this one on stay until [`Queue::keep_from`] says otherwise, even if all servers have their records.
     pub kept_from: u64,
-    /// Name of the log in metrics.
+    /// Name of the WAL in metrics.
     pub name: &'static str,
-    /// Registry for the metrics of the log.
+    /// Registry for the metrics of the WAL.
     pub registry: Registry,
 }
 
@@ -48,7 +48,7 @@ pub struct Queue(Arc<Inner>);
 struct Inner {
     wal: Wal,
     positions_file: PathBuf,
-    /// Locked while a file beside the log is written.
+    /// Locked while a file beside the WAL is written.
     disk: Mutex<Disk>,
     servers: Mutex<Servers>,
     reading: Mutex<Reading>,
@@ -343,7 +343,7 @@ impl Queue {
         self.0.wal.rewrite_segment(segment, change).map(|()| true)
     }
 
-    /// Replaces a file beside the log, also on a full disk. Blocks on the disk.
+    /// Replaces a file beside the WAL, also on a full disk. Blocks on the disk.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`] when the disk fails. The old file stays then.

@@ -1,4 +1,5 @@
-//! Room on the disk for positions. Without them no segment can be removed, so a full disk would stay full for ever.
+//! Room on the disk for positions. Without them no segment can be removed, so a full disk would stay full
+//! forever.
 
 use base::Result;
 use std::fs;

@@ -6,7 +6,8 @@
 //! | number of objects | the owner of the objects, with [`Quotas::check_count`] |
 //! | memory | the owner of the objects, which holds a [`Charge`] for them |
 //!
-//! Limits reject growth only. What is stored already is always loaded, and can be changed to something smaller or deleted.
+//! Limits reject growth only. Objects that are already stored are always loaded, and can be made smaller or
+//! deleted.
 
 #![deny(missing_docs)]
 

@@ -57,7 +57,7 @@ pub struct Directory {
     inventory: Mutex<Inventory>,
     /// Position behind the newest acknowledged record.
     reach: Mutex<Position>,
-    /// Lock on a directory that was created again while the log was open.
+    /// Lock on a directory that was created again while the WAL was open.
     new_lock: Mutex<Option<File>>,
     /// Whether this log holds the lock of the directory. Afterwards the files may belong to another log.
     is_locked: RwLock<bool>,
@@ -120,7 +120,8 @@ impl Directory {
         *reach = position.max(*reach);
     }
 
-    /// Whether segments of the inventory were missing when the directory was listed. Call it before the log is changed.
+    /// Whether segments of the inventory were missing when the directory was listed. Call it before the WAL
+    /// is changed.
     pub fn lacks_segments(&self) -> bool {
         let inventory = *self.inventory.lock();
         Inventory::new(inventory.first, inventory.last, &self.sizes()).count < inventory.count
@@ -135,7 +136,7 @@ impl Directory {
     fn lost_segments(&self) -> Vec<(u64, Option<u64>)> {
         let is_short = |(segment, written): (u64, u64)| {
             let bytes = file_bytes(&self.segment_path(segment, "wal"));
-            // The log itself may have removed or truncated the file meanwhile.
+            // The WAL itself may have removed or truncated the file meanwhile.
             let is_needed = segment >= self.inventory.lock().first;
             let written = written.min(*self.sizes.lock().get(&segment)?);
             (is_needed && bytes.is_none_or(|bytes| bytes < written)).then_some((segment, bytes))
@@ -150,7 +151,7 @@ impl Directory {
     pub fn accept_losses(&self) -> io::Result<bool> {
         create_dir_durably(&self.path)?;
         let lock = open_lock_file(&self.path)?;
-        // Locking fails if this is still the file that the log has locked.
+        // Locking fails if this is still the file that the WAL has locked.
         if lock.try_lock().is_ok() {
             *self.new_lock.lock() = Some(lock);
         }
@@ -176,7 +177,7 @@ impl Directory {
     /// Runs `change` while no other log can open the directory. All threads but the writer's change files through it.
     ///
     /// # Errors
-    /// Errors of `change`, or that the log is closed.
+    /// Errors of `change`, or that the WAL is closed.
     pub fn while_locked<T>(&self, change: impl FnOnce(&Self) -> io::Result<T>) -> io::Result<T> {
         let is_locked = self.is_locked.read();
         if *is_locked { change(self) } else { Err(io::Error::other("the log is closed")) }

@@ -1,6 +1,7 @@
 //! Inventory of a log: which segments it should have. The lock file holds it (`docs/format/wal.md`).
 //!
-//! Older programs empty that file when they open the log, so they never leave an inventory behind that their changes have outdated.
+//! Older programs empty that file when they open the WAL, so they never leave an inventory behind that their
+//! changes have outdated.
 
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;

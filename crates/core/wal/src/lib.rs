@@ -1,4 +1,4 @@
-//! Write-ahead log. An acknowledged record survives `kill -9` and power loss. The log does not interpret the
+//! Write-ahead log. An acknowledged record survives `kill -9` and power loss. The WAL does not interpret the
 //! bytes of a record. The file layout is described in `docs/format/wal.md`.
 //!
 //! ```text
@@ -43,7 +43,7 @@ use tokio::sync::{oneshot, watch};
 use writer::Writer;
 
 /// A log that is open for appending. Clones share one log. When the last clone is dropped, queued records are
-/// written and the log is closed.
+/// written and the WAL is closed.
 #[derive(Clone, Debug)]
 pub struct Wal(Arc<Inner>);
 
@@ -64,7 +64,7 @@ struct Inner {
 pub struct Contents {
     /// [`Wal::reach`] at that time.
     pub reach: Position,
-    /// Whether segments were gone that the log had not removed.
+    /// Whether segments were gone that the WAL had not removed.
     pub lacks_segments: bool,
 }
 
@@ -78,7 +78,7 @@ pub struct Usage {
 }
 
 impl Wal {
-    /// Opens the log in `dir` and creates the directory if it is missing. Blocks while it reads the last
+    /// Opens the WAL in `dir` and creates the directory if it is missing. Blocks while it reads the last
     /// segment and truncates its torn tail. Records can be appended before the replay is finished.
     ///
     /// # Errors
@@ -116,10 +116,10 @@ impl Wal {
 
     /// Appends `payload`. The record is as durable as [`Options::sync`] promises when the future returns its
     /// position. Waits while the queue is full. If the future is dropped early, the record may or may not be
-    /// in the log.
+    /// in the WAL.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] when the disk is full or fails, or the log is closed. The record is
+    /// [`base::ErrorKind::Unavailable`] when the disk is full or fails, or the WAL is closed. The record is
     /// not acknowledged then, but a later replay may still return it. [`base::ErrorKind::Limit`] when the
     /// payload is longer than [`segment::PAYLOAD_MAX_BYTES`].
     pub fn append(&self, payload: Bytes) -> BoxFuture<'_, Result<Position>> {
@@ -155,7 +155,7 @@ impl Wal {
     /// that position, records appended after it returns are at or behind it.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
+    /// [`base::ErrorKind::Unavailable`] when the disk fails or the WAL is closed.
     pub fn rotate(&self) -> BoxFuture<'_, Result<Position>> {
         Box::pin(async move {
             let (reply, position) = oneshot::channel();
@@ -168,7 +168,7 @@ impl Wal {
     /// removed in the meantime ends the iteration with an error.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
+    /// [`base::ErrorKind::Unavailable`] when the disk fails or the WAL is closed.
     pub fn read_again(&self) -> BoxFuture<'_, Result<Replay>> {
         Box::pin(async move {
             // Closed segments do not change.
@@ -248,21 +248,21 @@ impl Wal {
         self.0.directory.reach()
     }
 
-    /// Records that the files held when the log was opened.
+    /// Records that the files held when the WAL was opened.
     pub fn contents_at_open(&self) -> Contents {
         self.0.at_open
     }
 
-    /// Whether somebody has removed or shortened files of the log since it was opened. Blocks on the disk.
+    /// Whether somebody has removed or shortened files of the WAL since it was opened. Blocks on the disk.
     pub fn has_lost_files(&self) -> bool {
         self.0.directory.has_lost_files()
     }
 
     /// Goes on with the files that are there, in a new segment, so that lost ones are not reported again. Returns whether segments were
-    /// lost since the log was opened.
+    /// lost since the WAL was opened.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed.
+    /// [`base::ErrorKind::Unavailable`] when the disk fails or the WAL is closed.
     pub fn accept_losses(&self) -> BoxFuture<'_, Result<bool>> {
         Box::pin(async move {
             // The newest segment may be written through a file that has no name any more.
@@ -286,7 +286,7 @@ impl Wal {
         Usage { segments: sizes.len(), bytes: sizes.values().sum() }
     }
 
-    /// Free bytes on the disk of the log, or `None` if they are unknown.
+    /// Free bytes on the disk of the WAL, or `None` if they are unknown.
     pub fn free_bytes(&self) -> Option<u64> {
         self.0.directory.free_bytes()
     }

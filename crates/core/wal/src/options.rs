@@ -25,10 +25,10 @@ pub struct Options {
     /// Time at which appended records are synced to disk.
     pub sync: Sync,
     /// Version of the payloads, from 1 to [`crate::segment::VERSION_MAX`]. Programs that know only smaller ones refuse to open
-    /// the log. Otherwise they would skip records that they cannot read.
+    /// the WAL. Otherwise they would skip records that they cannot read.
     pub version: u32,
-    /// Name of the log in metrics.
+    /// Name of the WAL in metrics.
     pub name: &'static str,
-    /// Registry for the log's metrics.
+    /// Registry for the WAL's metrics.
     pub registry: Registry,
 }

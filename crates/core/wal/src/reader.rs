@@ -1,4 +1,4 @@
-//! Reads records while the log is written, for readers that work behind the writer.
+//! Reads records while the WAL is written, for readers that work behind the writer.
 
 use crate::directory::Directory;
 use crate::metrics::Metrics;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Record of an earlier run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Position of the record in the log.
+    /// Position of the record in the WAL.
     pub position: Position,
     /// Payload as it was appended.
     pub payload: Bytes,
@@ -24,7 +24,7 @@ pub struct Record {
 pub struct Progress {
     /// Bytes read or skipped so far.
     pub done_bytes: u64,
-    /// Size of all segments when the log was opened.
+    /// Size of all segments when the WAL was opened.
     pub total_bytes: u64,
 }
 
@@ -37,11 +37,11 @@ pub struct Damage {
     pub bytes: u64,
 }
 
-/// Iterator over the records that the log had when it was opened. Reading blocks on the disk, so run it on a
+/// Iterator over the records that the WAL had when it was opened. Reading blocks on the disk, so run it on a
 /// thread of its own.
 ///
 /// Damaged bytes are skipped, counted and logged. An error means that a segment could not be read at all; it
-/// ends the iteration. The caller must not truncate the log after an error, because that would remove records
+/// ends the iteration. The caller must not truncate the WAL after an error, because that would remove records
 /// that were not replayed.
 #[derive(Debug)]
 pub struct Replay {
@@ -163,7 +163,7 @@ impl Iterator for Replay {
 
 /// Truncates the newest segment behind its last valid record and returns the number of bytes removed. These
 /// bytes were being written when the process ended, or remain from an older segment. Damage before the last
-/// valid record stays, and the replay reports it. Also notes how far the log reaches.
+/// valid record stays, and the replay reports it. Also notes how far the WAL reaches.
 fn truncate_torn_tail(directory: &Directory) -> Result<u64> {
     let Some(segment) = directory.newest() else { return Ok(0) };
     let scan = || -> io::Result<(u64, u64)> {

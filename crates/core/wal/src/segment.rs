@@ -27,7 +27,7 @@ pub fn unknown_version(version: u32) -> String {
     )
 }
 
-/// Position of a record in the log. Positions sort in the order of appending and stay valid over restarts, as
+/// Position of a record in the WAL. Positions sort in the order of appending and stay valid over restarts, as
 /// long as the record exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {

@@ -24,7 +24,7 @@ pub struct AgentReport {
     pub lag_bytes: u64,
     /// Bytes in its outbox that this server has not confirmed.
     pub waiting_bytes: u64,
-    /// Lines that this server has rejected for good since its start.
+    /// Lines that this server has permanently rejected since its start.
     pub refused_lines: u64,
     /// Failures that last: of sources, servers and the configuration.
     pub errors: Vec<String>,

@@ -29,7 +29,8 @@ pub enum Protocol {
     LegacyLoki,
     /// Loki's push over gRPC.
     LokiGrpc,
-    /// OTLP as Loki takes it below `/otlp`: answers and refusals are those of Loki, which differ from the specification.
+    /// OTLP as Loki takes it below `/otlp`: answers and rejections are those of Loki, which differ from the
+    /// specification.
     LokiOtlp,
     /// Remote write of Prometheus.
     RemoteWrite,

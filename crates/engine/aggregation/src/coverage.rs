@@ -1,7 +1,7 @@
 //! The record of the series and times that a sum contains (`docs/format/batch.md`).
 //!
-//! Rows can return after they were aggregated: by a repeated import, the log of a node that was down, or a rebuilt catalogue.
-//! The record keeps them from counting twice.
+//! Rows can return after they were aggregated: by a repeated import, the WAL of a node that was down, or a
+//! rebuilt catalogue. The record keeps them from counting twice.
 
 use crate::MetricType;
 use base::unit::{DAY_NS, HOUR_NS};

@@ -1,4 +1,5 @@
-//! Label aggregation: adds up one day of the series that differ only in some labels (`docs/design/label-aggregation.md`).
+//! Label aggregation: for one day at a time, sums the series that differ only in some labels
+//! (`docs/design/label-aggregation.md`).
 //!
 //! [`Rules`] give the labels of the sum that a series belongs to. A [`Sum`] takes these series one after the other, so its memory
 //! hardly depends on their number. The crate does no I/O.

@@ -1,7 +1,7 @@
 //! The local copy: a folder in the data directory with the small objects of the bucket that a server cannot work without.
 //!
-//! A server reads them there while the bucket is away, and puts back from there what the bucket has lost. The owner of each kind of
-//! objects decides what is copied, under the name that it has in the bucket.
+//! A server reads them there while the bucket is unavailable, and puts back from there what the bucket has
+//! lost. The owner of each kind of objects decides what is copied, under the name that it has in the bucket.
 
 use crate::metrics::BucketMetrics;
 use crate::request::RequestExecutor;

@@ -28,7 +28,7 @@ pub trait PeerCaches: Debug + Send + Sync {
 pub(crate) enum Sources {
     /// The backend, with the timeouts of its requests.
     Backend,
-    /// The backend unless it is away, and then other nodes.
+    /// The backend unless it is unavailable, and then other nodes.
     Any,
 }
 

@@ -127,7 +127,7 @@ impl RequestExecutor {
         self.metrics.operation(operation).bytes.add(bytes as f64);
     }
 
-    /// Calls `send` until it succeeds, fails for good, or retries or time are used up.
+    /// Calls `send` until it succeeds, fails permanently, or retries or time are used up.
     ///
     /// # Errors
     /// They name backend, operation and object: [`ErrorKind::Missing`], [`ErrorKind::Conflict`] when the object
@@ -261,7 +261,7 @@ const TOO_MANY_REQUESTS: u16 = 429;
 const NOT_IMPLEMENTED: u16 = 501;
 const SERVICE_UNAVAILABLE: u16 = 503;
 
-/// HTTP status of a refusal. `object_store` has it in its text alone.
+/// HTTP status of a rejection. `object_store` has it in its text alone.
 fn status_of(e: &StoreError) -> Option<u16> {
     let text = e.to_string();
     let (_, status) = text.split_once("status code: ")?;

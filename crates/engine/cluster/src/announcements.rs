@@ -64,8 +64,8 @@ impl Announcements {
         self.listed.lock().clone()
     }
 
-    /// Makes sure that the others know where the copies of a record are: on all of `disks`. If `planned` is true of it, that is told,
-    /// because it holds for later records as well.
+    /// Makes sure that the others know where the copies of a record are: on all of `disks`. If `planned` is
+    /// true of it, that is reported, because it holds for later records as well.
     pub fn announce<'a>(
         &'a self,
         log: LogName,
@@ -116,7 +116,7 @@ impl Announcements {
         let (copies, is_new) = {
             let mut sets = self.sets.lock();
             let before: Vec<CopySet> = sets.iter().map(|(set, _)| set.clone()).collect();
-            // Read inside the lock: who notes a record here has told its copies before.
+            // Read inside the lock: who notes a record here has reported its copies before.
             let copied = copied();
             for (set, records) in std::mem::take(&mut *sets) {
                 if set == *planned {
@@ -146,7 +146,8 @@ impl Announcements {
         }
     }
 
-    /// Tells `planned` if this process has told nothing yet. That replaces what an earlier process with this disk has left in the list.
+    /// Reports `planned` if this process has reported nothing yet. That replaces what an earlier process with
+    /// this disk has left in the list.
     pub fn begin_with(&self, planned: CopySet) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let mut list = self.writing.lock().await;

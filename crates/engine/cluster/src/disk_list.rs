@@ -208,7 +208,8 @@ impl DiskList {
         Ok(entries.into_values().collect())
     }
 
-    /// Tells `members` which disks there were when this node ran last, unless another node has told them. Call it at the start.
+    /// Tells `members` which disks there were when this node ran last, unless another node has reported them.
+    /// Call it at the start.
     pub fn recall<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             if !members.view().knows_disks()
@@ -362,8 +363,8 @@ impl DiskList {
         members.update_own(|own| own.released.extend([(disk.id.clone(), disk.number)]));
     }
 
-    /// Removes the disk called `id`, whose rows are all in blocks, or are given up. What it has told after the announcement `number`
-    /// stays: its node may have come back meanwhile, and taken new rows.
+    /// Removes the disk called `id`, whose rows are all in blocks, or are given up. What it has reported
+    /// after the announcement `number` stays: its node may have rejoined meanwhile, and taken new rows.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].

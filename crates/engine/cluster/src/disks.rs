@@ -54,7 +54,7 @@ pub struct Disk {
     pub id: Arc<str>,
     /// Name of the ingester.
     pub node: Arc<str>,
-    /// Grows with each change of what is told about the disk.
+    /// Grows with each change of what is reported about the disk.
     pub number: u64,
     /// Where copies of its rows are. Rows that are in blocks may be in none of these sets.
     pub copies: Vec<CopySet>,

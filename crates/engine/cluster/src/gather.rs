@@ -5,12 +5,12 @@
 //!                  └─ each tells: its log, logs that it has copies of, newest catalogue entry
 //! ```
 //!
-//! Every ingester is asked, not only those that lead the streams now. So it does not matter where a row was written, and a
-//! moving ring hides nothing.
+//! Every ingester is queried, not only those that lead the streams now. So it does not matter where a row was
+//! written, and a moving ring hides nothing.
 //!
-//! **Order.** An ingester reads its rows first and then tells the newest catalogue entry that it has applied. The caller
-//! reads the catalogue up to the newest entry told, after all answers. So a row that was moved to a block meanwhile is found
-//! there, perhaps in both places; equal rows are one.
+//! **Order.** An ingester reads its rows first and then tells the newest catalogue entry that it has applied.
+//! The caller reads the catalogue up to the newest entry reported, after all answers. So a row that was moved
+//! to a block meanwhile is found there, perhaps in both places; equal rows are one.
 //!
 //! **Completeness.** An acknowledged row is in the logs of a quorum of ingesters. So nothing is missing while fewer nodes than
 //! that give no answer; otherwise the query gets a warning with their names. The same holds for catalogue entries (`entries`).
@@ -61,7 +61,7 @@ pub const STREAMS: &str = "streams";
 /// Name of the operation that tells which write-ahead logs a node can answer for.
 pub const LOGS: &str = "logs";
 
-/// Time that an ingester has for an answer. Then its copies are asked for, if there are any.
+/// Time that an ingester has for an answer. Then its copies are requested, if there are any.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time after which a node that has not answered has to show again that it works.
@@ -125,7 +125,7 @@ impl Gatherer {
         FollowAll { local, network: self.0.clone(), signal }
     }
 
-    /// Starts a query about the rows in `range`. `None` if there is nobody to ask.
+    /// Starts a query about the rows in `range`. `None` if there is no node to query.
     fn peer_query(
         &self,
         local: Arc<dyn Recent>,

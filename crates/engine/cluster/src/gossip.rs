@@ -40,8 +40,8 @@ const PRESENCE_PROTOCOL: u32 = 6;
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time for telling all others that this node leaves.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Time between two searches for nodes at the join addresses. It goes on for ever, so that parts of a cluster that have lost
-/// each other come together again.
+/// Time between two searches for nodes at the join addresses. It goes on forever, so that parts of a cluster
+/// that have lost each other come together again.
 const JOIN_INTERVAL: Duration = Duration::from_secs(30);
 /// The same for a node that knows no other one.
 const LONELY_JOIN_INTERVAL: Duration = Duration::from_secs(5);
@@ -140,7 +140,7 @@ impl Gossip {
     }
 
     /// Exchanges records once a second. Returns only when this process must stop: another one with its name has started later,
-    /// or the bucket, which was away at the start, is not that of the cluster.
+    /// or the bucket, which was unavailable at the start, is not that of the cluster.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, Error> {
         Box::pin(async move {
             let mut round = tokio::time::interval(Duration::from_nanos(ROUND_NS as u64));

@@ -108,7 +108,7 @@ impl Handoff {
         Self { network, members, list, disk, replicator, report, stores, health, progress: Mutex::default() }
     }
 
-    /// Answers other nodes who ask for the report of this one.
+    /// Answers other nodes that request this node's report.
     pub fn report_service(&self) -> Arc<ReportService> {
         self.report.clone()
     }
@@ -123,7 +123,7 @@ impl Handoff {
         self.health.subscribe()
     }
 
-    /// Asks all ingesters for the health of the cluster now.
+    /// Queries all ingesters for the health of the cluster now.
     pub fn health(&self) -> BoxFuture<'_, Health> {
         Box::pin(async move {
             let mut progress = self.progress.lock().await;
@@ -135,8 +135,9 @@ impl Handoff {
         })
     }
 
-    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after the other waits for each.
-    /// Nothing is repaired while the bucket is away, so then only a node waits whose earlier disk is missing.
+    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after
+    /// the other waits for each. Nothing is repaired while the bucket is unavailable, so then only a node
+    /// waits whose earlier disk is missing.
     pub fn delays_readiness(&self) -> bool {
         let view = self.members.view();
         let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
@@ -256,7 +257,7 @@ impl Handoff {
     /// Does without ingesters that are gone, when all their rows are in blocks.
     async fn release(&self, survey: &Survey, progress: &mut Progress) {
         let released = progress.absences.released(survey, self.network.copies);
-        // Queries do not ask for these rows any more, so this node has to know the blocks that have them.
+        // Queries do not request these rows any more, so this node has to know the blocks that have them.
         if released.is_empty() || !self.refresh().await {
             return;
         }
@@ -325,7 +326,7 @@ impl Handoff {
                     && self.log_states().iter().all(LogState::is_stored)
                     && !self.is_needed(&survey)
                     && self.share_entries().await;
-                // A row that was accepted just before the others knew may still be on its way to the log.
+                // A row that was accepted just before the others knew may still be on its way to the WAL.
                 if is_done && std::mem::replace(&mut was_done, is_done) {
                     break;
                 }

@@ -45,7 +45,7 @@ const FORMAT: &str = "trefoil cluster";
 pub struct Identity {
     /// `memberlist.cluster_label` of the node.
     label: String,
-    /// Id of the cluster; `None` until the disk, the bucket or a member has told it.
+    /// Id of the cluster; `None` until the disk, the bucket or a member has reported it.
     id: Option<String>,
     #[serde(flatten)]
     place: Place,
@@ -100,7 +100,7 @@ impl Identity {
         self.is_complete
     }
 
-    /// Whether the disk, the bucket or a member has told the id.
+    /// Whether the disk, the bucket or a member has reported the id.
     pub fn has_id(&self) -> bool {
         self.id.is_some()
     }

@@ -123,8 +123,8 @@ impl JoinAddresses {
         resolved
     }
 
-    /// Resolves all entries. `own_address` is written to the lists. The `last_addresses` of members stand in for a list that cannot be
-    /// read.
+    /// Resolves all entries. `own_address` is written to the lists. The `last_addresses` of members
+    /// substitute for a list that cannot be read.
     pub async fn resolve(&self, own_address: &str, last_addresses: &[String]) -> JoinTargets {
         let (mut resolved, mut failure) = (self.resolve_names().await, None);
         for list in &self.lists {

@@ -1,4 +1,5 @@
-//! Many nodes as one system: who is a member, which ingester leads a stream, and requests between nodes.
+//! Clustering and high availability: membership, the choice of the ingester that leads a stream, and requests
+//! between nodes.
 //!
 //! Each node gossips a small [`member::Member`] record about itself. From the records every node computes the same
 //! [`ring::Ring`]; the ring itself is stored nowhere. `member`, `membership`, `ring` and `view` do no I/O and read no clock,

@@ -113,7 +113,7 @@ impl Members {
         self.change(|membership, _| membership.suspect(name));
     }
 
-    /// Drops a member, which comes back only with a new heartbeat.
+    /// Drops a member, which rejoins only with a new heartbeat.
     pub fn forget(&self, name: &str) {
         self.change(|membership, now_ns| membership.forget(name, now_ns));
     }

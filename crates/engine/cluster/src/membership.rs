@@ -39,7 +39,7 @@ pub struct Membership {
     forgotten: BTreeMap<Arc<str>, Tombstone>,
     /// Disks that no healthy member has, and whose rows are not all in blocks.
     missing_disks: Arc<[Disk]>,
-    /// Whether somebody has told which disks there are.
+    /// Whether any source has reported which disks there are.
     knows_disks: bool,
 }
 
@@ -188,7 +188,7 @@ impl Membership {
             own.heard_ns = now_ns;
         }
         let is_silent = |entry: &Entry| {
-            // A node that said goodbye does not come back as the same process.
+            // A node that has left does not rejoin as the same process.
             let patience_ns = if entry.member.state == State::Leaving { UNHEALTHY_NS } else { FORGET_NS };
             now_ns.saturating_sub(entry.heard_ns) > patience_ns
         };
@@ -205,7 +205,7 @@ impl Membership {
         others.map(|entry| entry.member.clone()).sample(random, FANOUT)
     }
 
-    /// Drops a member for good. It comes back only with a new heartbeat.
+    /// Drops a member permanently. It rejoins only with a new heartbeat.
     pub fn forget(&mut self, name: &str, now_ns: i64) {
         if *name != *self.own_name
             && let Some((name, entry)) = self.entries.remove_entry(name)

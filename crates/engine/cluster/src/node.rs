@@ -119,7 +119,7 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
         Arc::new(self.gatherer.clone())
     }
 
-    /// Copies the log of a store to other nodes.
+    /// Copies the WAL of a store to other nodes.
     pub fn replicate(&self) -> Arc<dyn Replicate> {
         Arc::new(self.replicator.clone())
     }

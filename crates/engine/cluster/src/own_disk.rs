@@ -102,7 +102,8 @@ pub struct OwnDisk {
 #[derive(Default)]
 struct State {
     file: HistoryFile,
-    /// The file as it is stored. Before this run is, its reach is not told: the next start would take it for a loss.
+    /// The file as it is stored. Before this run is, its reach is not reported: the next start would take it
+    /// for a loss.
     stored: Option<HistoryFile>,
     /// Result of [`Volume::rotate_logs`], until these rows are in blocks.
     lost_to: Vec<RecordPosition>,

@@ -113,7 +113,7 @@ impl Reaches {
         holds_all
     }
 
-    /// Forgets the disks that are not `needed`, and that nobody has told of for a while.
+    /// Forgets the disks that are not `needed`, and that nobody has reported for a while.
     pub fn prune(&self, needed: &BTreeSet<Arc<str>>) {
         self.0.lock().retain(|id, runs| needed.contains(id) || runs.noted_at.elapsed() < UNUSED_FOR);
     }

@@ -40,7 +40,7 @@ pub const COPY: &str = "copy";
 const NEXT_FOLLOWER_AFTER: Duration = Duration::from_secs(1);
 /// Time for making all copies of a record.
 const COPY_TIMEOUT: Duration = Duration::from_secs(4);
-/// Time within which a row is in the log after it was decided who gets copies.
+/// Time within which a row is in the WAL after it was decided who gets copies.
 const LOG_TIMEOUT: Duration = Duration::from_secs(2);
 /// Memory for records that wait for followers although they are acknowledged. Beyond it, missing copies are given up.
 const WAITING_BYTES_MAX: u64 = 64 << 20;
@@ -67,9 +67,9 @@ struct Inner {
     waiting: ByteBudget,
     ledger: Ledger,
     announcements: Announcements,
-    /// Whether the log got rows without copies since the last report.
+    /// Whether the WAL got rows without copies since the last report.
     took_rows_alone: AtomicBool,
-    /// Until then, such rows may still be on their way to the log.
+    /// Until then, such rows may still be on their way to the WAL.
     alone_until: Mutex<Instant>,
     /// Whether a quorum of ingesters was there once. Before, nobody knows what the others have acknowledged.
     had_quorum: AtomicBool,

@@ -59,7 +59,7 @@ pub struct Report {
 pub struct StoreReport {
     /// Log that it writes; `None` while it replays.
     pub own: Option<Arc<str>>,
-    /// Name that the log had before, while rows that were replayed are in no block.
+    /// Name that the WAL had before, while rows that were replayed are in no block.
     pub replayed: Option<Arc<str>>,
     /// Logs of other nodes of which it has copies that are in no block.
     pub copied: Vec<Arc<str>>,
@@ -135,7 +135,7 @@ impl ReportService {
         Report { announced: self.replicator.announced_copies(), reaches, lacks_rows, failure, ..report }
     }
 
-    /// Asks all ingesters for their reports.
+    /// Queries all ingesters for their reports.
     pub fn survey(&self) -> BoxFuture<'_, Survey> {
         Box::pin(async move {
             let own = self.own().await;

@@ -83,7 +83,8 @@ impl View {
         &self.missing_disks
     }
 
-    /// Whether the bucket, its local copy or another node has told which disks there were. Before, nobody knows what is missing.
+    /// Whether the bucket, its local copy or another node has reported which disks there were. Before, nobody
+    /// knows what is missing.
     pub fn knows_disks(&self) -> bool {
         self.knows_disks
     }
@@ -115,7 +116,8 @@ impl View {
         are_known && self.members.iter().all(|status| can(&status.member))
     }
 
-    /// Number of ingesters among which new rows are copied: those that are there, and those that are away with rows in no block.
+    /// Number of ingesters among which new rows are copied: those that are there, and those that are down
+    /// with rows in no block.
     pub fn ingester_count(&self) -> usize {
         let staying = self.ingesters().filter(|status| status.member.state != State::Leaving).count();
         let is_away = |disk: &&Disk| self.member(&disk.node).is_none();
@@ -133,7 +135,7 @@ impl View {
     pub fn disks(&self, copies: usize) -> Vec<Disk> {
         let mut disks: BTreeMap<Arc<str>, Disk> = BTreeMap::new();
         let of_members = self.ingesters().map(|status| self.disk(&status.member, copies));
-        // The record of a member that is gone may be older than what it has told the bucket.
+        // The record of a member that is gone may be older than what it has reported to the bucket.
         for disk in of_members.chain(self.missing_disks().iter().cloned()) {
             if disks.get(&disk.id).is_none_or(|known| known.number < disk.number) {
                 disks.insert(disk.id.clone(), disk);
@@ -142,7 +144,8 @@ impl View {
         disks.into_values().collect()
     }
 
-    /// The disk of `member`. Where it has not told yet, copies of its rows are on any of the others. Nodes of an older release never tell.
+    /// The disk of `member`. Where it has not reported yet, copies of its rows are on any of the others.
+    /// Nodes of an older release never report.
     fn disk(&self, member: &Member, copies: usize) -> Disk {
         if let Some(disk) = member.announced_disk() {
             return disk;

@@ -1,4 +1,5 @@
-//! Hidden fields: values that a reader sees in no signal, and that no filter can find.
+//! Hidden fields: values that are masked for a reader in logs, metrics and traces, and that the reader's
+//! filters cannot match.
 //!
 //! `text` masks one text, `masker` applies that to labels and rows, and `select` puts it between a store and the query
 //! engines. `docs/design/hidden-fields.md` has the reasons.

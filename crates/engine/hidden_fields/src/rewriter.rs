@@ -1,4 +1,4 @@
-//! Replaces values for good, before they are stored.
+//! Replaces values irreversibly, before they are stored.
 
 use crate::masker::Masker;
 use crate::rule::Rule;

@@ -359,7 +359,8 @@ fn metric_query(text: &str, steps: Steps, scope: &JoinScope<'_>) -> Result<Metri
     })
 }
 
-/// Rejects a time range over which `query` could not be asked alone, or which is longer than `max_query_length`.
+/// Rejects a time range over which `query` could not be run alone, or which is longer than
+/// `max_query_length`.
 fn check_range(query: &JoinedQuery, range: TimeRange, limits: &Limits) -> Result<()> {
     limits::check_length(limits, range.start_ns, range.end_ns)?;
     if query.language != Language::TraceQl {

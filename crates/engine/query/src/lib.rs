@@ -1,7 +1,7 @@
 //! Query languages: from a query's text to its answer, over any [`model::Select`].
 //!
 //! Each language has a folder with the same three parts: `parse` (text to syntax tree), `plan` (which part of the work the
-//! store can do) and `run` (evaluation). What several languages use is in [`shared`], and [`join`]
+//! store can do) and `run` (evaluation). Code that several languages use is in [`shared`], and [`join`]
 //! lets one query use the answer of another. This crate does not know how rows are
 //! stored or how answers are sent.
 

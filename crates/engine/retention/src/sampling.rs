@@ -5,8 +5,8 @@
 //!                                                     blocks rewritten without the others ◀─┘
 //! ```
 //!
-//! A trace is kept or removed as a whole. The metrics of spans were made before, and the traces of the share record their
-//! probability for TraceQL metrics (`docs/design/sampling.md`).
+//! A trace is kept or removed as a whole. The span metrics were made before, and the traces of the share
+//! record their probability for TraceQL metrics (`docs/design/sampling.md`).
 
 mod references;
 mod sampler;

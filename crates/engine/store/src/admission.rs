@@ -3,7 +3,8 @@
 //! A stream is active from its first row until it has received no row for a while, whether its rows are in
 //! memory or already in blocks. So a flush does not change what the limits allow. It also ends when its rows are deleted.
 //!
-//! Beyond the limit on their number, new streams are refused to those who have used it up ([`base::shares`]).
+//! Beyond the limit on their number, new streams are rejected for the senders that have used it up
+//! ([`base::shares`]).
 //!
 //! The streams of an ingestion policy with a limit on their number are counted apart from the others.
 //!

@@ -7,10 +7,10 @@
 //!
 //! - Memory is reserved before the gate is entered: an append that waits for memory waits for a flush, and a
 //!   flush waits until all appends have left the gate.
-//! - The log is written before the head: a row that a query has seen is never lost.
+//! - The WAL is written before the head: a row that a query has seen is never lost.
 //! - The head is filled before the batch is acknowledged: every later query sees an acknowledged row.
 //! - Nothing waits between log and head. A request that is cancelled therefore either has its rows in the
-//!   head or was not acknowledged. In the second case its record may be in the log, and a replay may bring
+//!   head or was not acknowledged. In the second case its record may be in the WAL, and a replay may bring
 //!   the rows back. If the client sends them again, they are removed as duplicates.
 //! - A record that other nodes copy reaches the head even if its request is cancelled. Only a flush of that head lets them remove
 //!   their copies, and delete requests wait for that. After a failed sync, the copies stay until later rows of the tenant are flushed.
@@ -110,7 +110,7 @@ impl Engine {
             Err(error) if error.kind() == ErrorKind::Unavailable && self.accepts_blocks() => {
                 self.write_record(tenant, position).await?;
                 if let Some(peers) = self.peers.get() {
-                    // Nodes that cannot be told now must not delay the push. They are told later.
+                    // Nodes that cannot be notified now must not delay the push. They are notified later.
                     let shared = peers.share_entry(self.signal, self.catalogue.state().sequence);
                     let _ = tokio::time::timeout(SHARE_TIMEOUT, shared).await;
                 }
@@ -120,7 +120,7 @@ impl Engine {
         }
     }
 
-    /// Writes `batch` to the log and then to the head, and returns the position of its record.
+    /// Writes `batch` to the WAL and then to the head, and returns the position of its record.
     async fn log_and_insert(
         &self,
         tenant: &TenantState,
@@ -163,7 +163,8 @@ impl Engine {
                 return Ok(());
             }
             let (engine, tenant) = (self.clone(), tenant.clone());
-            // A task, because a large flush takes longer than a client waits. The next request would begin it anew.
+            // A task, because a large flush takes longer than a client waits. The next request would start it
+            // again.
             let flushing = task::spawn_job("flush_unreplicated", async move {
                 let _turn = turn;
                 let _permits = engine.acquire_flush_permits(&tenant).await?;

@@ -23,7 +23,8 @@ const COPIES_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
 const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
 
-/// Minimum size of the log to be emptied before its disk is full. Emptying a smaller one would only write tiny blocks.
+/// Minimum size of the WAL to be emptied before its disk is full. Emptying a smaller one would only write
+/// tiny blocks.
 const LOG_BYTES_MIN: u64 = 8 << 20;
 
 /// Schedule of a periodic task.
@@ -109,7 +110,8 @@ async fn read_older_blocks(engine: &Engine) {
     }
 }
 
-/// Returns when this process has the task of maintaining the signal, and its catalogue has all blocks for good.
+/// Returns when this process has the task of maintaining the signal, and its catalogue has all blocks
+/// permanently.
 async fn read_blocks_for_maintenance(engine: &Engine) {
     loop {
         if !(engine.maintains)(engine.signal) {
@@ -193,7 +195,7 @@ async fn run_copies_loop(engine: &Engine) {
     }
 }
 
-/// Separate from the retention loop because merging and rewriting blocks can take long.
+/// Separate from the retention loop because compacting and rewriting blocks can take long.
 async fn run_compaction_loop(engine: &Engine) {
     let now_ns = engine.clock.now_ns();
     let mut compaction = Schedule::new(engine.config.compactor.compaction_interval, now_ns);
@@ -256,7 +258,7 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     }
 }
 
-/// Separate from the compaction loop because merging large indexes can take hours.
+/// Separate from the compaction loop because compacting large indexes can take hours.
 async fn run_key_index_loop(engine: &Engine) {
     let mut indexing = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     loop {
@@ -305,11 +307,11 @@ fn start_due_flushes(engine: &Arc<Engine>) {
     engine.metrics.wal_bytes.set(log_bytes as f64);
 }
 
-/// Starts flushes that allow the log to be truncated: of the tenant that needs the oldest part of the log if
-/// the log is too large, or of all tenants if its disk has little space or has rejected a record.
+/// Starts flushes that allow the WAL to be truncated: of the tenant that needs the oldest part of the WAL if
+/// the WAL is too large, or of all tenants if its disk has little space or has rejected a record.
 fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: u64) {
     let has_rows = |tenant: &&Arc<TenantState>| !tenant.active().is_empty();
-    // Appends go on while the rows are flushed, so the log may grow by its size until then.
+    // Appends go on while the rows are flushed, so the WAL may grow by its size until then.
     let has_little_space = |free_bytes| log_bytes >= free_bytes;
     let is_space_short =
         || log_bytes >= LOG_BYTES_MIN && engine.wal.free_bytes().is_some_and(has_little_space);
@@ -325,7 +327,8 @@ fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: 
     }
 }
 
-/// Moves all rows of the log into blocks and removes its segments. Appends go on meanwhile, as far as there is space.
+/// Moves all rows of the WAL into blocks and removes its segments. Appends go on meanwhile, as far as there
+/// is space.
 async fn empty_log(engine: Arc<Engine>) {
     let _done = OnDrop(|| engine.is_emptying_log.store(false, Ordering::Relaxed));
     let mut phase = engine.phase();

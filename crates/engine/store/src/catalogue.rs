@@ -96,7 +96,8 @@ pub struct Catalogue {
     log: Mutex<LogStatus>,
     /// Held while the blocks are read that the state lacks, and while it gives up older blocks.
     completing: Mutex<()>,
-    /// Set for good by [`Catalogue::complete_state`]. Its callers take a block that the state lacks for one that is gone.
+    /// Set permanently by [`Catalogue::complete_state`]. Its callers take a block that the state lacks for
+    /// one that is gone.
     needs_all_blocks: AtomicBool,
     policy: PartPolicy,
     /// Blocks for queries that the state does not cover.

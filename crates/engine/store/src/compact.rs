@@ -4,7 +4,7 @@
 //! plan ─▶ read inputs page by page ─▶ merge ─▶ put blocks ─▶ one catalogue entry replaces the inputs by the outputs
 //! ```
 //!
-//! An interrupted merge changes nothing. Blocks that it has already put become [`orphan`]s.
+//! An interrupted compaction changes nothing. Blocks that it has already put become [`orphan`]s.
 
 mod block_cursor;
 mod dense;
@@ -31,9 +31,9 @@ use std::time::Instant;
 /// Result of a compaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompactionStats {
-    /// Number of finished merges.
+    /// Number of finished compactions.
     pub merges: usize,
-    /// Number of blocks that were merged.
+    /// Number of blocks that were compacted.
     pub inputs: usize,
     /// Number of blocks that replaced them.
     pub outputs: usize,
@@ -43,13 +43,13 @@ pub struct CompactionStats {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CompactionMode {
-    /// Merges blocks only if it is worth the work, and pauses as long as it works.
+    /// Compacts blocks only if it is worth the work, and pauses as long as it works.
     Background,
-    /// Merges all blocks that can be merged, without pauses.
+    /// Compacts all blocks that can be compacted, without pauses.
     Forced,
 }
 
-/// Result of a merge whose blocks are in the bucket but not in the catalogue.
+/// Result of a compaction whose blocks are in the bucket but not in the catalogue.
 #[derive(Debug)]
 pub struct MergeOutput {
     /// Catalogue data of the blocks.
@@ -61,11 +61,12 @@ pub struct MergeOutput {
 }
 
 impl Engine {
-    /// Merges small blocks of all tenants until no merge is left. The future can be dropped at any point.
+    /// Compacts small blocks of all tenants until nothing is left to compact. The future can be dropped at
+    /// any point.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Finished merges stay. Blocks that cannot be read are logged and left as
-    /// they are.
+    /// [`ErrorKind::Unavailable`]. Finished compactions stay. Blocks that cannot be read are logged and left
+    /// as they are.
     pub fn compact(&self, mode: CompactionMode) -> BoxFuture<'_, Result<CompactionStats>> {
         Box::pin(async move {
             let mut unmergeable = self.unmergeable_blocks.lock().await;
@@ -90,7 +91,8 @@ impl Engine {
         unmergeable: &HashSet<String>,
         mode: CompactionMode,
     ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
-        // Without them, a merge could mix rows that are to be deleted with others that were loaded later.
+        // Without them, a compaction could mix rows that are to be deleted with others that were loaded
+        // later.
         let Ok(separation_times) = self.separation_times(tenant) else { return Ok(None) };
         let policy = CompactionPolicy {
             separation_times: &[],
@@ -109,7 +111,7 @@ impl Engine {
         self.pool.run(plan).await
     }
 
-    /// Merges `inputs`. Adds blocks that cannot be merged to `unmergeable`.
+    /// Compacts `inputs`. Adds blocks that cannot be compacted to `unmergeable`.
     async fn merge(
         &self,
         inputs: &[Arc<BlockMeta>],
@@ -197,7 +199,7 @@ impl Engine {
         })
     }
 
-    /// Merges `inputs` and puts the resulting blocks one by one, so that at most one is in memory.
+    /// Compacts `inputs` and puts the resulting blocks one by one, so that at most one is in memory.
     ///
     /// # Errors
     /// [`MergeError`]. Nothing has changed then.
@@ -328,7 +330,7 @@ impl Engine {
     }
 }
 
-/// If the bucket does not respond, the input is not at fault and can be merged later.
+/// If the bucket does not respond, the input is not the cause and can be compacted later.
 fn input_error(number: usize, error: Error) -> MergeError {
     match error.kind() {
         ErrorKind::Unavailable | ErrorKind::Cancelled => MergeError::Other(error),

@@ -58,7 +58,7 @@ pub async fn copy_blocks(
     copy.check_complete().map(|()| copy.stats)
 }
 
-/// A copy that advances step by step. Rows of the newest day come first, because most queries ask for them.
+/// A copy that advances step by step. Rows of the newest day come first, because most queries read them.
 pub struct BlockCopy {
     from: Bucket,
     to: Bucket,
@@ -150,7 +150,8 @@ impl BlockCopy {
         Some(TimeRange::new(start_ns, last_ns.saturating_add(1)))
     }
 
-    /// Blocks that were gone although the source still lists them, so they were neither merged nor deleted.
+    /// Blocks that were gone although the source still lists them, so they were neither compacted nor
+    /// deleted.
     fn lost(&self) -> Vec<BlockMeta> {
         let source = self.source.state();
         source
@@ -244,7 +245,7 @@ impl BlockCopy {
             self.stats = stats;
             self.is_outdated |= !gone.is_empty();
             self.gone.extend(gone);
-            // Blocks that were merged meanwhile are in others that were not listed.
+            // Blocks that were compacted meanwhile are in others that were not listed.
             if self.missing.is_empty() && self.is_outdated {
                 self.source.refresh().await?;
                 self.is_outdated = false;
@@ -268,8 +269,8 @@ pub fn folder_bucket(folder: &Path) -> Result<Bucket> {
     Bucket::open(&config, &Registry::default())
 }
 
-/// Copies one block. Returns also whether it is there: the source may have deleted it meanwhile, because it was merged into another one or
-/// too old.
+/// Copies one block. Returns also whether it is there: the source may have deleted it meanwhile, because it
+/// was compacted into another one or too old.
 async fn copy_block(from: &Bucket, to: &Bucket, meta: Arc<BlockMeta>) -> Result<(Arc<BlockMeta>, bool)> {
     let bytes = unless_missing(from.get(&meta.name).await)?;
     let Some(bytes) = bytes.filter(|bytes| bytes.len() as u64 == meta.size_bytes) else {

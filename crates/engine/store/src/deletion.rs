@@ -4,8 +4,8 @@
 //! flush ─▶ blocks with such rows ─▶ copy all other rows into new blocks ─▶ replace the old ones
 //! ```
 //!
-//! A rewrite is a merge of one block. An interrupted one changes nothing. The objects of the old blocks are deleted after
-//! `compactor.retention_delete_delay`, as those of merged blocks.
+//! A rewrite is a compaction of one block. An interrupted one changes nothing. The objects of the old blocks
+//! are deleted after `compactor.retention_delete_delay`, as those of compacted blocks.
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
@@ -23,10 +23,10 @@ use std::sync::Arc;
 const RECENT_NS: i64 = MINUTE_NS;
 
 impl Engine {
-    /// Writes all heads to blocks, and leaves no byte of their rows in the log.
+    /// Writes all heads to blocks, and leaves no byte of their rows in the WAL.
     ///
     /// # Errors
-    /// Errors of the flush and of the log.
+    /// Errors of the flush and of the WAL.
     pub fn flush_and_empty_log(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             // Later appends go to a file without older bytes. The rows of all tenants keep the segments before it.
@@ -142,7 +142,7 @@ impl Engine {
             let (mut clean, mut deleted): (HashSet<String>, u64) = Default::default();
             let mut lost: Vec<Arc<BlockMeta>> = Vec::new();
             loop {
-                // Meanwhile, another process may have merged blocks that still had such rows.
+                // Meanwhile, another process may have compacted blocks that still had such rows.
                 self.catalogue.refresh().await?;
                 let mut blocks =
                     self.catalogue.complete_state().await?.blocks(deletion.tenant(), deletion.range());

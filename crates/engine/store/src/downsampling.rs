@@ -4,8 +4,9 @@
 //! blocks that are old enough for a rule ─▶ copy the samples that are needed into new blocks ─▶ replace the old ones
 //! ```
 //!
-//! A rewrite is a merge of one block. An interrupted one changes nothing. The catalogue says how a block was downsampled
-//! ([`Downsampling`]), so that it is rewritten once for each set of rules, and so that queries fill the gaps.
+//! A rewrite is a compaction of one block. An interrupted one changes nothing. The catalogue says how a block
+//! was downsampled ([`Downsampling`]), so that it is rewritten once for each set of rules, and so that
+//! queries fill the gaps.
 
 use crate::block::{BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
@@ -132,7 +133,7 @@ impl Engine {
     }
 
     /// Rewrites one block without the rows of `dropped`, and notes that as `downsampled`. Returns false if nothing had to be removed,
-    /// or if it has failed for good.
+    /// or if it has failed permanently.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].

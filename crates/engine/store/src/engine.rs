@@ -35,9 +35,9 @@ pub enum Phase {
     Opening,
     /// The write-ahead log is being replayed.
     Replaying {
-        /// Bytes of the log that have been replayed.
+        /// Bytes of the WAL that have been replayed.
         done_bytes: u64,
-        /// Size of the log in bytes.
+        /// Size of the WAL in bytes.
         total_bytes: u64,
     },
     /// The store accepts appends and queries.
@@ -78,7 +78,7 @@ pub struct Engine {
     pub trimmed_blocks: Mutex<HashMap<String, (Tenant, u64)>>,
     /// Lists the blocks.
     pub catalogue: Catalogue,
-    /// Stands in for the catalogue while the bucket is away.
+    /// Substitutes for the catalogue while the bucket is unavailable.
     pub peer_catalogue: PeerCatalogue,
     /// Finds the blocks that have a key.
     pub key_indexes: KeyIndexes,
@@ -86,22 +86,23 @@ pub struct Engine {
     pub wal: Wal,
     /// Subscribers to new batches.
     pub followers: Followers,
-    /// Set when the log has rejected a record, for example because its disk is full. The background loop then
-    /// empties the log.
+    /// Set when the WAL has rejected a record, for example because its disk is full. The background loop then
+    /// empties the WAL.
     pub wal_rejected_record: AtomicBool,
-    /// Whether the log is being emptied.
+    /// Whether the WAL is being emptied.
     pub is_emptying_log: AtomicBool,
-    /// Set when a flush has ended since the log was truncated.
+    /// Set when a flush has ended since the WAL was truncated.
     pub can_truncate_log: AtomicBool,
-    /// Held while the log is truncated. Once the store is closed and this is free, no more of its segments are removed.
+    /// Held while the WAL is truncated. Once the store is closed and this is free, no more of its segments
+    /// are removed.
     pub truncating: tokio::sync::Mutex<()>,
-    /// Points at which tests can stop a flush or a merge.
+    /// Points at which tests can stop a flush or a compaction.
     pub sync_points: SyncPoints,
     /// Wakes the background loop that starts flushes.
     pub wake: Notify,
     /// Other nodes whose recent rows belong to the results of queries.
     pub peers: OnceLock<Arc<dyn Peers>>,
-    /// Copies the records of the log to other nodes.
+    /// Copies the records of the WAL to other nodes.
     pub replicate: OnceLock<Arc<dyn Replicate>>,
     /// Times until which rows are stored apart from later ones.
     pub separation_times: OnceLock<SeparationTimes>,
@@ -130,7 +131,7 @@ impl Deref for Engine {
 /// Log of an earlier process, whose rows this one has read into its heads.
 #[derive(Debug)]
 pub struct ReplayedLog {
-    /// Name that the log had then.
+    /// Name that the WAL had then.
     pub name: Arc<str>,
     /// Its records that could be read.
     pub records: RecordRanges,
@@ -144,7 +145,7 @@ pub struct EngineParts {
     pub shared: SharedResources,
     /// Write-ahead log, open for appending.
     pub wal: Wal,
-    /// Name of the log, see [`crate::writer_name`].
+    /// Name of the WAL, see [`crate::writer_name`].
     pub writer: String,
     /// Copies of records from the logs of other nodes.
     pub copies: CopyLog,
@@ -275,7 +276,7 @@ impl Engine {
         *last = position.max(*last);
     }
 
-    /// Starts a new segment of the log. Later appends do not need the older segments.
+    /// Starts a new segment of the WAL. Later appends do not need the older segments.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
@@ -289,7 +290,8 @@ impl Engine {
 
     /// Position of a record: the rows of all records up to it are in blocks.
     pub fn stored_to(&self) -> Position {
-        // The end of the log is read before the heads. An append that started earlier has noted its position in a head.
+        // The end of the WAL is read before the heads. An append that started earlier has noted its position
+        // in a head.
         let end = self.last_position();
         let heads = self.all_tenants().into_iter().map(|tenant| tenant.heads());
         let needed =
@@ -297,7 +299,7 @@ impl Engine {
         needed.map_or(end, |needed| needed.min(end))
     }
 
-    /// Removes segments of the log whose rows are all in blocks.
+    /// Removes segments of the WAL whose rows are all in blocks.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`]. The next flush removes the remaining segments.
@@ -312,8 +314,8 @@ impl Engine {
                 let heads = self.all_tenants().into_iter().map(|tenant| tenant.heads());
                 heads.flat_map(|heads| heads.iter().filter_map(|head| head.log_extent().after).min()).min()
             };
-            // The end of the log is read after the heads. An append that starts later writes behind this end, and
-            // an append that started earlier has noted its position in a head.
+            // The end of the WAL is read after the heads. An append that starts later writes behind this end,
+            // and an append that started earlier has noted its position in a head.
             let end = match needed() {
                 None => self.rotate_log().await?,
                 Some(_) => self.last_position(),

@@ -5,12 +5,12 @@
 //!                 ─▶ drop the head ─▶ truncate the log
 //! ```
 //!
-//! Many small tenants are flushed at the same time. Their blocks are committed as one catalogue entry, and the log is
-//! truncated once for all.
+//! Many small tenants are flushed at the same time. Their blocks are committed as one catalogue entry, and
+//! the WAL is truncated once for all.
 //!
 //! Each step is retried until it succeeds, and each can be repeated: the same rows give the same blocks, a
 //! repeated commit is recognised by its checkpoint, and the next flush repeats dropping and truncating. After
-//! a crash the log still has all rows since the last checkpoint, and replay skips the rows before it.
+//! a crash the WAL still has all rows since the last checkpoint, and replay skips the rows before it.
 
 mod encoder;
 
@@ -37,7 +37,8 @@ use tokio::sync::SemaphorePermit;
 const PERMITS_MAX: usize = FLUSH_PERMITS / 2;
 /// Size of a head for one permit.
 const PERMIT_BYTES: u64 = 256 << 10;
-/// A block with a row that is younger than this is cached when it is written. Rules read such rows, also while the bucket is away.
+/// A block with a row that is younger than this is cached when it is written. Rules read such rows, also
+/// while the bucket is unavailable.
 const CACHED_AGE_NS: i64 = 3 * HOUR_NS;
 /// Pause before blocks are written again that are marked for deletion.
 pub(crate) const TOMBSTONE_WAIT: Duration = Duration::from_secs(10);
@@ -87,8 +88,8 @@ fn needed_permits(tenant: &TenantState) -> usize {
 }
 
 impl Engine {
-    /// Flushes several tenants, small ones at the same time, and truncates the log. The future can be dropped at any
-    /// point.
+    /// Flushes several tenants, small ones at the same time, and truncates the WAL. The future can be dropped
+    /// at any point.
     ///
     /// # Errors
     /// Errors of [`Engine::flush`].
@@ -137,7 +138,7 @@ impl Engine {
         by_size.into_iter().take_while(fits).collect()
     }
 
-    /// Truncates the log. Errors are only logged, because the next flush tries again.
+    /// Truncates the WAL. Errors are only logged, because the next flush tries again.
     pub async fn try_truncate_log(&self) {
         if let Err(error) = self.truncate_log().await {
             tracing::warn!(%error, "cannot truncate the write-ahead log; the next flush will try again");
@@ -145,7 +146,7 @@ impl Engine {
     }
 
     /// Moves the rows that `tenant` has in memory into blocks. The future can be dropped at any point; the
-    /// next flush continues from there. The background loop truncates the log later.
+    /// next flush continues from there. The background loop truncates the WAL later.
     ///
     /// # Errors
     /// [`base::ErrorKind::Cancelled`] when the store is closed before the flush is done.

@@ -232,7 +232,7 @@ impl Head {
         self.account(0, bytes);
     }
 
-    /// Part of the log that holds the rows of this head.
+    /// Part of the WAL that holds the rows of this head.
     pub fn log_extent(&self) -> LogExtent {
         *self.log_extent.lock()
     }

@@ -8,7 +8,7 @@
 //!
 //! **Flush** (`Engine::flush`). Freezes the head and encodes its rows as blocks (`HeadEncoder::step`). The
 //! blocks are put into the bucket (`Engine::put_block`) and committed to the catalogue together with a
-//! checkpoint of the log (`Catalogue::commit_when`). Then the head is dropped and the log truncated
+//! checkpoint of the WAL (`Catalogue::commit_when`). Then the head is dropped and the WAL truncated
 //! (`Engine::truncate_log`). The loops in `background::run` start flushes by size, age and free memory.
 //!
 //! **Replay** (`Engine::replay`). After a start, inserts the records behind the last checkpoint into the
@@ -18,7 +18,7 @@
 //! matching rows (`plan::head_tasks`, `plan::plan_block`), reads them in parallel (`ScanTask::run`) and
 //! merges the rows of each stream (`RunMerger::take_complete`).
 //!
-//! **Merge** (`Engine::compact`). Chooses small blocks (`plan::plan_merge`), merges their rows
+//! **Compaction** (`Engine::compact`). Chooses small blocks (`plan::plan_merge`), merges their rows
 //! (`Merger::step`) and replaces the blocks in the catalogue (`Engine::replace`).
 //!
 //! **Key indexes** (`Engine::maintain_key_indexes`, `key_index::find_blocks`). List the ids, words and labels of many
@@ -35,7 +35,7 @@
 //!
 //! # Crash safety
 //!
-//! Acknowledged rows are in the log until the catalogue lists the blocks that contain them. Each step can be
+//! Acknowledged rows are in the WAL until the catalogue lists the blocks that contain them. Each step can be
 //! repeated, and rows that are stored twice are merged by queries. So a crash at any point loses and
 //! duplicates nothing.
 //!

@@ -10,7 +10,7 @@ use hashbrown::HashSet;
 use model::time::rfc3339;
 use std::sync::Arc;
 
-/// Attempts if blocks are merged and deleted during the listing.
+/// Attempts if blocks are compacted and deleted during the listing.
 const ATTEMPTS: usize = 3;
 /// Number of parallel requests about blocks.
 const REQUESTS_IN_FLIGHT: usize = 32;

@@ -351,13 +351,13 @@ pub struct Metrics {
     pub blocks_rewritten: Counter,
     /// Damaged blocks and pages that queries left out.
     pub damaged_reads: Counter,
-    /// Finished merges.
+    /// Finished compactions.
     pub compactions: Counter,
-    /// Bytes of bodies and metadata in merged blocks.
+    /// Bytes of bodies and metadata in compacted blocks.
     pub compaction_raw_bytes: Counter,
     /// Stored bytes that the dense encoding has saved.
     pub dense_saved_bytes: Counter,
-    /// Merges that failed because a block cannot be read.
+    /// Compactions that failed because a block cannot be read.
     pub compaction_failures: Counter,
     /// Orphaned objects that were marked for deletion.
     pub orphans: Counter,

@@ -1,5 +1,5 @@
-//! Reads while the bucket is away (`docs/design/queries.md`): they use the catalogue and the blocks that this node and the others
-//! have, and report what is left out.
+//! Reads while the bucket is unavailable (`docs/design/queries.md`): they use the catalogue and the blocks
+//! that this node and the others have, and report what is left out.
 //!
 //! A catalogue from another node serves reads alone. The own one stays as it is, because a commit that waits for the bucket holds its
 //! lock, and because no copy of a row may be dropped for an entry that this node would forget in a restart.
@@ -68,8 +68,8 @@ impl Engine {
         })
     }
 
-    /// Brings the catalogue up to the `entry` that the ingesters have told, and further if `newer` asks for it. Reports to
-    /// `completeness` if rows may be in entries that nobody has.
+    /// Brings the catalogue up to the `entry` that the ingesters have reported, and further if `newer` asks
+    /// for it. Reports to `completeness` if rows may be in entries that nobody has.
     ///
     /// # Errors
     /// Errors of [`crate::catalogue::Catalogue::refresh`] other than an outage, and of [`Completeness::report_missing`].
@@ -91,7 +91,7 @@ impl Engine {
         })
     }
 
-    /// The same for a read that has no other ingester to ask.
+    /// The same for a read that has no other ingester to query.
     ///
     /// # Errors
     /// Errors of [`Engine::read_told_entries`].

@@ -29,7 +29,7 @@ impl RecordRanges {
         }
     }
 
-    /// The ranges with new records, as records of the log `writer` that are in blocks since `at_ns`.
+    /// The ranges with new records, as records of the WAL `writer` that are in blocks since `at_ns`.
     pub fn taken(&self, writer: &str, at_ns: i64) -> Vec<TakenRecords> {
         let taken = |range: &RecordRange| {
             let RecordRange { segment, from, to, .. } = *range;

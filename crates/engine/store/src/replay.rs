@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wal::{Position, Record, Replay};
 
-/// Bytes of the log between two updates of the progress.
+/// Bytes of the WAL between two updates of the progress.
 const PROGRESS_STEP_BYTES: u64 = 16 << 20;
 /// Pause between attempts to read the catalogue after a start without the bucket.
 const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
@@ -30,11 +30,11 @@ struct ReplayResult {
 }
 
 impl Engine {
-    /// Replays the log into the heads, and returns the records that could be read. Blocks on the disk, and on flushes when memory is short, so it needs a
-    /// thread of its own inside a tokio runtime.
+    /// Replays the WAL into the heads, and returns the records that could be read. Blocks on the disk, and on
+    /// flushes when memory is short, so it needs a thread of its own inside a tokio runtime.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] when the disk cannot be read. The log must not be appended to or
+    /// [`base::ErrorKind::Unavailable`] when the disk cannot be read. The WAL must not be appended to or
     /// truncated then. [`base::ErrorKind::Cancelled`] when the store was closed in the meantime.
     pub fn replay(&self, mut replay: Replay) -> Result<RecordRanges> {
         let began = Instant::now();
@@ -62,7 +62,8 @@ impl Engine {
         let (catalogue, writer) = (self.catalogue.state(), self.catalogue.writer());
         let (mut replayed, mut reported_bytes) = (ReplayResult::default(), 0);
         let mut samples = SeriesLogReader::new(self.signal);
-        // The log is an older snapshot if blocks cover records behind its end. Its new records must not count as covered.
+        // The WAL is an older snapshot if blocks cover records behind its end. Its new records must not count
+        // as covered.
         let reach = self.wal.contents_at_open().reach;
         if catalogue.checkpoints_of(&writer).is_some_and(|covered| covered.values().any(|at| *at >= reach)) {
             self.rename_log(&writer);
@@ -103,8 +104,8 @@ impl Engine {
         Ok(replayed)
     }
 
-    /// Gives the log another name than `old_name`, because records are missing in it. Under the old name, the next flush
-    /// would cover them, and other nodes would drop their copies.
+    /// Gives the WAL another name than `old_name`, because records are missing in it. Under the old name, the
+    /// next flush would cover them, and other nodes would drop their copies.
     fn rename_log(&self, old_name: &str) {
         if *self.catalogue.writer() == *old_name {
             let dir = self.config.wal_directory().join(self.signal.name());
@@ -167,7 +168,7 @@ impl Engine {
         flushed
     }
 
-    /// Starts the store: reads the catalogue, replays the log and enters [`Phase::Ready`]. An error ends in
+    /// Starts the store: reads the catalogue, replays the WAL and enters [`Phase::Ready`]. An error ends in
     /// [`Phase::Failed`].
     pub fn start(self: Arc<Self>, replay: Replay) -> BoxFuture<'static, ()> {
         Box::pin(async move {
@@ -180,10 +181,11 @@ impl Engine {
         })
     }
 
-    /// Commits the checkpoints of the log under its new name. Without them the next start replays rows that are in blocks.
+    /// Commits the checkpoints of the WAL under its new name. Without them the next start replays rows that
+    /// are in blocks.
     async fn repeat_checkpoints(&self, old_name: &str) -> Result<()> {
         let (state, new_name) = (self.catalogue.state(), self.catalogue.writer());
-        // A checkpoint behind the end of the log would cover its next records.
+        // A checkpoint behind the end of the WAL would cover its next records.
         let reach = self.wal.contents_at_open().reach;
         let old = state.checkpoints_of(old_name).into_iter().flatten().filter(|(_, at)| **at < reach);
         let checkpoints: Vec<_> =
@@ -213,7 +215,7 @@ impl Engine {
         let records = task::run_blocking(move || engine.replay(replay)).await?;
         let has_records = !records.is_empty();
         if self.is_copied {
-            // The end of the log may be missing without a trace, and others may have copies of it.
+            // The end of the WAL may be missing without a trace, and others may have copies of it.
             self.rename_log(&name);
             *self.replayed.lock() = has_records.then(|| ReplayedLog { name: name.clone(), records });
         }
@@ -267,7 +269,8 @@ impl Engine {
         }
     }
 
-    /// Notes that the log has another name than `old_name`, so that the catalogue can forget the checkpoints under the old one.
+    /// Notes that the WAL has another name than `old_name`, so that the catalogue can forget the checkpoints
+    /// under the old one.
     async fn retire_name(&self, old_name: &str) {
         if self.catalogue.state().checkpoints_of(old_name).is_none() {
             return;
@@ -286,8 +289,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Writes the replayed rows to blocks. So nobody has to keep copies of the log under its earlier name, except of records that
-    /// are missing in it: their rows are written by the nodes that have them.
+    /// Writes the replayed rows to blocks. So nobody has to keep copies of the WAL under its earlier name,
+    /// except of records that are missing in it: their rows are written by the nodes that have them.
     async fn write_replayed(&self) {
         let write = || async {
             self.flush_tenants(self.all_tenants(), FlushReason::Copies).await?;

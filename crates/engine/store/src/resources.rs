@@ -19,7 +19,7 @@ pub const FLUSH_PERMITS: usize = 64;
 /// Fraction of the memory for pushes that the batches of appends may take while they keep pace with flushes.
 const PACED_SHARE: u64 = 32;
 
-/// Memory for merging blocks.
+/// Memory for compaction.
 const COMPACTION_MEMORY_BYTES: u64 = 256 << 20;
 
 /// Bucket, limits, threads, caches and memory budgets of all stores of a process. Clones share them.
@@ -49,15 +49,15 @@ pub struct SharedResources {
     pub(crate) result_cache: ResultCache,
     /// Limits the memory for flushes.
     pub(crate) flush_permits: Arc<Semaphore>,
-    /// Names of blocks that a merge failed to read. The lock is held during compaction.
+    /// Names of blocks that a compaction failed to read. The lock is held during compaction.
     pub(crate) unmergeable_blocks: Arc<Mutex<HashSet<String>>>,
-    /// Memory budget for merging blocks.
+    /// Memory budget for compaction.
     pub(crate) compaction_memory: ByteBudget,
     /// Parser for the selectors of retention rules.
     pub(crate) parse_selector: SelectorParser,
     /// Pins, whose rows only delete requests remove.
     pub(crate) pins: Option<Arc<dyn ReadPins>>,
-    /// Signals whose blocks this process merges and deletes.
+    /// Signals whose blocks this process compacts and deletes.
     pub(crate) maintains: Maintains,
     /// Whether other nodes get copies of the records in the write-ahead logs.
     pub(crate) is_copied: bool,
@@ -68,7 +68,8 @@ pub struct SharedResources {
 /// Whether every server of the bucket reads the newest formats of the stores. The answer changes during a rolling upgrade.
 pub type AllReadNewestFormats = Arc<dyn Fn() -> bool + Send + Sync>;
 
-/// Whether this process merges and deletes the blocks of a signal. Of several processes over one bucket, one should.
+/// Whether this process compacts and deletes the blocks of a signal. Of several processes over one bucket,
+/// one should.
 pub type Maintains = Arc<dyn Fn(Signal) -> bool + Send + Sync>;
 
 impl SharedResources {
@@ -127,7 +128,7 @@ impl SharedResources {
         Self { pins: Some(pins), ..self }
     }
 
-    /// Sets which blocks this process merges and deletes. Without it, it is all of them.
+    /// Sets which blocks this process compacts and deletes. Without it, it is all of them.
     #[must_use]
     pub fn with_maintenance(self, maintains: Maintains) -> Self {
         Self { maintains, ..self }

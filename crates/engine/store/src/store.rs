@@ -30,7 +30,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wal::{Options, Replay, Wal};
 
-/// Bytes of records that may wait for the writer thread of the log.
+/// Bytes of records that may wait for the writer thread of the WAL.
 const WAL_QUEUE_BYTES: u32 = 64 << 20;
 /// Names of the logs of copies in metrics.
 const COPY_LOGS: PerSignal<&str> =
@@ -67,13 +67,13 @@ impl Drop for CloseOnDrop {
 }
 
 impl Store {
-    /// Opens the store. Locks the directory of the log, then reads the catalogue and replays the log in the
+    /// Opens the store. Locks the directory of the WAL, then reads the catalogue and replays the WAL in the
     /// background. Requests are rejected until [`Store::started`] returns. Needs a tokio runtime with several
     /// threads.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for invalid settings or a log of a newer program;
-    /// [`base::ErrorKind::Unavailable`] when the directory of the log cannot be used.
+    /// [`base::ErrorKind::Invalid`] for invalid settings or a WAL of a newer program;
+    /// [`base::ErrorKind::Unavailable`] when the directory of the WAL cannot be used.
     pub fn open(signal: Signal, shared: SharedResources) -> BoxFuture<'static, Result<Self>> {
         Box::pin(async move {
             validate(&shared.config)?;
@@ -90,7 +90,7 @@ impl Store {
         self.engine.phase()
     }
 
-    /// Waits until the log is replayed and the store accepts requests.
+    /// Waits until the WAL is replayed and the store accepts requests.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the reason when the store cannot start.
@@ -161,10 +161,11 @@ impl Store {
         })
     }
 
-    /// Merges small blocks at once, even if a merge saves little, encodes old ones densely, and adds all blocks to the key indexes.
+    /// Compacts small blocks at once, even if compaction saves little, encodes old ones densely, and adds all
+    /// blocks to the key indexes.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`]. Finished merges stay.
+    /// [`base::ErrorKind::Unavailable`]. Finished compactions stay.
     pub fn compact_now(&self) -> BoxFuture<'_, Result<CompactionStats>> {
         Box::pin(async move {
             self.engine.check_ready()?;
@@ -239,7 +240,7 @@ impl Store {
     }
 
     /// Stops the store: rejects new requests, flushes all rows if the settings ask for it, and closes the
-    /// log. The next start replays rows that were not flushed.
+    /// WAL. The next start replays rows that were not flushed.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let was_ready = self.engine.readiness().is_ok();

@@ -1,15 +1,15 @@
-//! Synchronisation points for crash tests. A test can stop a flush or a merge at a point, as if the process
-//! were killed there.
+//! Synchronisation points for crash tests. A test can stop a flush or a compaction at a point, as if the
+//! process were killed there.
 
-/// Point in a flush or a merge.
+/// Point in a flush or a compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncPoint {
     HeadFrozen,
     /// A block is in the bucket but not in the catalogue.
     BlockPut,
-    /// The catalogue lists the new blocks. The flushed head or the merged blocks still exist.
+    /// The catalogue lists the new blocks. The flushed head or the compacted blocks still exist.
     Committed,
-    /// The flushed head is dropped. The log is not truncated yet.
+    /// The flushed head is dropped. The WAL is not truncated yet.
     HeadDropped,
     /// The object of a removed block is deleted. The catalogue still has its tombstone.
     ObjectDeleted,
@@ -42,7 +42,7 @@ impl SyncPoints {
         *self.stop.lock() = point;
     }
 
-    /// Waits until a flush or a merge has reached the stopped point.
+    /// Waits until a flush or a compaction has reached the stopped point.
     #[cfg(test)]
     pub async fn wait_reached(&self) {
         self.reached.notified().await;

@@ -101,7 +101,7 @@ impl TenantState {
     }
 
     /// Replaces an active head that has no rows but a log position, left by failed appends. Its position
-    /// would prevent the log from being truncated. Does nothing while an append or a flush is in progress.
+    /// would prevent the WAL from being truncated. Does nothing while an append or a flush is in progress.
     pub fn replace_unused_head(&self, budget: &HeadBudget) {
         let active = self.active();
         if active.is_empty() && active.log_extent().after.is_some() {
@@ -116,7 +116,7 @@ impl TenantState {
         }
     }
 
-    /// Whether the heads have rows, or need a part of the log.
+    /// Whether the heads have rows, or need a part of the WAL.
     pub fn needs_flush(&self) -> bool {
         let heads = self.heads.load();
         heads.frozen.is_some() || heads.active.log_extent().after.is_some()

@@ -5,12 +5,12 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::Path;
 
-/// Name of the file in the directory of the log.
+/// Name of the file in the directory of the WAL.
 const FILE: &str = "writer";
 /// Length of a name in hexadecimal digits.
 const DIGITS: usize = 32;
 
-/// Returns the name of the log in `dir`. A log without segments gets a new name: its positions start again
+/// Returns the name of the WAL in `dir`. A log without segments gets a new name: its positions start again
 /// and must not be confused with those of an earlier log in this directory.
 ///
 /// # Errors
@@ -58,8 +58,8 @@ fn remove(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Gives the log in `dir` a new name, because records are missing in it that copies on other nodes may have. Under the old
-/// name these copies stay valid.
+/// Gives the WAL in `dir` a new name, because records are missing in it that copies on other nodes may have.
+/// Under the old name these copies stay valid.
 pub fn replace(dir: &Path) -> String {
     let name = format!("{:032x}", rand::random::<u128>());
     if let Err(error) = write(dir, &name) {

@@ -43,7 +43,7 @@ pub struct ServiceFailure {
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
-    /// Whether the alert rings only if it outlives that of its cause, unless a route says otherwise.
+    /// Whether the alert notifies only if it outlives the alert of its cause, unless a route says otherwise.
     pub waits_for_cause: bool,
 }
 

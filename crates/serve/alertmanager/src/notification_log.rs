@@ -86,7 +86,8 @@ pub struct Notification {
     /// Labels of the resolved alerts, as far as an entry has room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ended: Vec<Labels>,
-    /// Text of the [`Reason`]. Empty if there was nothing to tell: the receiver is not told of the end of alerts.
+    /// Text of the [`Reason`]. Empty if there was nothing to send: the receiver is not notified of resolved
+    /// alerts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
     /// Answer of the service.

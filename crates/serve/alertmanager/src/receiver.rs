@@ -161,7 +161,7 @@ macro_rules! integrations {
             pub name: String,
             /// People who take turns in getting the notifications.
             pub schedule: Option<ScheduleConfig>,
-            /// Receivers that are told as well if nobody acknowledges.
+            /// Receivers that are notified as well if nobody acknowledges.
             pub escalation: Vec<EscalationStep>,
             $(pub $key: Vec<$type>,)*
             /// Why integrations of a stored configuration cannot be used, by their names.

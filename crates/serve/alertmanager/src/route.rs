@@ -64,7 +64,7 @@ pub struct Route {
     pub group_interval: Period,
     /// Time after which an unchanged group is notified again.
     pub repeat_interval: Period,
-    /// Whether alerts ring only if they outlive that of their cause; `None` if their rules say so.
+    /// Whether alerts notify only if they outlive the alert of their cause; `None` if their rules say so.
     pub wait_for_cause: Option<bool>,
     /// Names of the intervals in which no notification is sent.
     pub mute_time_intervals: Vec<String>,

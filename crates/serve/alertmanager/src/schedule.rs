@@ -37,7 +37,7 @@ pub struct ScheduleConfig {
 pub struct EscalationStep {
     /// Time from the first notification in which nobody has acknowledged.
     pub after: Period,
-    /// Name of the receiver that is told then.
+    /// Name of the receiver that is notified then.
     pub receiver: String,
 }
 
@@ -67,7 +67,8 @@ pub struct Shift {
     pub override_id: String,
 }
 
-/// A person who stands in for whoever has the turn, for a holiday or a swap. Times are Unix nanoseconds.
+/// An override: a person who takes the shift of the person on call, for a holiday or a swap. Times are Unix
+/// nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Override {

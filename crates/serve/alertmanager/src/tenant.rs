@@ -133,7 +133,7 @@ struct State {
     fragments: fragments::Fragments,
     /// Silences that last, those that repeat, and those of restricted callers.
     silences: [Silences; 3],
-    /// People who stand in for those on call.
+    /// Overrides of the on-call schedules.
     overrides: on_call::Overrides,
     acknowledgements: acknowledgements::Acknowledgements,
     alerts: AlertStore,

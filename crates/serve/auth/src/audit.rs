@@ -120,7 +120,7 @@ impl AuditLog {
         Self { append, tenant, clock, node, refusals: Mutex::default() }
     }
 
-    /// Writes an entry. If that fails, it stands in the log of this process.
+    /// Writes an entry. If that fails, it is written to the log of this process.
     pub fn write(&self, mut entry: AuditEntry) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             for text in [&mut entry.details, &mut entry.request, &mut entry.tenant] {

@@ -1,4 +1,5 @@
-//! The newest traces of a message. Those of a fault that goes on are among them, so they show which messages occur together.
+//! The newest traces of a message. Those of an ongoing failure are among them, so they show which messages
+//! occur together.
 
 use std::cmp::Reverse;
 

@@ -1,6 +1,7 @@
 //! Reduces the samples of a metric to one value for each step, while they are read.
 //!
-//! PromQL would hold all samples at once, and its `increase` needs windows of several samples, which blur the begin of a fault.
+//! PromQL would hold all samples at once, and its `increase` needs windows of several samples, which blur the
+//! start of a failure.
 
 use crate::context::{Context, Sink, too_many};
 use crate::grid::{self, spread, step_of};
@@ -230,7 +231,7 @@ impl Partial {
     }
 }
 
-/// A counter that falls has begun anew.
+/// A counter that falls was reset.
 fn increase(from: f64, to: f64) -> f64 {
     if to >= from { to - from } else { to.max(0.0) }
 }

@@ -195,7 +195,7 @@ impl Collector {
     /// Adds the rows of `run`. With `has_no_level`, the text of a line must show that it is an error.
     ///
     /// # Errors
-    /// The refusal of the memory budget.
+    /// The rejection of the memory budget.
     pub fn add_run(&mut self, signal: Signal, run: Run, has_no_level: bool) -> Result<()> {
         let labels = &run.stream.labels;
         if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
@@ -273,7 +273,8 @@ impl Collector {
             let report = Report {
                 service,
                 signal: Signal::Span,
-                // An event without a time has one far before its span. One in the future would regress its error for ever.
+                // An event without a time has one far before its span. One in the future would regress its
+                // error forever.
                 ts_ns: span.start_ns().saturating_add(event.ts_ns.max(0)).min(self.range().end_ns),
                 texts: [kind, message, stack, "", ""],
                 parse: &|| Exception::from_parts(kind, message, stack),

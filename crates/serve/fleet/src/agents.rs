@@ -40,7 +40,7 @@ struct TenantAgents {
     /// Names by the time after which their agents are silent.
     by_silence: BTreeSet<(i64, Arc<str>)>,
     charge: Charge,
-    /// Time and reason of the last refusal.
+    /// Time and reason of the last rejection.
     refusal: Option<(i64, String)>,
 }
 

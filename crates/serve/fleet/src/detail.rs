@@ -27,7 +27,7 @@ use wire::agents::{DetailOrigin, DetailReport, DetailRequest};
 pub const RANGE_MS: i64 = 600_000;
 /// Time by which the range of a query or an alert reaches into the future.
 const AHEAD_MS: i64 = 120_000;
-/// Time for which agents are told of a request.
+/// Time for which agents are notified of a request.
 const OPEN_MS: i64 = HOUR_NS / MS_NS;
 const SELECTOR_BYTES_MAX: usize = 1024;
 /// Age from which the document is read again.
@@ -84,7 +84,7 @@ pub struct DetailRequests {
 
 #[derive(Debug)]
 struct TenantState {
-    /// Locked while the bucket is asked, so that many reports cause one request to it.
+    /// Locked while the bucket is read, so that many reports cause one request to it.
     cached: tokio::sync::Mutex<Option<CachedDocument>>,
     sent: Mutex<Progress>,
 }

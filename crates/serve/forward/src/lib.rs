@@ -1,5 +1,5 @@
-//! Sends samples on to other servers by remote write. They wait in a queue on disk, so that neither a restart nor a server that is
-//! away for hours loses any.
+//! Forwards samples to other servers by remote write. The samples wait in a queue on disk, so that neither a
+//! restart nor a server that is down for hours loses any of them.
 
 mod connection;
 mod description;

@@ -147,8 +147,8 @@ impl Remote {
         self.config.queue_config.max_shards.clamp(1, SHARDS_MAX)
     }
 
-    /// Sends `batches` until the server has them or rejects them for ever. Returns the version of the messages if the server does not
-    /// know it; then the samples have to be sent again.
+    /// Sends `batches` until the server has them or rejects them permanently. Returns the version of the
+    /// messages if the server does not know it; then the samples have to be sent again.
     async fn send_all(&mut self, batches: &[Batch]) -> Option<Version> {
         let samples: u64 = batches.iter().map(Batch::row_count).sum();
         let samples_max = self.request_samples();

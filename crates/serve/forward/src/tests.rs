@@ -28,10 +28,10 @@ enum Knowledge {
     OnlyV2,
 }
 
-/// Server that notes the samples which it gets, while it is not away.
+/// Server that notes the samples which it gets, while it is not down.
 #[derive(Clone, Default)]
 struct Receiver {
-    /// Status of its answers while it is away; otherwise 0.
+    /// Status of its answers while it is down; otherwise 0.
     away: Arc<AtomicU16>,
     knowledge: Knowledge,
     requests: Arc<AtomicUsize>,

@@ -1,4 +1,5 @@
-//! Clients of identity providers: OpenID Connect and LDAP. They tell who a person is now, and store nothing.
+//! Clients of identity providers: OpenID Connect and LDAP. They look up a person's current identity and
+//! groups, and store nothing.
 
 pub mod ldap;
 pub mod oidc;

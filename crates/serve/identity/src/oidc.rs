@@ -38,7 +38,7 @@ pub struct Challenge {
     pub asks_consent: bool,
 }
 
-/// The secrets with which the provider is asked about a person again.
+/// The secrets with which the provider is queried about a person again.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Grant {
     /// Empty if the provider has issued none.

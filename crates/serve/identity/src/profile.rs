@@ -21,7 +21,8 @@ pub struct Profile {
 /// The reason why a provider has not confirmed a person. Each text may be shown to that person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// The provider has said no for good: the password is wrong, the person was removed, or the grant has ended.
+    /// The provider has rejected the person permanently: the password is wrong, the person was removed, or
+    /// the grant has ended.
     Rejected(String),
     /// The provider answers, but does not vouch for the person. A later attempt may succeed.
     Unconfirmed(String),

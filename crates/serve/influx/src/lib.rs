@@ -1,7 +1,8 @@
 //! Decodes InfluxDB's line protocol.
 //!
-//! Numbers become samples with the names that VictoriaMetrics gives them. A point that samples cannot represent also becomes a log line:
-//! one with a string field, and one whose sample is replaced by a later one in the same millisecond.
+//! Numbers become samples with the names that VictoriaMetrics gives them. A point that samples cannot
+//! represent also becomes a log line: a point with a string field, or a point whose sample is replaced by a
+//! later sample in the same millisecond.
 
 mod log_line;
 mod point;

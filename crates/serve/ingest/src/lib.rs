@@ -1,7 +1,7 @@
 //! Admission: the checks and limits that a push must pass before it is stored, per signal.
 //!
-//! Rows that fail a check are rejected one by one; the others of the push are stored, and the response names what was
-//! rejected and why.
+//! Rows that fail a check are rejected one by one; the rest of the push is stored, and the response names
+//! what was rejected and why.
 
 pub mod lines;
 mod rate_limiter;

@@ -67,7 +67,7 @@ pub struct AdmittedSamples {
     pub metadata: MetadataByMetric,
 }
 
-/// Label that tells apart the sums of several processes, as the metrics of spans have it.
+/// Label that tells apart the sums of several processes, as the span metrics have it.
 const PROCESS: &[u8] = b"__metrics_gen_instance";
 
 /// Tells whether ingest rules drop a series with these labels, or bring them within the limits.

@@ -44,7 +44,8 @@ const RUNS_PER_JOB: usize = 16;
 /// Affected rows in a sample below which chance alone can move the estimate by a tenth.
 const AFFECTED_ROWS_MIN: u64 = 400;
 
-/// Stands in for the server's key, with which any reader could hash guessed values and compare them with stored ones.
+/// Substitutes for the server's key, with which any reader could hash guessed values and compare them with
+/// stored ones.
 const PREVIEW_KEY: &str = "the key of previews is no secret";
 
 /// Values of the label `job` in the logs that the server writes.

@@ -100,7 +100,7 @@ pub struct IngestRuleStore {
     documents: Documents,
     quotas: Quotas,
     clock: Clock,
-    /// `None` until a listing has told which tenants have rules.
+    /// `None` until a listing has reported which tenants have rules.
     listed: watch::Sender<Option<Versions>>,
     /// Versions only rise here, so neither a slow read nor a lost object takes a rule back.
     lists: RwLock<BTreeMap<Tenant, Arc<RuleList>>>,

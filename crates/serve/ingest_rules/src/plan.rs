@@ -125,7 +125,8 @@ impl PlanCache {
             let plan = Arc::new(make());
             if plan.is_untouched {
                 let KeySet(keys) = &self.untouched[key.0 as usize % SETS];
-                // Streams come in the same order each time, so a plain counter could choose the same way for ever.
+                // Streams come in the same order each time, so a plain counter could choose the same way
+                // forever.
                 let turn = xxhash_rust::xxh3::xxh3_64(
                     &self.insertions.fetch_add(1, Ordering::Relaxed).to_le_bytes(),
                 );

@@ -31,7 +31,7 @@ pub struct PinningSink {
     service: Arc<PinService>,
     ambiguous: Ambiguous,
     queue: mpsc::Sender<(Tenant, Pin)>,
-    /// Fingerprints of the pins that are queued, stored or refused.
+    /// Fingerprints of the pins that are queued, stored or rejected.
     handled: Arc<Mutex<HashSet<(Tenant, u64)>>>,
     next: Arc<dyn AlertSink>,
 }

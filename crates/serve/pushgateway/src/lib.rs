@@ -1,4 +1,5 @@
-//! Keeps the groups of the Pushgateway's API, and samples them. `docs/design/pushgateway.md` has the reasons.
+//! Stores the metric groups of the Pushgateway API, and writes their samples periodically.
+//! `docs/design/pushgateway.md` has the reasons.
 //!
 //! | step | module |
 //! |---|---|

@@ -362,8 +362,8 @@ impl AlertTracker {
         self.alerts.get_mut(labels)
     }
 
-    /// Returns the firing and resolved alerts that receivers must be told of after the evaluation at `ts_ns`, and marks
-    /// them as sent.
+    /// Returns the firing and resolved alerts that receivers must be notified of after the evaluation at
+    /// `ts_ns`, and marks them as sent.
     pub fn take_due(
         &mut self,
         ts_ns: i64,

@@ -43,7 +43,8 @@ pub enum Subject {
 }
 
 impl Question {
-    /// The question for an alert of `rule` with `labels`. TraceQL metrics cover `interval_ns`. `None` for rules on metrics.
+    /// The evidence query for an alert of `rule` with `labels`. TraceQL metrics cover `interval_ns`. `None`
+    /// for rules on metrics.
     pub fn new(rule: &ParsedRule, labels: &Labels, interval_ns: i64) -> Option<Self> {
         // The rule or its policy has set the others, so rows need not have them.
         let is_fixed = |name: &str| rule.provenance.policy.fixed_labels().any(|(fixed, _)| fixed == name);

@@ -5,7 +5,8 @@ use crate::sources::sources;
 use query::promql::parse::ast::METRIC_NAME;
 use serde::{Deserialize, Serialize};
 
-/// Annotation of an alerting rule whose alerts ring only if they outlive that of their cause. Tools that know only Prometheus' keys
+/// Annotation of an alerting rule whose alerts notify only if they outlive the alert of their cause.
+/// Tools that know only Prometheus' keys
 /// keep it; alerts do not have it.
 pub const WAIT_FOR_CAUSE: &str = "trefoil_wait_for_cause";
 
@@ -26,7 +27,7 @@ pub struct ServiceFailure {
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
-    /// Whether the alert rings only if it outlives that of its cause.
+    /// Whether the alert notifies only if it outlives the alert of its cause.
     pub waits_for_cause: bool,
 }
 
@@ -42,7 +43,7 @@ pub enum Statement {
 }
 
 impl Statement {
-    /// Finds it for the alerts of `expression`. A wrong `Other` only means that more people are told.
+    /// Finds it for the alerts of `expression`. A wrong `Other` only means that more people are notified.
     pub fn of(expression: &Expression) -> Self {
         // Its name has the word "error", but it does not say that requests fail.
         if expression.new_error_matchers().is_some() {

@@ -115,7 +115,7 @@ pub struct ParsedRule {
     pub timing: AlertTiming,
     /// Whether it is not evaluated. Its alerts end.
     pub is_paused: bool,
-    /// Whether its alerts ring only if they outlive that of their cause.
+    /// Whether its alerts notify only if they outlive the alert of their cause.
     pub waits_for_cause: bool,
     /// Statement of its alerts about their service.
     pub statement: Statement,

@@ -24,7 +24,7 @@ impl GroupKey {
 /// The groups in the `spec` of an object.
 ///
 /// # Errors
-/// All faults of its rules.
+/// All errors in its rules.
 pub fn parse(spec: &Value) -> Result<Vec<RuleGroup>> {
     let group = |group: &Value| {
         let mut group: Value =

@@ -19,7 +19,7 @@ use std::time::Duration;
 /// Most evaluations of a rule: 30 days with one in each minute, and some more.
 const STEPS_MAX: i64 = 50_000;
 
-/// Evaluations that are asked for at once.
+/// Evaluations that are requested at once.
 const STEPS_AT_ONCE: usize = 2_000;
 
 /// Most samples in the results of a rule.
@@ -35,7 +35,7 @@ impl Ruler {
     /// Parses the YAML or JSON of a group that is not stored, on other threads. The lease has its memory.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] for an invalid group, [`ErrorKind::Limit`], and the refusal of `memory`.
+    /// [`ErrorKind::Invalid`] for an invalid group, [`ErrorKind::Limit`], and the rejection of `memory`.
     pub fn parse_for_replay<'a>(
         self: &'a Arc<Self>,
         tenant: &'a Tenant,

@@ -25,7 +25,7 @@ pub trait OtherRulers: Send + Sync {
     /// `completeness`. `memory` grows by their size.
     ///
     /// # Errors
-    /// The refusal of `memory`, and that of `completeness`.
+    /// A rejection by `memory` or by `completeness`.
     fn statuses<'a>(
         &'a self,
         tenant: &Tenant,

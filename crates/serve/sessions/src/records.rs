@@ -26,14 +26,15 @@ pub struct Account {
     pub person: Person,
     /// See [`identity::Profile::fingerprint`]. For a local user it changes with the password.
     pub fingerprint: String,
-    /// The means to ask the provider again: the encrypted OIDC grant, or the name by which LDAP has found the user.
+    /// The means to query the provider again: the encrypted OIDC grant, or the name by which LDAP has found
+    /// the user.
     pub grant: String,
     pub status: Status,
     /// See [`identity::Profile::warning`].
     pub warning: String,
     /// Time at which the provider last confirmed the person.
     pub confirmed_ns: i64,
-    /// Time at which the provider was last asked.
+    /// Time at which the provider was last queried.
     pub checked_ns: i64,
     /// Set while a node uses the grant.
     pub lease: Option<Lease>,

@@ -118,7 +118,8 @@ impl SignIn {
         }))
     }
 
-    /// The permissions of the sender of `proof`, after asking the bucket and the provider if their last answers are old.
+    /// The permissions of the sender of `proof`, after querying the bucket and the provider if their last
+    /// answers are old.
     ///
     /// # Errors
     /// The errors of [`SignIn::principal`], and 503 if the bucket cannot tell whether a credential exists.

@@ -1,4 +1,5 @@
-//! Labels by which access policies choose data. Metrics of spans inherit them from the resource, so that a team can read them.
+//! Labels by which access policies choose data. Span metrics inherit them from the resource, so that a team
+//! can read them.
 
 use crate::settings::RESERVED_LABELS;
 use crate::spans::{attribute, set};

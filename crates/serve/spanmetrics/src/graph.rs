@@ -3,7 +3,7 @@
 //! The span of a server names that of its client as parent; both may arrive in any order, within [`Settings::wait_ns`]. Clients of
 //! Zipkin give both the same id. Some requests need no pair: those to databases, whose spans name them, and those that begin a trace,
 //! whose client is `user`. A client whose server sends no spans makes a request to the service that its attributes name. A server
-//! whose client sends no span is asked by the service of its parent.
+//! whose client sends no span is called by the service of its parent.
 
 mod parents;
 
@@ -355,7 +355,7 @@ impl ServiceGraph {
     }
 }
 
-/// Name of the database that a client asks; `None` for other requests.
+/// Name of the database that a client queries; `None` for other requests.
 fn database(metadata: LabelsRef<'_>) -> Option<String> {
     // Most spans have none, and one pass tells.
     metadata.pairs().any(|(label, _)| label.starts_with(DATABASE_PREFIX)).then_some(())?;

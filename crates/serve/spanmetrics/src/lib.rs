@@ -1,13 +1,13 @@
-//! Metrics that are made of spans, under the names of Tempo's metrics-generator, on which dashboards and Grafana's service graph
-//! depend.
+//! Span metrics, under the names of Tempo's metrics-generator, on which dashboards and Grafana's service
+//! graph depend.
 //!
 //! ```text
 //! stored spans ─▶ SpanMetrics::observe ─▶ SeriesTable ─▶ every 15 s ─▶ metrics of the same tenant
 //!                       └─▶ ServiceGraph ─────┘
 //! ```
 //!
-//! In a cluster, the two spans of a request may arrive at different nodes. Those without a counterpart move to the node where
-//! the spans of their trace meet ([`MeetingPlaces`]).
+//! In a cluster, the two spans of a request may arrive at different nodes. Spans without a counterpart move
+//! to the node where the spans of their trace meet ([`MeetingPlaces`]).
 //!
 //! Every stored span that is not late counts with its sampling weight when its push is acknowledged, so rates stay true whatever
 //! is deleted later. Memory is bounded

@@ -19,7 +19,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Most spans in one message. With long names it has some megabytes.
 const MESSAGE_SPANS_MAX: usize = 10_000;
 
-/// The other nodes of a cluster that make metrics of spans.
+/// The other nodes of a cluster that generate span metrics.
 pub trait MeetingPlaces: Send + Sync {
     /// Name of the node where the spans of the traces in `group` meet; `None` if that is this one.
     fn node(&self, group: usize) -> Option<Arc<str>>;

@@ -169,7 +169,7 @@ impl<'a> Call<'a> {
         self.notes.into_inner().unwrap_or_default()
     }
 
-    /// Asks the API. Its warnings become notes, except for those about missing data.
+    /// Queries the API. Its warnings become notes, except for those about missing data.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> ToolResult {
         let ApiAnswer { json, missing } = self.api.get(path, params).await?;
         missing.iter().for_each(|reason| add_text(&self.missing, REASONS_MAX, reason));
@@ -178,7 +178,7 @@ impl<'a> Call<'a> {
         Ok(json)
     }
 
-    /// Asks the API about `range`.
+    /// Queries the API for `range`.
     pub async fn get_in(&self, path: &str, range: TimeRange, params: &[(&str, String)]) -> ToolResult {
         let times = [("start", rfc3339(range.start_ns)), ("end", rfc3339(range.end_ns))];
         self.get(path, &[params, &times].concat()).await

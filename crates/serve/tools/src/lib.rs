@@ -1,5 +1,6 @@
-//! Tools for models and programs (`docs/guide/mcp.md`): questions with small answers. Each tool asks the server's HTTP API through
-//! [`Api`] with the permissions of its caller, so tokens, tenants, the query queue and limits apply as to any query.
+//! Tools of the MCP server (`docs/guide/mcp.md`): queries with small answers. Each tool queries the server's
+//! HTTP API through [`Api`] with the permissions of its caller, so tokens, tenants, the query queue and
+//! limits apply as to any query.
 //!
 //! [`TOOLS`] is the table from which the arguments are checked, and from which [`mcp`] and [`openapi`] describe the tools.
 

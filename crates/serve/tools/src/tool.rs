@@ -34,7 +34,7 @@ pub static TOOLS: [Tool; 10] = [
 /// Fields of an answer with their schemas, as [`schema::object`] takes them.
 type Fields = Vec<(&'static str, Value)>;
 
-/// A question that changes nothing.
+/// A query that changes nothing.
 pub struct Tool {
     pub name: &'static str,
     /// Tells a model when to use it.

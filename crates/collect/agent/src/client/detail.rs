@@ -18,7 +18,8 @@ use wire::agents::{DetailProgress, DetailReport, DetailRequest};
 const LATE_ROWS_NS: i64 = 120 * SECOND_NS;
 /// Longest wait for a server that does not take a portion. The next answer to a report starts a new attempt.
 const PORTION_TIMEOUT: Duration = Duration::from_secs(300);
-/// Most tenants for which a server is asked besides that of the client, and most requests of each.
+/// Maximum number of tenants for which a server is polled besides the client's own, and of requests for each
+/// tenant.
 const TENANTS_MAX: usize = 100;
 const REQUESTS_MAX: usize = 128;
 

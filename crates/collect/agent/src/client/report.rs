@@ -1,4 +1,5 @@
-//! Reports of the agent about itself, from which a server of Trefoil lists its agents. Their answers ask for detail.
+//! Reports of the agent about itself, from which a server of Trefoil lists its agents. The answers to reports
+//! may request detail.
 
 use super::{Client, OutboxPart, start_of};
 use crate::hostname::hostname;

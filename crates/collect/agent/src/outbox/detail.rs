@@ -1,7 +1,7 @@
 //! Detail: debug lines and unsampled spans, which stay on the disk of the agent until a server asks for them.
 //!
 //! They are records of the outbox in a log of their own (`docs/format/outbox.md`), and have passed all stages and processors. The
-//! oldest segments go when the log is too large, or when they are older than the retention.
+//! oldest segments go when the WAL is too large, or when they are older than the retention.
 
 mod answered;
 mod debug_lines;
@@ -24,10 +24,10 @@ use std::time::Duration;
 use summary::Summary;
 use wal::{Position, Sync, Wal};
 
-/// Names of the log, and of the list of answered requests, in the directory of the outbox.
+/// Names of the WAL, and of the list of answered requests, in the directory of the outbox.
 const DIRECTORY: &str = "detail";
 const ANSWERED_FILE: &str = "detail-answered.json";
-/// The log has at least this many segments by size and by age, so that removing one loses little.
+/// The WAL has at least this many segments by size and by age, so that removing one loses little.
 const SEGMENTS_MIN: u64 = 16;
 const SEGMENT_BYTES_MAX: u64 = 4 << 20;
 const SIZE_BYTES_MIN: u64 = 1 << 20;
@@ -50,7 +50,7 @@ pub struct Detail {
     wal: Wal,
     /// Summary of each segment with records.
     segments: Mutex<BTreeMap<u64, Summary>>,
-    /// Held while the log is appended to or trimmed, so that `segments` describes it.
+    /// Held while the WAL is appended to or trimmed, so that `segments` describes it.
     writing: tokio::sync::Mutex<()>,
     /// Requests of servers that need no more work.
     pub answered: AnsweredRequests,
@@ -251,7 +251,7 @@ impl Detail {
         Ok(portion)
     }
 
-    /// Closes the log, so that it can be opened again.
+    /// Closes the WAL, so that it can be opened again.
     pub async fn close(&self) {
         self.wal.close().await;
     }

@@ -160,7 +160,7 @@ async fn a_full_disk_is_freed_when_all_servers_have_everything() {
         assert!(intake.store(delivery(count..count + 1, &noise())).await);
         count += 1;
     }
-    // Without its directory, the log cannot begin the segment that the next record needs.
+    // Without its directory, the WAL cannot begin the segment that the next record needs.
     let (log, away) = (directory.path().join("wal"), directory.path().join("away"));
     std::fs::rename(&log, &away).unwrap();
     let (is_stored, ()) = tokio::join!(intake.store(delivery(count..count + 1, "x")), async {

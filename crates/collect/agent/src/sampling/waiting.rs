@@ -1,6 +1,6 @@
 //! Spans on the disk whose traces are not decided on yet. An agent that is killed goes on with them.
 //!
-//! The log has the records of the outbox (`docs/format/outbox.md`), each with one request.
+//! The WAL has the records of the outbox (`docs/format/outbox.md`), each with one request.
 
 use crate::outbox::{Content, Importance, Outbox, Part, Record, SignalRequest};
 use base::{Error, Result};
@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use wal::{Position, Sync, Wal};
 
-/// Directory beside the log of the outbox.
+/// Directory beside the WAL of the outbox.
 const DIRECTORY: &str = "sampling";
 const FIRST_RECEIVER: &str = "otlp";
 const SEGMENT_BYTES: u64 = 16 << 20;
@@ -24,11 +24,11 @@ pub struct WaitingSpans {
     has_records: AtomicBool,
 }
 
-/// A request with its place in the log.
+/// A request with its place in the WAL.
 pub type WaitingRequest = (SignalRequest, Position);
 
 impl WaitingSpans {
-    /// Opens the log of a receiver beside `outbox`, and returns the spans of an earlier process.
+    /// Opens the WAL of a receiver beside `outbox`, and returns the spans of an earlier process.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.
@@ -110,8 +110,8 @@ impl WaitingSpans {
         appended.inspect_err(|error| tracing::warn!(%error, "cannot write spans")).ok()
     }
 
-    /// Removes everything before `first`, which is the place of the oldest request that still waits. Without any, the log becomes
-    /// empty. No request may be written meanwhile.
+    /// Removes everything before `first`, which is the place of the oldest request that still waits. Without
+    /// any, the WAL becomes empty. No request may be written meanwhile.
     pub async fn remove_before(&self, first: Option<Position>) {
         let first = match first {
             Some(first) => Ok(first),
@@ -127,7 +127,7 @@ impl WaitingSpans {
         }
     }
 
-    /// Closes the log, so that it can be opened again.
+    /// Closes the WAL, so that it can be opened again.
     pub async fn close(&self) {
         self.wal.close().await;
     }

@@ -159,7 +159,7 @@ impl DockerSource {
                 state = self.daemon.inspect(&id) => state,
                 () = stop.wait() => return,
             };
-            // A daemon that fails is asked again at the next cleanup.
+            // A daemon that fails is queried again at the next cleanup.
             let Ok(state) = state else { return };
             if state.is_none() {
                 idle.remove(&id);

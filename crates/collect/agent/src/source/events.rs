@@ -89,7 +89,7 @@ async fn follow(
     stop: &mut Stop,
 ) {
     let mut last = job.positions(NAME).get(NAME).and_then(|version| version.parse().ok()).unwrap_or(0);
-    // Versions rise in the whole cluster, unless that was made anew.
+    // Versions rise in the whole cluster, unless the cluster was recreated.
     if events.all().iter().all(|event| event.version < last) {
         last = 0;
     }

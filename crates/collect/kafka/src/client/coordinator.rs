@@ -9,7 +9,7 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Brokers that are asked; enough to outvote one.
+/// Brokers that are queried; enough to outvote one.
 const VOTERS: usize = 3;
 /// Time for which an answer waits for the next one.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(2);

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Time after which the next broker is asked, too.
+/// Time after which the next broker is queried, too.
 const HEDGE_DELAY: Duration = Duration::from_secs(2);
 /// Answers that confirm the deletion of a topic in a cluster of any size.
 const CONFIRMATIONS_MAX: usize = 8;

@@ -259,7 +259,7 @@ impl Partition {
                 batch.records.map_or_else(|error| (None, Some(error)), |all| (Some(all), None));
             for record in all.into_iter().flatten() {
                 match record {
-                    // A batch may begin before the offset that was asked for.
+                    // A batch may begin before the offset that was requested.
                     Ok(record) if record.offset < next => {}
                     Ok(record) => {
                         (next, bytes) = (record.offset.saturating_add(1), bytes + record.bytes());

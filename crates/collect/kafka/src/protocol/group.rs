@@ -25,7 +25,7 @@ impl Member {
     }
 }
 
-/// Asks for the address of the coordinator of a group.
+/// Requests the address of the coordinator of a group.
 pub struct FindCoordinator<'a>(pub &'a str);
 
 impl Request for FindCoordinator<'_> {
@@ -110,7 +110,7 @@ impl Request for JoinGroup<'_> {
 /// Partitions of a member, sorted.
 pub type Assignment = Vec<(PartitionId, ())>;
 
-/// Asks for the partitions of a member. The leader of the group tells those of all.
+/// Requests the partitions of a member. The leader of the group tells those of all.
 pub struct SyncGroup<'a> {
     pub member: &'a Member,
     pub assignments: &'a [(String, Assignment)],
@@ -209,7 +209,7 @@ impl Request for OffsetCommit<'_> {
     }
 }
 
-/// Asks for what [`OffsetCommit`] has stored. The offset of a partition without any is negative.
+/// Requests the offsets that [`OffsetCommit`] has stored. The offset of a partition without any is negative.
 pub struct OffsetFetch<'a> {
     pub group: &'a str,
     pub partitions: &'a Assignment,

@@ -14,7 +14,7 @@ const READ_COMMITTED: i8 = 1;
 /// Bytes of one partition in an answer.
 const PARTITION_BYTES: i32 = 1 << 20;
 
-/// Asks for brokers and partitions.
+/// Requests brokers and partitions.
 pub struct Metadata<'a> {
     /// `None` for all topics.
     pub topics: Option<&'a [String]>,
@@ -158,7 +158,7 @@ impl Request for Produce<'_> {
     }
 }
 
-/// Asks for the records from an offset of each of some partitions.
+/// Requests the records from an offset of each of some partitions.
 pub struct Fetch<'a> {
     /// Each offset with the current leader epoch. A broker in another epoch rejects the partition.
     pub offsets: &'a [(PartitionId, (i64, i32))],
@@ -237,7 +237,7 @@ pub enum End {
     Latest = -1,
 }
 
-/// Asks for the offset at an end of each of some partitions.
+/// Requests the offset at an end of each of some partitions.
 pub struct ListOffsets<'a>(pub &'a [(PartitionId, End)]);
 
 impl Request for ListOffsets<'_> {
@@ -257,7 +257,7 @@ impl Request for ListOffsets<'_> {
 
 /// The epochs in an [`OffsetForLeaderEpoch`].
 pub struct EpochQuery {
-    /// Epoch of the leader that is asked.
+    /// Epoch of the leader that is queried.
     pub current: i32,
     /// Epoch whose end is wanted.
     pub earlier: i32,

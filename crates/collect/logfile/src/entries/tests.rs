@@ -119,7 +119,7 @@ fn a_pipe_gives_entries_at_once() {
         assert_eq!(entry.text, expected.as_bytes());
     }
 
-    /// Gives two lines and would then wait for ever.
+    /// Gives two lines and would then wait forever.
     struct LivePipe(usize);
     impl std::io::Read for LivePipe {
         fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {

@@ -10,7 +10,7 @@ use wire::prometheus::chunk::checksum;
 
 const FIRST_BYTES: u32 = 0x85bd_40dd;
 
-/// Bytes that are read at once, since the chunks are asked for in their order.
+/// Bytes that are read at once, since the chunks are requested in their order.
 const WINDOW_BYTES: usize = 1 << 20;
 
 /// Largest chunk.

@@ -1,4 +1,4 @@
-//! The cookies of one probe. Pages with a login redirect for ever unless they get their cookies back.
+//! The cookies of one probe. Pages with a login redirect forever unless they get their cookies back.
 
 use hyper::header::{HeaderMap, SET_COOKIE};
 use reqwest::Url;

@@ -34,7 +34,8 @@ impl Statement {
     /// Reads a statement such as `set(attributes["a"], 1) where name == "x"`.
     ///
     /// # Errors
-    /// The statement and its fault: a function or field that does not exist, or that this program does not have.
+    /// The statement and its error: a function or field that does not exist, or that this program does not
+    /// have.
     pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;
@@ -82,7 +83,7 @@ impl Condition {
     /// Reads a condition such as `attributes["a"] == 1 and IsMatch(name, "x")`.
     ///
     /// # Errors
-    /// The condition and its fault.
+    /// The condition and its error.
     pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;

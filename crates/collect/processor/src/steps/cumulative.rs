@@ -214,7 +214,7 @@ impl Stream {
 }
 
 fn add_total(point: &mut Record<'_>, total: &mut Record<'_>, kind: u32) {
-    // A histogram with other bounds starts anew.
+    // A histogram with other bounds starts again from zero.
     if kind == HISTOGRAM && fixed_values(point, BOUNDS) != fixed_values(total, BOUNDS) {
         return;
     }

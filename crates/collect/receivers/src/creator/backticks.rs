@@ -6,7 +6,8 @@ use serde_json::Value;
 
 type Evaluate<'a> = &'a dyn Fn(&Expr) -> Result<Value>;
 
-/// Values that are valid for the keys with these endings. They stand in for expressions while settings are checked.
+/// Values that are valid for the keys with these endings. They substitute for expressions while settings are
+/// checked.
 const EXAMPLES: &[(&str, &str)] = &[
     ("interval", "1h"),
     ("timeout", "1s"),

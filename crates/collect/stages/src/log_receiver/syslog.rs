@@ -141,7 +141,7 @@ fn tls(keys: &Keys) -> TlsConfig {
     }
 }
 
-/// Reads the first name of each address in `/etc/hosts`. Asking DNS would let any sender stall the port.
+/// Reads the first name of each address in `/etc/hosts`. A DNS lookup would let any sender stall the port.
 fn host_names() -> BTreeMap<IpAddr, String> {
     let entry = |line: &str| {
         let mut words = line.split('#').next()?.split_whitespace();

@@ -1,16 +1,16 @@
-//! The metadata service of Amazon's machines.
+//! The metadata service of EC2 instances.
 
 use crate::expiring::answer;
 use crate::variable;
 use base::{Error, Result};
 use std::time::Duration;
 
-/// Address of the service on every machine.
+/// Address of the service on every instance.
 const ADDRESS: &str = "http://169.254.169.254";
 /// Time for an answer. Elsewhere nobody answers.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The region of this machine.
+/// The region of this host.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] when the service does not answer, or must not be asked.

@@ -1,4 +1,4 @@
-//! Amazon's files for clients of `object_store`, which knows only the environment and the machine.
+//! Amazon's files for clients of `object_store`, which knows only the environment and the host.
 
 use super::profile::Profile;
 use super::{AmazonIdentity, service_url};
@@ -35,7 +35,7 @@ impl AmazonProfile {
         let has_credentials = match profile.credential() {
             Ok(credential) => credential.is_some() || profile.role().is_some(),
             Err(error) if !variable("AWS_PROFILE").is_empty() => return Err(error),
-            // Nobody asked for the default profile, and the machine may have an identity.
+            // Nobody asked for the default profile, and the host may have an identity.
             Err(_) => false,
         };
         Ok(Some(Self { region: profile.region, has_credentials }))

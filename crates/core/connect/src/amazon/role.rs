@@ -17,9 +17,9 @@ pub struct Role<'a> {
     pub role_arn: String,
     /// Id that the role asks for; may be empty.
     pub external_id: String,
-    /// Region of the service that is asked.
+    /// Region of the service that is queried.
     pub region: &'a str,
-    /// Whether the FIPS endpoint is asked.
+    /// Whether the FIPS endpoint is queried.
     pub has_fips: bool,
 }
 

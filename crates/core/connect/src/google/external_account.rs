@@ -11,7 +11,7 @@ use std::time::Duration;
 /// Scope of the token that may only ask for another one.
 const IMPERSONATION_SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
 
-/// Lifetime that is asked for.
+/// Lifetime that is requested.
 const LIFETIME: Duration = Duration::from_secs(3600);
 
 /// A file of credentials, as far as it matters here.

@@ -29,7 +29,7 @@ fn decodes_what_was_built() {
     );
 }
 
-/// Write-ahead logs hold these bytes, so they must be readable for ever.
+/// Write-ahead logs hold these bytes, so they must be readable forever.
 #[test]
 fn golden_bytes() {
     let mut golden = b"TFB\x02\x00\x07\0\0\0\0\0\0\0\x02t1".to_vec();

@@ -6,7 +6,7 @@ fn sample() -> LogCopy {
     LogCopy { log: LogName(0x0123), segment: 2, sequence: 3, batch }
 }
 
-/// Logs of copies hold these bytes, so they must be readable for ever.
+/// Logs of copies hold these bytes, so they must be readable forever.
 #[test]
 fn golden_bytes() {
     let mut golden =

@@ -116,7 +116,7 @@ async fn appends_fail_on_a_full_disk_and_work_again_with_free_space() {
     for _ in 0..3 {
         wal.append(record(0)).await.unwrap_err();
     }
-    // On a full disk the log opens, replays, rotates and truncates.
+    // On a full disk the WAL opens, replays, rotates and truncates.
     wal.close().await;
     let (wal, replay) = Wal::open(&dir, options.clone()).unwrap();
     assert_eq!(drain(replay), acknowledged);

@@ -1,4 +1,4 @@
-//! Files that are removed or lose records behind the back of the log.
+//! Files that are removed or lose records behind the back of the WAL.
 
 use super::*;
 use crate::inventory::Inventory;

@@ -1,4 +1,4 @@
-//! Compares the log with a naive twin, a list of the appended records. Files are damaged at random; exactly
+//! Compares the WAL with a naive twin, a list of the appended records. Files are damaged at random; exactly
 //! the records whose bytes were damaged may be missing.
 
 use super::*;
@@ -44,7 +44,7 @@ fn harm() -> impl Strategy<Value = Harm> {
 
 type StoredRecord = Vec<(Position, Bytes)>;
 
-/// Runs the steps and returns the records that the log must hold.
+/// Runs the steps and returns the records that the WAL must hold.
 async fn play(dir: &Path, steps: Vec<Step>) -> StoredRecord {
     let mut kept = StoredRecord::new();
     let (mut wal, _) = Wal::open(dir, options(Sync::Off)).unwrap();
@@ -163,7 +163,7 @@ proptest! {
         if hits.is_empty() {
             prop_assert_eq!((replay.damage(), replay.torn_bytes()), (Damage::default(), 0));
         }
-        // The log accepts new records, and the next opening returns the old and the new ones.
+        // The WAL accepts new records, and the next opening returns the old and the new ones.
         let more = Bytes::from_static(b"more");
         let position = runtime.block_on(wal.append(more.clone())).unwrap();
         runtime.block_on(wal.close());

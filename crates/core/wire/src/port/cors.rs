@@ -21,8 +21,8 @@ impl AllowedOrigins {
         self.0.iter().any(is_allowed).then_some(value)
     }
 
-    /// Answer to the question of a browser whether a page of another site may send data; `None` if this is no such question, or it may
-    /// not.
+    /// Answer to a browser's preflight request, which checks whether a page of another site may send data;
+    /// `None` if this is not a preflight request, or the page may not send data.
     pub fn preflight(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
         let asked = headers.get(header::ACCESS_CONTROL_REQUEST_METHOD)?;
         let is_question = *method == Method::OPTIONS && asked.as_bytes() == b"POST";
@@ -46,7 +46,7 @@ pub fn allow(headers: &mut HeaderMap, origin: &HeaderValue) {
     headers.append(header::VARY, HeaderValue::from_static("origin"));
 }
 
-/// Text of the refusal of other sites.
+/// Text of the rejection of other sites.
 pub const OTHER_SITE: &str = "a web page of another site may not use this server";
 
 /// Host and port that the client of a request has asked for.

@@ -1,4 +1,4 @@
-//! Refusals of pushes.
+//! Rejections of pushes.
 
 use super::grpc::Code;
 use crate::WireError;

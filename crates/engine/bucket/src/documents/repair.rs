@@ -116,8 +116,9 @@ impl Documents {
         ))
     }
 
-    /// Removes the versions of a document up to `last` for good. Prefer a version with empty content: if the name is used again, the
-    /// new document is protected against losses only from the version after the removed ones on.
+    /// Removes the versions of a document up to `last` permanently. Prefer a version with empty content: if
+    /// the name is used again, the new document is protected against losses only from the version after the
+    /// removed ones on.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].

@@ -1,4 +1,4 @@
-//! Refusals of S3 and of services that are compatible to it.
+//! Rejections of S3 and of services that are compatible to it.
 
 use super::s3_server::S3Server;
 use super::*;

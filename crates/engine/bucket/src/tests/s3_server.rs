@@ -1,4 +1,4 @@
-//! A small stand-in for S3, with the refusals that its documentation describes.
+//! A small stand-in for S3, with the rejections that its documentation describes.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

@@ -64,7 +64,7 @@ impl Objects {
         objects
     }
 
-    /// Notes a release that a node has told of.
+    /// Notes a release that a node has reported.
     pub fn add_release(&mut self, id: &Arc<str>, number: u64) {
         let known = self.released.entry(id.clone()).or_default();
         *known = number.max(*known);

@@ -25,7 +25,7 @@ async fn the_newest_object_of_each_disk_counts() {
     a.delete_outdated("a").await;
     assert_eq!(b.read().await.unwrap(), [newer, disk("b", 1)]);
     assert_eq!(bucket.list(PREFIX).await.unwrap().len(), 2, "earlier objects are deleted");
-    // The disk has told something new since `b` has read the list.
+    // The disk has reported something new since `b` has read the list.
     b.remove("a", 7).await.unwrap();
     assert_eq!(a.read().await.unwrap().len(), 2);
     b.remove("a", 8).await.unwrap();

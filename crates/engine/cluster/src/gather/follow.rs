@@ -1,8 +1,8 @@
 //! Following what all ingesters append.
 //!
-//! Each node is asked again and again for the batches since the last answer (long polling). The ingester keeps a subscription
-//! between the queries and drops it when they stop. Batches are lost with a subscription or with an answer, so the follower reports a
-//! gap whenever one of these may have been lost.
+//! Each node is polled for the batches since the last answer (long polling). The ingester keeps a
+//! subscription between the queries and drops it when they stop. Batches are lost with a subscription or with
+//! an answer, so the follower reports a gap whenever one of these may have been lost.
 
 use super::Network;
 use crate::member::State;
@@ -27,7 +27,7 @@ pub const FOLLOW: &str = "follow";
 const POLL: Duration = Duration::from_secs(5);
 /// Time that an answer may take longer than [`POLL`].
 const POLL_MARGIN: Duration = Duration::from_secs(5);
-/// Pause before a node that does not answer is asked again.
+/// Pause before a node that does not answer is queried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Time without a query after which a subscription ends.
 const EXPIRY: Duration = Duration::from_secs(30);
@@ -173,7 +173,7 @@ async fn follow_node(
         }
         is_in_contact = answer.is_ok();
         is_loss_told = !is_in_contact && (is_loss_told || has_gap);
-        // A pause inside this request is told now, and must not be told again after the next one.
+        // A pause inside this request is reported now, and must not be reported again after the next one.
         asked_before = if has_gap { Instant::now() } else { asked };
         for event in has_gap.then_some(GAP).into_iter().chain(answer.unwrap_or_default()) {
             if sender.send(event).await.is_err() {

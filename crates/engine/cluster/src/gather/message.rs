@@ -322,7 +322,8 @@ fn predicate_message(predicate: &Predicate) -> PredicateMessage {
         }
         Predicate::Metadata(matcher) => PredicateMessage::Metadata(matcher_message(matcher)),
         Predicate::Key(key) => PredicateMessage::Key(*key),
-        // Understood by all versions. Rows that contain a key elsewhere pass too, and the asking node drops them.
+        // Understood by all versions. Rows that contain a key elsewhere pass too, and the querying node drops
+        // them.
         Predicate::Keys(keys) => {
             let any = keys.iter().map(|key| NeedleMessage::Text(key.to_vec())).collect();
             PredicateMessage::Line { negated: false, any }

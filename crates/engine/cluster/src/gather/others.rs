@@ -9,7 +9,7 @@ use model::BoxFuture;
 use std::future::ready;
 use std::sync::Arc;
 
-/// Nodes that are asked at the same time. Several may have the answer, and each of them sends it.
+/// Nodes that are queried at the same time. Several may have the answer, and each of them sends it.
 const PARALLEL_REQUESTS: usize = 8;
 
 /// Other nodes that are there and pass on entries and blocks, beginning behind this one in the order of names.

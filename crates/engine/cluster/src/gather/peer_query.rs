@@ -1,4 +1,5 @@
-//! A query to all ingesters: whom to ask, and what their answers say about rows that are still missing.
+//! A query to all ingesters: which nodes to query, and what their answers say about rows that are still
+//! missing.
 
 use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
 use crate::disks::{Disk, names_text};
@@ -21,13 +22,13 @@ const LAST_TRY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of ingesters below which the loss of one leaves another one that takes rows alone.
 const SMALL_CLUSTER: usize = 3;
 
-/// Node that is asked, and the rows that it is asked for.
+/// Node that is queried, and the rows that are requested from it.
 #[derive(Clone, Debug)]
 pub struct Target {
     name: Arc<str>,
     /// `None` for this node.
     address: Option<String>,
-    /// Rows that the node is asked for.
+    /// Rows that are requested from the node.
     pub source: RecentSource,
     /// Time that it has for an answer.
     timeout: Duration,
@@ -42,16 +43,16 @@ pub struct PeerQuery {
     led: BTreeMap<Arc<str>, Arc<str>>,
     /// Nodes with copies of a log, by the name of the log.
     copied: BTreeMap<Arc<str>, BTreeSet<Arc<str>>>,
-    /// Copies that were asked for, as pairs of log and node.
+    /// Copies that were requested, as pairs of log and node.
     asked: BTreeSet<(Arc<str>, Arc<str>)>,
     /// Nodes that do not answer.
     silent: BTreeSet<Arc<str>>,
-    /// Silent nodes that are asked once more if too many are silent.
+    /// Silent nodes that are queried once more if too many are silent.
     left_out: Vec<Target>,
     catalogue_entry: u64,
     /// Nodes that have answered with [`UNCONFIRMED_ENTRY`].
     unconfirmed: BTreeSet<Arc<str>>,
-    /// Whether a node has told nothing, which may have written an entry of the catalogue.
+    /// Whether a node has reported nothing, which may have written an entry of the catalogue.
     lacks_entries: bool,
 }
 
@@ -77,8 +78,8 @@ impl PeerQuery {
         peer_query
     }
 
-    /// All other ingesters, to be asked for their own rows. Nodes that are known not to answer are left out at first, if
-    /// others have copies.
+    /// All other ingesters, to be queried for their own rows. Nodes that are known not to answer are left out
+    /// at first, if others have copies.
     pub fn ingesters(&mut self) -> Vec<Target> {
         let others = self.view.ingesters().filter(|status| !self.view.is_own(&status.member.name));
         let (healthy, unhealthy): (Vec<_>, Vec<_>) = others.partition(|status| status.is_healthy);
@@ -105,12 +106,12 @@ impl PeerQuery {
                 targets.push(target);
             }
         }
-        // This node may have copies even if there is no other one to ask.
+        // This node may have copies even if there is no other one to query.
         if targets.is_empty() { self.next_targets() } else { targets }
     }
 
-    /// Nodes to ask after those that were asked: for copies of logs whose writers do not answer, and, if too many are silent, once
-    /// more those that are.
+    /// Nodes to query in the next round: for copies of logs whose writers do not answer, and, if too many are
+    /// silent, the silent nodes once more.
     pub fn next_targets(&mut self) -> Vec<Target> {
         let targets = self.holders_of_copies();
         if !targets.is_empty() {
@@ -128,7 +129,7 @@ impl PeerQuery {
         left_out
     }
 
-    /// Nodes that were not asked yet for copies of logs whose writers do not answer.
+    /// Nodes that were not queried yet for copies of logs whose writers do not answer.
     fn holders_of_copies(&mut self) -> Vec<Target> {
         let mut logs_by_node: BTreeMap<Arc<str>, Vec<Arc<str>>> = BTreeMap::new();
         for (log, holders) in &self.copied {
@@ -198,7 +199,7 @@ impl PeerQuery {
         }
     }
 
-    /// Newest catalogue entry that a node has told, and whether rows may be in newer ones.
+    /// Newest catalogue entry that a node has reported, and whether rows may be in newer ones.
     pub fn catalogue_entry(&self) -> (u64, NewerEntries) {
         let newer = if !self.lacks_entries && self.unconfirmed.is_empty() {
             NewerEntries::Unneeded
@@ -261,7 +262,7 @@ impl PeerQuery {
         }
     }
 
-    /// Asks for rows.
+    /// Requests rows.
     ///
     /// # Errors
     /// Errors of the node and of the way to it.
@@ -273,7 +274,7 @@ impl PeerQuery {
         self.network.pool.run(move || message::decode_rows(answer)).await?
     }
 
-    /// Asks for statistics of streams.
+    /// Requests statistics of streams.
     ///
     /// # Errors
     /// Errors of the node and of the way to it.

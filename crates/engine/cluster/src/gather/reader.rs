@@ -20,7 +20,7 @@ pub struct Reader {
     next: Option<RecentPosition>,
 }
 
-/// How far a node has returned the rows that it is asked for.
+/// How far a node has returned the rows that were requested from it.
 struct Progress {
     target: Target,
     /// First row that was not returned; `None` before the first answer.
@@ -37,7 +37,7 @@ impl Reader {
         reader
     }
 
-    /// Adds nodes that were not asked yet. They return only what the caller has not got from others.
+    /// Adds nodes that were not queried yet. They return only what the caller has not got from others.
     fn add(&mut self, targets: Vec<Target>) {
         let next = self.next;
         self.progress.extend(targets.into_iter().map(|target| Progress { target, next, is_complete: false }));
@@ -53,8 +53,8 @@ impl Reader {
         position.map(|position| (key(position.ts_ns), position.fingerprint))
     }
 
-    /// Numbers of the nodes to ask next: of those that have more rows, the half that has come less far. So no node gets far
-    /// ahead, whose rows would wait in memory.
+    /// Numbers of the nodes to query next: of those that have more rows, the half that has made less
+    /// progress. So no node gets far ahead, whose rows would wait in memory.
     fn behind(&self) -> Vec<usize> {
         let pending = self.progress.iter().enumerate().filter(|(_, progress)| !progress.is_complete);
         let mut pending: Vec<_> =

@@ -106,8 +106,8 @@ impl Gossip {
         }
     }
 
-    /// Asks the nodes at `addresses` what they know, without telling of this one, and learns the id from them. With `has_bucket`
-    /// they look for a mark of this node in their bucket.
+    /// Fetches the state of the nodes at `addresses`, without announcing this node, and learns the id from
+    /// them. With `has_bucket` they look for a mark of this node in their bucket.
     pub(super) async fn ask_all(
         &self,
         addresses: &BTreeSet<String>,

@@ -32,7 +32,8 @@ impl Gossip {
         keeper.map(|member| member.name.clone())
     }
 
-    /// Returns only when the bucket, which was away at the start, turns out not to be that of the cluster.
+    /// Returns only when the bucket, which was unavailable at the start, turns out not to be that of the
+    /// cluster.
     pub(super) async fn upkeep(&self) -> Error {
         let (mut due, mut round) = (Instant::now(), 0_u64);
         loop {

@@ -9,9 +9,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Time for which an ingester may be away before others write its rows to blocks.
+/// Time for which an ingester may be down before others write its rows to blocks.
 const AWAY: Duration = Duration::from_secs(20);
-/// The same for one that does not come back: its node has another disk now, or has said goodbye. Copies on their way arrive until then.
+/// The same for an ingester that will not rejoin: its node has another disk now, or has left the cluster.
+/// Copies on their way arrive until then.
 const GONE: Duration = Duration::from_secs(5);
 
 /// Ingesters that are gone, as one node has seen them.
@@ -78,7 +79,7 @@ impl Absences {
         self.writers.retain(|log, disk| is_used(log, disk));
     }
 
-    /// Whether the disk called `id` is away for so short that it may come back.
+    /// Whether the disk called `id` has been missing so briefly that it may still return.
     pub fn may_return(&self, id: &str) -> bool {
         self.disks.get(id).is_some_and(|absence| !absence.is_over())
     }
@@ -88,7 +89,7 @@ impl Absences {
         self.disks.get(&disk.id).is_some_and(|absence| absence.written.contains(holder))
     }
 
-    /// Whether `log` has no writer for good, since `delay` at least.
+    /// Whether `log` has permanently lost its writer, at least `delay` ago.
     pub fn is_abandoned(&self, log: &Arc<str>, delay: Duration) -> bool {
         let Some(since) = self.orphans.get(log) else { return false };
         let patience = match self.writers.get(log) {

@@ -21,7 +21,7 @@ pub struct ListUpkeep {
     pub read_at: Option<Instant>,
     /// Whether the list had the own disk then.
     pub is_listed: bool,
-    /// Releases that members had told of then.
+    /// Releases that members had reported then.
     releases: BTreeSet<(Arc<str>, u64)>,
     /// `None` if reaches have to be written now.
     reaches_written_at: Option<Instant>,
@@ -30,7 +30,8 @@ pub struct ListUpkeep {
 }
 
 impl Handoff {
-    /// Finds disks of nodes that nobody has told of: they were gone before this node started, or are replaced.
+    /// Finds disks of nodes that nobody has reported: they were gone before this node started, or are
+    /// replaced.
     pub(super) async fn read_list(&self, upkeep: &mut ListUpkeep) {
         let view = self.members.view();
         let told = view.members().iter().flat_map(|status| status.member.released.clone());

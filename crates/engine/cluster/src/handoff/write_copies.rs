@@ -1,4 +1,4 @@
-//! Writing of all rows that only copies have, at once, when somebody asks for a complete bucket.
+//! Flushes all rows that exist only in copies at once, when a caller needs a complete bucket.
 
 use super::Handoff;
 use crate::disks::names_text;
@@ -24,7 +24,7 @@ struct WriteCopiesMessage {
 }
 
 impl Handoff {
-    /// Writes the rows of `signal` to blocks that only copies have, because their ingesters are away.
+    /// Writes the rows of `signal` to blocks that only copies have, because their ingesters are down.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the names of ingesters whose rows may be missing all the same.

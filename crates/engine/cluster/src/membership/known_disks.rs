@@ -32,7 +32,7 @@ impl Membership {
         &self.missing_disks
     }
 
-    /// Whether somebody has told which disks there are. Before, nobody knows what is missing.
+    /// Whether any source has reported which disks there are. Before, nobody knows what is missing.
     pub fn knows_disks(&self) -> bool {
         self.knows_disks
     }

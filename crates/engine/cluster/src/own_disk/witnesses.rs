@@ -108,7 +108,7 @@ pub async fn tell_new_id(transport: &dyn Transport, members: &Members) {
     send_to_all(transport, members, news).await;
 }
 
-/// Asks the healthy members about the own disk. Returns the answers that come in time.
+/// Queries the healthy members about the own disk. Returns the answers that come in time.
 async fn send_to_all(transport: &dyn Transport, members: &Members, news: News) -> Vec<Answer> {
     let (view, own) = (members.view(), members.own());
     let others = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);

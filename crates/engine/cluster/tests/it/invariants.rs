@@ -20,7 +20,7 @@ enum Broken {
     Nothing,
     /// 1: rows are acknowledged when they are in one log.
     OneLogIsEnough,
-    /// 2: the log is truncated before the catalogue has an entry.
+    /// 2: the WAL is truncated before the catalogue has an entry.
     LogIsTruncatedFirst,
     /// 3: a flush covers rows that arrived after it began.
     FlushCoversLaterRows,
@@ -220,7 +220,8 @@ impl World {
         }
     }
 
-    /// One step of a takeover: reads the copies of a log, or commits their rows. The writer of the log may be alive.
+    /// One step of a takeover: reads the copies of a log, or commits their rows. The writer of the WAL may be
+    /// alive.
     fn take_over(&mut self, number: usize) {
         if self.nodes[number].takeover.is_empty() {
             let logs: Vec<Log> = self.nodes[number].copies.keys().map(|(log, _)| *log).collect();

@@ -28,7 +28,7 @@ pub enum Broken {
     Nothing,
     /// 1: rows are acknowledged before other logs have them.
     CopiesAreNotAwaited,
-    /// 2: the log is truncated before the catalogue has an entry.
+    /// 2: the WAL is truncated before the catalogue has an entry.
     LogIsTruncatedFirst,
     /// 3: a flush covers rows that arrived after it began.
     FlushCoversLaterRows,
@@ -57,7 +57,7 @@ pub enum Broken {
 pub enum History {
     /// Nodes and connections fail for a while.
     ShortFaults,
-    /// Nodes and disks go for good.
+    /// Nodes and disks are removed permanently.
     Changes,
     /// Disks keep their id but not their content.
     DiskFaults,
@@ -107,7 +107,8 @@ fn every_acknowledged_row_is_found() {
     assert!(violation.is_none(), "{}", violation.unwrap());
 }
 
-/// In this history a node gets no push after its restart, one of its earlier followers goes for good, and then its own disk.
+/// In this history a node gets no push after its restart, one of its earlier followers is removed, and
+/// then its own disk.
 #[test]
 fn an_idle_node_does_not_name_followers_that_are_gone() {
     assert_eq!(run(History::OF_NODES, Broken::Nothing, 49_699..49_700), None);

@@ -369,8 +369,8 @@ impl ContentDictionary {
         reduced_rows(ts_ns, self.bodies.select(ids), self.metadata.select(ids))
     }
 
-    /// Numbers the contents of the returned rows `range` anew, so that a short run need not return all contents of the page.
-    /// Returns the new position of each row's content, and the old position of each content.
+    /// Renumbers the contents of the returned rows `range`, so that a short run need not return all contents
+    /// of the page. Returns the new position of each row's content, and the old position of each content.
     fn renumber(&mut self, range: &Range<usize>) -> (Vec<u32>, Vec<u32>) {
         self.renumbered_runs += 1;
         self.positions_in_run.resize(self.ids.firsts.len(), (0, 0));

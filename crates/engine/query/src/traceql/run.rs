@@ -1,4 +1,4 @@
-//! Evaluation of TraceQL over any [`Select`]: traces by id, search, metrics of spans, and lists of tags.
+//! Evaluation of TraceQL over any [`Select`]: traces by id, search, span metrics, and lists of tags.
 //!
 //! A trace is not stored as one object. Its spans are rows of several streams, one for each origin (resource and
 //! instrumentation scope), and are joined by their trace id. All queries read spans in columns, and only the columns that they
@@ -92,7 +92,7 @@ pub struct TraceQueryStats {
 pub struct TraceOutcome {
     /// Spans by origin, sorted by time; empty if there is no such trace.
     pub groups: Vec<ScopeSpans>,
-    /// Number of spans of the trace that were not asked for.
+    /// Number of spans of the trace that were not requested.
     pub left_out: usize,
     /// Reason why spans are missing; `None` if the trace is complete.
     pub partial: Option<String>,

@@ -73,8 +73,8 @@ impl RowDeletion {
         Self { received_until_ns: time_ns, ..self }
     }
 
-    /// The same for rows that blocks of a backup have brought back. Blocks that also have later rows were merged after the deletion, so
-    /// rows that match in them were loaded again.
+    /// The same for rows that blocks of a backup have brought back. Blocks that also have later rows were
+    /// compacted after the deletion, so rows that match in them were loaded again.
     #[must_use]
     pub fn in_backup(self) -> Self {
         Self { is_in_backup: true, ..self }

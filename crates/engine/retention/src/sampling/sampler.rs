@@ -81,7 +81,7 @@ impl Sampler {
         Self(parts)
     }
 
-    /// Samples windows when they are old enough, for ever.
+    /// Samples windows when they are old enough, forever.
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             loop {

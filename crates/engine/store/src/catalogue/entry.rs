@@ -56,7 +56,7 @@ pub struct Tombstone {
 /// Checkpoint of a write-ahead log: the rows of a tenant up to this record are in blocks. Replay skips them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// Name of the log.
+    /// Name of the WAL.
     pub writer: String,
     /// Owner of the rows.
     pub tenant: Tenant,
@@ -66,11 +66,11 @@ pub struct Checkpoint {
     pub sequence: u64,
 }
 
-/// Neighbouring records of a write-ahead log whose rows are in blocks, although the process that wrote the log is gone.
-/// Another one had copies of them. Replay skips them.
+/// Neighbouring records of a write-ahead log whose rows are in blocks, although the process that wrote the
+/// WAL is gone. Another one had copies of them. Replay skips them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakenRecords {
-    /// Name of the log.
+    /// Name of the WAL.
     pub writer: String,
     /// Segment of the records.
     pub segment: u64,
@@ -83,7 +83,8 @@ pub struct TakenRecords {
 }
 
 impl TakenRecords {
-    /// Says that the log `writer` has another name since `at_ns`. To programs that do not know this, it is a record that does not exist.
+    /// Says that the WAL `writer` has another name since `at_ns`. To programs that do not know this, it is a
+    /// record that does not exist.
     pub fn retirement(writer: &str, at_ns: i64) -> Self {
         Self { writer: writer.to_owned(), segment: u64::MAX, from: 0, to: 0, at_ns }
     }
@@ -95,7 +96,7 @@ impl TakenRecords {
 }
 
 impl Checkpoint {
-    /// Checkpoint for the rows of `tenant` in the log `writer`, up to the record at `position`.
+    /// Checkpoint for the rows of `tenant` in the WAL `writer`, up to the record at `position`.
     pub fn new(writer: &str, tenant: &Tenant, position: Position) -> Self {
         let Position { segment, sequence } = position;
         Self { writer: writer.to_owned(), tenant: tenant.clone(), segment, sequence }

@@ -1,6 +1,7 @@
 //! The catalogue in the local copy of the bucket: an outline of the last state, and the entries behind it under their own names.
 //!
-//! A server starts from it while the bucket is away, and remembers by it what the bucket has lost. Errors of the copy are only logged.
+//! A server starts from it while the bucket is unavailable, and remembers by it what the bucket has lost.
+//! Errors of the copy are only logged.
 
 use super::load::LogObject;
 use super::outline::{OUTLINE_BLOCKS, OUTLINE_ENTRIES};

@@ -410,7 +410,7 @@ impl Catalogue {
         Ok(())
     }
 
-    /// Renews the view, and takes the older blocks out of a large state if a view can stand in for them.
+    /// Renews the view, and takes the older blocks out of a large state if a view can substitute for them.
     pub(super) async fn limit_memory(&self) -> Result<()> {
         let _turn = self.older.building.lock().await;
         let may_shrink = || !self.needs_all_blocks.load(Ordering::SeqCst) && !(self.policy.maintains)();

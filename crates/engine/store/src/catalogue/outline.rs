@@ -3,7 +3,7 @@
 //! ```text
 //! start ─▶ newest outline and the entries behind it ─▶ ready: appends, flushes, queries of recent rows
 //!                                                        ├─▶ some parts and the entries behind them ─▶ other queries
-//!                                                        └─▶ snapshot and entries ─▶ merges, retention
+//!                                                        └─▶ snapshot and entries ─▶ compaction, retention
 //! ```
 //!
 //! An outline repeats what the log says. Whatever is wrong with it, the whole log is read instead.

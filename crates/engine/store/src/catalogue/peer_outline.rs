@@ -1,4 +1,4 @@
-//! Outlines for other nodes, which cannot read the catalogue while the bucket is away.
+//! Outlines for other nodes, which cannot read the catalogue while the bucket is unavailable.
 
 use super::State;
 use super::entry::{Header, ObjectKind, decode, encode};

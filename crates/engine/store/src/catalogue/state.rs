@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 use wal::Position;
 
-/// Time for which taken records are remembered. A log that comes back later is replayed, and its rows are removed as
-/// duplicates when blocks are merged.
+/// Time for which taken records are remembered. A WAL that reappears later is replayed, and its rows are
+/// removed as duplicates when blocks are compacted.
 const TAKEN_KEPT_NS: i64 = 30 * DAY_NS;
 
 /// Blocks, tombstones and checkpoints after all entries up to `sequence`. Clones share the lists of blocks,
@@ -24,8 +24,8 @@ pub struct State {
     pub(super) since_ns: Option<i64>,
     /// Parts whose blocks are missing, too.
     unread: Arc<[PartMeta]>,
-    /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end, merged
-    /// blocks take the position of their inputs.
+    /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end,
+    /// compacted blocks take the position of their inputs.
     blocks: BTreeMap<Tenant, Arc<TenantBlocks>>,
     /// Last record in blocks, by log and tenant.
     checkpoints: BTreeMap<String, Arc<BTreeMap<Tenant, Position>>>,
@@ -196,12 +196,12 @@ impl State {
         self.taken.values().flat_map(|taken| taken.iter())
     }
 
-    /// Number of ranges that other processes have taken of the log `writer`.
+    /// Number of ranges that other processes have taken of the WAL `writer`.
     pub fn taken_count(&self, writer: &str) -> usize {
         self.taken.get(writer).map_or(0, |taken| taken.len())
     }
 
-    /// Whether the rows that `tenant` has in a record of the log `writer` are in blocks.
+    /// Whether the rows that `tenant` has in a record of the WAL `writer` are in blocks.
     pub fn is_stored(&self, writer: &str, tenant: &Tenant, position: Position) -> bool {
         let is_taken = |taken: &TakenRecords| {
             taken.segment == position.segment && (taken.from..=taken.to).contains(&position.sequence)
@@ -254,12 +254,12 @@ impl State {
         self.blocks.keys()
     }
 
-    /// Last record in blocks of each tenant in the log `writer`.
+    /// Last record in blocks of each tenant in the WAL `writer`.
     pub fn checkpoints_of(&self, writer: &str) -> Option<&BTreeMap<Tenant, Position>> {
         self.checkpoints.get(writer).map(|tenants| &**tenants)
     }
 
-    /// Position of the last record in the log `writer` whose rows of `tenant` are in blocks.
+    /// Position of the last record in the WAL `writer` whose rows of `tenant` are in blocks.
     pub fn checkpoint(&self, writer: &str, tenant: &Tenant) -> Option<Position> {
         self.checkpoints.get(writer)?.get(tenant).copied()
     }

@@ -30,8 +30,8 @@ pub(super) struct Knowledge {
     pub own: Arc<State>,
     /// Blocks whose objects were deleted lately, oldest first.
     pub deleted: Vec<String>,
-    /// Whether a block of `own` without an object is lost, and stays listed so that queries tell. Otherwise it may have been merged
-    /// and deleted meanwhile.
+    /// Whether a block of `own` without an object is lost, and stays listed so that queries tell. Otherwise
+    /// it may have been compacted and deleted meanwhile.
     pub vouches_for_blocks: bool,
     /// Whether entries are lost, so that a block that no side lists may be a committed one.
     pub lacks_entries: bool,
@@ -184,7 +184,7 @@ impl Catalogue {
                 "the catalogue leaves out blocks that were compacted or are lost"
             );
         }
-        // The inputs of a merge stay if its output may be lost.
+        // The inputs of a compaction stay if its output may be lost.
         let days_with_losses: HashSet<&str> = lost.into_iter().map(folder_of).collect();
         removed.retain(|Tombstone { tenant, name, at_ns }| match times_ns.get(name) {
             None => sides.log.has(tenant, name),
@@ -214,8 +214,8 @@ impl Catalogue {
         let found = futures_util::stream::iter(unknown).map(|object| self.read_meta(object));
         let found: Vec<Option<BlockMeta>> = found.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
         others.extend(found.into_iter().flatten());
-        // If blocks have the same start, the largest comes first. A merged block has the rows of its inputs
-        // in their right order.
+        // If blocks have the same start, the largest comes first. A compacted block has the rows of its
+        // inputs in their right order.
         let order = |meta: &BlockMeta| (meta.received_min_ns, Reverse(meta.rows));
         others.sort_unstable_by(|a, b| (order(a), &a.name).cmp(&(order(b), &b.name)));
         added.append(&mut others);

@@ -22,7 +22,7 @@ const PIECE_BYTES: u64 = 2 * page::PAGE_BYTES;
 /// Number of time slices into which rows that are sorted by stream are divided at most. Their pages are read again for each.
 const SLICES_OF_STREAMS_MAX: u64 = 3;
 
-/// Properties of the merged blocks.
+/// Properties of the compacted blocks.
 pub struct MergeTarget {
     /// Owner of the rows.
     pub tenant: Tenant,
@@ -72,7 +72,7 @@ pub enum MergeStep {
     End,
 }
 
-/// Block that a merge has encoded.
+/// Block that a compaction has encoded.
 pub struct MergedBlock {
     /// Its catalogue data.
     pub meta: BlockMeta,
@@ -82,7 +82,7 @@ pub struct MergedBlock {
     pub keys: Option<Box<BlockKeys>>,
 }
 
-/// Reason why a merge failed.
+/// Reason why a compaction failed.
 #[derive(Debug)]
 pub enum MergeError {
     /// The input with this index cannot be read.

@@ -1,4 +1,4 @@
-//! Compaction plan: chooses the blocks to merge next.
+//! Compaction plan: chooses the blocks to compact next.
 
 use crate::block::BlockMeta;
 use base::unit::{DAY_NS, HOUR_NS};
@@ -7,15 +7,15 @@ use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Maximum number of blocks in one merge.
+/// Maximum number of blocks in one compaction.
 const INPUTS_MAX: usize = 32;
-/// Memory for the pages of one block that a merge has read.
+/// Memory for the pages of one block that a compaction has read.
 const INPUT_BYTES: u64 = 2 * page::PAGE_BYTES;
-/// Memory for the labels and tables of each stream of a block in a merge.
+/// Memory for the labels and tables of each stream of a block in a compaction.
 const STREAM_BYTES: u64 = 400;
-/// Maximum amount of rows in one merge, as a multiple of a full block.
+/// Maximum amount of rows in one compaction, as a multiple of a full block.
 const FULL_BLOCKS_MAX: u64 = 4;
-/// Minimum number of blocks in one merge, while more blocks of this day are expected.
+/// Minimum number of blocks in one compaction, while more blocks of this day are expected.
 const INPUTS_MIN: usize = 4;
 /// If no rows were received for a day in this time, only few more are expected. The day is then called cold.
 const COLD_NS: i64 = 2 * HOUR_NS;
@@ -27,35 +27,35 @@ const COLD_RATIO: u64 = 4;
 pub struct CompactionPolicy<'t> {
     /// Bytes of rows in a full block.
     pub block_bytes: u64,
-    /// Memory for the blocks of one merge. [`INPUTS_MIN`] blocks are merged even if they need more.
+    /// Memory for the blocks of one compaction. [`INPUTS_MIN`] blocks are compacted even if they need more.
     pub memory_bytes: u64,
     /// Current time.
     pub now_ns: i64,
-    /// Blocks that received rows more recently than this are not merged yet.
+    /// Blocks that received rows more recently than this are not compacted yet.
     pub fresh_ns: i64,
-    /// Whether blocks are merged even if it saves little.
+    /// Whether blocks are compacted even if it saves little.
     pub is_forced: bool,
-    /// Blocks on different sides of one of these receive times are not merged, nor those with rows of both sides with others. They
-    /// ascend.
+    /// Blocks on different sides of one of these receive times are not compacted, nor those with rows of both
+    /// sides with others. They ascend.
     pub separation_times: &'t [i64],
 }
 
-/// Condition for a merge to be worth the work: the minimum number of blocks, and how much larger than the
-/// others together the largest one may be.
+/// Condition for a compaction to be worth the work: the minimum number of blocks, and how much larger than
+/// the others together the largest one may be.
 #[derive(Clone, Copy, Debug)]
 struct MergeThreshold {
     inputs_min: usize,
     ratio: u64,
 }
 
-/// Chooses the next blocks to merge from all `blocks` of a tenant, in the order of the catalogue. Skips the
+/// Chooses the next blocks to compact from all `blocks` of a tenant, in the order of the catalogue. Skips the
 /// blocks in `unmergeable`.
 pub fn plan_merge(
     blocks: &[Arc<BlockMeta>],
     unmergeable: &HashSet<String>,
     policy: CompactionPolicy<'_>,
 ) -> Option<Vec<Arc<BlockMeta>>> {
-    // Blocks whose samples were downsampled are not merged with others, which still have to be.
+    // Blocks whose samples were downsampled are not compacted with others, which still have to be.
     let mut days: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (at, meta) in blocks.iter().enumerate() {
         let part = |ns: i64| policy.separation_times.partition_point(|time_ns| *time_ns < ns);
@@ -77,7 +77,7 @@ pub fn plan_merge(
     })
 }
 
-/// Whether a block may be merged.
+/// Whether a block may be compacted.
 fn is_candidate(meta: &BlockMeta, unmergeable: &HashSet<String>, policy: CompactionPolicy<'_>) -> bool {
     let is_fresh = policy.now_ns.saturating_sub(meta.received_max_ns) < policy.fresh_ns;
     meta.raw_bytes < policy.block_bytes / 2
@@ -85,8 +85,8 @@ fn is_candidate(meta: &BlockMeta, unmergeable: &HashSet<String>, policy: Compact
         && !unmergeable.contains(&meta.name)
 }
 
-/// Longest group of neighbours among the blocks `small` (ascending indices) that is worth a merge. The first
-/// one if several have the same length.
+/// Longest group of neighbours among the blocks `small` (ascending indices) that is worth a compaction. The
+/// first one if several have the same length.
 fn longest_group(
     blocks: &[Arc<BlockMeta>],
     small: &[usize],

@@ -48,7 +48,7 @@ async fn blocks_that_are_merged_during_the_copy_are_not_missing() {
     let (from, to, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
     let (kept, merged) = (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await);
     let mut copy = BlockCopy::new(&from, &to, Signal::Line, None).await.unwrap();
-    // The object of a merged block is deleted after a while, which a long copy exceeds.
+    // The object of a compacted block is deleted after a while, which a long copy exceeds.
     let into = add(&from, &tenant, 3).await;
     let catalogue = Catalogue::new(from.clone(), Signal::Line, "a".to_owned(), Clock::System);
     let removed = vec![Tombstone { tenant: tenant.clone(), name: merged.clone(), at_ns: 0 }];

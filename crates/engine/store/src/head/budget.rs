@@ -1,7 +1,7 @@
 //! Memory budget for the heads of all stores of a process.
 //!
-//! Rows that are in the log must be inserted, so heads may exceed the limit. The limit is enforced earlier:
-//! an append reserves the memory for its rows before it writes to the log, and waits or fails if there is not
+//! Rows that are in the WAL must be inserted, so heads may exceed the limit. The limit is enforced earlier:
+//! an append reserves the memory for its rows before it writes to the WAL, and waits or fails if there is not
 //! enough.
 //!
 //! The budget also counts the share of each store. A store may use all of it if the others are idle. When

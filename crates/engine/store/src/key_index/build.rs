@@ -18,7 +18,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 use tokio::task::JoinHandle;
 
-/// A part takes at most this many bytes, and this fraction of the memory for merges.
+/// A part takes at most this many bytes, and this fraction of the memory for compaction.
 pub const PART_BYTES_MAX: u64 = 16 << 20;
 const PART_SHARE: u64 = 32;
 /// Most blocks that are read for a new index, so that work is stored from time to time.

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-/// Keys that wait to be stored take at most this many bytes, and this fraction of the memory for merges.
+/// Keys that wait to be stored take at most this many bytes, and this fraction of the memory for compaction.
 const PENDING_BYTES_MAX: u64 = 64 << 20;
 const PENDING_SHARE: u64 = 4;
 /// Least compression ratio that is expected of a block. A larger block gets no more keys of the limited classes.

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 /// Sizes in bytes of the indexes that are merged while [`crate::loaded_indexes::TenantIndexes::merging`] is held, and of the others.
 pub const SMALL: Range<u64> = 0..4 << 30;
 pub const LARGE: Range<u64> = SMALL.end..u64::MAX;
-/// The parts that a merge reads take at most this fraction of the memory for merges.
+/// The parts that a merge reads take at most this fraction of the memory for compaction.
 const INPUTS_SHARE: u64 = 3;
 /// An index with removed blocks is written again at this age, so that no hashes of deleted rows stay.
 const REWRITE_NS: i64 = 5 * DAY_NS;

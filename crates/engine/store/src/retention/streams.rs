@@ -5,7 +5,7 @@
 //! ```
 //!
 //! A stream whose old rows have waited a day for its newer ones loses only those rows.
-//! A rewrite is a merge of one block. An interrupted one changes nothing.
+//! A rewrite is a compaction of one block. An interrupted one changes nothing.
 
 use super::RetentionStats;
 use super::pinned::PinReader;

@@ -17,7 +17,7 @@ pub struct SeriesLogReader {
 }
 
 impl SeriesLogReader {
-    /// Reader of the log of `signal`.
+    /// Reader of the WAL of `signal`.
     pub fn new(signal: Signal) -> Self {
         Self { signal, segment: 0, labels: HashMap::new() }
     }

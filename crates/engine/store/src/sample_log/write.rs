@@ -8,7 +8,7 @@ use model::batch::BatchStream;
 use model::varint::{self, zigzag};
 use model::{Batch, RowRef, decode_float};
 
-/// Series of one tenant whose labels are in the current segment of the log.
+/// Series of one tenant whose labels are in the current segment of the WAL.
 #[derive(Debug, Default)]
 pub struct LoggedSeries {
     segment: u64,

@@ -22,7 +22,8 @@ pub struct AlertStore {
     overdue: BTreeSet<Labels>,
     /// Alerts that say that a service fails.
     failures: BTreeSet<Labels>,
-    /// Fingerprints of the alerts that wait instead of ringing, with hashes of the receivers, as far as the history has them.
+    /// Fingerprints of the alerts that are held back, with hashes of the receivers, as far as the history
+    /// has them.
     held: BTreeSet<(u64, u64)>,
     size_bytes: u64,
     charge: Charge,
@@ -118,7 +119,7 @@ impl AlertStore {
         }
     }
 
-    /// Notes that `alert` waits instead of ringing at `receiver`. Returns whether that is new.
+    /// Notes that `alert` is held back from `receiver`. Returns whether that is new.
     pub fn hold(&mut self, alert: &Alert, receiver: &str) -> bool {
         let is_new = self.alerts.contains_key(&alert.labels)
             && self.held.insert((alert.fingerprint(), xxh3_64(receiver.as_bytes())));

@@ -34,7 +34,7 @@ fn key_of(key: &NotificationKey) -> Key {
     [hash(&key.receiver), hash(&key.group), hash(&key.integration)]
 }
 
-/// Key of the entry with the alerts that ring in `group`, at whatever receiver.
+/// Key of the entry with the alerts that fire in `group`, at whatever receiver.
 fn ringing_key(group: &str) -> Key {
     [0, hash(group), 0]
 }
@@ -167,8 +167,8 @@ impl NotificationLog {
         (last.sent_ns < now_ns - repeat_interval.ns()).then_some(Reason::Repeated)
     }
 
-    /// Whether the receiver may have been told since its last known notification that one of `alerts` has ended: the log is
-    /// incomplete, and the alert began again after that notification.
+    /// Whether the receiver may have been notified since its last known notification that one of `alerts` has
+    /// ended: the log is incomplete, and the alert began again after that notification.
     pub fn may_lack_end(&self, key: &NotificationKey, alerts: &[Alert], now_ns: i64) -> bool {
         let doubtful = self.entries.get(&key_of(key)).filter(|last| last.is_doubtful);
         doubtful.is_some_and(|last| {
@@ -218,7 +218,7 @@ impl NotificationLog {
         alerts
     }
 
-    /// The `fingerprints` that any of `receivers` was told of in the newest notification of a group.
+    /// The `fingerprints` that any of `receivers` was notified of in the newest notification of a group.
     pub fn told(&self, receivers: &[String], fingerprints: &BTreeSet<u64>) -> ToldAlerts {
         let mut told = ToldAlerts::default();
         let is_wanted = |fingerprint: &&u64| fingerprints.contains(fingerprint);
@@ -231,7 +231,8 @@ impl NotificationLog {
         told
     }
 
-    /// Notes that exactly `alerts` ring in `group` at `now_ns`, whether or not messages arrive. Returns since when each does.
+    /// Notes that exactly `alerts` fire in `group` at `now_ns`, whether or not messages arrive. Returns the
+    /// time since which each alert fires.
     pub fn ring(&mut self, group: &str, alerts: &[&Alert], now_ns: i64) -> Vec<i64> {
         let key = ringing_key(group);
         let mut firing: Box<[u64]> = alerts.iter().map(|alert| alert.fingerprint()).collect();

@@ -89,8 +89,8 @@ impl Request {
     /// Sends the request, and returns the answer.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, [`base::ErrorKind::Invalid`] if the service refuses
-    /// the request.
+    /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, [`base::ErrorKind::Invalid`] if the
+    /// service rejects the request.
     pub fn send(self, client: &HttpClient) -> BoxFuture<'_, Result<Receipt>> {
         Box::pin(async move {
             let mut builder = client
@@ -103,7 +103,7 @@ impl Request {
             let answer = Answer::read(client.send(builder).await?).await;
             let text = answer.text();
             let found = self.find_failure.and_then(|find| find(answer.status, &text));
-            // A service that is busy in any respect is asked again.
+            // A service that is busy in any respect is tried again.
             match found.into_iter().chain(Failure::of_status(answer.status)).min() {
                 None => Ok(Receipt { text, summary: answer.reason() }),
                 Some(Failure::Refused) => {

@@ -24,7 +24,7 @@ const MESSAGE_BYTES_MAX: usize = 256 << 10;
 /// Type of attributes.
 const ATTRIBUTE_TYPE: &str = "String";
 
-/// Begins of the codes that ask for fewer requests. They come with status 400.
+/// Prefixes of the codes that ask for fewer requests. They come with status 400.
 const BUSY_CODES: [&str; 2] = ["<Code>Throttl", "<Code>KMSThrottl"];
 
 settings! {

@@ -549,7 +549,7 @@ async fn requests_to_sns_are_signed() {
     ] {
         assert_eq!(connect::service_url("sns", region), url);
     }
-    // The settings leave everything to the host. Nothing is asked before there is something to tell.
+    // The settings leave everything to the host. No request is made before there is a notification to send.
     integration("sns_configs: [{topic_arn: t, sigv4: {role_arn: r, profile: p}}]");
 }
 

@@ -49,7 +49,7 @@ struct Problems {
     count: usize,
     /// Different texts about invalid alerts.
     invalid: Vec<String>,
-    /// The first refusal by a limit, with the labels of its alert.
+    /// The first rejection by a limit, with the labels of its alert.
     refused: Option<(Error, Labels)>,
 }
 

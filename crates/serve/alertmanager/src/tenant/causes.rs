@@ -1,5 +1,5 @@
 //! Alerts that wait for their cause. When services fail because of one that they call, receivers get a message about that one, and the
-//! alerts of the others ring only if they outlive it.
+//! alerts of the others notify only if they outlive it.
 
 use super::{AlertmanagerState, State};
 use crate::alert::{Alert, ServiceFailure};
@@ -36,7 +36,7 @@ const SEVERITIES: [(&str, u8); 5] = [("info", 1), ("warning", 2), ("error", 3), 
 /// Annotation of a cause with the alerts that wait for it.
 const AFFECTED: &str = "affected";
 
-/// Alerts that wait instead of ringing at a receiver.
+/// Alerts that are held back from a receiver.
 #[derive(Debug, Default)]
 struct Waiting {
     /// The cause of each by its labels.
@@ -51,7 +51,7 @@ struct Candidate<'a> {
     failure: &'a ServiceFailure,
     /// Whether it can wait.
     waits: bool,
-    /// Whether the receiver is told of it, so that others can wait for it.
+    /// Whether the receiver is notified of it, so that others can wait for it.
     is_told: bool,
 }
 
@@ -86,7 +86,7 @@ impl AllWaiting {
         })
     }
 
-    /// Divides the `alerts` of a group into those that `receiver` is told of and those that wait.
+    /// Divides the `alerts` of a group into those that `receiver` is notified of and those that wait.
     pub(super) fn choose(
         &mut self,
         shared: &AlertmanagerState,
@@ -166,7 +166,7 @@ impl AlertmanagerState {
             let (knows_firing, knows_end) =
                 (told.firing.contains(&fingerprint), told.resolved.contains(&fingerprint));
             let is_kept = |route: &&Route| {
-                // Not for ever: with the first repetition it rings, too.
+                // The wait is limited: the first repeated notification includes the alert.
                 route.wait_for_cause.unwrap_or(failure.waits_for_cause)
                     && now_ns < alert.starts_ns.saturating_add(route.repeat_interval.ns())
             };
@@ -184,7 +184,8 @@ impl AlertmanagerState {
 }
 
 impl Waiting {
-    /// The `candidates` that wait for others instead of ringing. Whatever they wait for rings itself.
+    /// The `candidates` that are held back for other alerts. The alert that they wait for is notified
+    /// itself.
     fn among(candidates: &[Candidate<'_>]) -> Self {
         if candidates.len() > ALERTS_MAX || candidates.iter().all(|candidate| !candidate.waits) {
             return Self::default();
@@ -207,7 +208,7 @@ impl Waiting {
             if candidate.waits { alerts.filter(is_cause).collect() } else { Vec::new() }
         };
         let causes: Vec<_> = candidates.iter().map(causes).collect();
-        // Nothing waits for an alert that waits itself, so one of them rings in any case.
+        // Nothing waits for an alert that waits itself, so one of the alerts is always notified.
         let rings = |at: &&usize| causes.get(**at).is_some_and(Vec::is_empty);
         let mut waiting = Self::default();
         for (candidate, causes) in candidates.iter().zip(&causes) {

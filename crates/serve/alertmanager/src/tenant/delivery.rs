@@ -1,4 +1,4 @@
-//! Notification of a group: who must be told, and repeated attempts to do so.
+//! Notification of a group: who must be notified, and repeated attempts to do so.
 
 mod follow_up;
 mod limits;

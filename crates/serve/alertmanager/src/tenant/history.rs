@@ -1,4 +1,4 @@
-//! History of notifications: who was told of which alerts, when, and what came back.
+//! History of notifications: which receiver was notified of which alerts, when, and with which response.
 
 use super::Alertmanager;
 use crate::alert::fingerprint;

@@ -164,7 +164,8 @@ impl AlertmanagerState {
         drop(state);
         let alerts: Vec<_> = due.iter().flat_map(|group| &group.alerts).collect();
         let mut is_suppressed = self.are_suppressed(&alerts, now_ns).into_iter();
-        // After a change of the configuration the inhibitions are incomplete, and all groups are made and notified anew.
+        // After a change of the configuration the inhibitions are incomplete, and all groups are rebuilt and
+        // notified again.
         if !Arc::ptr_eq(&setup, self.state.lock().setup()) {
             return true;
         }

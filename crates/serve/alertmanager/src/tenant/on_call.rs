@@ -43,7 +43,7 @@ pub struct OnCall {
     pub name: String,
     /// Names of the receivers that take turns.
     pub people: Vec<String>,
-    /// Shifts in the time that was asked for, in order.
+    /// Shifts in the time that was requested, in order.
     pub shifts: Vec<Shift>,
     /// Whether the time has so many usual turns that the later ones are left out.
     pub is_truncated: bool,

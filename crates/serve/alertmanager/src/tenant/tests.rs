@@ -107,7 +107,7 @@ async fn receivers_are_notified_once_even_after_a_restart() {
     let alertmanager = start(&environment, &config(&url));
     alertmanager.put(vec![posted("A", "page")]).unwrap();
     let (_, refused) = next(&mut requests).await;
-    // A refusal is repeated during the whole interval.
+    // A rejection is repeated during the whole interval.
     let (_, body) = next(&mut requests).await;
     assert_eq!(refused, body, "the notification is repeated");
     let body: serde_json::Value = serde_json::from_str(&body).unwrap();

@@ -96,7 +96,8 @@ impl TokenRegistry {
         Self { quotas, charge, ..self }
     }
 
-    /// Notes the refusal of a request that has a wrong token. One without any is no attempt: browsers begin like this.
+    /// Notes the rejection of a request that has a wrong token. One without any is no attempt: browsers begin
+    /// like this.
     pub async fn record_rejection(&self, client: String, rejection: &Rejection) {
         if let Some(audit) = &self.audit
             && *rejection != Rejection::Missing

@@ -185,7 +185,8 @@ impl TenantDashboards {
         Ok(())
     }
 
-    /// Whether a document of `kind` with `uid` would stand in for one that the caller may not change, or would become its folder.
+    /// Whether a document of `kind` with `uid` would replace a document that the caller may not change, or
+    /// would become its folder.
     async fn is_uid_taken(&self, guard: &FolderGuard, kind: Kind, uid: &str) -> Result<bool> {
         for other_kind in [Kind::Folder, Kind::Dashboard] {
             let depends = |other: &&Arc<Entry>| {

@@ -55,7 +55,7 @@ impl Files {
     /// Content of a dashboard that [`Files::entries`] names; `None` for any other name.
     ///
     /// # Errors
-    /// The refusal of `memory`.
+    /// The rejection of `memory`.
     pub async fn read(&self, name: &str, memory: &ByteBudget) -> Result<Option<Bytes>> {
         // A name with a separator could leave the directory.
         let stem = name.strip_prefix(PREFIX).filter(|stem| !stem.contains(['/', '\\', '\0']));

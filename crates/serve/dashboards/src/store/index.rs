@@ -41,7 +41,8 @@ impl State {
 
 struct Slot {
     state: State,
-    /// Size of the object in the last listing. Versions begin anew after a deleted document is removed, so they alone do not tell a change.
+    /// Size of the object in the last listing. Versions restart after a deleted document is removed, so they
+    /// alone do not tell a change.
     object_bytes: Option<u64>,
     /// Step at which this node has written the document; 0 if it has read it.
     written_step: u64,

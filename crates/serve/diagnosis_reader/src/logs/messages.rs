@@ -1,7 +1,7 @@
 //! Groups the lines of one level into patterns and exceptions.
 //!
 //! Each service gets an equal share of the lines, and what it leaves goes to the others. A service with more lines gives the same number
-//! from each step, so a quiet baseline is read completely however loud the fault is.
+//! from each step, so a quiet baseline is read completely however loud the failure is.
 
 use super::writer::Writer;
 use super::{Counts, LEVELS, MessageGroup, affordable, level_matcher, note_services, selection, selector};

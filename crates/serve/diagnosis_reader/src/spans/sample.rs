@@ -106,7 +106,8 @@ fn time_with_spans(context: &Context<'_>, streams: &Streams) -> Option<TimeRange
     Some(TimeRange::new(start_of(context.grid, first), end_ns)).filter(|range| range.length_ns() > 0)
 }
 
-/// Slices with `wanted` spans together, newest first. They are denser towards the end, where a fault that goes on must be.
+/// Slices with `wanted` spans together, newest first. They are denser towards the end, where an ongoing
+/// failure must be.
 fn slices(
     context: &Context<'_>,
     streams: &Streams,

@@ -100,7 +100,7 @@ pub struct Trial {
     /// Reason why results of the rules are beyond a limit.
     pub rejection: Option<String>,
     pub warnings: Vec<String>,
-    /// Rows that stand in for those of unread streams, with the number of them that the rules have kept.
+    /// Rows that substitute for those of unread streams, with the number of them that the rules have kept.
     stand_in: Option<(RowColumns, u64)>,
     is_sample: bool,
     stream_memory: Lease,

@@ -24,7 +24,7 @@ struct Answer {
 }
 
 impl IngestRuleStore {
-    /// Sets the nodes to ask. Only the first call counts.
+    /// Sets the nodes to query. Only the first call counts.
     pub fn set_peers(&self, peers: Box<dyn Peers>) {
         let _ = self.peers.set(peers);
     }

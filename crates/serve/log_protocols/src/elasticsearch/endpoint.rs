@@ -10,7 +10,7 @@ pub enum Endpoint {
     Bulk(String),
     /// The body is one document.
     Document(Action),
-    /// A question about the server, with its answer.
+    /// A request about the server, with its answer.
     Handshake(Value),
     /// Creates a template, a policy, a pipeline or an index. It is acknowledged with a warning, and has no effect.
     Setup(Value),

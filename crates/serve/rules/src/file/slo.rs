@@ -43,7 +43,7 @@ pub struct Slo {
     target: f64,
     /// Requests that take longer are bad, instead of those that fail.
     latency: Option<Period>,
-    /// Selectors of counters of all requests and of the bad ones, instead of the metrics of spans.
+    /// Selectors of counters of all requests and of the bad ones, instead of span metrics.
     requests: String,
     errors: String,
     /// Time for which the target holds.

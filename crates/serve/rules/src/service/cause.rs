@@ -16,7 +16,7 @@ const RANGE_NS: i64 = 15 * MINUTE_NS;
 /// Longest time between two evaluations that share a diagnosis.
 const SHARED_NS: i64 = 5 * SECOND_NS;
 
-/// Kinds of findings that say that a service fails by its own fault.
+/// Kinds of findings that say that a service is itself the cause of its failure.
 const OWN_FAILURES: [Kind; 3] = [Kind::Errors, Kind::OomKills, Kind::Restarts];
 
 /// The ongoing findings of a diagnosis, the most important first.

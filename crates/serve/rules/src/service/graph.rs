@@ -38,7 +38,7 @@ pub struct ServiceGraph {
 }
 
 impl ServiceGraph {
-    /// Reads the requests before `time_ns`. Without metrics of spans the graph is empty.
+    /// Reads the requests before `time_ns`. Without span metrics the graph is empty.
     ///
     /// # Errors
     /// Errors of the stores.

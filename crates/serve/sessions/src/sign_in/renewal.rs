@@ -1,7 +1,9 @@
-//! Asks the provider again about the people who send requests, so that a removal or a lost group holds within a minute.
+//! Queries the provider again about the people who send requests, so that a removal or a lost group holds
+//! within a minute.
 //!
-//! A node works in rounds: it stores a lease on all accounts that are due, asks the provider, and stores the answers. A round is a task of
-//! its own, because a client that hangs up must not lose a rotated refresh token.
+//! A node works in rounds: it stores a lease on all accounts that are due, queries the provider, and stores
+//! the answers. A round is a task of its own, because a client that hangs up must not lose a rotated refresh
+//! token.
 
 use super::SignIn;
 use crate::records::{Account, Edits, Entries, Entry, Lease, Status};
@@ -71,7 +73,7 @@ pub(super) struct Renewals {
 }
 
 impl SignIn {
-    /// Returns when the provider was recently asked about the account `id`, or cannot be asked.
+    /// Returns when the provider was recently queried about the account `id`, or cannot be queried.
     pub(super) async fn keep_confirmed(self: &Arc<Self>, id: &str) -> Result<()> {
         let began = Instant::now();
         let mut first_checked_ns = None;
@@ -293,7 +295,8 @@ impl SignIn {
     }
 }
 
-/// Whether there is a provider to ask. Local users are read from the configuration, and a proxy cannot be asked.
+/// Whether there is a provider to query. Local users are read from the configuration, and a proxy cannot be
+/// queried.
 fn is_renewable(account: &Account) -> bool {
     matches!(account.person.method, SignInMethod::Oidc | SignInMethod::Ldap)
         && !matches!(account.status, Status::Rejected(_))

@@ -1,4 +1,5 @@
-//! Services of recent spans that are no clients. They tell who asked a server whose client sends no span.
+//! Services of recent spans that are no clients. They identify the caller of a server whose client sends no
+//! span.
 
 use super::RequestKey;
 use hashbrown::HashMap;

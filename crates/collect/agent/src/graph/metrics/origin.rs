@@ -161,7 +161,7 @@ impl MetricOptions {
         group
     }
 
-    /// Gives `metric` the description, the unit and the type that the scrape of `row` has told.
+    /// Gives `metric` the description, the unit and the type that the scrape of `row` has reported.
     pub(super) fn describe(self, metric: &mut Record<'static>, row: &SeriesRow) {
         let report = REPORT.iter().find(|(name, _)| *name == row.name());
         let (kind, help, unit) = match (report, &row.description) {

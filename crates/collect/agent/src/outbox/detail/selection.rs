@@ -30,7 +30,7 @@ pub struct DetailSelection {
     pub server: String,
     /// Times of lines, and of the starts of spans.
     pub range: TimeRange,
-    /// Tenant in whose name the server has asked.
+    /// Tenant on whose behalf the server made the request.
     tenant: String,
     /// Tenant of rows for which no stage or sender has named one.
     client_tenant: String,
@@ -64,7 +64,7 @@ impl DetailSelection {
         })
     }
 
-    /// Whether rows that are stored with `tenant` belong to the one that asks.
+    /// Whether rows that are stored with `tenant` belong to the requesting tenant.
     pub(super) fn is_of_tenant(&self, tenant: &str) -> bool {
         self.tenant == if tenant == CLIENT_TENANT { &self.client_tenant } else { tenant }
     }

@@ -1,7 +1,7 @@
 use super::*;
 use model::{BatchBuilder, Labels, RowRef, Signal};
 
-/// A record with every kind of content, as it is stored. It must stay readable for ever.
+/// A record with every kind of content, as it is stored. It must stay readable forever.
 const GOLDEN: &[u8] = include_bytes!("golden/v1.record");
 /// The same with content for some servers.
 const GOLDEN_WITH_SERVERS: &[u8] = include_bytes!("golden/v2.record");

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 
 /// Pause before a log is requested again.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
-/// A silent log is requested anew after this time, because its connection may be gone without a sign.
+/// A silent log is requested again after this time, because its connection may be gone without a sign.
 const SILENCE_MAX: Duration = Duration::from_secs(900);
 /// Length of the id that `docker ps` shows.
 const SHORT_ID_BYTES: usize = 12;

@@ -34,7 +34,7 @@ pub struct Pods {
 type ContainerKey = (String, String, String);
 
 impl Pods {
-    /// The pods of `config`. The API server is not asked yet.
+    /// The pods of `config`. The API server is not queried yet.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
@@ -178,7 +178,7 @@ fn labels_of(
     labels
 }
 
-/// Where the API server is asked; `None` outside of a cluster, unless the settings name a server.
+/// Where the API server is queried; `None` outside of a cluster, unless the settings name a server.
 fn cluster_of(config: &KubernetesLogsConfig) -> Option<KubernetesDiscoveryConfig> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let is_named = !config.api_server.is_empty() || !config.kubeconfig_file.is_empty();

@@ -42,7 +42,7 @@ pub struct FilePosition {
     /// its text.
     #[serde(default)]
     pub order: u64,
-    /// Whether the file ends here for ever, as a compressed one does.
+    /// Whether the file ends here forever, as a compressed one does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_complete: bool,
 }

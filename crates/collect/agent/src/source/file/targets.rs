@@ -112,7 +112,7 @@ impl Targets {
         self.filelog.as_deref()
     }
 
-    /// Begins to ask the API server for the labels of pods, if there is one.
+    /// Begins to query the API server for the labels of pods, if there is one.
     pub async fn watch_pods(&mut self) {
         for pods in &mut self.pods {
             if let Err(error) = pods.watch().await {
@@ -287,7 +287,7 @@ impl Targets {
             search(path, 0, &mut files);
             return files;
         }
-        // A dangling link counts, so that its user is told, unless it could displace a file in an ordering.
+        // A dangling link counts, so that the user is warned, unless it could displace a file in an ordering.
         let has_ordering = self.filelog().is_some_and(|filelog| filelog.ordering.is_some());
         let is_dangling = |path: &Path| !has_ordering && path.is_symlink() && !path.exists();
         for pattern in alternatives(pattern) {
@@ -299,7 +299,7 @@ impl Targets {
     }
 
     /// Whether a file that a pattern names has lines. Compressed files are read only if the job says so: most are rotated logs that
-    /// were followed before. A file that the agent may not read counts, so that its user is told.
+    /// were followed before. A file that the agent may not read counts, so that the user is warned.
     fn has_lines(&self, path: &Path) -> bool {
         let decompression = &self.config.decompression;
         match content_of(path) {

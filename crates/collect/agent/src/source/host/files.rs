@@ -13,7 +13,7 @@ const LOCAL_TYPES: [&str; 9] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "tmpfs",
 /// Time for the answer of other file systems.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Mount points whose answer is outstanding. They are not asked again, so each holds at most one thread.
+/// Mount points whose answer is outstanding. They are not queried again, so each holds at most one thread.
 static ASKED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 pub fn file_systems(samples: &mut Samples, host: &Host) {
@@ -52,7 +52,7 @@ pub fn file_systems(samples: &mut Samples, host: &Host) {
     }
 }
 
-/// Asks a file system that blocks for ever when its server is gone.
+/// Queries a file system that blocks forever when its server is gone.
 fn ask_remote(path: PathBuf) -> Option<StatVfs> {
     if !ASKED.lock().insert(path.clone()) {
         return None;

@@ -1,4 +1,4 @@
-//! Credentials that a receiver asks of its senders.
+//! Credentials that a receiver requires of its senders.
 
 use crate::source::stop::Stop;
 use agent_config::ReceiverAuthConfig;

@@ -49,7 +49,7 @@ pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), 
             (Protocol::OtlpLogs, json_to_proto::logs(&message)?.into())
         }
         (model::Signal::Line, _) => {
-            // They may become lines later, when nobody can be told of damaged ones.
+            // They may become lines later, when the sender can no longer be informed of damaged records.
             otlp::proto::logs(&message)?;
             (Protocol::OtlpLogs, message)
         }

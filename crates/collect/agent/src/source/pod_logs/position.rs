@@ -48,7 +48,7 @@ impl Position {
         self.lines = self.lines.saturating_add(1);
     }
 
-    /// Time from which lines are asked for, in RFC 3339; `None` for all.
+    /// Time from which lines are requested, in RFC 3339; `None` for all.
     pub fn since(self) -> Option<String> {
         let time = jiff::Timestamp::from_second(self.oldest_ns().div_euclid(SECOND_NS)).ok()?;
         (self != Self::default()).then(|| time.to_string())

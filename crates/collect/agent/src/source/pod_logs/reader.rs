@@ -17,9 +17,9 @@ pub const WAITING_BYTES_MAX: usize = 4 << 20;
 const PIECE_BYTES: usize = 16 << 10;
 /// Silence after which the log of a run that has ended is requested again, before further restarts remove it.
 const ENDED_SILENCE_MAX: Duration = Duration::from_secs(30);
-/// A silent log is asked for anew after this time, because its connection may be gone without a sign.
+/// A silent log is requested again after this time, because its connection may be gone without a sign.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
-/// Pause before a log is asked for again, unless its container changes.
+/// Pause before a log is requested again, unless its container changes.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// A message of a reader.

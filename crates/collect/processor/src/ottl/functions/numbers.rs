@@ -1,4 +1,4 @@
-//! Functions of numbers, and questions about types.
+//! Functions of numbers, and type checks.
 
 use super::function;
 use crate::ottl::call::{Call, Function};

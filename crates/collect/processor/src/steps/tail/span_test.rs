@@ -1,4 +1,4 @@
-//! Questions that policies ask about single spans.
+//! Conditions that policies test on single spans.
 
 use crate::data::{Record, attribute};
 use crate::ottl::{Condition, Context, EvalContext};

@@ -1,4 +1,5 @@
-//! Starts of nodes while the bucket is away, has lost objects or has another cluster, in simulated time.
+//! Starts of nodes while the bucket is unavailable, has lost objects or has another cluster, in simulated
+//! time.
 
 use super::*;
 use crate::memory_network::{Fault, MemoryNetwork};

@@ -65,7 +65,7 @@ impl Etcd {
                 Err(error) => failures.push(error.to_string()),
             }
         }
-        // A server that is down must not hide the refusal of another one.
+        // A server that is down must not hide the rejection of another one.
         Err(Error::unavailable(failures.join("; ")))
     }
 

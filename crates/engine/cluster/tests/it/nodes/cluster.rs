@@ -167,7 +167,7 @@ impl Cluster {
         self.nodes[number].dir.path().join("wal")
     }
 
-    /// Name of the log that a node writes.
+    /// Name of the WAL that a node writes.
     pub fn log(&self, number: usize) -> Arc<str> {
         self.process(number).store.logs().own.unwrap()
     }

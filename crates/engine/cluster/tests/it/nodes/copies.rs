@@ -114,7 +114,7 @@ async fn followers_write_the_rows_of_a_lost_node_once() {
         assert_eq!(cluster.texts(node).await.0.len(), 51);
         assert!(cluster.process(node).store.logs().copied.is_empty());
     }
-    // The node comes back and knows that its rows were taken.
+    // The node rejoins and knows that its rows were taken.
     cluster.start_node(0).await;
     let estimate = cluster.process(0).store.estimate(selection(Direction::Forward)).await.unwrap();
     assert_eq!(estimate.heads.rows, 0);

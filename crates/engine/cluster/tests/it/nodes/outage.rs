@@ -1,4 +1,4 @@
-//! Reads while the bucket is away.
+//! Reads while the bucket is unavailable.
 
 use super::cluster::{Cluster, NOW_NS, selection};
 use base::unit::{HOUR_NS, MINUTE_NS};

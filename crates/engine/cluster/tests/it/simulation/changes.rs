@@ -1,5 +1,5 @@
-//! Changes for good, one after the other, each as soon as the cluster calls itself healthy: nodes and disks that never return, more and
-//! fewer nodes, logs without their end, an outage of all, and backups.
+//! Permanent changes, one after the other, each as soon as the cluster calls itself healthy: nodes and disks
+//! that never return, more and fewer nodes, logs without their end, an outage of all, and backups.
 
 use super::Broken;
 use super::world::World;
@@ -82,7 +82,7 @@ impl World {
         Ok(())
     }
 
-    /// Changes something for good. Returns what it was.
+    /// Makes one permanent change. Returns what it was.
     async fn change(&mut self) -> Result<String, String> {
         let running = self.running();
         let one = running[self.random.below(running.len() as u64) as usize];

@@ -14,7 +14,7 @@ pub struct Answer {
 
 #[derive(Default)]
 pub struct Rule {
-    /// Alerts that the receiver was told of. Each is sent once, because none leaves this set.
+    /// Alerts that the receiver was notified of. Each is sent once, because none leaves this set.
     firing: BTreeSet<String>,
 }
 

@@ -80,7 +80,7 @@ pub struct Store {
 }
 
 struct Heads {
-    /// Earlier name of the log, with its records that were replayed, while they are in no block.
+    /// Earlier name of the WAL, with its records that were replayed, while they are in no block.
     replayed: Option<(LogName, BTreeSet<Position>)>,
     active: BTreeMap<Position, Batch>,
     frozen: BTreeMap<Position, Batch>,
@@ -91,7 +91,7 @@ struct Heads {
     applied: usize,
     /// Number of entries that it has learned from other nodes. They serve reads alone.
     learned: usize,
-    /// False from a start without the bucket until that or the other nodes have told the newest entry.
+    /// False from a start without the bucket until that or the other nodes have reported the newest entry.
     is_confirmed: bool,
 }
 
@@ -176,7 +176,7 @@ impl Store {
         }
     }
 
-    /// Fails like a request to the bucket while that is away.
+    /// Fails like a request to the bucket while that is unavailable.
     async fn reach_bucket(&self) -> Result<()> {
         let connection = self.bucket.lock().unwrap().connection;
         match connection {

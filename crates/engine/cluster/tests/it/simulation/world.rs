@@ -99,7 +99,7 @@ pub struct World {
     /// Has the list of disks.
     pub list: bucket::Bucket,
     rule: Rule,
-    /// By number of the node. A node without a process is down, or gone for good.
+    /// By number of the node. A node without a process is down, or gone permanently.
     pub machines: Arc<Mutex<Vec<Machine>>>,
     pub acknowledged: Arc<Mutex<BTreeSet<String>>>,
     /// The node that does not run, if there is one.
@@ -364,7 +364,7 @@ impl World {
         }
     }
 
-    /// One fault after the other, none of which is for good: no query misses a row, or warns.
+    /// One fault after the other, none of which is permanent: no query misses a row, or warns.
     async fn short_faults(&mut self) -> Result<(), String> {
         for _ in 0..STEPS {
             let pause = Duration::from_millis(self.random.below(1500));
@@ -500,7 +500,7 @@ impl World {
         Ok((answer.expected.difference(&answer.found).cloned().collect(), answer.warnings))
     }
 
-    /// Number of the entries that `store` knows after reading the catalogue as the ingesters have told.
+    /// Number of the entries that `store` knows after reading the catalogue as the ingesters have reported.
     async fn read_catalogue(
         &self,
         store: &Store,

@@ -92,7 +92,7 @@ async fn rows_that_arrive_after_a_request_are_kept_apart_while_it_hides_others()
     assert_eq!(new.separation_times(Signal::Line, &tenant).unwrap(), [DAY_NS]);
     let hidden = new.hidden(Signal::Line, &tenant, range).unwrap();
     assert!(hidden[0].concerns(DAY_NS, DAY_NS) && !hidden[0].concerns(DAY_NS + 1, DAY_NS + 1));
-    // Blocks with rows of both times were merged after the deletion.
+    // Blocks with rows of both times were compacted after the deletion.
     assert!(!hidden[0].concerns(DAY_NS, DAY_NS + HOUR_NS));
     assert!(old.hidden(Signal::Line, &tenant, range).unwrap()[0].concerns(DAY_NS, DAY_NS + HOUR_NS));
 

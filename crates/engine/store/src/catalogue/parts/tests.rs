@@ -33,7 +33,7 @@ struct World {
     expected: Vec<BlockMeta>,
     /// Number of blocks that were made.
     made: i64,
-    /// False once a repair may have sorted the blocks anew.
+    /// False once a repair may have reordered the blocks.
     has_order: bool,
 }
 

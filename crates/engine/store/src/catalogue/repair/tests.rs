@@ -48,7 +48,7 @@ fn tombstone(number: i64, clock: &Clock) -> Tombstone {
     Tombstone { tenant: tenant(), name: block(number).0.name, at_ns: clock.now_ns() }
 }
 
-/// Replaces the block `old` by the block `new`, as a merge does.
+/// Replaces the block `old` by the block `new`, as a compaction does.
 async fn replace(catalogue: &Catalogue, old: i64, new: i64) -> bool {
     let ((meta, bytes), removed) = (block(new), tombstone(old, &catalogue.clock));
     catalogue.bucket.put(&meta.name, bytes).await.unwrap();
@@ -101,7 +101,7 @@ impl World {
             }
             15 | 16 => self.nodes[at].0 = start(&self.bucket, disk, &writer, &self.clock).await,
             17 => {
-                // The knowledge on a lost disk is gone for good unless another node has it.
+                // The knowledge on a lost disk is gone permanently unless another node has it.
                 node.refresh().await.unwrap();
                 self.nodes[(at + 1) % 3].0.refresh().await.unwrap();
                 if random.random_bool(0.5) {
@@ -235,7 +235,7 @@ async fn a_fork_of_an_older_program_is_united_with_the_log() {
     add(&node, 2).await;
     expire(&bucket, usize::MAX).await;
     node.refresh().await.unwrap();
-    // The older program goes on behind its entry 2, with a flush and a merge.
+    // The older program goes on behind its entry 2, with a flush and a compaction.
     let checkpoint = Checkpoint::new("old", &tenant(), Position { segment: 1, sequence: 9 });
     let flush = Change { checkpoints: vec![checkpoint.clone()], ..Change::default() };
     let merge = Change { removed: vec![tombstone(1, &clock)], ..Change::default() };

@@ -119,7 +119,7 @@ fn unmergeable_blocks_are_not_chosen() {
 }
 
 proptest! {
-    /// Repeated merging ends with few blocks and rewrites each byte only a few times.
+    /// Repeated compaction ends with few blocks and rewrites each byte only a few times.
     #[test]
     fn repeated_merging_ends_with_few_blocks(sizes in prop::collection::vec(1u64..600, 1..300)) {
         let mut blocks: Vec<Arc<BlockMeta>> = Vec::new();

@@ -260,7 +260,8 @@ async fn unreadable_blocks_are_left_out_of_merges() {
     assert_eq!((rows_of(&runs(&store, query).await).len(), partial.reasons().len()), (5, 1));
 }
 
-/// The memory of a merge depends on the number of pages that are read at once, not on the number of rows.
+/// The memory of a compaction depends on the number of pages that are read at once, not on the number of
+/// rows.
 #[tokio::test(flavor = "multi_thread")]
 async fn memory_is_bounded_by_pages_not_by_rows() {
     let mut setup = TestSetup::new();

@@ -73,7 +73,7 @@ async fn checkpoints_of_an_old_log_do_not_apply_to_a_new_one() {
     }
     store.flush(None).await.unwrap();
     kill(store).await;
-    // The disk with the log is replaced, the bucket is kept.
+    // The disk with the WAL is replaced, the bucket is kept.
     setup.dir = tempfile::tempdir().unwrap();
     setup.config.common.path_prefix = setup.dir.path().display().to_string();
     let store = setup.open().await;

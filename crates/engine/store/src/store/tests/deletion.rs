@@ -1,4 +1,4 @@
-//! Deletion of rows from heads, blocks and merged blocks.
+//! Deletion of rows from heads, blocks and compacted blocks.
 
 use super::*;
 use base::unit::DAY_NS;

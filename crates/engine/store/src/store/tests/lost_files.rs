@@ -1,4 +1,4 @@
-//! Logs that come back older than they were, or lose files while the store runs.
+//! WALs that are restored from an older state, or lose files while the store runs.
 
 use super::*;
 use model::{LogCopy, LogName};

@@ -1,4 +1,4 @@
-//! A store starts and takes rows while its bucket is away.
+//! A store starts and takes rows while its bucket is unavailable.
 
 use super::*;
 use bucket::Connection;

@@ -19,7 +19,7 @@ enum Step {
     Shutdown,
     Rebuild,
     Compact,
-    /// Crash when a merge, or the deletion after it, reaches this point.
+    /// Crash when a compaction, or the deletion after it, reaches this point.
     CrashCompacting(SyncPoint),
     Query(TestQuery),
 }
@@ -230,7 +230,7 @@ async fn check_streams(store: &Store, twin: &MemoryStore) {
     }
 }
 
-/// Merges blocks, then removes orphans and deletes removed blocks as if much time had passed.
+/// Compacts blocks, then removes orphans and deletes removed blocks as if much time had passed.
 async fn compact(engine: &Engine) {
     engine.compact(CompactionMode::Forced).await.unwrap();
     let far_ns = Clock::System.now_ns() + 10 * DAY_NS;
@@ -292,7 +292,7 @@ fn the_store_returns_the_same_rows_as_a_naive_twin() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let mut runner = TestRunner::new(ProptestConfig { cases: 100, ..ProptestConfig::default() });
     // Blocks end with a page. With the smallest size a flush gives several blocks, and none of them is
-    // merged.
+    // compacted.
     let block_bytes = prop::sample::select(vec![1, 3 << 20, 128 << 20]);
     let played = runner.run(&(block_bytes, prop::collection::vec(step(), 1..30)), |(block_bytes, steps)| {
         runtime.block_on(run_steps(block_bytes, steps));

@@ -142,7 +142,8 @@ async fn a_night_of_200_alerts_from_20_causes_has_20_first_messages() {
     assert_eq!(messages_of_night(false).await.len(), 200);
 }
 
-/// An Alertmanager that has got these alerts, and the names of those that it told its receiver within a minute.
+/// An Alertmanager that has received these alerts, and the names of the alerts that it sent to its receiver
+/// within a minute.
 async fn told(alerts: Vec<PostedAlert>) -> (Alertmanager, Requests, Vec<String>) {
     let (url, mut requests) = server(&[]).await;
     let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
@@ -165,7 +166,7 @@ async fn nothing_waits_on_a_guess() {
         // The graph of services is unknown, or there is no alert of the cause.
         (vec![payment(), shop(&[])], vec!["Fails payment", "Fails shop"]),
         (vec![payment(), shop(&["bank"])], vec!["Fails payment", "Fails shop"]),
-        // Nobody is told of the cause.
+        // Nobody is notified of the cause.
         (vec![posted("Silenced", "payment", &[], START), shop(&["payment"])], vec!["Fails shop"]),
         // Each is because of the other.
         (
@@ -189,7 +190,7 @@ async fn nothing_waits_on_a_guess() {
             vec![posted("Fails", "payment", &[], START - 2 * 3600 * S), shop(&["payment"])],
             vec!["Fails payment", "Fails shop"],
         ),
-        // The most severe of several alerts about one service rings.
+        // The most severe of several alerts about one service is notified.
         (
             vec![
                 with_severity(payment(), "warning"),

@@ -33,7 +33,7 @@ pub struct SubqueryWindow {
 
 impl SubqueryWindow {
     /// Steps of the inner query for the windows of `outer`. As in PromQL they are multiples of the step, so
-    /// that a value does not depend on when it is asked for.
+    /// that a value does not depend on when it is queried.
     pub fn inner_steps(&self, outer: &Steps) -> Steps {
         let before_ns = outer.start_ns.saturating_sub(self.offset_ns).saturating_sub(self.range_ns);
         Steps {

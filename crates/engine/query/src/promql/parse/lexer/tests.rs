@@ -1,7 +1,7 @@
 use super::Lexer;
 use crate::promql::parse::token::{TokenKind, Word};
 
-/// The tokens of `text`, then the refusal of the rest.
+/// The tokens of `text`, then the rejection of the rest.
 fn tokens(text: &str) -> Vec<String> {
     let mut lexer = Lexer::new(text);
     let mut tokens = Vec::new();

@@ -1,8 +1,8 @@
 //! Finds spans that were sent again with another start.
 //!
-//! Versions with the same start are neighbours, wherever they are stored. A client that computes the start anew for each version
-//! moves it a little, so the versions may lie in different runs. Runs come newest first: of the versions that are close to each other,
-//! the first one that comes is the last one.
+//! Versions with the same start are neighbours, wherever they are stored. A client that computes the start
+//! again for each version moves it a little, so the versions may lie in different runs. Runs come newest
+//! first: of the versions that are close to each other, the first one that comes is the last one.
 
 use crate::traceql::run::fetch::SpanRun;
 use base::Lease;
