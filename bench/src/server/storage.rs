@@ -62,11 +62,11 @@ impl Server {
         }
     }
 
-    /// Does the merges that would follow later. Trefoil also writes its key indexes.
+    /// Does the compactions that would follow later. Trefoil also writes its key indexes.
     pub async fn merge(&self) -> Result<()> {
         match self.kind() {
             Kind::Trefoil => {
-                // Without a delay for deletions, the second run removes what the first one has merged.
+                // Without a delay for deletions, the second run removes what the first one has compacted.
                 self.post("compact").await?;
                 self.post("compact").await
             }
@@ -96,7 +96,7 @@ impl Server {
 
     async fn merge_victoria(&self, active_merges: &str) -> Result<()> {
         if !self.get("metrics", &[]).await?.contains(active_merges) {
-            bail!("{:?} lacks the metric {active_merges}, which shows the end of a merge", self.kind());
+            bail!("{:?} lacks the metric {active_merges}, which shows the end of a compaction", self.kind());
         }
         self.post("internal/force_merge").await?;
         loop {

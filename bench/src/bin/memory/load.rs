@@ -124,7 +124,7 @@ impl Client {
             }
             tokio::time::sleep(RETRY).await;
         }
-        bail!("{path}: a push was refused {ATTEMPTS} times")
+        bail!("{path}: a push was rejected {ATTEMPTS} times")
     }
 
     /// Sends all three signals without an end. A sender that falls behind catches up.
@@ -265,7 +265,7 @@ impl Pace {
         Self { per_second, due: Instant::now() }
     }
 
-    /// Waits for the time that `count` items take; for ever at a rate of 0.
+    /// Waits for the time that `count` items take; forever at a rate of 0.
     async fn wait(&mut self, count: usize) {
         if self.per_second == 0.0 {
             return std::future::pending().await;

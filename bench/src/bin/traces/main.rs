@@ -1,4 +1,5 @@
-//! Benchmark of traces: the same spans and searches for Trefoil and, as yardsticks, for VictoriaTraces and Tempo.
+//! Benchmark of traces: the same spans and searches for Trefoil and, as baselines, for VictoriaTraces and
+//! Tempo.
 //!
 //! `cargo x bench --traces [--victoria-traces PATH] [--tempo PATH]`; see `docs/design/speed.md`.
 
@@ -108,7 +109,7 @@ async fn measure(kind: Kind, program: &Path, traces: &Traces, range_seconds: (i6
     let spans = traces.counts.spans as f64;
     let mut rows: Vec<Row> = vec![
         (
-            "write, flush and merge".into(),
+            "write, flush and compact".into(),
             "us CPU/span",
             Some((written.cpu_seconds - before.cpu_seconds) * 1e6 / spans),
         ),

@@ -36,7 +36,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// Time in which sources can end. They would wait for ever for a full disk, and for an outbox that no server empties.
+/// Time in which sources can end. They would wait forever for a full disk, and for an outbox that no server
+/// empties.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(5);
 /// Kind of the positions of files.
 const FILE_KIND: &str = "file|";
@@ -334,7 +335,8 @@ impl Agent {
             stop_task(state.membership.take()).await;
             if tokio::time::timeout(SOURCES_TIMEOUT, self.stop_sources(&mut state)).await.is_err() {
                 tracing::warn!(
-                    "the disk buffer takes no more lines; files are read from there on after the next start"
+                    "the disk buffer accepts no more lines; the remaining lines are read after the \
+                     next start"
                 );
             }
             self.outbox.wait_until_sent(timeout).await;

@@ -123,8 +123,8 @@ impl Api {
         if config.namespaces.own_namespace {
             namespaces.push(own_namespace()?);
         }
-        // Over HTTP/2, all requests share one connection: the 101st watch or log waits for ever, and a few unread answers fill
-        // the window of all others. With HTTP/1.1, each has its own connection.
+        // Over HTTP/2, all requests share one connection: the 101st watch or log waits forever, and a few
+        // unread answers fill the window of all others. With HTTP/1.1, each has its own connection.
         options.enable_http2 = false;
         // Watches last for minutes, so requests have no common timeout.
         let client = HttpClient::new(&options, None)?;
@@ -211,7 +211,7 @@ fn in_cluster(options: &mut ClientOptions) -> Result<String> {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let server = variable("KUBERNETES_SERVICE_HOST").zip(variable("KUBERNETES_SERVICE_PORT"));
     let (host, port) = server.ok_or_else(|| {
-        Error::invalid("this process runs in no cluster of Kubernetes; set api_server or kubeconfig_file")
+        Error::invalid("this process does not run in a Kubernetes cluster; set api_server or kubeconfig_file")
     })?;
     options.authorization.credentials_file = format!("{SERVICE_ACCOUNT}/token").into();
     options.tls_config.ca_file = format!("{SERVICE_ACCOUNT}/ca.crt").into();

@@ -88,8 +88,8 @@ impl ByteBudget {
 
     fn take(&self, bytes: i64) -> Result<()> {
         let inner = &*self.0;
-        // One atomic step: if a rejected lease were counted for a moment, smaller leases that fit would be refused
-        // by other threads meanwhile.
+        // One atomic step: if a rejected lease were counted for a moment, smaller leases that fit would be
+        // rejected by other threads meanwhile.
         let add = |used: i64| used.checked_add(bytes).filter(|after| *after <= inner.limit_bytes);
         let previous = inner.used_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
         let before = previous.map_err(|used| inner.exceeded(used, bytes))?;
@@ -140,7 +140,8 @@ impl Inner {
         let (name, limit, Refusal { kind, advice }) = (self.name, self.limit_bytes, self.refusal);
         let separator = if advice.is_empty() { "" } else { "; " };
         let text = format!(
-            "{name} memory limit exceeded: {used} bytes in use, {more} more asked, limit {limit} bytes{separator}{advice}"
+            "{name} memory limit exceeded: {used} bytes in use, {more} more requested, limit {limit} \
+             bytes{separator}{advice}"
         );
         Error::new(kind, text)
     }

@@ -157,7 +157,7 @@ pub trait Operate: Send + Sync {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    /// Merges small blocks, if there are any.
+    /// Compacts small blocks, if there are any.
     fn compact(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(std::future::ready(Ok(())))
     }
@@ -185,7 +185,9 @@ pub trait Operate: Send + Sync {
     /// this is done.
     fn delete(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<u64>> {
         drop(deletion);
-        Box::pin(std::future::ready(Err(Error::invalid("this store cannot delete single rows"))))
+        Box::pin(std::future::ready(Err(Error::invalid(
+            "this store cannot delete individual log lines, samples or spans",
+        ))))
     }
 
     /// Does one step of leaving no byte of earlier rows in logs. Only blocks have these rows when all steps are done.

@@ -6,7 +6,8 @@
 //! | number of objects | the owner of the objects, with [`Quotas::check_count`] |
 //! | memory | the owner of the objects, which holds a [`Charge`] for them |
 //!
-//! Limits reject growth only. What is stored already is always loaded, and can be changed to something smaller or deleted.
+//! Limits reject growth only. Objects that are already stored are always loaded, and can be made smaller or
+//! deleted.
 
 #![deny(missing_docs)]
 
@@ -27,7 +28,7 @@ use std::sync::Arc;
 
 static REFUSALS: Metric = Metric::counter(
     "trefoil_object_refusals_total",
-    "Rule groups, alerts, silences, dashboards and other objects that were refused, by the setting with the limit.",
+    "Rule groups, alerts, silences, dashboards and other objects that were rejected, by the exceeded limit.",
     &["tenant", "kind", "limit"],
 );
 

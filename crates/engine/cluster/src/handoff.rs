@@ -108,7 +108,7 @@ impl Handoff {
         Self { network, members, list, disk, replicator, report, stores, health, progress: Mutex::default() }
     }
 
-    /// Answers other nodes who ask for the report of this one.
+    /// Answers other nodes that request this node's report.
     pub fn report_service(&self) -> Arc<ReportService> {
         self.report.clone()
     }
@@ -123,7 +123,7 @@ impl Handoff {
         self.health.subscribe()
     }
 
-    /// Asks all ingesters for the health of the cluster now.
+    /// Queries all ingesters for the health of the cluster now.
     pub fn health(&self) -> BoxFuture<'_, Health> {
         Box::pin(async move {
             let mut progress = self.progress.lock().await;
@@ -135,8 +135,9 @@ impl Handoff {
         })
     }
 
-    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after the other waits for each.
-    /// Nothing is repaired while the bucket is away, so then only a node waits whose earlier disk is missing.
+    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after
+    /// the other waits for each. Nothing is repaired while the bucket is unavailable, so then only a node
+    /// waits whose earlier disk is missing.
     pub fn delays_readiness(&self) -> bool {
         let view = self.members.view();
         let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
@@ -218,7 +219,7 @@ impl Handoff {
             || survey.has_few_copies(&own_name, copies, will_be_there)
             || survey.is_distrusted(&own_name, copies, will_be_there)
         {
-            tracing::info!("some rows are in too few write-ahead logs; writing all recent rows to blocks");
+            tracing::info!("some data is in too few write-ahead logs; flushing all recent data to blocks");
             let (stores, report) = (self.stores.clone(), self.report.clone());
             progress.own =
                 Some(task::spawn_job("handoff_flush", async move { flush(&stores, &report).await }));
@@ -242,7 +243,7 @@ impl Handoff {
             let (store, report) = (self.stores[number].copies.clone(), self.report.clone());
             let writing = async move {
                 if let Err(error) = store.write_copies(log).await {
-                    report.note_failure("write the rows of a node that is gone", &error);
+                    report.note_failure("flush the data of a removed node", &error);
                 }
             };
             progress.copies.insert(key, task::spawn_job("handoff_copies", writing));
@@ -256,15 +257,15 @@ impl Handoff {
     /// Does without ingesters that are gone, when all their rows are in blocks.
     async fn release(&self, survey: &Survey, progress: &mut Progress) {
         let released = progress.absences.released(survey, self.network.copies);
-        // Queries do not ask for these rows any more, so this node has to know the blocks that have them.
+        // Queries do not request these rows any more, so this node has to know the blocks that have them.
         if released.is_empty() || !self.refresh().await {
             return;
         }
         for disk in released {
             if let Err(error) = self.list.remove(&disk.id, disk.number).await {
-                self.report.note_failure("remove the disk of an ingester that is gone from the list", &error);
+                self.report.note_failure("take the disk of a removed ingester off the list", &error);
             }
-            tracing::info!(node = %disk.node, "all rows of an ingester that is gone are in blocks");
+            tracing::info!(node = %disk.node, "all data of a removed ingester is in blocks");
             self.list.release(&disk, &self.members);
         }
     }
@@ -318,14 +319,14 @@ impl Handoff {
                 for ((number, log), _) in orphans {
                     has_orphans = true;
                     if let Err(error) = self.stores[number].copies.write_copies(log).await {
-                        self.report.note_failure("write the rows of a node that is gone", &error);
+                        self.report.note_failure("flush the data of a removed node", &error);
                     }
                 }
                 let is_done = !has_orphans
                     && self.log_states().iter().all(LogState::is_stored)
                     && !self.is_needed(&survey)
                     && self.share_entries().await;
-                // A row that was accepted just before the others knew may still be on its way to the log.
+                // A row that was accepted just before the others knew may still be on its way to the WAL.
                 if is_done && std::mem::replace(&mut was_done, is_done) {
                     break;
                 }
@@ -333,7 +334,10 @@ impl Handoff {
                 sleep(LEAVE_INTERVAL).await;
             }
             if is_ingester && let Err(error) = self.replicator.withdraw().await {
-                tracing::warn!(%error, "cannot remove this disk from the list of those that may have rows in no block");
+                tracing::warn!(
+                    %error,
+                    "cannot remove this disk from the list of disks that may have unflushed data"
+                );
             }
             self.members.update_own(|own| own.has_written_all = true);
         })
@@ -366,6 +370,6 @@ impl Handoff {
 async fn flush(stores: &[LocalStore; 3], report: &ReportService) {
     let flushed = join_all(stores.iter().map(|store| store.operate.flush(None))).await;
     for error in flushed.into_iter().filter_map(Result::err) {
-        report.note_failure("write recent rows to blocks", &error);
+        report.note_failure("flush recent data to blocks", &error);
     }
 }

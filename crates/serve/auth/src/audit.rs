@@ -120,7 +120,7 @@ impl AuditLog {
         Self { append, tenant, clock, node, refusals: Mutex::default() }
     }
 
-    /// Writes an entry. If that fails, it stands in the log of this process.
+    /// Writes an entry. If that fails, it is written to the log of this process.
     pub fn write(&self, mut entry: AuditEntry) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             for text in [&mut entry.details, &mut entry.request, &mut entry.tenant] {
@@ -149,7 +149,7 @@ impl AuditLog {
         // A backfill batch has no rate limit, so a flood of changes cannot keep an entry out of the log.
         let ack = self.append.append(batch.build().into_backfill()).await?;
         match ack.rejected.first() {
-            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} refuses it", self.tenant))),
+            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} rejects it", self.tenant))),
             None => Ok(()),
         }
     }

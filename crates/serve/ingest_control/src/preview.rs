@@ -44,7 +44,8 @@ const RUNS_PER_JOB: usize = 16;
 /// Affected rows in a sample below which chance alone can move the estimate by a tenth.
 const AFFECTED_ROWS_MIN: u64 = 400;
 
-/// Stands in for the server's key, with which any reader could hash guessed values and compare them with stored ones.
+/// Substitutes for the server's key, with which any reader could hash guessed values and compare them with
+/// stored ones.
 const PREVIEW_KEY: &str = "the key of previews is no secret";
 
 /// Values of the label `job` in the logs that the server writes.
@@ -311,20 +312,22 @@ impl Preview {
         let mut warnings = trial.warnings.clone();
         if let Some(share) = read_share {
             warnings.push(format!(
-                "The numbers are estimates from an even sample of {} rows, which is {:.2} % of the data.",
+                "The numbers are estimates from an even sample of {} log lines, samples or spans, which is \
+                 {:.2} % of the data.",
                 trial.read_rows,
                 share * 100.0
             ));
             if trial.affected_rows < AFFECTED_ROWS_MIN {
                 warnings.push(format!(
-                    "The rule affects only {} rows of the sample, so the estimate is rough. Choose a shorter time for exact numbers.",
+                    "The rule affects only {} items of the sample, so the estimate is rough. Choose a \
+                     shorter time for exact numbers.",
                     trial.affected_rows
                 ));
             }
         }
         if let Some(reason) = &trial.rejection {
             warnings.push(format!(
-                "Some rows count as saved because they would be rejected after the rule: {reason}"
+                "Some data counts as saved because it would be rejected after the rule: {reason}"
             ));
         }
         if self.rules.iter().any(|rule| rule.action == "hash") {

@@ -34,7 +34,7 @@ pub static TOOLS: [Tool; 10] = [
 /// Fields of an answer with their schemas, as [`schema::object`] takes them.
 type Fields = Vec<(&'static str, Value)>;
 
-/// A question that changes nothing.
+/// A query that changes nothing.
 pub struct Tool {
     pub name: &'static str,
     /// Tells a model when to use it.
@@ -94,7 +94,7 @@ impl Tool {
     }
 
     pub(crate) fn output_schema(&self) -> Value {
-        let notes = schema::texts("What the answer lacks, and how to go on.");
+        let notes = schema::texts("What the answer lacks, and what to do next.");
         let incomplete = schema::text("Says why stored data may be missing. Tell the user.");
         schema::object((self.fields)().into_iter().chain([("incomplete?", incomplete), ("notes?", notes)]))
     }

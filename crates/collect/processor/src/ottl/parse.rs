@@ -34,7 +34,8 @@ impl Statement {
     /// Reads a statement such as `set(attributes["a"], 1) where name == "x"`.
     ///
     /// # Errors
-    /// The statement and its fault: a function or field that does not exist, or that this program does not have.
+    /// The statement and its error: a function or field that does not exist, or that this program does not
+    /// have.
     pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;
@@ -82,7 +83,7 @@ impl Condition {
     /// Reads a condition such as `attributes["a"] == 1 and IsMatch(name, "x")`.
     ///
     /// # Errors
-    /// The condition and its fault.
+    /// The condition and its error.
     pub fn parse(text: &str, context: Context) -> Result<Self> {
         let parse = || {
             let mut parser = Parser::new(text, context)?;
@@ -218,7 +219,7 @@ impl Parser {
             count += 1;
             if count > OPERATIONS_MAX {
                 return Err(Error::invalid(format!(
-                    "more than {OPERATIONS_MAX} operations stand one after the other"
+                    "more than {OPERATIONS_MAX} operations follow each other"
                 )));
             }
             let operator = OPERATORS.iter().find(|(other, _)| other == mark).map(|(_, operator)| *operator);

@@ -106,8 +106,8 @@ impl Gossip {
         }
     }
 
-    /// Asks the nodes at `addresses` what they know, without telling of this one, and learns the id from them. With `has_bucket`
-    /// they look for a mark of this node in their bucket.
+    /// Fetches the state of the nodes at `addresses`, without announcing this node, and learns the id from
+    /// them. With `has_bucket` they look for a mark of this node in their bucket.
     pub(super) async fn ask_all(
         &self,
         addresses: &BTreeSet<String>,
@@ -155,7 +155,9 @@ impl Gossip {
         // Members that call this node do not count: they know an earlier start of it.
         match refusal {
             Some(refusal) if others.is_empty() => return Err(refusal),
-            Some(refusal) => tracing::warn!(error = %refusal, "a join address leads to a node of others"),
+            Some(refusal) => {
+                tracing::warn!(error = %refusal, "a join address leads to a node of another cluster")
+            }
             None => {}
         }
         Ok(others)

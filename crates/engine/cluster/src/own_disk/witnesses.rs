@@ -57,7 +57,7 @@ impl Service for DisksService {
             let Call { receiver, disk, reaches, news } = serde_json::from_slice(&body).map_err(damaged)?;
             let (members, own) = (&self.0, self.0.own());
             if receiver != own.incarnation {
-                return Err(Error::unavailable("the process that was asked about disks has ended"));
+                return Err(Error::unavailable("the process that was queried about disks has ended"));
             }
             members.reaches().note(&reaches);
             // Gossip finds a conflict of names.
@@ -108,7 +108,7 @@ pub async fn tell_new_id(transport: &dyn Transport, members: &Members) {
     send_to_all(transport, members, news).await;
 }
 
-/// Asks the healthy members about the own disk. Returns the answers that come in time.
+/// Queries the healthy members about the own disk. Returns the answers that come in time.
 async fn send_to_all(transport: &dyn Transport, members: &Members, news: News) -> Vec<Answer> {
     let (view, own) = (members.view(), members.own());
     let others = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);

@@ -81,7 +81,7 @@ impl Sampler {
         Self(parts)
     }
 
-    /// Samples windows when they are old enough, for ever.
+    /// Samples windows when they are old enough, forever.
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             loop {
@@ -163,7 +163,7 @@ impl Sampler {
                 })
                 .await?;
         if !fits {
-            tracing::warn!(%tenant, "too many traces of a window stay for a reason, so all of them do");
+            tracing::warn!(%tenant, "too many traces of a window must be kept, so the whole window is kept");
             return Ok(());
         }
         let (share, weights) = (limits.trace_sampling_share.clamp(0.0, 1.0), SpanWeights::new(limits));

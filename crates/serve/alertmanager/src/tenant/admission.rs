@@ -49,7 +49,7 @@ struct Problems {
     count: usize,
     /// Different texts about invalid alerts.
     invalid: Vec<String>,
-    /// The first refusal by a limit, with the labels of its alert.
+    /// The first rejection by a limit, with the labels of its alert.
     refused: Option<(Error, Labels)>,
 }
 
@@ -181,7 +181,7 @@ impl AlertmanagerState {
                 &problems,
                 total,
                 now_ns,
-                "receivers will not learn of the end of some alerts from before the start",
+                "receivers will not be notified when some alerts from before the restart resolve",
             );
         })
         .await;
