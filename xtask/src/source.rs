@@ -50,10 +50,10 @@ pub fn all() -> Vec<Source> {
     below(&["crates", "bench", "xtask"], &["rs"])
 }
 
-/// Reads the Markdown files of the root and below `docs`.
+/// Reads the Markdown files of the root, and those below `docs` and `tests`.
 pub fn markdown() -> Vec<Source> {
     let mut pages: Vec<Source> = entries(&root()).filter_map(|path| read(&path, &["md"])).collect();
-    pages.extend(below(&["docs"], &["md"]));
+    pages.extend(below(&["docs", "tests"], &["md"]));
     pages
 }
 
