@@ -90,7 +90,8 @@ fn first_lines(store: &Arc<PageStore>, query: &str, limit: usize, is_partial: bo
     let query = RangeQuery {
         limit,
         direction: if limit.is_multiple_of(2) { Direction::Backward } else { Direction::Forward },
-        partial: is_partial.then_some(PartialResults { deadline }),
+        partial: is_partial
+            .then_some(PartialResults { deadline, sleep_until: |_| Box::pin(std::future::pending()) }),
         ..range_query(query, 1000)
     };
     let answer = runtime.block_on(async {

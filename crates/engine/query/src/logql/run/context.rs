@@ -9,6 +9,7 @@ use crate::shared::engine::{Engine, QueryStats, check_scanned_bytes};
 use crate::shared::eval::series::matrix_bytes;
 use crate::shared::join::Joins;
 use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
+use futures_util::future::{Either, select};
 use model::{
     Estimate, FieldValue, Labels, LabelsBuilder, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate,
     QueryResult, ResultLine, ResultStream, ScanCounts, ScanStats, Select, Selection, Signal, Stream,
@@ -184,10 +185,20 @@ impl<'a> QueryContext<'a> {
     /// Ends a query that may be partial at its deadline, which lies before the deadline of the request.
     pub fn check_deadline(&self) -> Result<()> {
         match self.partial {
-            Some(partial) if Instant::now() >= partial.deadline => {
-                Err(Error::new(ErrorKind::Cancelled, "the time for the query is over"))
-            }
+            Some(partial) if Instant::now() >= partial.deadline => Err(deadline_error()),
             _ => Ok(()),
+        }
+    }
+
+    /// Awaits `work`. If the query may be partial, `work` is dropped at the deadline.
+    pub async fn until_deadline(&self, work: impl Future<Output = Result<()>>) -> Result<()> {
+        let deadline = match self.partial {
+            Some(partial) => Either::Left((partial.sleep_until)(partial.deadline)),
+            None => Either::Right(std::future::pending()),
+        };
+        match select(std::pin::pin!(work), deadline).await {
+            Either::Left((result, _)) => result,
+            Either::Right(_) => Err(deadline_error()),
         }
     }
 
@@ -284,4 +295,8 @@ fn split_by_field(selection: Selection, field: &FieldValue) -> [Selection; 3] {
     let any = vec![Needle::text(field.value.as_bytes()), Needle::text(b"\\u00")];
     in_text.predicates.push(Predicate::Line(LineFilter { negated: false, any }));
     [in_label, in_metadata, in_text]
+}
+
+fn deadline_error() -> Error {
+    Error::new(ErrorKind::Cancelled, "the time for the query is over")
 }

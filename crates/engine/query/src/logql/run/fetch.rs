@@ -65,7 +65,7 @@ impl QueryContext<'_> {
     /// # Errors
     /// Errors of the store and of `sink`, and limits on memory, bytes and streams.
     pub async fn fetch(&self, selections: Vec<Selection>, sink: Arc<impl RunSink>) -> Result<()> {
-        match self.fetch_all(selections, sink).await {
+        match self.until_deadline(self.fetch_all(selections, sink)).await {
             Err(error) if self.partial.is_some() && allows_partial_answer(&error) => {
                 let warning = format!("the answer is partial: {error}");
                 let mut warnings = self.warnings.lock();

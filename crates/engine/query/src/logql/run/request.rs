@@ -2,7 +2,7 @@
 
 use crate::shared::engine::QueryStats;
 use base::Lease;
-use model::{Direction, QueryResult, TableColumns, Tenant};
+use model::{BoxFuture, Direction, QueryResult, TableColumns, Tenant};
 use std::time::Instant;
 
 /// Request for a query over a time range.
@@ -60,6 +60,8 @@ impl Cursor {
 pub struct PartialResults {
     /// Time at which reading stops.
     pub deadline: Instant,
+    /// Timer of the caller's runtime. It ends a query that waits for the store or the pipeline at the deadline.
+    pub sleep_until: fn(Instant) -> BoxFuture<'static, ()>,
 }
 
 /// Request for a query at one point in time.

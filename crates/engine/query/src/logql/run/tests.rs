@@ -243,9 +243,14 @@ fn dropping_a_query_drops_its_selections() {
     assert_eq!(dropped.load(Ordering::Relaxed), 1);
 }
 
+fn sleep_for_ever(_: Instant) -> BoxFuture<'static, ()> {
+    Box::pin(std::future::pending())
+}
+
 #[test]
 fn a_partial_answer_has_the_lines_before_the_error_and_a_warning() {
-    let partial = PartialResults { deadline: Instant::now() + Duration::from_secs(600) };
+    let partial =
+        PartialResults { deadline: Instant::now() + Duration::from_secs(600), sleep_until: sleep_for_ever };
     let request = |text, limit| RangeQuery { partial: Some(partial), ..query(text, limit) };
     let (failing, _) = engine(5, 10);
     let outcome = answer(&failing, request(r#"{app="a"}"#, 100), &Limits::default()).unwrap();
@@ -259,9 +264,30 @@ fn a_partial_answer_has_the_lines_before_the_error_and_a_warning() {
 }
 
 #[test]
+fn a_partial_answer_does_not_wait_for_a_store_that_hangs() {
+    struct HangingStore;
+    impl Select for HangingStore {
+        fn select(&self, _selection: Selection) -> RunStream {
+            Box::pin(futures_util::stream::pending())
+        }
+
+        fn streams(&self, _query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+            Box::pin(std::future::pending())
+        }
+    }
+    let engine = Engine::new(Arc::new(HangingStore), Pool::new(1).unwrap());
+    let deadline = Instant::now() + Duration::from_secs(600);
+    let partial = Some(PartialResults { deadline, sleep_until: |_| Box::pin(std::future::ready(())) });
+    for text in [r#"{app="a"}"#, r#"count_over_time({app="a"}[1h])"#] {
+        let outcome = answer(&engine, RangeQuery { partial, ..query(text, 10) }, &Limits::default()).unwrap();
+        assert_eq!(outcome.warnings, ["the answer is partial: the time for the query is over"], "{text}");
+    }
+}
+
+#[test]
 fn a_partial_answer_ends_at_its_deadline() {
     let (engine, fetched) = engine(usize::MAX, 10);
-    let partial = Some(PartialResults { deadline: Instant::now() });
+    let partial = Some(PartialResults { deadline: Instant::now(), sleep_until: sleep_for_ever });
     let request = RangeQuery { partial, ..query(r#"count_over_time({app="a"}[1h])"#, 0) };
     let outcome = answer(&engine, request, &Limits::default()).unwrap();
     assert_eq!(outcome.warnings, ["the answer is partial: the time for the query is over"]);

@@ -45,7 +45,10 @@ pub fn partial(request: &QueryRequest) -> HttpResult<Option<PartialResults>> {
         "true" => {
             let timeout = request.limits().query_timeout.duration();
             let time = if timeout.is_zero() { UNLIMITED } else { timeout * 9 / 10 };
-            Ok(Some(PartialResults { deadline: Instant::now() + time }))
+            Ok(Some(PartialResults {
+                deadline: Instant::now() + time,
+                sleep_until: |deadline| Box::pin(tokio::time::sleep_until(deadline.into())),
+            }))
         }
         other => Err(HttpError::bad_request(format!("partial is {other:?}, must be true or false"))),
     }
