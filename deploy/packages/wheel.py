@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Makes a Python wheel that carries the program, so that `pipx install FILE` works without Rust.
 
-usage: deploy/packages/wheel.py PROGRAM VERSION FOLDER
+usage: deploy/packages/wheel.py PROGRAM THIRD_PARTY_LICENSES VERSION FOLDER
 """
 
 import base64
@@ -25,7 +25,7 @@ def platform_tag(program: bytes) -> str:
 
 
 def main() -> None:
-    path, version, folder = sys.argv[1:]
+    path, licences, version, folder = sys.argv[1:]
     program = pathlib.Path(path).read_bytes()
     tag = f"py3-none-{platform_tag(program)}"
     info = f"trefoil-{version}.dist-info"
@@ -39,6 +39,7 @@ def main() -> None:
         f"{info}/METADATA": (metadata.encode(), 0o644),
         f"{info}/WHEEL": (f"Wheel-Version: 1.0\nGenerator: trefoil\nRoot-Is-Purelib: false\nTag: {tag}\n".encode(), 0o644),
         f"{info}/licenses/LICENSE": ((ROOT / "LICENSE").read_bytes(), 0o644),
+        f"{info}/licenses/THIRD-PARTY-LICENSES": (pathlib.Path(licences).read_bytes(), 0o644),
     }
     record = ""
     for name, (data, _) in files.items():

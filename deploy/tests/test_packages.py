@@ -58,6 +58,27 @@ def check_version(program: Path, version: str) -> None:
     assert re.fullmatch(rf"trefoil {re.escape(version)} \(commit [0-9a-f]{{12}}\)\n", run(program, "--version"))
 
 
+def check_licences(path: Path) -> None:
+    text = path.read_text()
+    assert all(re.search(rf"^{name} \d", text, re.M) for name in ("tokio", "zstd-sys", "svelte"))
+    assert "Tokio Contributors" in text and "Meta Platforms" in text
+
+
+def check_demo(program: Path, folder: Path) -> None:
+    """The demo serves the UI and stores the logs of its shop in a folder outside the checkout."""
+    script = """set -e
+        ip link set lo up
+        "$0" demo >demo.log 2>&1 &
+        until "$0" labels service_name 2>/dev/null | grep -x checkout; do
+          kill -0 $! || { cat demo.log; exit 1; }
+          sleep 1
+        done
+        curl --fail --silent http://127.0.0.1:3100/"""
+    # The namespaces keep the default ports free, and end the server together with the script.
+    isolated = ["unshare", "--map-root-user", "--net", "--pid", "--fork", "--kill-child", f"--wd={folder}"]
+    assert "<title>Trefoil" in run("timeout", "--signal=KILL", "300", *isolated, "bash", "-c", script, program, HOME=str(folder))
+
+
 def test_checksums(sums: dict[str, str]) -> None:
     assert {path.name for path in FILES.iterdir()} == sums.keys() | {"SHA256SUMS"}
     for name, digest in sums.items():
@@ -69,6 +90,8 @@ def test_tarball(version: str, tmp_path: Path) -> None:
         archive.extractall(tmp_path, filter="data")
     folder = tmp_path / f"trefoil-{version}"
     check_version(folder / "trefoil", version)
+    check_licences(folder / "THIRD-PARTY-LICENSES")
+    check_demo(folder / "trefoil", tmp_path)
     manual = run("man", "--local-file", "--warnings", folder / "trefoil.1", MANWIDTH="80")
     assert "trefoil query" in manual and str(tmp_path) not in manual
 
@@ -92,6 +115,8 @@ def test_debian_package(version: str, tmp_path: Path) -> None:
     assert run("dpkg-deb", "--field", package, "Version").strip() == version
     run("dpkg-deb", "--raw-extract", package, tmp_path)
     check_version(tmp_path / "usr/bin/trefoil", version)
+    check_licences(tmp_path / "usr/share/doc/trefoil/THIRD-PARTY-LICENSES")
+    check_demo(tmp_path / "usr/bin/trefoil", tmp_path)
     config = (tmp_path / "DEBIAN/conffiles").read_text().strip()
     run(tmp_path / "usr/bin/trefoil", f"-config.file={tmp_path}{config}", "-verify-config")
     for script in ("postinst", "prerm", "postrm"):
@@ -113,6 +138,8 @@ def test_wheel(version: str, tmp_path: Path) -> None:
     run(sys.executable, "-m", "venv", tmp_path)
     run(tmp_path / "bin/pip", "install", "--no-index", only("*.whl"))
     check_version(tmp_path / "bin/trefoil", version)
+    (licences,) = tmp_path.glob("lib/*/site-packages/trefoil-*/licenses/THIRD-PARTY-LICENSES")
+    check_licences(licences)
 
 
 def test_image(version: str, tmp_path: Path) -> None:
@@ -134,6 +161,7 @@ def test_image(version: str, tmp_path: Path) -> None:
     with tarfile.open(blob(layer)) as archive:
         archive.extractall(root, filter="tar")
     check_version(root / config["config"]["Entrypoint"][0].lstrip("/"), version)
+    check_licences(root / "usr/share/doc/trefoil/THIRD-PARTY-LICENSES")
     # The Containerfile makes the same image.
     containerfile = (DEPLOY / "image" / "Containerfile").read_text()
     for name in ("User", "WorkingDir"):
@@ -174,7 +202,7 @@ def test_sbom(version: str) -> None:
     document = json.loads(only("*.cdx.json").read_text())
     assert document["metadata"]["component"]["version"] == version
     names = {component["name"] for component in document["components"]}
-    assert {"tokio", "store"} <= names and "proptest" not in names
+    assert {"tokio", "store", "svelte"} <= names and not {"proptest", "vite"} & names
 
 
 def test_recipes() -> None:
