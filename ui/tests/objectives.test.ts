@@ -40,7 +40,7 @@ test('an SLO is one line, and gets a budget and alerts', async () => {
   await expect.poll(pending).toContain('ErrorBudgetBurnsFast payment')
 
   await page.getByRole('button', { name: 'Delete payment' }).click()
-  await page.getByText('There is no SLO yet.').waitFor()
+  await page.getByText('There are no SLOs yet.').waitFor()
 
   await page.getByLabel('Service').fill('paymnet')
   const warning = page.waitForEvent('dialog')

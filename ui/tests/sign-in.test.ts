@@ -320,7 +320,7 @@ test('trefoil login and a personal token have their owner’s access, until an a
   expect(await violations(admin)).toEqual([])
   await enterPassword(admin, 'local-admin')
   admin.on('dialog', (dialog) => void dialog.accept())
-  await admin.getByRole('row', { name: 'notebook' }).getByText('Revoke all of this user').click()
+  await admin.getByRole('row', { name: 'notebook' }).getByText('Revoke all for this user').click()
   for (const credentials of [bearer, await cookieOf(page)])
     await expect.poll(() => company.statuses(credentials), { interval: 500 }).toEqual(REJECTED)
   await expect

@@ -142,7 +142,7 @@ export async function changeRule(
   const found = groups.find((group) => group.source === source && group.file === namespace && group.name === name)
   const rules = [...(found?.definition.rules ?? [])]
   const at = before ? rules.findIndex((rule) => isSame(rule, before)) : rules.length
-  if (at < 0) throw new Error('Somebody has changed or deleted this rule meanwhile. Open it again.')
+  if (at < 0) throw new Error('Somebody has changed or deleted this rule since you opened it. Open the rule again.')
   rules.splice(at, before ? 1 : 0, ...(after ? [after] : []))
   if (rules.length === 0) await deleteGroup({ source, namespace, name })
   else await saveGroup(source, namespace, { ...found?.definition, name, rules })

@@ -14,8 +14,8 @@
 
   const SCOPES = [
     ['services', 'The logs, metrics and traces of the service'],
-    ['logs', 'All lines of the streams that this query reads, whatever its filters:'],
-    ['metrics', 'All series that this query reads, from five minutes before the range:'],
+    ['logs', 'All log lines of the streams that this query selects, regardless of its filters:'],
+    ['metrics', 'All series that this query selects, starting five minutes before the time range:'],
     ['traceIds', 'All spans and log lines of the trace'],
   ] as const
   const EXPIRIES = [7, 30, 90].map((days) => ({ days, ms: Date.now() + days * 86_400_000 }))
@@ -52,7 +52,7 @@
     {:else if budget.data && estimate.data}
       {@const { bytes, expiresMs: latestMs } = estimate.data}
       <p role="status">
-        The pin keeps about <strong>{bytesText(bytes)}</strong> beyond retention. The budget of all pins is {bytesText(
+        The pin keeps about <strong>{bytesText(bytes)}</strong> beyond retention. The storage budget for all pins is {bytesText(
           budget.data.maxBytes,
         )}.
       </p>

@@ -35,7 +35,7 @@
       <button
         class="drop"
         onclick={() => keep(value, false)}
-        title="Drop these"
+        title="Drop this value"
         aria-label="Drop {value || 'entries without this field'}"
       >
         ≠

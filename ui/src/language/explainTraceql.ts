@@ -5,6 +5,11 @@ import { tokenize, type Token } from './tokens'
 import { TRACEQL_FUNCTIONS } from './words'
 
 const MEANINGS = new Map(TRACEQL_FUNCTIONS)
+/** Stages that compute no value. */
+const STAGES = new Map([
+  ['by', 'Groups the spans by these fields.'],
+  ['select', 'Adds these fields to the result.'],
+])
 const OVER_TIME = /^(rate|\w+_over_time|compare)$/
 const RELATIONS: Record<string, string> = {
   '>': 'Keeps spans on the right that are children of a span on the left.',
@@ -82,9 +87,10 @@ export function traceqlSteps(text: string): Step[] {
       does: `Reads the complete traces of these spans, newest first, and evaluates the whole query on each${isMetric ? '' : ' until enough traces match'}.`,
     })
   for (const stage of stages) {
-    const meaning = MEANINGS.get(stage[0]?.text ?? '')?.replace(/:.*$/, '')
+    const name = stage[0]?.text ?? ''
+    const meaning = MEANINGS.get(name)?.replace(/:.*$/, '')
     const isCondition = /[^=!<>](=|!=|<|>|<=|>=)[^=]/.test(textOf(text, stage).replace(/\([^)]*\)/g, ''))
-    const does = isCondition ? `Keeps traces by: ${meaning}.` : `Returns: ${meaning}.`
+    const does = STAGES.get(name) ?? (isCondition ? `Filters traces by the ${meaning}.` : `Returns the ${meaning}.`)
     steps.push({ part: `| ${textOf(text, stage)}`, does: meaning ? does : 'Applies this stage to the spans.' })
   }
   return steps

@@ -103,7 +103,7 @@
   $effect(() =>
     addShortcuts([
       { keys: 'Ctrl+k', label: 'search or jump', run: () => (isPaletteOpen = true) },
-      { keys: '?', label: 'this list', run: () => (isHelpOpen = !isHelpOpen) },
+      { keys: '?', label: 'show the keyboard shortcuts', run: () => (isHelpOpen = !isHelpOpen) },
       ...places.map((one) => ({ keys: `g ${one.key}`, label: one.title, run: () => open(lastHref(one.name)) })),
     ]),
   )

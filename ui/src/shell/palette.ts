@@ -27,12 +27,12 @@ function pasted(text: string): PaletteEntry[] {
     return [{ title: `Trace ${text}`, kind: 'open', url: href('traces', { id: text.toLowerCase() }) }]
   }
   const link = grafanaLink(text)
-  if (link) return [{ title: `Query of the Grafana link`, kind: 'open', url: link }]
+  if (link) return [{ title: `Open the query of the Grafana link`, kind: 'open', url: link }]
   const ms = /^\d{4}-\d\d-\d\d|^\d{10,19}$/.test(text) ? parseTime(text, Date.now(), false, route.utc) : undefined
   if (ms === undefined) return []
   const half = (route.range.endMs - route.range.startMs) / 2
   const times = { from: String(Math.round(ms - half)), to: String(Math.round(ms + half)) }
-  return [{ title: `Move the range around ${text}`, kind: 'time', run: () => go(times) }]
+  return [{ title: `Centre the time range on ${text}`, kind: 'time', run: () => go(times) }]
 }
 
 /** A number, a mail address or a name with digits stands for something that happened, and not for a part of this page. */

@@ -73,7 +73,7 @@
             class="button small"
             onclick={() => revoke(`all sessions and tokens of ${person.name}`, () => revokeSessionsOf(person.id))}
           >
-            Revoke all of this user
+            Revoke all for this user
           </button>
         </td>
       </tr>

@@ -38,7 +38,7 @@
           <th class="number">Short-lived</th>
           <th class="number">Acknowledged</th>
           <th class="number">Notifications</th>
-          <th class="number">Firing</th>
+          <th class="number">Time firing</th>
           <th>Last fired</th>
           <th><span class="hidden">Actions</span></th>
         </tr>

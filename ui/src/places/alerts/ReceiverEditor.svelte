@@ -67,7 +67,7 @@
       if (!config.canChange) forFile = changed.text
       else if (!config.isOwn && /<secret \d/.test(changed.text)) {
         unsaved.draft = { ...changed, tenant: route.tenant }
-        notice.show('Not saved yet: replace the secrets of the server in the YAML with yours.')
+        notice.show('Not saved yet: replace the server’s secrets in the YAML with your own.')
         close(false)
       } else {
         await saveManagerConfig(changed)

@@ -88,6 +88,8 @@
       fault = asApiError(error).message
     }
   }
+
+  const countText = ({ length }: unknown[], noun: string) => `${length} ${noun}${length === 1 ? '' : 's'}`
 </script>
 
 <Dialog label="Tune {definition.alert}" close={() => close(false)} wide>
@@ -134,9 +136,11 @@
     {:else if before && after}
       <p class="result" role="status">
         {#if isChanged}
-          {before.messages.length} notifications become {after.messages.length}, {before.alerts.length} alerts become {after
-            .alerts.length}.
-        {:else}{before.alerts.length} alerts caused {before.messages.length} notifications.{/if}
+          With the new settings: {countText(after.messages, 'notification')} instead of {before.messages.length}, and {countText(
+            after.alerts,
+            'alert',
+          )} instead of {before.alerts.length}.
+        {:else}{countText(before.alerts, 'alert')} caused {countText(before.messages, 'notification')}.{/if}
       </p>
       <div class="scroll">
         <table class="data">

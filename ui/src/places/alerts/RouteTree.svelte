@@ -28,8 +28,8 @@
   {#if timing || route.muteTimeIntervals.length > 0 || route.activeTimeIntervals.length > 0}
     <p class="dim">
       {timing}
-      {#if route.muteTimeIntervals.length > 0}· not in {route.muteTimeIntervals.join(', ')}{/if}
-      {#if route.activeTimeIntervals.length > 0}· only in {route.activeTimeIntervals.join(', ')}{/if}
+      {#if route.muteTimeIntervals.length > 0}· muted during {route.muteTimeIntervals.join(', ')}{/if}
+      {#if route.activeTimeIntervals.length > 0}· active only during {route.activeTimeIntervals.join(', ')}{/if}
     </p>
   {/if}
   {#if route.isChosen && route.group}

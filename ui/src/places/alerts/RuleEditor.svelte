@@ -219,7 +219,7 @@
       {/if}
     </div>
     {#if !isRecorded}
-      <label>Summary <input class="input" placeholder="Payments fail" bind:value={summary} /></label>
+      <label>Summary <input class="input" placeholder="Payments are failing" bind:value={summary} /></label>
       <div class="grid">
         <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
         <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>

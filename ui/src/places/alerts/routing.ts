@@ -8,7 +8,7 @@ const LABEL = String.raw`([a-zA-Z_]\w*)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,"]+)`
 /** Reads labels such as `severity=page, team="db"`. Throws an error with an example for another text. */
 export function labelsOf(text: string): Labels {
   if (!new RegExp(String.raw`^\s*(${LABEL}(\s*,\s*|\s+|$))*$`).test(text))
-    throw new Error('Write labels such as severity=page, team="db"')
+    throw new Error('Enter labels such as severity=page, team="db"')
   return Object.fromEntries(
     [...text.matchAll(new RegExp(LABEL, 'g'))].map(([, name = '', value = '']) => [
       name,

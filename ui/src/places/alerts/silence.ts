@@ -19,5 +19,5 @@ export function timesText(silence: Silence, utc: boolean): string {
   const end = dateTimeText(endOf(silence), utc)
   if (repeats && occurrence && status.state === 'pending')
     return `${repetitionText(repeats)}, next ${dateTimeText(Date.parse(occurrence.startsAt), utc)}`
-  return repeats ? `${repetitionText(repeats)}, now until ${end}` : end
+  return repeats ? `${repetitionText(repeats)}, active until ${end}` : end
 }

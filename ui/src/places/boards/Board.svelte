@@ -197,7 +197,7 @@
       const { status, message } = asApiError(error)
       notice.show(
         status === 412
-          ? 'Somebody else changed this dashboard meanwhile. Download your version, then reload the page.'
+          ? 'Somebody else has changed this dashboard since you opened it. Download your version, then reload the page.'
           : message,
       )
     }

@@ -131,6 +131,6 @@ export async function fetchPanel(
     stepS,
     range,
     silent: answers.flatMap((answer) => answer.silent),
-    notes: skipped.length > 0 ? [`Not applied: ${skipped.join(', ')}`] : [],
+    notes: skipped.length > 0 ? [`Transformations that were not applied: ${skipped.join(', ')}`] : [],
   }
 }

@@ -21,7 +21,7 @@
         <tr>
           <th>Metric</th>
           <th class="number">Max</th>
-          <th>Where</th>
+          <th>Top series</th>
           <th class="number optional">Median</th>
           <th class="number optional">Series</th>
         </tr>

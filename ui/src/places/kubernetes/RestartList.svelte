@@ -35,7 +35,7 @@
         <b>{one.count}×</b>
         {#if last}
           <span class="level-error">{reasonText(last)}</span>
-          {#if !isOutOfMemory(last) && one.endings.some(isOutOfMemory)}<span>earlier out of memory</span>{/if}
+          {#if !isOutOfMemory(last) && one.endings.some(isOutOfMemory)}<span>previously OOM-killed</span>{/if}
           <span class="gap"></span>
           <span class="dim">last at {dateTimeText(last.ms, route.utc)}</span>
           <button class="button small" aria-expanded={isOpen} onclick={() => (toggled[key] = !isOpen)}>

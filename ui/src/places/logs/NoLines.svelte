@@ -40,7 +40,8 @@
   <h2>No logs</h2>
   {#each without.data ?? [] as { stage, text, count }, at (at)}
     <p>
-      {fullCount(count)} without <code>{stage}</code>
+      {fullCount(count)}
+      {count === 1 ? 'line matches' : 'lines match'} without <code>{stage}</code>
       <button class="button small" onclick={() => run(text)}>Remove this filter</button>
     </p>
   {/each}

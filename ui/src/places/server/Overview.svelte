@@ -63,7 +63,7 @@
       figure: bytesText(storedBytes),
       note:
         storedBytes > 0
-          ? `for ${bytesText(rawBytes)}: ${threeDigits(rawBytes / storedBytes)} times smaller`
+          ? `${bytesText(rawBytes)} uncompressed; compression ratio ${threeDigits(rawBytes / storedBytes)}`
           : `nothing yet; ${bytesText(unstored)} wait in memory and in the WAL`,
     })
     const reads = hits + misses > 0 ? `; ${percentText(hits / (hits + misses))} of reads came from the cache` : ''

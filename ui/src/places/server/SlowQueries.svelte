@@ -14,11 +14,13 @@
   const url = (one: SlowQuery) => href(PLACE[one.language], { q: one.query })
 </script>
 
-<p class="dim intro">Queries that took more than 0.1 s in this process within a day, the slowest first.</p>
+<p class="dim intro">
+  These queries took more than 0.1 s in this process during the last day. The slowest query is first.
+</p>
 {#if queries.error}<ErrorBox error={queries.error} retry={() => queries.again()} />{/if}
 <table class="data">
   <thead>
-    <tr><th class="number">Slowest</th><th class="number">Runs</th><th>Last</th><th>Query</th></tr>
+    <tr><th class="number">Max duration</th><th class="number">Runs</th><th>Last run</th><th>Query</th></tr>
   </thead>
   <tbody>
     {#each queries.data ?? [] as one, at (at)}

@@ -79,7 +79,7 @@ export function findings(
   if (silent.length > 0) {
     found.push({
       title: `${silent.length === 1 ? 'An agent is' : `${silent.length} agents are`} silent: ${silent.slice(0, 5).join(', ')}`,
-      help: 'Check whether these hosts are up and reach this server. Agents without a report for a day leave the list.',
+      help: 'Check whether these hosts are up and reach this server. An agent that has not reported for a day is removed from the list.',
     })
   }
   const faulty = agents.filter((agent) => !agent.isSilent && agent.errors.length > 0).map((agent) => agent.name)

@@ -76,7 +76,7 @@
         bind:value={target}
         required
       />
-      % of the requests of
+      % of the requests to
       <input class="input" list="services" aria-label="Service" placeholder="service" bind:value={service} required />
       <datalist id="services">
         {#each services.data ?? [] as { labels }, at (at)}<option value={labels.service}></option>{/each}
@@ -132,7 +132,7 @@
       {:else}
         <tr>
           <td colspan="5" class="dim">
-            {#if groups.data}There is no SLO yet. Each SLO gets an error budget and burn rate alerts.{/if}
+            {#if groups.data}There are no SLOs yet. Each SLO gets an error budget and burn rate alerts.{/if}
           </td>
         </tr>
       {/each}

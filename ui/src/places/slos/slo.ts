@@ -73,7 +73,7 @@ export async function fetchStates(slos: Slo[], signal: AbortSignal): Promise<Map
 /** A young SLO has not used the budget of its whole window. It would, if its errors went on. */
 export function budgetText(left: number, isYoung: boolean): string {
   if (left >= 0) return `${Math.round(left * 100)} %`
-  return isYoung ? `burn rate ${threeDigits(1 - left)}` : `used ${threeDigits(1 - left)} times`
+  return isYoung ? `burn rate ${threeDigits(1 - left)}` : `exhausted (${threeDigits(1 - left)}× used)`
 }
 
 export function burnText({ firing }: Slo): string {

@@ -66,9 +66,9 @@
       autocapitalize="off"
       bind:value={() => text, edit}></textarea>
     <p class="dim">
-      The rule applies to new data, and what it removes cannot be restored.
-      {#if stored}The preview reads stored data, which lacks what this rule has already removed.{/if}
-      {#if !session.canChangeIngestRules}Only an admin with access to all data can save it.{/if}
+      The rule applies only to new data. Data that the rule removes cannot be restored.
+      {#if stored}The preview reads stored data, so it does not include data that this rule has already removed.{/if}
+      {#if !session.canChangeIngestRules}Only an admin with access to all data can save the rule.{/if}
     </p>
     <Waiting query={preview} />
     {#if preview.loading}<p class="dim">Applying the rule to a copy of the last 24 hours…</p>

@@ -84,12 +84,12 @@
 {#if changing.error}<p class="level-error" role="alert">{changing.error}</p>{/if}
 {#if list.data}
   {@const { file_rules, yaml, updated_at, updated_by, error } = list.data}
-  {#if error}<p class="level-error" role="alert">Pushes are refused until this is corrected: {error}</p>{/if}
+  {#if error}<p class="level-error" role="alert">Pushes are rejected until this error is fixed: {error}</p>{/if}
   <ul aria-label="Ingest rules">
     {#each file_rules as rule, at (at)}
       <li class="card row wrap">
         {@render definition(rule, yaml.file_rules[at])}
-        <span class="dim">From the configuration</span>
+        <span class="dim">From the configuration file</span>
       </li>
     {/each}
     {#each rules as rule, at (rule.name)}

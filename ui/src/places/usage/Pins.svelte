@@ -33,8 +33,8 @@
 </script>
 
 <p class="dim">
-  Pins keep data beyond its retention. A firing alert pins the minutes around it, and editors can pin logs, metrics, a
-  trace or a service on their pages.
+  Pins keep data beyond its retention. When an alert fires, the related data from shortly before and after is pinned
+  automatically. Editors can also choose “Pin…” on the page of a query, a trace or a service.
 </p>
 <Waiting query={list} />
 {#if list.error}<ErrorBox error={list.error} retry={() => list.again()} />{/if}
@@ -67,7 +67,9 @@
             About {bytesText(pin.bytes)} · expires on {dateText(pin.expiresMs, route.utc)}
             {#if pin.alert}· pinned by the alert {pin.alert}{:else if pin.author}· pinned by {pin.author}{/if}
           </p>
-          {#if pin.truncated}<p class="level-warn">A limit excluded some of the alert's data.</p>{/if}
+          {#if pin.truncated}<p class="level-warn">
+              Only part of the alert’s data is pinned, because a limit was reached.
+            </p>{/if}
         </div>
         {#if session.can('boards')}<button
             class="button small"

@@ -29,15 +29,15 @@
       <h2>{title}</h2>
       {#if readers.length > 0}<p class="level-warn">This data was read by {readers.join(' and ')}.</p>{/if}
       {#if retention.length > 0}
-        <h3>Keep it for a shorter time</h3>
+        <h3>Shorten the retention</h3>
         <p>
-          Recent data stays available, and older data is deleted. An operator adds this to the configuration file, where
-          it applies to all tenants, or puts the entry into this tenant's runtime overrides. An override replaces the
-          whole list, so it must repeat the existing entries.
+          Recent data stays available, and older data is deleted. An operator can add these settings to the
+          configuration file, for all tenants, or add the <code>retention_stream</code> entry to this tenant’s runtime overrides.
+          An override replaces the whole list, so it must repeat the existing entries.
         </p>
         <ConfigText text={retentionText(retention)} />
       {/if}
-      {#if ingestRules.length > 0}<h3>Store less of it with an ingest rule</h3>{/if}
+      {#if ingestRules.length > 0}<h3>Store less data with an ingest rule</h3>{/if}
       {#each ingestRules as rule, at (at)}
         <div class="row">
           <code class="gap">{actionText(rule)} {rule.selector}</code>
@@ -48,7 +48,7 @@
         {#each row.queries as q, at (at)}
           <a
             href={href(usage.signal, { q, from: usage.startMs, to: usage.endMs })}
-            title="Opening the data counts as reading it"
+            title="Opening the data counts as a read"
           >
             Open {row.queries.length > 1 ? q : `the ${usage.signal}`}
           </a>

@@ -69,7 +69,7 @@
 
   {#if collisions.series > 0}
     <h3 class="level-error">{fullCount(collisions.series)} series would collide</h3>
-    <p>Their samples would be mixed and not added up, which makes rates and sums wrong.</p>
+    <p>Their samples would be mixed instead of summed, so rates and sums would be wrong.</p>
     <ul>
       {#each collisions.examples as { into, count, from }, at (at)}
         <li>

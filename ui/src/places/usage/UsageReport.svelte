@@ -100,8 +100,8 @@
     {#if usage.readsSinceMs === null}
       Reads are not recorded, because <code>trefoil.usage_record_reads</code> is off.
     {:else}
-      Reads have been recorded since {dateText(usage.readsSinceMs, route.utc)}. Home, lists of names and queries that
-      select everything do not count as reading.
+      Reads have been recorded since {dateText(usage.readsSinceMs, route.utc)}. Opening Home, listing label or metric
+      names, and running a query that selects everything do not count as reads.
     {/if}
   </p>
   <UsageTable {usage} />

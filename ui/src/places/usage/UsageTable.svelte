@@ -76,7 +76,12 @@
         </td>
       </tr>
     {:else}
-      <tr><td colspan="9" class="name dim">This range has no {route.get('unread') && 'unread'} {signal}.</td></tr>
+      <tr>
+        <td colspan="9" class="name dim">
+          There are no {route.get('unread') && 'unread'}
+          {signal} in this time range.
+        </td>
+      </tr>
     {/each}
   </tbody>
 </table>

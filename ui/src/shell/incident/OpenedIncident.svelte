@@ -29,7 +29,11 @@
   })
 </script>
 
-<button class="button file" title="This is a file, not a running server" onclick={() => (isOpen = true)}>
+<button
+  class="button file"
+  title="This data comes from an incident file, not from a running server"
+  onclick={() => (isOpen = true)}
+>
   <span class="cut">{title}</span><span class="dim">alerts: {incident.alerts.length}</span>
 </button>
 {#if isOpen}

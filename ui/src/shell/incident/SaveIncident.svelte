@@ -62,7 +62,7 @@
   <form onsubmit={save}>
     <h2>Save an incident</h2>
     <p class="dim">
-      One file with the logs, metrics, whole traces and alerts from {dateTimeText(range.startMs, route.utc)} to
+      The file contains the logs, metrics, complete traces and alerts from {dateTimeText(range.startMs, route.utc)} to
       {dateTimeText(range.endMs, route.utc)}.
     </p>
     <input class="input" placeholder="What happened" aria-label="What happened" maxlength="200" bind:value={title} />
@@ -77,7 +77,7 @@
     {#if removesSecrets}
       <input
         class="input mono"
-        placeholder="Also remove a regular expression, such as \S+@\S+"
+        placeholder="Also remove matches of a regular expression, such as \S+@\S+"
         aria-label="Also remove"
         bind:value={expression}
       />
