@@ -22,7 +22,7 @@ const CLICKABLE =
   'a[href], button, summary, select, input, textarea, [role=tab], [role=row], [role=option], [role=button], canvas, .u-over'
 const LEFT_OUT = /^(cancel|discard|undo|redo|save|delete|remove|restore|import)\b/i
 
-const BOARD = {
+const DASHBOARD = {
   title: 'Clicks',
   time: { from: 'now-1h', to: 'now' },
   templating: { list: [{ name: 'job', type: 'query', query: 'label_values(job)', includeAll: true, multi: true }] },
@@ -145,7 +145,7 @@ async function makeServer(): Promise<TestServer> {
   for (const name of ['clicks', 'work']) {
     const put = await fetch(`${server.url}/trefoil/api/v1/documents/board/${name}`, {
       method: 'PUT',
-      body: JSON.stringify({ ...BOARD, title: name }),
+      body: JSON.stringify({ ...DASHBOARD, title: name }),
     })
     expect(put.status).toBe(204)
   }

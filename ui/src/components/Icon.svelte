@@ -9,7 +9,7 @@
     traces: 'M3 4.5h9M6 10h9M9 15.5h8M3 4.5v0M4 7v3h2M7 12.5v3h2',
     pod: 'M10 3l6 3.5v7L10 17l-6-3.5v-7zM4 6.5l6 3.5 6-3.5M10 10v7',
     target: 'M10 3a7 7 0 1 1 0 14 7 7 0 0 1 0-14M10 6.5a3.5 3.5 0 1 1 0 7 3.5 3.5 0 0 1 0-7M10 10v0',
-    boards: 'M3 3.5h6v7H3zM11 3.5h6v4h-6zM11 9.5h6v7h-6zM3 12.5h6v4H3z',
+    dashboards: 'M3 3.5h6v7H3zM11 3.5h6v4h-6zM11 9.5h6v7h-6zM3 12.5h6v4H3z',
     alerts: 'M5 14V9a5 5 0 0 1 10 0v5l1.5 1.5h-13zM8.5 17.5h3',
     usage: 'M9 4.5a6.5 6.5 0 1 0 6.5 6.5H9zM12 2.5V8h5.5A5.5 5.5 0 0 0 12 2.5',
     server: 'M3.5 4h13v5h-13zM3.5 11h13v5h-13zM6.5 6.5v0M6.5 13.5v0',

@@ -8,35 +8,35 @@
   import { addShortcuts, handleKey } from '../state/keys.svelte'
   import { notice } from '../state/notice.svelte'
   import { hasFailedPart, loadPart } from '../state/parts'
-  import { lastHref, open, route, type PlaceName } from '../state/route.svelte'
+  import { lastHref, open, route, type PageName } from '../state/route.svelte'
   import { reloadPage } from '../state/unsaved'
   import { server } from '../api/info.svelte'
   import AwayNotice from './AwayNotice.svelte'
   import Bar from './Bar.svelte'
   import IncompleteNotice from './IncompleteNotice.svelte'
   import Palette from './Palette.svelte'
-  import { PLACE_LIST } from './places'
+  import { PAGE_LIST } from './pages'
   import Rail from './Rail.svelte'
 
   const OTHERS_AFTER_MS = 2000
   const OTHERS: (() => Promise<unknown>)[] = [
-    ...PLACE_LIST.map((one) => one.load),
+    ...PAGE_LIST.map((one) => one.load),
     () => import('./paletteEntries'),
     () => import('./ShortcutList.svelte'),
     () => import('../components/PinDialog.svelte'),
     () => import('../components/chart'),
     () => import('../components/codemirror'),
-    () => import('../places/logs/Differs.svelte'),
-    () => import('../places/logs/LineDetail.svelte'),
-    () => import('../places/logs/NoLines.svelte'),
-    () => import('../places/logs/download'),
-    () => import('../places/logs/Patterns.svelte'),
-    () => import('../places/logs/MetricResult.svelte'),
+    () => import('../pages/logs/Differs.svelte'),
+    () => import('../pages/logs/LineDetail.svelte'),
+    () => import('../pages/logs/NoLines.svelte'),
+    () => import('../pages/logs/download'),
+    () => import('../pages/logs/Patterns.svelte'),
+    () => import('../pages/logs/MetricResult.svelte'),
   ]
 
   let isPaletteOpen = $state(false)
   let isHelpOpen = $state(false)
-  let shown = $state.raw<{ name: PlaceName; View: Component }>()
+  let shown = $state.raw<{ name: PageName; View: Component }>()
   let fault = $state('')
   let main: HTMLElement
 
@@ -46,17 +46,17 @@
   }
 
   /** Pages whose server side may be missing. */
-  const NEEDED: Partial<Record<PlaceName, string>> = { alerts: 'alerts', slos: 'alerts', dashboards: 'documents' }
-  const isAvailable = (name: PlaceName) =>
+  const NEEDED: Partial<Record<PageName, string>> = { alerts: 'alerts', slos: 'alerts', dashboards: 'documents' }
+  const isAvailable = (name: PageName) =>
     name === 'usage'
       ? !server.start?.incident
       : NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
-  const places = $derived(PLACE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
-  const place = $derived(PLACE_LIST.find((one) => one.name === route.place))
+  const pages = $derived(PAGE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
+  const page = $derived(PAGE_LIST.find((one) => one.name === route.page))
   const needsTenant = $derived.by(() => {
     if (!session.isEnabled) return (server.start?.tenantRequired ?? false) && route.tenant === ''
-    const isAboutUser = route.place === 'account' || route.place === 'device'
-    return !(session.can('read') || isAboutUser || (route.place === 'server' && session.isServerAdmin))
+    const isAboutUser = route.page === 'account' || route.page === 'device'
+    return !(session.can('read') || isAboutUser || (route.page === 'server' && session.isServerAdmin))
   })
   /** Changes whenever the data that the user sees may change as a whole. */
   const access = $derived(JSON.stringify([route.tenant, session.grants]))
@@ -67,7 +67,7 @@
   })
 
   $effect(() => {
-    const opened = place
+    const opened = page
     document.title = `${opened?.title} · Trefoil`
     let isCurrent = true
     opened?.load().then(
@@ -104,7 +104,7 @@
     addShortcuts([
       { keys: 'Ctrl+k', label: 'search or jump', run: () => (isPaletteOpen = true) },
       { keys: '?', label: 'show the keyboard shortcuts', run: () => (isHelpOpen = !isHelpOpen) },
-      ...places.map((one) => ({ keys: `g ${one.key}`, label: one.title, run: () => open(lastHref(one.name)) })),
+      ...pages.map((one) => ({ keys: `g ${one.key}`, label: one.title, run: () => open(lastHref(one.name)) })),
     ]),
   )
 
@@ -122,10 +122,10 @@
     <nav class="skip" aria-label="Skip">
       <button class="button primary" onclick={skipToContent}>Skip to content</button>
     </nav>
-    <Rail {places} />
+    <Rail {pages} />
     <Bar
-      title={place?.title ?? ''}
-      hasRange={!needsTenant && (place?.usesRange?.() ?? true)}
+      title={page?.title ?? ''}
+      hasRange={!needsTenant && (page?.usesRange?.() ?? true)}
       openPalette={() => (isPaletteOpen = true)}
       openHelp={() => (isHelpOpen = true)}
     />
@@ -140,15 +140,15 @@
       </div>
     {:else if needsTenant}
       <Part load={() => import('./session/NoTenant.svelte')} />
-    {:else if route.place === 'alerts' && server.start?.incident}
+    {:else if route.page === 'alerts' && server.start?.incident}
       <Part load={() => import('./incident/IncidentAlerts.svelte')} />
-    {:else if shown && shown.name === route.place && session.isLoaded}
+    {:else if shown && shown.name === route.page && session.isLoaded}
       {#key access}<shown.View />{/key}
     {/if}
   </main>
   <IncompleteNotice />
 </div>
-{#if isPaletteOpen}<Palette {places} close={() => (isPaletteOpen = false)} />{/if}
+{#if isPaletteOpen}<Palette {pages} close={() => (isPaletteOpen = false)} />{/if}
 {#if isHelpOpen}
   {#await loadPart(() => import('./ShortcutList.svelte')) then part}{#if part}<part.default
         close={() => (isHelpOpen = false)}

@@ -5,9 +5,9 @@
   import { loadPart } from '../state/parts'
   import { open } from '../state/route.svelte'
   import { findEntries, type PaletteEntry } from './palette'
-  import type { Place } from './places'
+  import type { Page } from './pages'
 
-  let { places, close }: { places: Place[]; close: () => void } = $props()
+  let { pages, close }: { pages: Page[]; close: () => void } = $props()
 
   let text = $state('')
   let chosen = $state(0)
@@ -16,7 +16,7 @@
 
   let source = $state.raw<typeof import('./paletteEntries')>()
   void loadPart(() => import('./paletteEntries')).then((module) => (source = module))
-  $effect(() => source?.loadEntries(places, (entries) => (all = entries)))
+  $effect(() => source?.loadEntries(pages, (entries) => (all = entries)))
 
   function choose(entry: PaletteEntry | undefined): void {
     if (!entry) return

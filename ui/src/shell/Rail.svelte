@@ -3,31 +3,31 @@
   import Icon from '../components/Icon.svelte'
   import Logo from '../components/Logo.svelte'
   import { translated } from '../language/resource'
-  import { hasQuery, href, lastHref, route, type PlaceName } from '../state/route.svelte'
-  import type { Place } from './places'
+  import { hasQuery, href, lastHref, route, type PageName } from '../state/route.svelte'
+  import type { Page } from './pages'
 
-  let { places }: { places: Place[] } = $props()
+  let { pages }: { pages: Page[] } = $props()
 
   /** Last address of a page with the present range. Lines and spans of the same service follow each other. */
-  function urlOf(place: PlaceName): string {
-    const [from, to] = [route.place, place]
+  function urlOf(page: PageName): string {
+    const [from, to] = [route.page, page]
     const isOther = (from === 'logs' && to === 'traces') || (from === 'traces' && to === 'logs')
     const query = isOther && !hasQuery(to) ? translated(from, route.get('q'), to) : ''
     return query ? href(to, { q: query }) : lastHref(to)
   }
-  const links = $derived((void route.params, places.map((place) => ({ place, url: urlOf(place.name) }))))
+  const links = $derived((void route.params, pages.map((page) => ({ page, url: urlOf(page.name) }))))
 </script>
 
 <nav aria-label="Pages">
   <a class="logo" href={href('home')} aria-label="Trefoil, home"><Logo size={26} /></a>
-  {#each links as { place, url } (place.name)}
+  {#each links as { page, url } (page.name)}
     <a
-      class="place"
+      class="page"
       href={url}
-      aria-current={route.place === place.name ? 'page' : undefined}
-      title="{place.title}  g {place.key}"
+      aria-current={route.page === page.name ? 'page' : undefined}
+      title="{page.title}  g {page.key}"
     >
-      <Icon name={place.icon} size={20} />{place.title}
+      <Icon name={page.icon} size={20} />{page.title}
     </a>
   {/each}
 </nav>
@@ -50,7 +50,7 @@
     height: 32px;
     margin-bottom: 4px;
   }
-  .place {
+  .page {
     display: grid;
     justify-items: center;
     gap: 1px;
@@ -61,11 +61,11 @@
     font-size: 11px;
     line-height: 16px;
   }
-  .place:hover {
+  .page:hover {
     background: var(--hover);
     text-decoration: none;
   }
-  .place[aria-current] {
+  .page[aria-current] {
     background: var(--card);
     color: var(--leaf);
     box-shadow: 0 0 0 1px var(--line);
@@ -83,7 +83,7 @@
     .logo {
       display: none;
     }
-    .place {
+    .page {
       flex: 1 0 auto;
       width: auto;
       padding: 5px 6px;

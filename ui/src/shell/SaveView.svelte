@@ -14,7 +14,7 @@
     const name = documentName(title)
     if (!name) return
     try {
-      await writeDocument('view', name, { title: title.trim(), address: `${route.place}?${route.params}` })
+      await writeDocument('view', name, { title: title.trim(), address: `${route.page}?${route.params}` })
       notice.show('View saved. Find it with the search (Ctrl K).')
       title = ''
       close()

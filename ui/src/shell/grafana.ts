@@ -23,8 +23,8 @@ export function grafanaLink(text: string): string | undefined {
     const query = first?.expr ?? first?.query
     if (!first || !query) return undefined
     const type = typeof first.datasource === 'object' ? (first.datasource.type ?? '') : ''
-    const place = type.includes('tempo') ? 'traces' : type.includes('prom') || !query.includes('{') ? 'metrics' : 'logs'
-    return href(place, { q: query, from: pane?.range?.from, to: pane?.range?.to })
+    const page = type.includes('tempo') ? 'traces' : type.includes('prom') || !query.includes('{') ? 'metrics' : 'logs'
+    return href(page, { q: query, from: pane?.range?.from, to: pane?.range?.to })
   } catch {
     return undefined
   }

@@ -9,12 +9,12 @@ import { fetchTagValues } from '../api/tempo'
 import { rulesOf } from '../api/alertRules'
 import { queryFor, metricKind } from '../language/promql'
 import { quoted } from '../language/tokens'
-import { go, href, lastHref, open, route, serverPath, type Changes, type PlaceName } from '../state/route.svelte'
+import { go, href, lastHref, open, route, serverPath, type Changes, type PageName } from '../state/route.svelte'
 import { pastQueries, settings } from '../state/settings.svelte'
 import type { PaletteEntry, SavedView } from './palette'
-import type { Place } from './places'
+import type { Page } from './pages'
 
-const SYNONYMS: Partial<Record<PlaceName, string>> = {
+const SYNONYMS: Partial<Record<PageName, string>> = {
   home: 'findings diagnosis services map',
   errors: 'exceptions issues stack traces',
   kubernetes: 'kubernetes nodes workloads',
@@ -24,7 +24,7 @@ const SYNONYMS: Partial<Record<PlaceName, string>> = {
 }
 
 /** Views inside pages: title, page, parameters, and other words that find the view. */
-const VIEWS: [string, PlaceName, Changes, string?][] = [
+const VIEWS: [string, PageName, Changes, string?][] = [
   ['Firing alerts', 'alerts', { view: 'active' }],
   ['Alert rules', 'alerts', { view: 'all' }, 'recording'],
   ['New alert rule', 'alerts', { new: true }, 'create'],
@@ -50,12 +50,12 @@ function isPermitted({ view, new: isNew }: Changes): boolean {
   return !isNew || session.can('rules')
 }
 
-function pageEntries(places: Place[]): PaletteEntry[] {
-  const views = VIEWS.filter(([, name, changes]) => isPermitted(changes) && places.some((place) => place.name === name))
+function pageEntries(pages: Page[]): PaletteEntry[] {
+  const views = VIEWS.filter(([, name, changes]) => isPermitted(changes) && pages.some((page) => page.name === name))
   if (session.info?.person) views.push(['Personal tokens', 'account', {}, 'account api keys'])
   if (session.isEnabled && session.isServerAdmin) views.push(['Sessions', 'account', { view: 'sessions' }, 'users'])
   return [
-    ...places.map(({ title, name }) => ({ title, kind: 'page', synonyms: SYNONYMS[name], url: lastHref(name) })),
+    ...pages.map(({ title, name }) => ({ title, kind: 'page', synonyms: SYNONYMS[name], url: lastHref(name) })),
     ...views.map(([title, name, changes, synonyms]) => ({ title, kind: 'page', synonyms, url: href(name, changes) })),
   ]
 }
@@ -85,19 +85,19 @@ const ruleEntries = async (signal: AbortSignal): Promise<PaletteEntry[]> =>
   }))
 
 /** Calls `update` with more entries as they arrive. Returns a function that ends it. */
-export function loadEntries(places: Place[], update: (entries: PaletteEntry[]) => void): () => void {
+export function loadEntries(pages: Page[], update: (entries: PaletteEntry[]) => void): () => void {
   const controller = new AbortController()
   const { signal } = controller
   const entries: PaletteEntry[] = [
-    ...pageEntries(places),
+    ...pageEntries(pages),
     { title: 'Light theme', kind: 'action', run: () => settings.setTheme('light') },
     { title: 'Dark theme', kind: 'action', run: () => settings.setTheme('dark') },
     { title: 'System theme', kind: 'action', run: () => settings.setTheme('auto') },
     { title: 'Times in UTC', kind: 'action', run: () => go({ tz: 'utc' }) },
-    ...pastQueries().map(({ place, text }) => ({
+    ...pastQueries().map(({ place: page, text }) => ({
       title: text,
-      kind: `past query in ${place}`,
-      url: href(places.find((one) => one.name === place)?.name ?? 'logs', { q: text }),
+      kind: `past query in ${page}`,
+      url: href(pages.find((one) => one.name === page)?.name ?? 'logs', { q: text }),
     })),
   ]
   const add = async (load: Promise<PaletteEntry[]>) => {
@@ -111,7 +111,7 @@ export function loadEntries(places: Place[], update: (entries: PaletteEntry[]) =
   update([...entries])
   const { range } = route
   void add(serviceEntries(signal))
-  if (places.some(({ name }) => name === 'alerts')) void add(ruleEntries(signal))
+  if (pages.some(({ name }) => name === 'alerts')) void add(ruleEntries(signal))
   void add(
     fetchMetricLabelValues('__name__', range, undefined, signal).then((names) =>
       names.map((name) => ({
@@ -122,11 +122,11 @@ export function loadEntries(places: Place[], update: (entries: PaletteEntry[]) =
     ),
   )
   void add(
-    listDocuments('board', signal).then((boards) =>
-      boards.map((board) => ({
-        title: board.title,
+    listDocuments('board', signal).then((dashboards) =>
+      dashboards.map((dashboard) => ({
+        title: dashboard.title,
         kind: 'dashboard',
-        url: href('dashboards', { dashboard: board.name }),
+        url: href('dashboards', { dashboard: dashboard.name }),
       })),
     ),
   )

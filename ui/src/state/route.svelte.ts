@@ -3,7 +3,7 @@
 
 import { parseTime, type TimeRange } from './time'
 
-export const PLACES = [
+export const PAGES = [
   'home',
   'service',
   'errors',
@@ -21,7 +21,7 @@ export const PLACES = [
   'account',
   'device',
 ] as const
-export type PlaceName = (typeof PLACES)[number]
+export type PageName = (typeof PAGES)[number]
 
 /** Parameters that stay when another page is opened. */
 const SHARED = ['from', 'to', 'tz', 'tenant', 'refresh']
@@ -35,11 +35,11 @@ export const serverPath = ((): string => {
 })()
 
 /** The page at the browser's address. `boards` and `alerts?view=objectives` are aliases, which bookmarks may contain. */
-function presentPlace(): PlaceName {
+function presentPage(): PageName {
   const name = location.pathname.slice(serverPath.length).replace(/^ui\/?/, '')
   if (name === 'boards') return 'dashboards'
   if (name === 'alerts' && new URLSearchParams(location.search).get('view') === 'objectives') return 'slos'
-  return PLACES.find((place) => place === name) ?? 'home'
+  return PAGES.find((page) => page === name) ?? 'home'
 }
 
 /** The parameters of the browser's address. `board` is an alias of `dashboard`. */
@@ -59,7 +59,7 @@ class Parameter {
 }
 
 class Route {
-  place = $state<PlaceName>(presentPlace())
+  page = $state<PageName>(presentPage())
   params = $state.raw(new URLSearchParams())
   readonly #single = new Map(NAMES.map((name) => [name, new Parameter()]))
   /** Time to which `now` in the address refers. */
@@ -68,11 +68,11 @@ class Route {
   fixedNowMs: number | undefined
 
   /** Usage defaults to a whole day, because volume follows the time of day. */
-  readonly from = $derived(this.get('from') || (this.place === 'usage' ? 'now-24h' : 'now-1h'))
+  readonly from = $derived(this.get('from') || (this.page === 'usage' ? 'now-24h' : 'now-1h'))
   readonly to = $derived(this.get('to') || 'now')
   readonly utc = $derived(this.get('tz') === 'utc')
   /** Whether a dashboard is shown whole and alone, as on paper. */
-  readonly isPrint = $derived(this.place === 'dashboards' && this.get('mode') === 'print')
+  readonly isPrint = $derived(this.page === 'dashboards' && this.get('mode') === 'print')
   readonly tenant = $derived(this.get('tenant'))
   readonly range = $derived.by((): TimeRange => {
     const endMs = parseTime(this.to, this.nowMs, true, this.utc) ?? this.nowMs
@@ -119,24 +119,24 @@ function changed(params: URLSearchParams, changes: Changes): URLSearchParams {
   return result
 }
 
-function address(place: PlaceName, params: URLSearchParams): string {
+function address(page: PageName, params: URLSearchParams): string {
   // Braces, quotes and the like stay readable in the address bar.
   const text = params.toString().replace(/%(3A|2F|2C|7B|7D|3D|7C|28|29|5B|5D|40|24|21|7E)/g, decodeURIComponent)
-  return `${serverPath}ui/${place}${text ? '?' + text : ''}`
+  return `${serverPath}ui/${page}${text ? '?' + text : ''}`
 }
 
 /** Address of another page with the time range of this one. */
-export function href(place: PlaceName, changes: Changes = {}): string {
+export function href(page: PageName, changes: Changes = {}): string {
   const shared = new URLSearchParams()
   for (const name of SHARED) for (const value of route.params.getAll(name)) shared.append(name, value)
-  return address(place, changed(shared, changes))
+  return address(page, changed(shared, changes))
 }
 
 /** Address of this page with changed parameters. */
-export const hrefHere = (changes: Changes): string => address(route.place, changed(route.params, changes))
+export const hrefHere = (changes: Changes): string => address(route.page, changed(route.params, changes))
 
 /** Last address of each page in this tab, to return to its query. */
-const lastParams = new Map<PlaceName, URLSearchParams>()
+const lastParams = new Map<PageName, URLSearchParams>()
 
 function show(url: string, replace: boolean): void {
   if (replace) history.replaceState(null, '', url)
@@ -145,9 +145,9 @@ function show(url: string, replace: boolean): void {
 }
 
 function readAddress(): void {
-  route.place = presentPlace()
+  route.page = presentPage()
   route.setParams(presentParams())
-  lastParams.set(route.place, route.params)
+  lastParams.set(route.page, route.params)
 }
 
 /** Changes parameters of this page. A deliberate step makes an entry in the history, `replace` does not. */
@@ -162,13 +162,13 @@ export function open(url: string): void {
 }
 
 /** Whether a page was left with a query in this tab. */
-export const hasQuery = (place: PlaceName): boolean => lastParams.get(place)?.has('q') ?? false
+export const hasQuery = (page: PageName): boolean => lastParams.get(page)?.has('q') ?? false
 
 /** Address of a page as it was left, with the present time range. */
-export function lastHref(place: PlaceName): string {
-  const last = lastParams.get(place)
+export function lastHref(page: PageName): string {
+  const last = lastParams.get(page)
   const own = [...new Set(last?.keys() ?? [])].filter((name) => !SHARED.includes(name) && name !== 'open')
-  return href(place, Object.fromEntries(own.map((name) => [name, last?.getAll(name) ?? null])))
+  return href(page, Object.fromEntries(own.map((name) => [name, last?.getAll(name) ?? null])))
 }
 
 /** The present address with fixed times, which shows the same data later. */
@@ -197,5 +197,5 @@ export function startRouting(): void {
     if (icon) icon.setAttribute('href', icon.href)
     show(address('home', route.params), true)
   }
-  lastParams.set(route.place, route.params)
+  lastParams.set(route.page, route.params)
 }

@@ -48,6 +48,7 @@ export function watchColourScheme(): void {
 const HISTORY_MAX = 50
 
 export interface PastQuery {
+  /** Name of the page. Browsers have stored it under this key. */
   place: string
   text: string
 }

@@ -17,7 +17,7 @@
 
   let title = $state('')
   let chosen = $state<string[]>([])
-  let hasBoards = $state(true)
+  let hasDashboards = $state(true)
   let removesSecrets = $state(true)
   let expression = $state('')
   let isSaving = $state(false)
@@ -41,7 +41,7 @@
       end: new Date(range.endMs).toISOString(),
       title,
       service: chosen,
-      no_boards: String(!hasBoards),
+      no_boards: String(!hasDashboards),
       keep_secrets: String(!removesSecrets),
       redact: (removesSecrets && expression) || undefined,
     }
@@ -72,7 +72,7 @@
         <label class="row"><input type="checkbox" value={name} bind:group={chosen} />{name}</label>
       {/each}
     </fieldset>
-    <label class="row"><input type="checkbox" bind:checked={hasBoards} />Dashboards about these services</label>
+    <label class="row"><input type="checkbox" bind:checked={hasDashboards} />Dashboards about these services</label>
     <label class="row"><input type="checkbox" bind:checked={removesSecrets} />Remove tokens, keys and passwords</label>
     {#if removesSecrets}
       <input

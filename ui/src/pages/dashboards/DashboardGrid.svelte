@@ -1,0 +1,189 @@
+<!-- Panels of a section in their positions. While the dashboard is edited, they are moved and resized by their handles. -->
+<script lang="ts">
+  import type { DocumentEntry } from '../../api/server'
+  import type { ChartEvent } from '../../components/chartOptions'
+  import { copyPanel, movePanelTo, replacePanel } from './edits'
+  import { placed, type GridPlace, type PlacedPanel } from './layout'
+  import { sectionsOf, type Dashboard, type Panel, type Section } from './model'
+  import PanelBox from './PanelBox.svelte'
+  import type { Values } from './variables'
+
+  interface Props {
+    dashboard: Dashboard
+    section: Section
+    sectionKey: string
+    values: Values
+    dashboards: DocumentEntry[]
+    events: ChartEvent[]
+    /** Opens the editor of a panel; absent while the dashboard is only read. */
+    edit?: ((panel: Panel) => void) | undefined
+    move: (panel: Panel, place: GridPlace) => void
+    change: (next: Dashboard) => void
+  }
+  let { dashboard, section, sectionKey, values, dashboards, events, edit, move, change }: Props = $props()
+
+  const CELL_PX = 38
+  const COLUMNS = 24
+  const FALLBACK = { x: 0, y: 0, w: 12, h: 8 }
+
+  interface Drag {
+    panel: Panel
+    place: GridPlace
+    startX: number
+    startY: number
+    cellPx: number
+    resizes: boolean
+    next: GridPlace
+  }
+  let drag = $state.raw<Drag | undefined>()
+
+  const targets = $derived(edit ? sectionsOf(dashboard).filter((one) => one.key !== section.key) : [])
+
+  const actionsOf = (panel: Panel) =>
+    edit
+      ? [
+          { title: 'Edit', run: () => edit(panel) },
+          { title: 'Copy', run: () => change(copyPanel(dashboard, panel)) },
+          { title: 'Remove', run: () => change(replacePanel(dashboard, panel, [])) },
+          ...targets.map((one) => ({
+            title: `Move to “${one.title || 'the top'}”`,
+            run: () => change(movePanelTo(dashboard, panel, one.key)),
+          })),
+        ]
+      : []
+
+  function startDrag(event: PointerEvent & { currentTarget: HTMLElement }, one: PlacedPanel, resizes: boolean): void {
+    const grid = event.currentTarget.closest('.grid')
+    if (!grid || event.button !== 0) return
+    event.preventDefault()
+    event.currentTarget.setPointerCapture(event.pointerId)
+    const place = one.panel.gridPos ?? FALLBACK
+    const cellPx = grid.clientWidth / COLUMNS
+    drag = { panel: one.panel, place, startX: event.clientX, startY: event.clientY, cellPx, resizes, next: place }
+  }
+
+  function moveDrag(event: PointerEvent): void {
+    if (!drag) return
+    const [dx, dy] = [
+      Math.round((event.clientX - drag.startX) / drag.cellPx),
+      Math.round((event.clientY - drag.startY) / CELL_PX),
+    ]
+    const { place } = drag
+    const next = drag.resizes
+      ? { ...place, w: place.w + dx, h: place.h + dy }
+      : { ...place, x: place.x + dx, y: place.y + dy }
+    drag = { ...drag, next }
+  }
+
+  function endDrag(): void {
+    if (drag && JSON.stringify(drag.next) !== JSON.stringify(drag.place)) move(drag.panel, drag.next)
+    drag = undefined
+  }
+
+  const shownPlace = (one: PlacedPanel): GridPlace => {
+    if (drag?.panel !== one.panel || !drag) return one.place
+    const { next, place } = drag
+    return {
+      x: Math.max(0, one.place.x + next.x - place.x),
+      y: Math.max(0, one.place.y + next.y - place.y),
+      w: Math.max(2, next.w),
+      h: Math.max(2, next.h),
+    }
+  }
+</script>
+
+<div class="grid" class:editing={edit !== undefined}>
+  {#each placed(section.panels, values, sectionKey) as one (one.key)}
+    {@const place = shownPlace(one)}
+    <div
+      class="place"
+      class:dragged={drag?.panel === one.panel}
+      style:grid-column="{place.x + 1} / span {place.w}"
+      style:--height="{place.h * CELL_PX}px"
+      style:grid-row="{place.y + 1} / span {place.h}"
+    >
+      <PanelBox
+        {dashboard}
+        panel={one.panel}
+        values={one.values}
+        {dashboards}
+        {events}
+        actions={actionsOf(one.panel)}
+      />
+      {#if edit}
+        <!-- svelte-ignore a11y_no_static_element_interactions -->
+        <span
+          class="handle"
+          title="Drag to move"
+          onpointerdown={(event) => startDrag(event, one, false)}
+          onpointermove={moveDrag}
+          onpointerup={endDrag}
+        >
+          ⠿
+        </span>
+        <!-- svelte-ignore a11y_no_static_element_interactions -->
+        <span
+          class="corner"
+          title="Drag to resize"
+          onpointerdown={(event) => startDrag(event, one, true)}
+          onpointermove={moveDrag}
+          onpointerup={endDrag}
+        ></span>
+      {/if}
+    </div>
+  {/each}
+  {#if edit && section.panels.length === 0}<p class="dim">
+      This row is empty. Use the menu of a panel to move it here.
+    </p>{/if}
+</div>
+
+<style>
+  .grid {
+    display: grid;
+    grid-template-columns: repeat(24, minmax(0, 1fr));
+    grid-auto-rows: 30px;
+    gap: 8px;
+  }
+  .place {
+    position: relative;
+    min-width: 0;
+  }
+  .dragged {
+    z-index: 3;
+    opacity: 0.8;
+  }
+  .handle {
+    position: absolute;
+    top: 2px;
+    right: 34px;
+    padding: 2px 6px;
+    color: var(--dim);
+    cursor: move;
+    touch-action: none;
+  }
+  .corner {
+    position: absolute;
+    right: 0;
+    bottom: 0;
+    width: 16px;
+    height: 16px;
+    border-right: 3px solid var(--edge);
+    border-bottom: 3px solid var(--edge);
+    border-radius: 0 0 6px 0;
+    cursor: nwse-resize;
+    touch-action: none;
+  }
+  p {
+    grid-column: 1 / -1;
+    padding: 4px 8px;
+  }
+  @media (max-width: 720px) {
+    .grid {
+      display: flex;
+      flex-direction: column;
+    }
+    .place {
+      height: min(var(--height), 400px);
+    }
+  }
+</style>

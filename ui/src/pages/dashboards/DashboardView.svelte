@@ -1,0 +1,413 @@
+<!-- An open dashboard: variables, sections, panels, and their edits. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { asApiError } from '../../api/client'
+  import { query as ask } from '../../api/query.svelte'
+  import { listDocuments, readDocument, writeDocument } from '../../api/server'
+  import { session } from '../../api/session.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import Icon from '../../components/Icon.svelte'
+  import Menu from '../../components/Menu.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import { addShortcuts } from '../../state/keys.svelte'
+  import { download, notice } from '../../state/notice.svelte'
+  import { go, hrefHere, route } from '../../state/route.svelte'
+  import { dateTimeText, parseDuration } from '../../state/time'
+  import DashboardGrid from './DashboardGrid.svelte'
+  import DashboardLinks from './DashboardLinks.svelte'
+  import DashboardSettings from './DashboardSettings.svelte'
+  import { draftOf, keepDraft } from './drafts'
+  import { addPanel, addRow, movePanel, newPanel, replacePanel } from './edits'
+  import { fetchEvents } from './events'
+  import { canEditIn, foldersForPermissions } from './folders'
+  import { History } from './history.svelte'
+  import {
+    annotationsOf,
+    dashboardOf,
+    hasLinks,
+    sectionsOf,
+    variablesOf,
+    type Dashboard,
+    type Panel,
+    type Section,
+  } from './model'
+  import PanelEditor from './PanelEditor.svelte'
+  import { announce, whenComplete } from './print'
+  import SectionHeading from './SectionHeading.svelte'
+  import VariableEditor from './VariableEditor.svelte'
+  import VariablePicker from './VariablePicker.svelte'
+  import { interpolate, repeatedValues, signalOf, withValue, type Values } from './variables'
+  import { loadVariables } from './variableValues'
+  import VersionList from './VersionList.svelte'
+
+  interface Props {
+    name: string
+    /** Stores the dashboard under a name of its own, and opens it. */
+    saveCopy: (dashboard: Dashboard) => void
+  }
+  let { name, saveCopy }: Props = $props()
+
+  // A dashboard is made anew for each name.
+  // svelte-ignore state_referenced_locally
+  const draft = draftOf(name)
+  const history = new History()
+  if (draft) history.change(draft.dashboard, undefined)
+  let version = $state(draft?.version ?? '')
+  let toggled = $state.raw(new Set<string>())
+  let hidden = $state.raw(new Set<string>())
+  let dialog = $state.raw<'settings' | 'variables' | 'versions' | undefined>()
+  let edited = $state.raw<{ panel: Panel; isNew: boolean } | undefined>()
+
+  const stored = ask((signal) => readDocument<unknown>('board', name, signal))
+  const saved = $derived(stored.data && dashboardOf(stored.data.content))
+  const dashboard = $derived(history.present ?? saved)
+  /** Only links need the other dashboards. */
+  const isLinked = $derived(dashboard !== undefined && hasLinks(dashboard))
+  const dashboards = ask((signal) => (isLinked ? listDocuments('board', signal) : undefined))
+  const folders = ask(foldersForPermissions)
+  const canEdit = $derived(canEditIn(saved?.folder, folders.data ?? []))
+  const isEditing = $derived(canEdit && route.get('edit') === '1')
+  /** Values of variables in the address, as text, so that other changes of the address repeat no query. */
+  const asked = $derived(JSON.stringify([...route.params].filter(([key]) => key.startsWith('var-'))))
+  /** Only variables decide which values there are, so that other edits repeat no query. */
+  const templating = $derived(dashboard && JSON.stringify([dashboard.templating, dashboard.__inputs]))
+  const variables = ask((signal) => {
+    const chosen = JSON.parse(asked) as [string, string][]
+    const valuesOf = (variable: string) => chosen.flatMap(([key, value]) => (key === variable ? [value] : []))
+    void templating
+    const present = untrack(() => dashboard)
+    return present ? loadVariables(present, valuesOf, route.range, signal) : undefined
+  })
+  const values = $derived<Values>(variables.data ?? new Map())
+  const annotations = $derived(dashboard ? annotationsOf(dashboard) : [])
+  const events = ask((signal) =>
+    dashboard && variables.data && annotations.length > 0
+      ? fetchEvents(dashboard, hidden, variables.data, route.range, signal)
+      : undefined,
+  )
+
+  /** Dashboards from files of the server have no version, and nobody can change them here. */
+  const isReadOnly = $derived(stored.data !== undefined && stored.data.version === '')
+
+  $effect(() => {
+    if (stored.data && !untrack(() => history.present)) version = stored.data.version
+  })
+  $effect(() => {
+    if (draft && saved) untrack(() => history.precede(saved))
+  })
+  $effect(() => keepDraft(name, history.present && { dashboard: history.present, version }))
+  // Unsaved work is shown as it was left.
+  if (draft) go({ edit: true }, { replace: true })
+  // A dashboard brings its own range, refresh and time zone, unless the address names them.
+  $effect(() => {
+    if (!saved) return
+    const isOwnZone = saved.timezone?.toLowerCase() === 'utc' && untrack(() => route.get('tz') === '')
+    untrack(() => {
+      const { time, refresh } = saved
+      const seconds = (parseDuration(refresh || '') ?? 0) / 1000
+      go(
+        {
+          ...(time?.from && route.get('from') === '' && { from: time.from, to: time.to }),
+          ...(seconds > 0 && route.get('refresh') === '' && { refresh: `${seconds}s` }),
+          ...(isOwnZone && { tz: 'utc' }),
+        },
+        { replace: true },
+      )
+    })
+    // Other pages keep their own pace.
+    return () => {
+      const seconds = (parseDuration(saved.refresh || '') ?? 0) / 1000
+      if (seconds > 0 && route.get('refresh') === `${seconds}s`) go({ refresh: null }, { replace: true })
+      if (isOwnZone) go({ tz: null }, { replace: true })
+    }
+  })
+  $effect(() => {
+    const [error, printTitle] = [stored.error ?? variables.error, dashboard?.title ?? name]
+    if (!route.isPrint) return
+    if (error) announce({ printError: error.message })
+    else if (variables.data) void whenComplete().then(() => announce({ printTitle }))
+  })
+
+  async function print(): Promise<void> {
+    go({ mode: 'print' }, { replace: true })
+    await whenComplete()
+    if (!route.isPrint) return
+    window.print()
+    go({ mode: null }, { replace: true })
+  }
+  $effect(() =>
+    isEditing
+      ? addShortcuts([
+          { keys: 'u', label: 'undo', run: () => history.undo() },
+          { keys: 'U', label: 'redo', run: () => history.redo() },
+        ])
+      : undefined,
+  )
+
+  interface ShownSection {
+    section: Section
+    key: string
+    title: string
+    values: Values
+  }
+  const sections = $derived(
+    (dashboard ? sectionsOf(dashboard) : []).flatMap((section): ShownSection[] => {
+      const copies = section.repeat ? repeatedValues(values, section.repeat) : []
+      const shown = (own: Values, key: string) => ({
+        section,
+        key,
+        title: interpolate(section.title, own, 'text'),
+        values: own,
+      })
+      if (copies.length === 0) return [shown(values, section.key)]
+      return copies.map((value) => shown(withValue(values, section.repeat ?? '', value), `${section.key} ${value}`))
+    }),
+  )
+  const isClosed = ({ section, key }: ShownSection) =>
+    section.row !== undefined && section.collapsed !== toggled.has(key)
+
+  const change = (next: Dashboard) => history.change(next, saved)
+
+  function toggle(key: string, all: Set<string>): Set<string> {
+    const next = new Set(all)
+    if (!next.delete(key)) next.add(key)
+    return next
+  }
+
+  function finishEdit(panel: Panel): void {
+    if (edited && dashboard)
+      change(edited.isNew ? addPanel(dashboard, panel) : replacePanel(dashboard, edited.panel, [panel]))
+    edited = undefined
+  }
+
+  function stopEditing(): void {
+    history.clear()
+    go({ edit: null }, { replace: true })
+  }
+
+  async function save(): Promise<void> {
+    if (!history.present) return stopEditing()
+    try {
+      version = await writeDocument('board', name, history.present, version)
+      stored.again()
+      dashboards.again()
+      notice.show('Saved.')
+      stopEditing()
+    } catch (error) {
+      const { status, message } = asApiError(error)
+      notice.show(
+        status === 412
+          ? 'Somebody else has changed this dashboard since you opened it. Download your version, then reload the page.'
+          : message,
+      )
+    }
+  }
+
+  const isShown = (variable: { hide?: number; type: string }) =>
+    variable.hide !== 2 && variable.type !== 'constant' && variable.type !== 'datasource'
+</script>
+
+<div class="dashboard">
+  <div class="toolbar">
+    {#if !route.isPrint}<a
+        class="button quiet icon"
+        href={hrefHere({ dashboard: null, edit: null })}
+        aria-label="All dashboards"
+        title="All dashboards"
+      >
+        <Icon name="left" />
+      </a>{/if}
+    {#if isEditing && dashboard}
+      <input
+        class="input title"
+        aria-label="Title"
+        value={dashboard.title}
+        onchange={(event) => change({ ...dashboard, title: event.currentTarget.value })}
+      />
+    {:else}<h2 title={dashboard?.description}>{dashboard?.title}</h2>{/if}
+    {#each dashboard ? variablesOf(dashboard) : [] as variable, at (at)}
+      {#if isShown(variable)}
+        <VariablePicker
+          state={values.get(variable.name)}
+          signal={signalOf(dashboard ?? {}, variable.datasource)}
+          {variable}
+          choose={(chosen) => go({ [`var-${variable.name}`]: chosen })}
+        />
+      {/if}
+    {/each}
+    {#each annotations as annotation (annotation)}
+      {@const title = annotation.name ?? ''}
+      {#if !annotation.hide}
+        <label class="mark">
+          <input type="checkbox" checked={!hidden.has(title)} onchange={() => (hidden = toggle(title, hidden))} />
+          {title}
+        </label>
+      {/if}
+    {/each}
+    <span class="gap"></span>
+    {#if route.isPrint}
+      {dateTimeText(route.range.startMs, route.utc)} to {dateTimeText(route.range.endMs, route.utc)}
+    {:else if isEditing && dashboard}
+      <button
+        class="button quiet icon"
+        aria-label="Undo"
+        title="Undo  u"
+        disabled={!history.canUndo}
+        onclick={() => history.undo()}
+      >
+        ↶
+      </button>
+      <button
+        class="button quiet icon"
+        aria-label="Redo"
+        title="Redo  U"
+        disabled={!history.canRedo}
+        onclick={() => history.redo()}
+      >
+        ↷
+      </button>
+      <Menu label="">
+        {#snippet button()}<Icon name="plus" size={14} />Add{/snippet}
+        {#snippet children(close)}
+          <button
+            class="button quiet"
+            onclick={() => {
+              close()
+              edited = { panel: newPanel(dashboard), isNew: true }
+            }}
+          >
+            Panel
+          </button>
+          <button
+            class="button quiet"
+            onclick={() => {
+              close()
+              change(addRow(dashboard))
+            }}
+          >
+            Row
+          </button>
+        {/snippet}
+      </Menu>
+      <button class="button" onclick={() => (dialog = 'variables')}>Variables</button>
+      <button class="button" onclick={() => (dialog = 'settings')}>Settings</button>
+      <button class="button quiet" onclick={stopEditing}>Cancel</button>
+      <button class="button primary" onclick={save}>Save</button>
+    {:else if dashboard}
+      <DashboardLinks {dashboard} dashboards={dashboards.data ?? []} {values} />
+      <button class="button quiet" onclick={print}>Print or PDF</button>
+      {#if !isReadOnly}<button class="button quiet" onclick={() => (dialog = 'versions')}>Versions</button>{/if}
+      <button
+        class="button quiet icon"
+        aria-label="Download as JSON for Grafana"
+        title="Download as JSON for Grafana"
+        onclick={() =>
+          download(`${name}.json`, JSON.stringify(stored.data?.content ?? dashboard, null, 2), 'application/json')}
+      >
+        <Icon name="download" />
+      </button>
+      {#if canEdit && !isReadOnly}<button class="button" onclick={() => go({ edit: true }, { replace: true })}>
+          Edit
+        </button>
+      {:else if session.can('boards')}<button class="button" onclick={() => saveCopy(dashboard)}>
+          Save a copy
+        </button>{/if}
+    {/if}
+  </div>
+  <Waiting query={variables} />
+  {#if stored.error}<ErrorBox error={stored.error} retry={() => stored.again()} />{/if}
+  {#if variables.data && dashboard}
+    {#each sections as shown (shown.key)}
+      {@const closed = isClosed(shown)}
+      {#if shown.section.row}
+        <SectionHeading
+          {dashboard}
+          section={shown.section}
+          title={shown.title}
+          isOpen={!closed}
+          toggle={() => (toggled = toggle(shown.key, toggled))}
+          change={isEditing ? change : undefined}
+        />
+      {/if}
+      {#if !closed}
+        <DashboardGrid
+          {dashboard}
+          section={shown.section}
+          sectionKey={shown.key}
+          values={shown.values}
+          dashboards={dashboards.data ?? []}
+          events={events.data ?? []}
+          edit={isEditing ? (panel) => (edited = { panel, isNew: false }) : undefined}
+          move={(panel, place) => change(movePanel(dashboard, shown.section.key, panel, place))}
+          {change}
+        />
+      {/if}
+    {:else}
+      <p class="empty">
+        This dashboard has no panels yet. {#if !isEditing && !isReadOnly && canEdit}<button
+            class="button"
+            onclick={() => go({ edit: true }, { replace: true })}
+          >
+            Add panels
+          </button>{/if}
+      </p>
+    {/each}
+  {/if}
+</div>
+{#if dashboard}
+  {#if edited}<PanelEditor
+      {dashboard}
+      panel={edited.panel}
+      {values}
+      done={finishEdit}
+      close={() => (edited = undefined)}
+    />{/if}
+  {#if dialog === 'settings'}<DashboardSettings {dashboard} {change} close={() => (dialog = undefined)} />{/if}
+  {#if dialog === 'variables'}<VariableEditor {dashboard} {change} close={() => (dialog = undefined)} />{/if}
+  {#if dialog === 'versions'}<VersionList
+      {name}
+      canRestore={canEdit}
+      restored={() => {
+        dialog = undefined
+        stored.again()
+      }}
+      close={() => (dialog = undefined)}
+    />{/if}
+{/if}
+
+<style>
+  .dashboard {
+    height: 100%;
+    overflow: auto;
+    padding: 0 12px 24px;
+  }
+  .toolbar {
+    position: sticky;
+    top: 0;
+    z-index: 5;
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 8px;
+    padding: 8px 0;
+    background: var(--page);
+  }
+  h2 {
+    font-size: 15px;
+    margin-right: 8px;
+  }
+  .title {
+    width: 260px;
+    font-weight: 600;
+  }
+  .mark {
+    display: flex;
+    align-items: center;
+    gap: 4px;
+  }
+  .empty {
+    padding: 64px;
+    text-align: center;
+    color: var(--dim);
+  }
+</style>

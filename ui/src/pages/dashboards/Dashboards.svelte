@@ -1,0 +1,236 @@
+<!-- Dashboards: the list with import, or one open dashboard. -->
+<script lang="ts">
+  import { asApiError } from '../../api/client'
+  import { deleteDocument, listDocuments, writeDocument, type DocumentEntry } from '../../api/server'
+  import { session } from '../../api/session.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import Icon from '../../components/Icon.svelte'
+  import { notice } from '../../state/notice.svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { go, href, route } from '../../state/route.svelte'
+  import DashboardView from './DashboardView.svelte'
+  import DashboardCards from './DashboardCards.svelte'
+  import { unusedName, writableFolder } from './folders'
+  import { dashboardOf, type Dashboard } from './model'
+  import { importNotes } from './notes'
+  import { PANEL_KINDS } from './panels/kinds'
+  import { STARTER } from './starter'
+
+  const opened = $derived(route.get('dashboard'))
+  const dashboards = ask((signal) => (opened ? undefined : listDocuments('board', signal)))
+  const folders = ask((signal) => (opened ? undefined : listDocuments('folder', signal)))
+
+  const canCreate = $derived(session.can('boards'))
+  let wanted = $state('')
+  let pasted = $state('')
+  let isImporting = $state(false)
+  let fault = $state('')
+  let imported = $state.raw<{ name: string; title: string; dashboard: Dashboard }[]>([])
+  const notesOf = (dashboard: Dashboard) =>
+    importNotes(dashboard, PANEL_KINDS, [...(dashboards.data ?? []), ...imported])
+  const nameOf = (title: string) => unusedName(title, 'dashboard', [...(dashboards.data ?? []), ...imported])
+
+  async function writeNew(name: string, dashboard: Dashboard): Promise<void> {
+    const content = { ...dashboard, folder: await writableFolder(dashboard.folder) }
+    await writeDocument('board', name, content).catch((error: unknown) => {
+      // A dashboard that the user cannot see may have the same uid.
+      if (!content.uid || asApiError(error).status !== 403) throw error
+      return writeDocument('board', name, { ...content, uid: undefined })
+    })
+  }
+
+  async function store(text: string): Promise<void> {
+    const dashboard = dashboardOf(JSON.parse(text))
+    const title = dashboard.title || 'Untitled'
+    const name = nameOf(title)
+    // Two dashboards with one uid could not be told apart by links and by programs.
+    const isTaken = dashboard.uid !== undefined && dashboards.data?.some((entry) => entry.uid === dashboard.uid)
+    await writeNew(name, { ...dashboard, title, ...(isTaken && { uid: undefined }) })
+    imported = [...imported, { name, title, dashboard }]
+  }
+
+  async function importAll(texts: string[]): Promise<void> {
+    fault = ''
+    imported = []
+    for (const text of texts) {
+      try {
+        await store(text)
+      } catch (error) {
+        fault = error instanceof SyntaxError ? `The JSON is invalid: ${error.message}` : asApiError(error).message
+      }
+    }
+    dashboards.again()
+    pasted = ''
+    const [only] = imported
+    if (imported.length === 1 && only && notesOf(only.dashboard).length === 0 && !fault) go({ dashboard: only.name })
+  }
+
+  async function importFiles(files: FileList | null | undefined): Promise<void> {
+    if (canCreate && files?.length) await importAll(await Promise.all([...files].map((file) => file.text())))
+  }
+
+  const EMPTY: Dashboard = {
+    title: 'New dashboard',
+    panels: [],
+    templating: { list: [] },
+    time: { from: 'now-1h', to: 'now' },
+  }
+
+  async function create(dashboard: Dashboard): Promise<void> {
+    const name = nameOf(dashboard.title ?? '')
+    try {
+      await writeNew(name, dashboard)
+      go({ dashboard: name, edit: dashboard === EMPTY })
+    } catch (error) {
+      fault = asApiError(error).message
+    }
+  }
+
+  async function copyDashboard(dashboard: Dashboard): Promise<void> {
+    const title = `${dashboard.title ?? 'Dashboard'} (copy)`
+    try {
+      const name = unusedName(title, 'dashboard', await listDocuments('board'))
+      await writeNew(name, { ...dashboard, title, uid: undefined })
+      go({ dashboard: name, edit: true })
+    } catch (error) {
+      notice.show(asApiError(error).message)
+    }
+  }
+
+  async function remove({ name, title }: DocumentEntry): Promise<void> {
+    if (!confirm(`Delete the dashboard “${title}”?`)) return
+    try {
+      await deleteDocument('board', name)
+      dashboards.again()
+    } catch (error) {
+      notice.show(asApiError(error).message)
+    }
+  }
+</script>
+
+{#if opened}
+  {#key opened}<DashboardView name={opened} saveCopy={(dashboard) => void copyDashboard(dashboard)} />{/key}
+{:else}
+  <!-- svelte-ignore a11y_no_static_element_interactions -->
+  <div
+    class="dashboards"
+    ondragover={(event) => event.preventDefault()}
+    ondrop={(event) => {
+      event.preventDefault()
+      void importFiles(event.dataTransfer?.files)
+    }}
+  >
+    <div class="row toolbar">
+      <input
+        class="input"
+        type="search"
+        placeholder="Find a dashboard"
+        aria-label="Find a dashboard"
+        bind:value={wanted}
+      />
+      <span class="gap"></span>
+      {#if canCreate}
+        <button class="button" aria-expanded={isImporting} onclick={() => (isImporting = !isImporting)}>
+          Import from Grafana
+        </button>
+        <button class="button primary" onclick={() => create(EMPTY)}>
+          <Icon name="plus" size={14} />New dashboard
+        </button>
+      {/if}
+    </div>
+    {#if fault}<p class="fault" role="alert">{fault}</p>{/if}
+    {#each imported as entry, at (at)}
+      {@const notes = notesOf(entry.dashboard)}
+      <div class="note">
+        <strong>Imported: <a href={href('dashboards', { dashboard: entry.name })}>{entry.title}</a></strong>
+        {#if notes.length > 0}<ul>
+            {#each notes as note, at (at)}<li>{note}</li>{/each}
+          </ul>{:else}<p>All panels and variables are supported.</p>{/if}
+      </div>
+    {/each}
+    {#if dashboards.data?.length === 0 && !canCreate}<p class="note">There are no dashboards that you can see.</p>
+    {:else if dashboards.data?.length === 0 && imported.length === 0}
+      <div class="card starter">
+        <h2>Start with your services</h2>
+        <p class="dim">
+          Requests, failures, durations and errors of all services that send traces and logs. You can edit the dashboard
+          afterwards.
+        </p>
+        <button class="button primary" onclick={() => create(STARTER)}>Create the dashboard “Services”</button>
+      </div>
+    {/if}
+    {#if isImporting || (canCreate && dashboards.data?.length === 0 && imported.length === 0)}
+      <form
+        class="card"
+        onsubmit={(event) => {
+          event.preventDefault()
+          void importAll([pasted])
+        }}
+      >
+        <h2>Import dashboards</h2>
+        <p class="dim">
+          Export the JSON of a dashboard in Grafana (Share → Export), or download it from grafana.com. You do not need
+          to set up data sources, because all queries run on this server. You can also drop files here.
+        </p>
+        <label class="button">
+          Choose files
+          <input
+            class="hidden"
+            type="file"
+            accept=".json,application/json"
+            multiple
+            onchange={(event) => importFiles(event.currentTarget.files)}
+          />
+        </label>
+        <textarea
+          class="input mono"
+          rows="5"
+          placeholder="or paste the JSON"
+          aria-label="JSON of a dashboard"
+          bind:value={pasted}></textarea>
+        <button class="button primary" disabled={pasted.trim() === ''}>Import</button>
+      </form>
+    {/if}
+    {#if dashboards.error}<ErrorBox error={dashboards.error} retry={() => dashboards.again()} />{/if}
+    <DashboardCards dashboards={dashboards.data ?? []} folders={folders.data ?? []} {wanted} {remove} />
+  </div>
+{/if}
+
+<style>
+  .dashboards {
+    height: 100%;
+    overflow: auto;
+    padding: 0 12px 24px;
+  }
+  .toolbar {
+    padding: 10px 0;
+  }
+  .starter,
+  form {
+    display: grid;
+    gap: 10px;
+    justify-items: start;
+    max-width: 720px;
+    margin: 8px 0 16px;
+    padding: 16px;
+  }
+  form textarea {
+    width: 100%;
+    resize: vertical;
+  }
+  .note {
+    margin-bottom: 10px;
+    padding: 8px 12px;
+    border-left: 3px solid var(--leaf);
+    background: var(--card);
+  }
+  .note ul {
+    list-style: disc;
+    padding-left: 20px;
+  }
+  .fault {
+    padding: 8px 12px;
+    border-left: 3px solid var(--error);
+    background: color-mix(in srgb, var(--error) 8%, var(--card));
+  }
+</style>

@@ -1,0 +1,136 @@
+// Runs the queries of a panel and brings the answers into tables.
+
+import type { Line } from '../../api/loki'
+import { SCRAPE_S, withIntervals, withMatcher, withStreamMatcher } from '../../language/promql'
+import { niceStep, parseDuration, parseTime, type TimeRange } from '../../state/time'
+import { route } from '../../state/route.svelte'
+import { endsEarly, type SilentQuery } from './blindHints'
+import { modernized } from './older'
+import { panelsOf, type Dashboard, type Panel, type Target } from './model'
+import { answerOf, type Answer, type Question } from './queries'
+import { withSettings, type ShownFrame } from './settings'
+import { transformed } from './transform'
+import { interpolate, matchersOf, signalOf, type SignalKind, type Values } from './variables'
+
+export interface PanelData {
+  frames: ShownFrame[]
+  lines: Line[]
+  stepS: number
+  /** The times that the panel shows, which may differ from those of the dashboard. */
+  range: TimeRange
+  /** Parts that are left out, in words. */
+  notes: string[]
+  /** Queries without data at the end of the range. */
+  silent: SilentQuery[]
+}
+
+export interface PanelQuery {
+  signal: SignalKind
+  text: string
+}
+
+const POINTS = 200
+
+/** The query of a target as it is sent, without variables. */
+export function queryOf(dashboard: Dashboard, panel: Panel, target: Target, values: Values): PanelQuery {
+  const signal = signalOf(dashboard, target.datasource, panel.datasource)
+  const text = interpolate(target.expr ?? target.query ?? '', values)
+  const matchers = matchersOf(dashboard, values, signal).join(', ')
+  if (!matchers || signal === 'traces') return { signal, text }
+  return { signal, text: signal === 'logs' ? withStreamMatcher(text, matchers) : withMatcher(text, matchers) }
+}
+
+/** Names targets A, B, C … where the document leaves it to its reader. */
+function withRefIds(targets: Target[]): Target[] {
+  const free = Array.from('ABCDEFGHIJKLMNOPQRSTUVWXYZ').filter((id) => !targets.some((target) => target.refId === id))
+  return targets.map((target) => (target.refId ? target : { ...target, refId: free.shift() ?? 'Z' }))
+}
+
+/** Times of a panel: `timeFrom` replaces a relative range of the dashboard, `timeShift` moves it back. */
+export function panelRange(panel: Panel, range: TimeRange, values: Values): TimeRange {
+  const own = interpolate(panel.timeFrom ?? '', values)
+  const shiftMs = parseDuration(interpolate(panel.timeShift ?? '', values)) ?? 0
+  let { startMs, endMs } = range
+  if (own && route.isLiveRange) {
+    const text = own.startsWith('now') ? own : `now-${own}`
+    startMs = parseTime(text, endMs, false, route.utc) ?? startMs
+    if (text.startsWith('now/')) endMs = parseTime(text, endMs, true, route.utc) ?? endMs
+  }
+  return { startMs: startMs - shiftMs, endMs: endMs - shiftMs }
+}
+
+/** Whether a panel shows what another panel of the dashboard has queried. */
+function sourceOf(dashboard: Dashboard, panel: Panel): Panel | undefined {
+  const uid = typeof panel.datasource === 'object' ? panel.datasource?.uid : panel.datasource
+  const id = uid === '-- Dashboard --' ? panel.targets?.[0]?.panelId : undefined
+  return id === undefined ? undefined : panelsOf(dashboard).find((one) => one.id === id && one !== panel)
+}
+
+async function ask(
+  dashboard: Dashboard,
+  panel: Panel,
+  values: Values,
+  range: TimeRange,
+  signal: AbortSignal,
+): Promise<{ answers: (Answer & { silent: SilentQuery[] })[]; stepS: number }> {
+  const targets = withRefIds(panel.targets ?? []).filter((target) => !target.hide && (target.expr || target.query))
+  const seconds = (text: string | null | undefined) =>
+    (parseDuration(interpolate(text ?? '', values).replace('>', '')) ?? 0) / 1000
+  const niceS = niceStep(range, Math.min(POINTS, panel.maxDataPoints || POINTS))
+  const stepOf = (target: Target) => {
+    // Windows of `$__interval` below the scrape interval would be empty.
+    const floorS = signalOf(dashboard, target.datasource, panel.datasource) === 'metrics' ? SCRAPE_S : 0
+    const minS = seconds(target.interval) || seconds(panel.interval)
+    return Math.max(niceS, minS || floorS * (target.intervalFactor || 1))
+  }
+  const tables = targets.filter((target) => target.format === 'table').length
+  const answers = await Promise.all(
+    targets.map(async (target) => {
+      const question: Question = {
+        ...queryOf(dashboard, panel, target, values),
+        target,
+        legend: interpolate(target.legendFormat ?? '', values),
+        range,
+        stepS: stepOf(target),
+        // Grafana takes the minimum step of a query for its scrape interval.
+        scrapeS: Math.max(SCRAPE_S, seconds(target.interval)),
+        isNumbered: tables > 1,
+      }
+      const answer = await answerOf(question, signal)
+      const silent: SilentQuery = {
+        language: question.signal === 'logs' ? 'logql' : 'promql',
+        query: withIntervals(question.text, question.stepS, (range.endMs - range.startMs) / 1000, question.scrapeS),
+      }
+      const isSilent =
+        question.signal !== 'traces' && endsEarly(answer.frames, Math.min(range.endMs, Date.now()), question.stepS)
+      return { ...answer, silent: isSilent ? [silent] : [] }
+    }),
+  )
+  return { answers, stepS: Math.max(niceS, ...targets.map(stepOf)) }
+}
+
+export async function fetchPanel(
+  dashboard: Dashboard,
+  panel: Panel,
+  values: Values,
+  dashboardRange: TimeRange,
+  signal: AbortSignal,
+): Promise<PanelData> {
+  const range = panelRange(panel, dashboardRange, values)
+  const source = sourceOf(dashboard, panel)
+  const { answers, stepS } = await ask(dashboard, source ? modernized(source) : panel, values, range, signal)
+  const context = { fill: (text: string) => interpolate(text, values), utc: route.utc }
+  const { frames, skipped } = transformed(
+    answers.flatMap((answer) => answer.frames),
+    panel.transformations ?? [],
+    context,
+  )
+  return {
+    frames: withSettings(frames, panel, context),
+    lines: answers.flatMap((answer) => answer.lines),
+    stepS,
+    range,
+    silent: answers.flatMap((answer) => answer.silent),
+    notes: skipped.length > 0 ? [`Transformations that were not applied: ${skipped.join(', ')}`] : [],
+  }
+}

@@ -1,0 +1,80 @@
+<!-- Answer of a query with `| stats`. -->
+<script lang="ts">
+  import { server } from '../../api/info.svelte'
+  import { fetchLogTable, type LogTable } from '../../api/logTable'
+  import { query as ask } from '../../api/query.svelte'
+  import { session } from '../../api/session.svelte'
+  import AddToDashboard from '../../components/AddToDashboard.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import SaveMenu from '../../components/SaveMenu.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import { linesOfRow, tableOrder, tableSortedBy } from '../../language/logqlTable'
+  import { route } from '../../state/route.svelte'
+
+  let { query, run }: { query: string; run: (query: string) => void } = $props()
+
+  const answer = ask((signal) => fetchLogTable(query, route.range, signal))
+  const table = $derived(answer.error ? undefined : answer.data)
+  const order = $derived(tableOrder(query) ?? { column: table?.statistics[0], descending: true })
+
+  const fileColumns = ({ by, statistics, rows }: LogTable) => [
+    ...by.map((title, at) => ({ title, cells: rows.map((row) => row.labels[at] ?? '') })),
+    ...statistics.map((title, at) => ({ title, cells: rows.map((row) => row.values[at] ?? null) })),
+  ]
+  const numberText = (value: number | null) =>
+    value?.toLocaleString('en', Math.abs(value) < 1000 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 0 })
+</script>
+
+<div class="result">
+  <Waiting query={answer} />
+  {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
+  {#if table}
+    <div class="row">
+      <SaveMenu title="statistics" columns={() => fileColumns(table)} />
+      {#if server.has('documents') && session.can('boards')}<AddToDashboard
+          source="loki"
+          queries={[query]}
+          type="table"
+        />{/if}
+    </div>
+    {#each table.warnings as warning, at (at)}<p class="dim" role="status">{warning}</p>{/each}
+    <table class="data" aria-label="Statistics">
+      <thead>
+        <tr>
+          {#each [...table.by, ...table.statistics] as column, at (at)}
+            {@const isNumber = at >= table.by.length}
+            {@const isSorted = order.column === column}
+            <th class:number={isNumber}>
+              <button onclick={() => run(tableSortedBy(query, column, isSorted ? !order.descending : isNumber))}>
+                {column}{isSorted ? (order.descending ? ' ↓' : ' ↑') : ''}
+              </button>
+            </th>
+          {/each}
+          <th><span class="hidden">Lines</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each table.rows as row, at (at)}
+          <tr>
+            {#each row.labels as value, column (column)}<td class="mono">{value}</td>{/each}
+            {#each row.values as value, column (column)}<td class="number">{numberText(value)}</td>{/each}
+            <td class="number">
+              <button class="dim" onclick={() => run(linesOfRow(query, table.by, row.labels))}>lines</button>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+    {#if table.rows.length === 0}<p class="dim">No data in this time range.</p>{/if}
+  {/if}
+</div>
+
+<style>
+  .result {
+    height: 100%;
+    overflow: auto;
+  }
+  p {
+    padding: 8px 12px;
+  }
+</style>

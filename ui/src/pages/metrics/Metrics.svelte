@@ -1,0 +1,399 @@
+<!-- Metrics: find one, run several queries, compare with an earlier time. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import {
+    fetchMetadata,
+    fetchMetricCost,
+    fetchMetricLabelValues,
+    fetchSeries,
+    fetchValues,
+    formatMetricQuery,
+    parseMetricQuery,
+  } from '../../api/prometheus'
+  import { asApiError } from '../../api/client'
+  import { fetchTraceMarks } from '../../api/exemplars'
+  import { server } from '../../api/info.svelte'
+  import { seriesNames, type Labels } from '../../api/series'
+  import { session } from '../../api/session.svelte'
+  import AddToDashboard from '../../components/AddToDashboard.svelte'
+  import AlertWhen from '../../components/AlertWhen.svelte'
+  import Editor from '../../components/Editor.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import ExplainSteps from '../../components/ExplainSteps.svelte'
+  import Icon from '../../components/Icon.svelte'
+  import PinButton from '../../components/PinButton.svelte'
+  import SeriesView, { type ShownSeries } from '../../components/SeriesView.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import {
+    byInterest,
+    metricKind,
+    queryFor,
+    unitOf,
+    withGrouping,
+    withIntervals,
+    peakQuery,
+    peakResolutionS,
+    withMatcher,
+    type MetricKind,
+  } from '../../language/promql'
+  import { promqlSteps } from '../../language/explainPromql'
+  import { quoted, tokenize } from '../../language/tokens'
+  import { addShortcuts } from '../../state/keys.svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { notice } from '../../state/notice.svelte'
+  import { go, href, open, route } from '../../state/route.svelte'
+  import { rememberQuery } from '../../state/settings.svelte'
+  import { niceStep, parseDuration } from '../../state/time'
+  import { fullCount, secondsText, unitFormat } from '../../state/units'
+  import MetricCard from './MetricCard.svelte'
+  import MetricList from './MetricList.svelte'
+
+  const POINTS = 300
+  const CARDS_MAX = 48
+  const COMPARED = { '-1h': 'an hour before', '-1d': 'the day before', '-1w': 'the week before' } as const
+
+  let texts = $state<string[]>([''])
+  let editors = $state<Editor[]>([])
+  let wanted = $state('')
+  let isExplained = $state(false)
+
+  const queries = $derived(route.all('q').filter((one) => one.trim() !== ''))
+  const vs = $derived(route.get('vs'))
+  const stacked = $derived(route.get('stack') === '1')
+  const pointS = $derived(niceStep(route.range, POINTS))
+  const canHidePeaks = $derived(pointS >= 60)
+  const showsPeaks = $derived(canHidePeaks && route.get('peaks') === '1')
+  const withStep = $derived(showsPeaks ? peakQuery : withIntervals)
+
+  const names = ask(async (signal) =>
+    byInterest(await fetchMetricLabelValues('__name__', route.range, undefined, signal)),
+  )
+  const metadata = ask((signal) => fetchMetadata(signal))
+  const current = $derived(
+    tokenize(queries[0] ?? '').find((token) => token.type === 'word' && names.data?.includes(token.text))?.text ?? '',
+  )
+
+  const answer = ask((signal) => (queries.length > 0 ? load(signal) : undefined))
+
+  async function load(signal: AbortSignal) {
+    const { range } = route
+    const stepS = niceStep(range, POINTS)
+    const lengthS = (range.endMs - range.startMs) / 1000
+    const shiftMs = parseDuration(vs.slice(1)) ?? 0
+    const frames = await Promise.all(
+      queries.map(async (query) => {
+        const text = withStep(query, stepS, lengthS)
+        const earlier = { startMs: range.startMs - shiftMs, endMs: range.endMs - shiftMs }
+        const [now, before] = await Promise.all([
+          fetchSeries(text, range, stepS, { signal, urgent: true }),
+          shiftMs > 0 ? fetchSeries(text, earlier, stepS, { signal }) : undefined,
+        ])
+        return { now, before }
+      }),
+    )
+    return { frames, stepS }
+  }
+  const exemplars = ask((signal) => (queries[0] ? fetchTraceMarks(queries[0], route.range, signal) : undefined))
+
+  /** All frames on the times of the longest; queries over one range have the same steps. */
+  const shown = $derived.by(() => {
+    const frames = answer.data?.frames ?? []
+    const stepS = answer.data?.stepS ?? 1
+    const withData = frames.filter((frame) => frame.now.series.length > 0)
+    const start = Math.min(...withData.map((frame) => frame.now.times[0] ?? Infinity))
+    const end = Math.max(...withData.map((frame) => frame.now.times.at(-1) ?? -Infinity))
+    if (!(start <= end)) return { times: [], series: [] as ShownSeries[] }
+    const times = Array.from({ length: Math.round((end - start) / stepS) + 1 }, (_, at) => start + at * stepS)
+    const placed = (values: (number | null)[], first: number) => {
+      const shift = Math.round((first - start) / stepS)
+      return times.map((_, at) => values[at - shift] ?? null)
+    }
+    const shiftS = (parseDuration(vs.slice(1)) ?? 0) / 1000
+    const series = frames.flatMap(({ now, before }, index) => {
+      const labels = seriesNames(now.series.map((one) => one.labels))
+      const letter = frames.length > 1 ? `${String.fromCharCode(65 + index)} ` : ''
+      const earlier = new Map(
+        before?.series.map((one) => [JSON.stringify(Object.entries(one.labels).sort()), one.values]),
+      )
+      return now.series.map((one, at): ShownSeries => {
+        const old = earlier.get(JSON.stringify(Object.entries(one.labels).sort()))
+        return {
+          name: letter + (labels[at] === '{}' ? (queries[index] ?? '') : labels[at]),
+          labels: one.labels,
+          values: placed(one.values, now.times[0] ?? start),
+          before: old && before ? placed(old, (before.times[0] ?? 0) + shiftS) : undefined,
+        }
+      })
+    })
+    return { times, series }
+  })
+  /** Queries with different units share a plain axis. */
+  const unit = $derived(new Set(queries.map(unitOf)).size === 1 ? unitOf(queries[0] ?? '') : undefined)
+  const format = $derived(unitFormat(unit))
+  const marks = $derived(unitOf(queries[0] ?? '') === 's' ? (exemplars.data ?? []) : [])
+
+  $effect(() => {
+    const asked = queries
+    untrack(() => (texts = asked.length > 0 ? [...asked] : ['']))
+  })
+
+  function run(): void {
+    const asked = texts.map((one) => one.trim()).filter(Boolean)
+    for (const one of asked) rememberQuery('metrics', one)
+    route.refresh()
+    go({ q: asked })
+  }
+
+  function setFirst(query: string): void {
+    texts = [query, ...texts.slice(1)]
+    run()
+  }
+
+  async function formatQueries(): Promise<void> {
+    try {
+      texts = await Promise.all(texts.map((one) => (one.trim() ? formatMetricQuery(one) : one)))
+    } catch (error) {
+      notice.show(asApiError(error).message)
+    }
+  }
+
+  /** The first query as it is evaluated, with its step in seconds. */
+  const evaluated = $derived.by(() => {
+    const { startMs, endMs } = route.range
+    const stepS = niceStep(route.range, POINTS)
+    return { text: withStep(queries[0] ?? '', stepS, (endMs - startMs) / 1000), stepS }
+  })
+
+  async function costText(signal: AbortSignal): Promise<string> {
+    const { text, stepS } = evaluated
+    const { series, samples, seconds } = await fetchMetricCost(text, route.range, stepS, signal)
+    const times = Math.floor((route.range.endMs - route.range.startMs) / 1000 / stepS) + 1
+    return `The query is evaluated ${fullCount(times)} times, every ${secondsText(stepS)}: ${fullCount(samples)} samples read, ${fullCount(series)} series in the result, ${secondsText(seconds)} of evaluation.`
+  }
+
+  const choose = (name: string, kind: MetricKind) => setFirst(queryFor(name, kind))
+
+  function keep(labels: Labels): void {
+    const matchers = Object.entries(labels).filter(([name]) => name !== '__name__')
+    setFirst(withMatcher(queries[0] ?? '', matchers.map(([name, value]) => `${name}=${quoted(value)}`).join(', ')))
+  }
+
+  $effect(() =>
+    addShortcuts([
+      { keys: 'q', label: 'focus the query', run: () => editors[0]?.focus() },
+      { keys: 'Ctrl+Enter', label: 'run the queries', run },
+      { keys: 'e', label: 'explain the first query', run: () => (isExplained = queries.length > 0) },
+      { keys: 'f', label: 'format the queries', run: () => void formatQueries() },
+    ]),
+  )
+</script>
+
+<div class="metrics">
+  <form
+    onsubmit={(event) => {
+      event.preventDefault()
+      run()
+    }}
+  >
+    {#each texts as _, at (at)}
+      <div class="row">
+        {#if texts.length > 1}<b class="letter">{String.fromCharCode(65 + at)}</b>{/if}
+        <Editor
+          bind:this={editors[at]}
+          bind:value={() => texts[at] ?? '', (value) => (texts[at] = value)}
+          language="promql"
+          label="Query {String.fromCharCode(65 + at)}"
+          hint="A query such as sum by (service_name) (rate(http_requests_total[$__rate_interval])), or choose a metric"
+          error={texts.length === 1 ? answer.error : undefined}
+          onrun={run}
+        />
+        {#if texts.length > 1}
+          <button
+            type="button"
+            class="button quiet icon"
+            aria-label="Remove this query"
+            onclick={() => {
+              texts = texts.filter((__, index) => index !== at)
+              run()
+            }}
+          >
+            <Icon name="close" />
+          </button>
+        {/if}
+        {#if at === 0}<button class="button primary">Run</button>{/if}
+      </div>
+    {/each}
+  </form>
+  <MetricList
+    names={names.data ?? []}
+    metadata={metadata.data ?? {}}
+    bind:wanted
+    {current}
+    {choose}
+    group={(label) => setFirst(withGrouping(queries[0] ?? '', label))}
+  />
+  <section>
+    {#if queries.length > 0}
+      <div class="toolbar">
+        <button class="button small quiet" onclick={() => (texts = [...texts, ''])}>
+          <Icon name="plus" size={12} />Add query
+        </button>
+        <button
+          class="button small quiet"
+          aria-pressed={stacked}
+          onclick={() => go({ stack: !stacked }, { replace: true })}
+        >
+          Stacked
+        </button>
+        <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
+        {#if server.has('documents') && session.can('boards')}<AddToDashboard
+            source="prometheus"
+            {queries}
+            unit={unitOf(queries[0] ?? '')}
+          />{/if}
+        <AlertWhen query={queries[0] ?? ''} language="promql" />
+        <PinButton
+          selection={{
+            metrics: queries.map((query) =>
+              withIntervals(query, pointS, (route.range.endMs - route.range.startMs) / 1000),
+            ),
+          }}
+        />
+        <span class="gap"></span>
+        {#if canHidePeaks}
+          <span class="dim">{showsPeaks ? 'Max' : 'One point'} per {secondsText(pointS)}</span>
+          <button
+            class="button small quiet"
+            aria-pressed={showsPeaks}
+            title="Evaluates the query every {secondsText(
+              peakResolutionS(pointS),
+            )} and draws the highest value of each step"
+            onclick={() => go({ peaks: showsPeaks ? null : '1' })}
+          >
+            Peaks
+          </button>
+        {/if}
+        <span class="dim">Compare with</span>
+        {#each Object.entries(COMPARED) as [value, title] (value)}
+          <button
+            class="button small quiet"
+            aria-pressed={vs === value}
+            onclick={() => go({ vs: vs === value ? null : value })}
+          >
+            {title}
+          </button>
+        {/each}
+      </div>
+      <Waiting query={answer} />
+      {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
+      <div class="result">
+        {#if shown.series.length > 0}
+          <SeriesView
+            label="Values over time"
+            times={shown.times}
+            series={shown.series}
+            {format}
+            binary={unit === 'bytes'}
+            {stacked}
+            {marks}
+            onmark={(mark) => open(href('traces', { id: mark.id }))}
+            onkeep={keep}
+          />
+        {:else if answer.data && !answer.loading}
+          <p class="none" role="status">No samples in this range.</p>
+        {/if}
+      </div>
+    {:else}
+      <div class="cards">
+        {#each (names.data ?? [])
+          .filter((name) => !/_(sum|count)$/.test(name) && name.toLowerCase().includes(wanted.toLowerCase()))
+          .slice(0, CARDS_MAX) as name (name)}
+          {@const info = metadata.data?.[name]?.[0] ?? metadata.data?.[name.replace(/_bucket$/, '')]?.[0]}
+          <MetricCard {name} kind={metricKind(name, info?.type)} help={info?.help ?? ''} selector="" />
+        {:else}
+          {#if names.data}<p class="none" role="status">
+              No metrics in this range. Send metrics with Prometheus remote write or OpenTelemetry.
+            </p>{/if}
+        {/each}
+      </div>
+    {/if}
+  </section>
+</div>
+{#if isExplained}
+  <ExplainSteps
+    query={evaluated.text}
+    steps={async (signal) => promqlSteps(await parseMetricQuery(evaluated.text, signal))}
+    cost={costText}
+    count={async (selector, signal) =>
+      (await fetchValues(`count(${selector})`, route.range.endMs, { signal }))[0]?.value ?? 0}
+    close={() => (isExplained = false)}
+  />
+{/if}
+
+<style>
+  .metrics {
+    height: 100%;
+    display: grid;
+    grid-template: auto minmax(0, 1fr) / 260px minmax(0, 1fr);
+  }
+  form {
+    grid-column: 1 / -1;
+    display: grid;
+    gap: 6px;
+    padding: 8px 12px;
+  }
+  form .row {
+    align-items: flex-start;
+  }
+  form .button {
+    height: 32px;
+  }
+  .letter {
+    width: 16px;
+    line-height: 32px;
+    color: var(--dim);
+    text-align: center;
+  }
+  section {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    min-height: 0;
+  }
+  .toolbar {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 4px;
+    padding: 0 12px 4px;
+    white-space: nowrap;
+  }
+  .result {
+    flex: 1;
+    min-height: 0;
+  }
+  .cards {
+    display: grid;
+    grid-template-columns: repeat(auto-fill, minmax(320px, 1fr));
+    gap: 10px;
+    padding: 2px 12px 16px;
+    overflow: auto;
+  }
+  .none {
+    padding: 48px;
+    text-align: center;
+    color: var(--dim);
+  }
+  @media (max-width: 720px) {
+    .metrics {
+      grid-template-columns: minmax(0, 1fr);
+    }
+    .metrics > :global(aside) {
+      display: none;
+    }
+    .toolbar {
+      flex-wrap: nowrap;
+      overflow-x: auto;
+    }
+  }
+</style>

@@ -1,0 +1,128 @@
+// The pages of the UI. Each is loaded when it is opened.
+
+import type { Component } from 'svelte'
+import type { IconName } from '../components/Icon.svelte'
+import { route, type PageName } from '../state/route.svelte'
+
+export interface Page {
+  name: PageName
+  title: string
+  icon: IconName
+  key: string
+  /** Opened by what is searched for, not by its name. */
+  isHidden?: boolean
+  /** Whether the time range affects what the page shows now. Without this function it always does. */
+  usesRange?: () => boolean
+  load: () => Promise<{ default: Component }>
+}
+
+export const PAGE_LIST: Page[] = [
+  { name: 'home', title: 'Home', icon: 'home', key: 'h', load: () => import('../pages/home/Home.svelte') },
+  { name: 'errors', title: 'Errors', icon: 'errors', key: 'e', load: () => import('../pages/errors/Errors.svelte') },
+  { name: 'logs', title: 'Logs', icon: 'logs', key: 'l', load: () => import('../pages/logs/Logs.svelte') },
+  {
+    name: 'metrics',
+    title: 'Metrics',
+    icon: 'metrics',
+    key: 'm',
+    load: () => import('../pages/metrics/Metrics.svelte'),
+  },
+  {
+    name: 'traces',
+    title: 'Traces',
+    icon: 'traces',
+    key: 't',
+    usesRange: () => !route.get('id'),
+    load: () => import('../pages/traces/Traces.svelte'),
+  },
+  {
+    name: 'kubernetes',
+    title: 'Pods',
+    icon: 'pod',
+    key: 'k',
+    load: () => import('../pages/kubernetes/Kubernetes.svelte'),
+  },
+  {
+    name: 'dashboards',
+    title: 'Dashboards',
+    icon: 'dashboards',
+    key: 'b',
+    usesRange: () => Boolean(route.get('dashboard')),
+    load: () => import('../pages/dashboards/Dashboards.svelte'),
+  },
+  {
+    name: 'alerts',
+    title: 'Alerts',
+    icon: 'alerts',
+    key: 'a',
+    usesRange: () =>
+      Boolean(route.get('new') || (route.get('alert') && ['', 'active', 'all'].includes(route.get('view')))),
+    load: () => import('../pages/alerts/Alerts.svelte'),
+  },
+  {
+    name: 'slos',
+    title: 'SLOs',
+    icon: 'slos',
+    key: 'o',
+    usesRange: () => false,
+    load: () => import('../pages/slos/Slos.svelte'),
+  },
+  {
+    name: 'targets',
+    title: 'Targets',
+    icon: 'target',
+    key: 'u',
+    usesRange: () => false,
+    load: () => import('../pages/targets/Targets.svelte'),
+  },
+  {
+    name: 'usage',
+    title: 'Usage',
+    icon: 'usage',
+    key: 'c',
+    usesRange: () => !route.get('view'),
+    load: () => import('../pages/usage/Usage.svelte'),
+  },
+  {
+    name: 'server',
+    title: 'Server',
+    icon: 'server',
+    key: 's',
+    usesRange: () => route.get('view') === 'space',
+    load: () => import('../pages/server/Server.svelte'),
+  },
+  {
+    name: 'service',
+    title: 'Service',
+    icon: 'home',
+    key: '',
+    isHidden: true,
+    load: () => import('../pages/service/Service.svelte'),
+  },
+  {
+    name: 'timeline',
+    title: 'Timeline',
+    icon: 'search',
+    key: '',
+    isHidden: true,
+    load: () => import('../pages/timeline/Timeline.svelte'),
+  },
+  {
+    name: 'account',
+    title: 'Account',
+    icon: 'user',
+    key: '',
+    isHidden: true,
+    usesRange: () => false,
+    load: () => import('../pages/account/Account.svelte'),
+  },
+  {
+    name: 'device',
+    title: 'Device',
+    icon: 'user',
+    key: '',
+    isHidden: true,
+    usesRange: () => false,
+    load: () => import('../pages/account/Device.svelte'),
+  },
+]
