@@ -35,9 +35,7 @@
     <span>
       in {shortCount(total.rows)}
       {NOUNS[usage.signal].rows.toLowerCase()}
-      {#if previousTotal.bytes > 0}· {growthText(total.bytes, previousTotal.bytes)} compared with the {secondsText(
-          (endMs - startMs) / 1000,
-        )} before{/if}
+      {#if previousTotal.bytes > 0}· {growthText(total.bytes, previousTotal.bytes)} compared with the previous period{/if}
     </span>
     <span class="gap"></span>
     <span class="dim">{label}</span>
