@@ -34,7 +34,7 @@ test('TraceQL by who checks a condition', () => {
     ['status = error', 'Storage'],
     ['duration > 1s', 'Checks'],
     ['traces', 'Reads'],
-    ['| count() > 2', 'Keeps'],
+    ['| count() > 2', 'Filters'],
   ])
   expect(parts('{ } >> { .a = 1 }').map(([part]) => part)).toEqual(['{ }', '.a = 1', '>>', 'traces'])
   expect(parts('{ } | rate()').map(([part]) => part)).toEqual(['{ }', '| rate()'])
