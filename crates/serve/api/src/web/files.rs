@@ -1,17 +1,16 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-79005e2ccdb4";
+pub const VERSION: &str = "v-3b278e1ab5d8";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
     ("Account2.js", include_bytes!("files/Account2.js")),
-    ("AddToBoard.js", include_bytes!("files/AddToBoard.js")),
+    ("AddToDashboard.js", include_bytes!("files/AddToDashboard.js")),
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
-    ("Boards.js", include_bytes!("files/Boards.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
-    ("Cost.js", include_bytes!("files/Cost.js")),
+    ("Dashboards.js", include_bytes!("files/Dashboards.js")),
     ("Device.js", include_bytes!("files/Device.js")),
     ("Differs.js", include_bytes!("files/Differs.js")),
     ("Editor.js", include_bytes!("files/Editor.js")),
@@ -56,6 +55,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("TenantChoice.js", include_bytes!("files/TenantChoice.js")),
     ("Timeline.js", include_bytes!("files/Timeline.js")),
     ("Traces.js", include_bytes!("files/Traces.js")),
+    ("Usage.js", include_bytes!("files/Usage.js")),
     ("UserMenu.js", include_bytes!("files/UserMenu.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
