@@ -17,7 +17,7 @@
 
   let title = $state('')
   let chosen = $state<string[]>([])
-  let hasBoards = $state(true)
+  let hasDashboards = $state(true)
   let removesSecrets = $state(true)
   let expression = $state('')
   let isSaving = $state(false)
@@ -41,7 +41,7 @@
       end: new Date(range.endMs).toISOString(),
       title,
       service: chosen,
-      no_boards: String(!hasBoards),
+      no_boards: String(!hasDashboards),
       keep_secrets: String(!removesSecrets),
       redact: (removesSecrets && expression) || undefined,
     }
@@ -62,7 +62,7 @@
   <form onsubmit={save}>
     <h2>Save an incident</h2>
     <p class="dim">
-      One file with the logs, metrics, whole traces and alerts from {dateTimeText(range.startMs, route.utc)} to
+      The file contains the logs, metrics, complete traces and alerts from {dateTimeText(range.startMs, route.utc)} to
       {dateTimeText(range.endMs, route.utc)}.
     </p>
     <input class="input" placeholder="What happened" aria-label="What happened" maxlength="200" bind:value={title} />
@@ -72,12 +72,12 @@
         <label class="row"><input type="checkbox" value={name} bind:group={chosen} />{name}</label>
       {/each}
     </fieldset>
-    <label class="row"><input type="checkbox" bind:checked={hasBoards} />Dashboards about these services</label>
+    <label class="row"><input type="checkbox" bind:checked={hasDashboards} />Dashboards about these services</label>
     <label class="row"><input type="checkbox" bind:checked={removesSecrets} />Remove tokens, keys and passwords</label>
     {#if removesSecrets}
       <input
         class="input mono"
-        placeholder="Also remove a regular expression, such as \S+@\S+"
+        placeholder="Also remove matches of a regular expression, such as \S+@\S+"
         aria-label="Also remove"
         bind:value={expression}
       />

@@ -1,0 +1,278 @@
+<!-- Makes a rule from a query, changes one or copies it. The chart shows when it would have fired. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { changeRule, type GroupAddress, type RuleDefinition, WAIT_FOR_CAUSE } from '../../api/alerts'
+  import { asApiError } from '../../api/client'
+  import type { ManagerConfig } from '../../api/routing'
+  import { ruleNamespace } from '../../api/ruleNamespace'
+  import Dialog from '../../components/Dialog.svelte'
+  import Editor from '../../components/Editor.svelte'
+  import { alertQuery, withFixedWindow } from '../../language/alertQuery'
+  import type { Language } from '../../language/complete'
+  import { notice } from '../../state/notice.svelte'
+  import RuleChart from './RuleChart.svelte'
+  import { type FoundRule } from '../../api/alertRules'
+  import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
+  import SentTo from './SentTo.svelte'
+  import type { RuleDraft } from './suggestions'
+
+  interface Props {
+    query: string
+    /** Language of the page that the query comes from. */
+    language?: Language | undefined
+    config: ManagerConfig | undefined
+    draft?: RuleDraft | undefined
+    /** The rule to change or copy. */
+    original?: FoundRule
+    copy?: boolean
+    close: (saved: boolean) => void
+  }
+  let { query, language, config, draft, original, copy = false, close }: Props = $props()
+
+  /** Namespace of rules that are made here. */
+  const NAMESPACE = ruleNamespace('web')
+  const SEVERITIES = ['critical', 'warning', 'info']
+  const OPERATORS = {
+    '>': 'above',
+    '>=': 'at least',
+    '<': 'below',
+    '<=': 'at most',
+    '==': 'equal to',
+    '!=': 'not equal to',
+  }
+  const DURATION = String.raw`(\d+(ms|[smhdwy]))*`
+
+  // The dialog is made anew for each rule.
+  // svelte-ignore state_referenced_locally
+  const before = original?.definition
+  // svelte-ignore state_referenced_locally
+  const changes = original && !copy && original.group.source !== 'file' ? original : undefined
+  const isRecorded = before?.record !== undefined
+  const { severity: oldSeverity = before ? '' : 'warning', ...otherLabels } = before?.labels ?? {}
+  // svelte-ignore state_referenced_locally
+  const {
+    summary: oldSummary = draft?.summary ?? '',
+    description: oldDescription = '',
+    runbook_url: oldRunbook = '',
+    [WAIT_FOR_CAUSE]: oldWaits = before ? '' : 'true',
+    ...otherAnnotations
+  } = before?.annotations ?? {}
+  // svelte-ignore state_referenced_locally
+  const title = changes ? 'Edit rule' : original ? 'Copy of a rule' : 'New rule'
+
+  const start: ReturnType<typeof alertQuery> = untrack(() => (language ? alertQuery(query, language) : { query }))
+  const firstText = start.counts ? withThreshold(start.query, '>', 0) : start.query
+
+  let text = $state(firstText)
+  let charted = $state(firstText)
+  // A copy has the language of its original until its query is written anew.
+  let wasCleared = $state(false)
+  $effect(() => {
+    if (text.trim() === '') wasCleared = true
+  })
+  const prefersPromql = $derived(
+    original ? original.group.source === 'prometheus' && !(copy && wasCleared) : language === 'promql',
+  )
+  const condition = $derived(conditionOf(text))
+  let operator = $derived(condition.operator || '>')
+  let threshold = $derived<number | null | undefined>(condition.threshold)
+  // svelte-ignore state_referenced_locally
+  let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
+  let group = $state(changes?.group.name ?? 'alerts')
+  // A single match leaves the window of a count before five minutes of waiting are over.
+  let forText = $state(before ? (before.for ?? '') : start.counts ? '' : '5m')
+  let keepText = $state(before?.keep_firing_for ?? '')
+  let severity = $state(oldSeverity)
+  let summary = $state(oldSummary)
+  let description = $state(oldDescription)
+  let runbook = $state(oldRunbook)
+  let isTouched = $state(false)
+  let waits = $state(oldWaits === 'true')
+  let labelsText = $state(pairsText(otherLabels))
+  let annotationsText = $state(pairsText(otherAnnotations))
+  let fault = $state('')
+  const hasCondition = $derived(/(>=|<=|==|!=|>|<)/.test(text.replace(/\{[^}]*\}/g, '')) || /absent/.test(text))
+  const fixedLabels = $derived.by(() => {
+    try {
+      return commonLabels({ name, labels: written().labels ?? {} })
+    } catch {
+      // A line is half typed.
+      return undefined
+    }
+  })
+
+  /** A search without matches has no value, so a rule that waits for too few needs a zero in its place. */
+  const counted = (comparison: string) =>
+    start.counts && condition.query === start.query && /^(<|==)/.test(comparison)
+      ? `${start.query} or on () vector(0)`
+      : text
+
+  function compare(nextOperator: string, next: number | null | undefined): void {
+    operator = nextOperator
+    threshold = next
+    if (typeof next === 'number' && text.trim() !== '')
+      charted = text = withThreshold(counted(nextOperator), nextOperator, next)
+  }
+
+  /** The rule as the form describes it. */
+  function written(): RuleDefinition {
+    const labels = { ...(severity && { severity }), ...pairsOf(labelsText) }
+    if (isRecorded) return { ...before, record: name, expr: withFixedWindow(text), labels }
+    const { for: _for, keep_firing_for: _keep, ...kept } = before ?? { expr: text }
+    return {
+      ...kept,
+      alert: name,
+      expr: withFixedWindow(text),
+      ...(forText && { for: forText }),
+      ...(keepText && { keep_firing_for: keepText }),
+      labels,
+      annotations: {
+        ...(summary && { summary }),
+        ...(description && { description }),
+        ...(runbook && { runbook_url: runbook }),
+        ...(waits && { [WAIT_FOR_CAUSE]: 'true' }),
+        ...pairsOf(annotationsText),
+      },
+    }
+  }
+
+  /** The group in which the rule will stand. */
+  function target(): GroupAddress {
+    if (changes && changes.group.source !== 'file')
+      return { source: changes.group.source, namespace: changes.group.file, name: group }
+    return { source: isOverLogs(text, prefersPromql) ? 'loki' : 'prometheus', namespace: NAMESPACE, name: group }
+  }
+
+  async function save(event: SubmitEvent): Promise<void> {
+    event.preventDefault()
+    if (!/^[a-zA-Z_][\w:]*$/.test(name)) {
+      fault = 'The name must be a word, such as CheckoutErrors.'
+      return
+    }
+    try {
+      const [address, rule] = [target(), written()]
+      if (changes && changes.group.name !== group) {
+        // The rule is in both groups for a moment, and never in none.
+        await changeRule(address, undefined, rule)
+        await changeRule({ ...address, name: changes.group.name }, changes.definition, undefined)
+      } else await changeRule(address, changes?.definition, rule)
+      notice.show('Saved. The rule is evaluated within a minute.')
+      close(true)
+    } catch (error) {
+      fault = asApiError(error).message
+    }
+  }
+</script>
+
+<Dialog label={title} close={() => close(false)} isChanged={isTouched || text !== firstText} wide>
+  <form onsubmit={save} oninput={() => (isTouched = true)}>
+    <h2>{title}</h2>
+    <div class="row">
+      <Editor
+        bind:value={text}
+        language="promql"
+        label="Query of the rule"
+        hint="A query with a condition, such as … > 5"
+        onrun={() => (charted = text)}
+      />
+      <button type="button" class="button" onclick={() => (charted = text)}>Chart</button>
+    </div>
+    {#if !isRecorded}
+      <div class="row wrap">
+        Fire when the {start.counts && text.includes(start.query) ? `number of ${start.counts} in 5 minutes` : 'value'} is
+        <select class="input" aria-label="Comparison" bind:value={() => operator, (next) => compare(next, threshold)}>
+          {#each Object.entries(OPERATORS) as [value, words] (value)}<option {value}>{words}</option>{/each}
+        </select>
+        <input
+          class="input"
+          type="number"
+          step="any"
+          aria-label="Threshold"
+          placeholder="threshold"
+          disabled={text.trim() === ''}
+          required={condition.threshold !== undefined}
+          bind:value={() => threshold, (next) => compare(operator, next)}
+        />
+      </div>
+    {/if}
+    {#if text && !hasCondition && !isRecorded}<p class="level-warn">
+        Without a threshold the rule fires as long as there is any value.
+      </p>{/if}
+    {#if charted}<RuleChart query={charted} {prefersPromql} />{/if}
+    <div class="grid">
+      <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
+      <label>Group <input class="input" bind:value={group} required /></label>
+      {#if !isRecorded}
+        <label>
+          Pending period <input class="input" placeholder="none" bind:value={forText} pattern={DURATION} />
+        </label>
+        <label>
+          Keep firing for <input class="input" placeholder="none" bind:value={keepText} pattern={DURATION} />
+        </label>
+        <label>
+          Severity <select class="input" bind:value={severity}>
+            {#each new Set([...SEVERITIES, oldSeverity]) as one (one)}<option value={one}>
+                {one || 'none'}
+              </option>{/each}
+          </select>
+        </label>
+      {/if}
+    </div>
+    {#if !isRecorded}
+      <label>Summary <input class="input" placeholder="Payments are failing" bind:value={summary} /></label>
+      <div class="grid">
+        <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
+        <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>
+      </div>
+      <label class="row">
+        <input type="checkbox" bind:checked={waits} />
+        One notification per root cause: a service that fails because of another service notifies only if it keeps failing
+      </label>
+    {/if}
+    <details open={labelsText !== '' || annotationsText !== ''}>
+      <summary>Labels{isRecorded ? '' : ' and annotations'}</summary>
+      <div class="grid">
+        <label>
+          Labels, one per line
+          <textarea class="input mono" rows="3" placeholder="team: payments" bind:value={labelsText}></textarea>
+        </label>
+        {#if !isRecorded}
+          <label>
+            Annotations, one per line
+            <textarea class="input mono" rows="3" placeholder="dashboard_url: https://…" bind:value={annotationsText}
+            ></textarea>
+          </label>
+        {/if}
+      </div>
+    </details>
+    {#if config && fixedLabels && !isRecorded}<SentTo {config} alerts={[fixedLabels]} isPrediction />{/if}
+    {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+    <div class="row">
+      <span class="gap"></span>
+      <button type="button" class="button quiet" onclick={() => close(false)}>Cancel</button>
+      <button class="button primary">Save</button>
+    </div>
+  </form>
+</Dialog>
+
+<style>
+  form {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 12px;
+    padding: 16px 20px;
+  }
+  .grid {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(160px, 1fr));
+    gap: 12px;
+  }
+  label:not(.row) {
+    display: grid;
+    align-content: start;
+    gap: 2px;
+  }
+  textarea {
+    height: auto;
+  }
+</style>

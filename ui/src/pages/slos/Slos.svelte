@@ -1,0 +1,168 @@
+<!-- Service level objectives with their error budgets, and a line for a new one. -->
+<script lang="ts">
+  import { deleteGroup, fetchRules, saveGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
+  import { asApiError } from '../../api/client'
+  import { fetchValues } from '../../api/prometheus'
+  import { query as ask } from '../../api/query.svelte'
+  import { ruleNamespace } from '../../api/ruleNamespace'
+  import { session } from '../../api/session.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import { notice } from '../../state/notice.svelte'
+  import { href, route } from '../../state/route.svelte'
+  import { secondsText } from '../../state/units'
+  import { BUDGET, budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
+
+  /** Namespace of SLOs that are made here. Each is a group of its own. */
+  const NAMESPACE = ruleNamespace('web-slos')
+  const SERVICES =
+    'count by (service) (last_over_time(traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}[1h]))'
+
+  const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
+  const slos = $derived(slosOf(groups.data ?? []))
+  const states = ask((signal) => fetchStates(slos, signal))
+  const services = ask((signal) => fetchValues(SERVICES, route.nowMs, { signal }))
+  let service = $state('')
+  let target = $state(99.9)
+  let latency = $state('')
+  let fault = $state('')
+
+  async function attempt(change: Promise<unknown>, message: string): Promise<void> {
+    try {
+      await change
+      fault = ''
+      notice.show(message)
+    } catch (error) {
+      fault = asApiError(error).message
+    }
+    groups.again()
+  }
+
+  async function add(event: SubmitEvent): Promise<void> {
+    event.preventDefault()
+    const name = latency ? `${service}-latency` : service
+    const same = slos.find((slo) => slo.name === name)
+    if (same && same.group.file !== NAMESPACE) {
+      fault = `${name} has an SLO in ${same.group.file} already. Change it there.`
+      return
+    }
+    if (same && !confirm(`Replace the SLO of ${name}?`)) return
+    const isUnknown = services.data?.every(({ labels }) => labels.service !== service)
+    if (
+      isUnknown &&
+      !confirm(`No service named ${service} has answered requests in the last hour. Add the SLO anyway?`)
+    )
+      return
+    const own = latency ? { latency } : { annotations: { [WAIT_FOR_CAUSE]: 'true' } }
+    const group = { name, slos: [{ service, target, ...own }] }
+    await attempt(saveGroup('prometheus', NAMESPACE, group), 'Saved. The error budget appears within a minute.')
+  }
+
+  function remove(name: string): void {
+    if (confirm(`Delete the SLO of ${name}?`))
+      void attempt(deleteGroup({ source: 'prometheus', namespace: NAMESPACE, name }), 'Deleted.')
+  }
+</script>
+
+<div class="slos">
+  {#if session.can('rules')}
+    <form class="row wrap" onsubmit={add}>
+      <input
+        class="input"
+        type="number"
+        aria-label="Target in percent"
+        min="50"
+        max="99.9999"
+        step="any"
+        bind:value={target}
+        required
+      />
+      % of the requests to
+      <input class="input" list="services" aria-label="Service" placeholder="service" bind:value={service} required />
+      <datalist id="services">
+        {#each services.data ?? [] as { labels }, at (at)}<option value={labels.service}></option>{/each}
+      </datalist>
+      succeed, or take at most
+      <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />
+      <button class="button primary">Add SLO</button>
+    </form>
+  {/if}
+  {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+  {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
+  {#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
+  <table class="data">
+    <thead>
+      <tr>
+        <th>SLO</th>
+        <th>Target</th>
+        <th>Error budget left</th>
+        <th>Alerts</th>
+        <th><span class="hidden">Actions</span></th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each slos as slo, at (at)}
+        {@const { name, group } = slo}
+        {@const now = states.data?.get(name)}
+        <tr>
+          <td><strong>{name}</strong></td>
+          <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
+          <td>
+            {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
+            {:else}
+              <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
+              <a
+                class:level-error={now.budgetLeft < 0}
+                href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}
+              >
+                {budgetText(now.budgetLeft, now.ageS !== undefined)}
+              </a>
+              {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
+            {/if}
+          </td>
+          <td>
+            <span class={burnText(slo) ? 'level-error' : 'dim'}>{burnText(slo) || 'Not firing.'}</span>
+            <span class="level-warn">{dataWarning(slo, now)}</span>
+          </td>
+          <td>
+            {#if group.file === NAMESPACE && session.can('rules')}
+              <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>Delete</button>
+            {/if}
+          </td>
+        </tr>
+      {:else}
+        <tr>
+          <td colspan="5" class="dim">
+            {#if groups.data}There are no SLOs yet. Each SLO gets an error budget and burn rate alerts.{/if}
+          </td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+</div>
+
+<style>
+  .slos {
+    position: relative;
+    height: 100%;
+    overflow: auto;
+    padding: 10px 12px 24px;
+  }
+
+  form {
+    margin-bottom: 8px;
+  }
+
+  [type='number'] {
+    width: 88px;
+  }
+
+  @media (width <= 600px) {
+    table.data th {
+      white-space: normal;
+    }
+
+    meter {
+      display: none;
+    }
+  }
+</style>
