@@ -84,10 +84,8 @@ runtimeConfig: {}
 # ConfigMaps of this namespace with rule files, by tenant: {shop: [shop-rules]}. Without `multiTenant` the tenant is `fake`.
 # Changed, new and deleted ones take effect within two minutes.
 rules: {}
-# ConfigMaps of this namespace with Grafana's dashboards as `.json` files, which the UI shows.
+# ConfigMaps of this namespace with Grafana's dashboards as `.json` files, which the UI shows. Alias: `boards`.
 dashboards: []
-# Alias of `dashboards`.
-boards: []
 # Routes and receivers of alerts, in the form of Alertmanager's configuration. They are kept in a Secret, and changes take effect
 # within two minutes.
 alertmanager: {}
@@ -167,9 +165,9 @@ agent:
     # Namespaces whose events are read. Empty: all.
     namespaces: []
   # Metrics of the nodes under the names of node_exporter. They need `hostAccess`.
-  machine:
-    # Collects them.
-    enabled: true
+  hostMetrics:
+    # Collects these metrics. Default: true. Alias: `machine.enabled`.
+    enabled: null
   # CPU, memory, disk and network of containers under the names of cAdvisor.
   containers:
     # Collects them.
@@ -182,7 +180,7 @@ agent:
   kubelet:
     # Scrapes them.
     enabled: true
-    # Demands a certificate of the cluster's CA. Most kubelets sign their own.
+    # Requires a certificate from the cluster's CA. Most kubelets have a self-signed certificate.
     verifyCertificate: false
   # Metrics of the API server.
   apiServer:
@@ -199,8 +197,8 @@ agent:
     # Watches these objects.
     enabled: true
     # Installs the CRDs that the cluster lacks, so that other charts can make such objects. They stay after an uninstall. `auto`:
-    # where Helm can see that they are missing.
-    definitions: auto
+    # only if Helm can see that they are missing. Default: `auto`. Alias: `definitions`.
+    crds: null
     # Labels that monitors must have, as for `kubectl --selector`. Empty: all.
     selector: ""
     # Labels that PrometheusRules must have. Empty: all.
@@ -217,8 +215,8 @@ agent:
     # Namespaces in which Secrets and ConfigMaps may be read: by the agents for monitors, and by the server for AlertmanagerConfigs.
     # [ALL]: everywhere.
     secretNamespaces: []
-    # Modules in the form of blackbox_exporter, beside http_2xx and tcp_connect. With them the agents make the probes of a Probe whose
-    # prober is not there.
+    # Modules in the form of blackbox_exporter, beside http_2xx and tcp_connect. The agents use them to run the probes of a Probe
+    # whose prober does not exist.
     probeModules: {}
   # The server shows Grafana's dashboards of all ConfigMaps with a label.
   dashboards:
@@ -232,7 +230,7 @@ agent:
     alerts: true
     # Alerts about Trefoil's servers and agents, such as a limit that is reached or a monitor that is left out. `auto`: as `alerts`.
     trefoil: auto
-    # Series that the dashboards of kubernetes-mixin read. Turn them off if PrometheusRules of kube-prometheus-stack make them.
+    # Recording rules for the dashboards of kubernetes-mixin. Turn them off if PrometheusRules of kube-prometheus-stack record these series.
     records: true
   # OTLP for the pods of each node, at the service RELEASE-agent.
   otlp:
@@ -241,20 +239,20 @@ agent:
     # Opens them on the address of the node, too. That needs `hostAccess`.
     hostPorts: false
   # Disk buffer for data that the server has not accepted yet.
-  outbox:
-    # Largest size on each node, in MiB.
-    sizeMiB: 1024
-    # Folder of the node with `hostAccess`. Each release has one below it.
-    hostPath: /var/lib/trefoil-agent
+  diskBuffer:
+    # Maximum size on each node, in MiB. Default: 1024. Alias: `outbox.sizeMiB`.
+    sizeMiB: null
+    # Directory on the node, with `hostAccess`; each release has a subdirectory. Default: /var/lib/trefoil-agent. Alias: `outbox.hostPath`.
+    hostPath: null
   # Keys of the agent's configuration. They win over those that the chart sets; a list replaces the chart's.
   config: {}
   # RBAC permissions.
   rbac:
-    # false: roles and bindings are there already.
+    # false: the roles and bindings already exist.
     create: true
   # Identity of the agents.
   serviceAccount:
-    # false: `name` is there already.
+    # false: the service account in `name` already exists.
     create: true
     # Empty: RELEASE-agent.
     name: ""
@@ -262,7 +260,7 @@ agent:
     annotations: {}
   # CPU and memory of each agent.
   resources: {requests: {cpu: 50m, memory: 96Mi}, limits: {memory: 512Mi}}
-  # Taints of nodes that the agents accept: all.
+  # Tolerations of the agents. The default tolerates all taints.
   tolerations: [{operator: Exists}]
   # Labels that the nodes of the agents must have.
   nodeSelector: {}
@@ -270,7 +268,7 @@ agent:
   affinity: {}
   # With this class, a node whose disk or memory is full neither evicts nor rejects its agent.
   priorityClassName: system-node-critical
-  # Agents that are replaced at the same time: a number, or a share.
+  # Maximum number or percentage of agents that a rolling update replaces at the same time.
   maxUnavailable: 10%
   # Labels of the agents' pods.
   podLabels: {}
@@ -298,15 +296,15 @@ persistence:
   size: 20Gi
   # Empty: the default storage class. "-": none, for volumes that are there already.
   storageClass: ""
-  # Volumes of a release that is deleted: `Retain` or `Delete`. Empty: they stay.
+  # Retention policy of the volumes when the release is deleted: `Retain` or `Delete`. Empty: they are retained.
   whenDeleted: ""
-  # Volumes of pods that are not needed any more: `Retain` or `Delete`. Empty: they stay.
+  # Retention policy of the volumes after a scale-down: `Retain` or `Delete`. Empty: they are retained.
   whenScaled: ""
 
-# Pods of mode `distributed`. Each role can also have values that stand below for all pods, from `podLabels` to
+# Pods of mode `distributed`. Each role can also set the values that are listed below for all pods, from `podLabels` to
 # `extraContainers`: labels, annotations and lists that begin with `extra` are added to the common ones, others replace them.
 roles:
-  # Passes requests on to the other roles.
+  # Forwards requests to the other roles.
   gateway:
     # Pods of this role, and the smallest number of them with `autoscaling`.
     replicas: 2
@@ -374,7 +372,7 @@ ingress:
   className: ""
   # Annotations of the Ingress.
   annotations: {}
-  # Host name under which clients come, and to which links in notifications lead. Empty: any.
+  # Host name of the Ingress, which links in notifications also use. Empty: any.
   host: ""
   # Secret with the certificate of `host`. Empty: no TLS.
   tlsSecret: ""
@@ -385,7 +383,7 @@ httpRoute:
   enabled: false
   # Gateways of the route, for example [{name: public, namespace: gateways}].
   parentRefs: []
-  # Host names under which clients come. Empty: those of the gateway.
+  # Host names of the route. Empty: the host names of the gateway.
   hostnames: []
 
 # Route of the Gateway API to port 4317, for OTLP over gRPC.
@@ -394,12 +392,12 @@ grpcRoute:
   enabled: false
   # Gateways of the route, for example [{name: public, namespace: gateways}].
   parentRefs: []
-  # Host names under which clients come. Empty: those of the gateway.
+  # Host names of the route. Empty: the host names of the gateway.
   hostnames: []
 
 # Identity of the pods.
 serviceAccount:
-  # false: `name` is there already.
+  # false: the service account in `name` already exists.
   create: true
   # Empty: the name of the release, or `default` without `create`.
   name: ""
@@ -420,15 +418,15 @@ networkPolicy:
 monitoring:
   # Scrapes all pods through their service.
   serviceMonitor: false
-  # Scrapes all pods directly. Use one of both.
+  # Scrapes all pods directly. Enable either this or `serviceMonitor`.
   podMonitor: false
   # The alerts on the servers as a PrometheusRule, for another Prometheus. `agent.rules.trefoil` has the server evaluate them itself.
   rules: false
   # ConfigMap with dashboards, found by Grafana's sidecar.
   dashboards: false
-  # Value of the label `cluster` on all metrics, by which dashboards choose. Empty: the name of the release.
+  # Value of the label `cluster` on all metrics, by which dashboards filter. Empty: the name of the release.
   cluster: ""
-  # Labels by which the Prometheus operator chooses these objects.
+  # Labels by which the Prometheus operator selects these objects.
   labels: {}
   # Scrape interval. Empty: 15s.
   interval: ""
@@ -449,7 +447,7 @@ podLabels: {}
 podAnnotations: {}
 # Labels that the nodes of the pods must have.
 nodeSelector: {}
-# Taints of nodes that the pods accept.
+# Tolerations of the pods.
 tolerations: []
 # Affinity of the pods.
 affinity: {}
@@ -459,11 +457,11 @@ priorityClassName: ""
 topologySpreadConstraints: []
 # Seconds for which a new pod must be ready before the next one is replaced.
 minReadySeconds: 0
-# Seconds that a pod has to end before it is killed. 0: 780 for pods that store data, which they write to the object store, 120 for others.
+# Seconds for a graceful shutdown. 0: 780 for pods that store data, which must flush it to the object store, and 120 for other pods.
 terminationGracePeriodSeconds: 0
-# Hooks of Trefoil's container. `preStop` replaces that of the chart, which waits until the others can do without the pod.
+# Lifecycle hooks of Trefoil's container. `preStop` replaces the chart's hook, which waits until the cluster can lose the pod safely.
 lifecycle: {}
-# How pods that store data are replaced, in the form of a StatefulSet. A role has that of its kind: Deployments, except for `ingester`.
+# Update strategy of the StatefulSet whose pods store data. Roles other than `ingester` take the strategy of a Deployment.
 updateStrategy: {}
 # Further arguments of the program, for example [-log.level=debug].
 extraArgs: []

@@ -28,7 +28,7 @@ from control_plane import ControlPlane
 from pods import HOST, NETWORK, Node, Pod, run
 
 NODES = {f"node-{letter}": f"{NETWORK}.250.{number}" for number, letter in enumerate("abc", 1)}
-# Image whose arguments are those of Python on this machine. All others are Trefoil's.
+# Image whose arguments are those of Python on this host. All others are Trefoil's.
 PYTHON = "python"
 # Time for which the logs of a deleted pod stay.
 LOGS_STAY_S = 5

@@ -157,7 +157,7 @@ def measure(api: ControlPlane, program: str, folder: Path, agent: Object, files:
         file.truncate(0)
     Server.received.clear()
     api.request("DELETE", f"{LEASES}/trefoil-agent")
-    without_node = {part: {"enabled": False} for part in ("logs", "machine", "containers")}
+    without_node = {part: {"enabled": False} for part in ("logs", "hostMetrics", "containers")}
     agents = {"elected": start_agent(api, program, folder, "idle", agent | without_node, free_port())}
     wait_for("the first agent is elected", lambda: not api.request("GET", f"{LEASES}/trefoil-agent"), 60)
     agents["node"] = start_agent(api, program, folder, "busy", agent, port := free_port())

@@ -32,7 +32,7 @@ from chart import Object, of_kind, workloads
 UNVERIFIED = ssl._create_unverified_context()
 NETWORK = "10.90"
 HOST = f"{NETWORK}.0.1"
-# Time until all machines of a cluster know that a pod ends.
+# Time until all nodes of a cluster know that a pod ends.
 SERVICE_DELAY_S = 1
 IMAGE = Path(__file__).parent.parent / "image" / "root-filesystem"
 
@@ -68,7 +68,7 @@ BUCKET = {"type": "s3", "name": "logs", "region": "test", "endpoint": f"http://{
 KEYS = {
     "AWS_ACCESS_KEY_ID": "trefoil",
     "AWS_SECRET_ACCESS_KEY": "trefoil-secret",
-    # Without an answer from here a request for credentials would leave the machine.
+    # Without an answer from here a request for credentials would leave the host.
     "AWS_METADATA_ENDPOINT": "http://127.0.0.1:9",
 }
 
@@ -134,7 +134,7 @@ class Pod:
 
 @dataclass
 class Node:
-    """The machine that runs all pods."""
+    """The host that runs all pods."""
 
     folder: Path
     program: Path

@@ -87,7 +87,7 @@ def restart(node: Node) -> None:
 
 
 def drain(node: Node) -> None:
-    """Moves all pods with rows to other machines, as `kubectl drain` does machine by machine: as fast as the budgets allow."""
+    """Moves all pods with data to other nodes, as `kubectl drain` does node by node: as fast as the budgets allow."""
     with ThreadPoolExecutor(max_workers=32) as controllers:
         moves: list[Future[Pod]] = []
         for workload in of_kind(node.objects, "StatefulSet"):

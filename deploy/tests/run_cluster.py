@@ -202,7 +202,7 @@ def drain(release: Release) -> None:
 
 
 def fill_disk(release: Release) -> None:
-    """Agents start while the disks of their outboxes are full. They go on when there is room."""
+    """Agents start while the disks that hold their disk buffers are full. They resume when there is room."""
     if release.is_restricted:
         return
     fillers = [release.cluster.machine(node) / "var/lib/filler" for node in NODES]

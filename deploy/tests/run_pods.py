@@ -65,7 +65,7 @@ groups:
 
 
 def check_files(folder: Path, program: Path) -> None:
-    """A pod with a certificate, tokens, rules and boards from volumes. Its probes and `preStop` follow."""
+    """A pod with a certificate, tokens, rules and dashboards from volumes. Its probes and `preStop` follow."""
     key, certificate = folder / "key.pem", folder / "certificate.pem"
     subject = ["-subj", "/CN=trefoil", "-addext", "subjectAltName=DNS:trefoil.test.svc", "-days", "2"]
     create = ["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", *subject]
@@ -106,7 +106,7 @@ def check_files(folder: Path, program: Path) -> None:
 
 
 def helm_test(node: Node, pod: Pod) -> None:
-    """Runs the container of `helm test` on the machine of `pod`."""
+    """Runs the container of `helm test` on the node of `pod`."""
     (test,) = of_kind(node.objects, "Pod")
     (container,) = test["spec"]["containers"]
     command = [*node.enter(pod.host, "test", test["spec"]), "/usr/bin/trefoil", *container["args"]]

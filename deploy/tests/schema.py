@@ -1,4 +1,4 @@
-"""Writes `values.schema.json` of the chart from its `values.yaml`, so that Helm refuses misspelt values.
+"""Writes `values.schema.json` of the chart from its `values.yaml`, so that Helm rejects misspelt values.
 
 python deploy/tests/schema.py
 """
@@ -43,6 +43,13 @@ def values_of_roles() -> list[str]:
     return ["podLabels", "podAnnotations", "updateStrategy", *names.split()]
 
 
+def aliases() -> dict[str, Object]:
+    """Alias and default of each value below `agent` that has two names, from the template that reads them."""
+    template = (CHART / "templates" / "_aliases.tpl").read_text()
+    (table,) = re.findall(r'define "trefoil\.agent\.aliases" -}}\n(.*?){{', template, re.DOTALL)
+    return dict(yaml.safe_load(table))
+
+
 def schema(path: str, value: object, described: dict[str, str]) -> Object:
     """Schema of the value at `path`, whose default is `value`."""
     # All roles have the same values. They are described at the first one.
@@ -62,7 +69,14 @@ def schema(path: str, value: object, described: dict[str, str]) -> Object:
 
 
 def text() -> str:
-    values = schema("", yaml.safe_load((CHART / "values.yaml").read_text()), descriptions())
+    defaults, described = yaml.safe_load((CHART / "values.yaml").read_text()), descriptions()
+    defaults["boards"], described["boards"] = [], "Alias of `dashboards`."
+    for name, entry in aliases().items():
+        described[f"agent.{entry['alias']}"] = f"Alias of `agent.{name}`."
+        described.setdefault(f"agent.{entry['alias'].split('.')[0]}", f"Alias of `agent.{name.split('.')[0]}`.")
+        for section, key in (name.split("."), entry["alias"].split(".")):
+            defaults["agent"].setdefault(section, {})[key] = entry["default"]
+    values = schema("", defaults, described)
     properties = values["properties"]
     for role in properties["roles"]["properties"].values():
         role["properties"] |= {name: properties[name] for name in values_of_roles()}

@@ -1,4 +1,4 @@
-"""The agent in the chart: its objects, its rights and its configuration, and what a real API server and Helm make of them."""
+"""The agent in the chart: its objects, permissions and configuration, and what a real API server and Helm make of them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from chart import CHART, Object, of_kind, render, workloads
 from control_plane import VARIABLE, ControlPlane, programs
 from test_chart import CERTIFICATE, S3, check_configuration, check_schemas, matches
 
-PARTS = ["logs", "events", "machine", "containers", "state", "kubelet", "apiServer", "operator", "dashboards", "otlp"]
+PARTS = ["logs", "events", "hostMetrics", "containers", "state", "kubelet", "apiServer", "operator", "dashboards", "otlp"]
 NOTHING: Object = {part: {"enabled": False} for part in PARTS} | {"rules": {"alerts": False, "records": False}}
 MUCH: Object = {
     "cluster": "eu",
@@ -24,7 +24,7 @@ MUCH: Object = {
     "logs": {"namespaces": ["a", "b"], "excludeNamespaces": ["b"], "stages": [{"decolorize": {}}]},
     "annotatedPods": {"enabled": True},
     "scrapeConfigs": [{"job_name": "routers", "static_configs": [{"targets": ["router:9100"]}]}],
-    "operator": {"selector": "release=a", "secretNamespaces": ["shop"], "definitions": True},
+    "operator": {"selector": "release=a", "secretNamespaces": ["shop"], "crds": True},
 }
 MATRIX: dict[str, Object] = {
     "default": {"agent": {}},

@@ -61,7 +61,7 @@ IS_ROOT = os.geteuid() == 0
 
 @pytest.fixture(autouse=True)
 def empty_disk(tmp_path: Path) -> Iterator[None]:
-    """Gives the folder of a test its own disk, because that of the machine may be filling. Only what is written takes memory."""
+    """Gives the folder of a test its own disk, because that of the host may be filling. Only what is written takes memory."""
     if IS_ROOT:
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100g", "tmpfs", str(tmp_path)], check=True)
     yield
@@ -134,7 +134,7 @@ class Server:
         with urllib.request.urlopen(f"{self.url}/metrics", timeout=30) as answer:
             found = SERIES.findall(answer.read().decode())
         if not IS_ROOT:
-            # The data are on the disk of the machine, whose free space no test controls.
+            # The data are on the disk of the host, whose free space no test controls.
             found = [(name, value) for name, value in found if not name.startswith("trefoil_disk_free_bytes")]
         own = series("", self.labels).strip("{}")
         values = {f"{name[:-1]},{own}}}" if name.endswith("}") else f"{name}{{{own}}}": value for name, value in found}
@@ -467,7 +467,7 @@ def test_node_stays_away(witness: str, tmp_path: Path) -> None:
             node.get("/ring?forget=node-2", b"")
         wait_until(lambda: not is_missed(nodes[0]))
         readings = nodes[0].observe(use)
-    # Prometheus cannot scrape it, or Kubernetes finds no machine for the pod, which then has no address to scrape.
+    # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.
     labels = nodes[2].labels if witness == "up" else {"condition": "true", "namespace": "observability", "pod": "node-2"}
     away = [reading | {series(witness, labels): "0"} for reading in readings]
     assert firing([before] * 5 + away[5:], tmp_path) == {"TrefoilNodeAway"}

@@ -357,7 +357,7 @@ def test_probes() -> None:
 
 
 def test_security_contexts() -> None:
-    """OpenShift refuses pods that name a user."""
+    """OpenShift rejects pods that name a user."""
     context = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
     pod = pod_of({"podSecurityContext": context, "containerSecurityContext": {"readOnlyRootFilesystem": True}})
     assert pod["securityContext"] == context
@@ -365,7 +365,7 @@ def test_security_contexts() -> None:
 
 
 def test_values_of_roles() -> None:
-    """A role has its own machines and files; what is there for all pods is added or replaced."""
+    """A role has its own nodes and files; what is there for all pods is added or replaced."""
     common = {
         "nodeSelector": {"disk": "hdd"},
         "priorityClassName": "low",

@@ -1,4 +1,4 @@
-"""The agent measures a container that is made of this machine's cgroups. Needs root, and cgroups of version 1."""
+"""The agent measures a container that is made of this host's cgroups. Needs root, and cgroups of version 1."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The state of objects from a real API server, and what rules and boards find in it.
+"""The state of objects from a real API server, and what rules and dashboards find in it.
 
 TREFOIL_TEST_KUBECONFIG names the file of an administrator of a cluster without controllers, and `kubectl` must be there.
-TREFOIL_TEST_KUBE_PROMETHEUS names the folder `manifests` of kube-prometheus, which has the rules and boards of kubernetes-mixin.
+TREFOIL_TEST_KUBE_PROMETHEUS names the folder `manifests` of kube-prometheus, with the rules and dashboards of kubernetes-mixin.
 """
 
 from __future__ import annotations
@@ -142,7 +142,7 @@ def keep_writing_cgroups(root: Path, uid: str) -> None:
 
 
 def agent_settings(folder: Path, url: str) -> Path:
-    """The file of an agent that has the rights of its own account."""
+    """The file of an agent that has the permissions of its own account."""
     account = kubectl("create", "serviceaccount", "agent", "-n=state", "--dry-run=client", "-o=json")
     role = kubectl("create", "clusterrole", "state", "--verb=list,watch", f"--resource={ALLOWED}", "--dry-run=client", "-o=json")
     binding = ("create", "clusterrolebinding", "state", "--clusterrole=state", "--serviceaccount=state:agent")
@@ -311,10 +311,10 @@ class Exporter(BaseHTTPRequestHandler):
 
 
 def test_kube_state_metrics_is_scraped_while_it_answers(metrics: Metrics) -> None:
-    # The API server refuses endpoints on the loopback device.
+    # The API server rejects endpoints on the loopback device.
     own = subprocess.run(["hostname", "-I"], capture_output=True, text=True, check=True).stdout.split()
     if not (addresses := [address for address in own if "." in address]):
-        pytest.fail("this machine has no address")
+        pytest.fail("this host has no address")
 
     def pods() -> set[str]:
         return {one["pod"] for one in metrics.series("kube_pod_info")}

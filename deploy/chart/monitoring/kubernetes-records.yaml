@@ -1,4 +1,4 @@
-# The recorded series that the boards of kubernetes-mixin and node_exporter read, under their names. Leave this file out where the
+# The recorded series that the dashboards of kubernetes-mixin and node_exporter read, under their names. Leave this file out where the
 # rules of kube-prometheus are installed, which record the same series.
 groups:
   - name: kubernetes-containers

@@ -2,7 +2,7 @@
 {{- define "trefoil.agent.config" -}}
 {{- $own := include "trefoil.agent.ownConfig" . | fromYaml }}
 {{- with $own.Error }}{{ fail (printf "agent: the values make no configuration: %s" .) }}{{ end }}
-{{- mustMergeOverwrite $own (deepCopy (.Values.agent.config | default dict)) | toYaml }}
+{{- mustMergeOverwrite $own (include "trefoil.agent.userConfig" . | fromYaml) | toYaml }}
 {{- end }}
 
 {{- define "trefoil.agent.ownConfig" -}}
@@ -12,7 +12,7 @@
 {{- $fromPods := or $agent.fromPods.labels $agent.fromPods.annotations }}
 clients:
   - {{ include "trefoil.agent.client" . | nindent 4 | trim }}
-outbox: {directory: /data, max_size: {{ int $agent.outbox.sizeMiB }}MiB}
+outbox: {directory: /data, max_size: {{ int (include "trefoil.agent.value" (list . "diskBuffer.sizeMiB")) }}MiB}
 kubernetes_group: {enabled: true, name: {{ include "trefoil.agent.name" . }}}
 scrape_configs:
   {{- if $agent.logs.enabled }}
@@ -23,7 +23,7 @@ scrape_configs:
     importance: high
     kubernetes_events: {namespaces: {{ $agent.events.namespaces | default list | toJson }}, labels: {job: kubernetes-events}}
   {{- end }}
-{{- if and $hasHost $agent.machine.enabled }}
+{{- if and $hasHost (eq "true" (include "trefoil.agent.value" (list . "hostMetrics.enabled"))) }}
 host_metrics:
   enabled: true
   interval: {{ $agent.interval }}

@@ -10,7 +10,7 @@
 {{- if not (hasKey .Release "missingKinds") }}
 {{- $missing := dict }}
 {{- if and (include "trefoil.hasAgent" .) .Values.agent.operator.enabled }}
-{{- $wish := toString .Values.agent.operator.definitions }}
+{{- $wish := include "trefoil.agent.value" (list . "operator.crds") }}
 {{- if or (eq $wish "true") (and (eq $wish "auto") (include "trefoil.seesCluster" .)) }}
 {{- range $kind, $version := include "trefoil.operatorKinds" . | fromYaml }}
 {{- if not (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (include "trefoil.definitionName" $kind)) }}
@@ -44,7 +44,7 @@ cannot read that manifest, so a CRD counts as part of it if it was created withi
 {{- define "trefoil.checkDefinitions" -}}
 {{- $running := lookup "v1" "ConfigMap" .Release.Namespace (include "trefoil.agent.name" .) | default dict }}
 {{- $agent := .Values.agent | default dict }}
-{{- $mayRead := or (dig "rbac" "create" true $agent) (dig "operator" "definitions" true $agent) }}
+{{- $mayRead := or (dig "rbac" "create" true $agent) (has (include "trefoil.agent.value" (list . "operator.crds")) (list "true" "auto")) }}
 {{- if and $mayRead (contains "prometheus_operator" (dig "data" "agent.yaml" "" $running)) (not (dig "metadata" "annotations" "trefoil.io/crds" "" $running)) }}
 {{- $layout := "2006-01-02T15:04:05Z07:00" }}
 {{- $secrets := (lookup "v1" "Secret" .Release.Namespace "").items }}

@@ -41,7 +41,7 @@ Probe of the path `path`, with the fields in `fields` and then those of the user
 {{- end }}
 
 {{- /*
-Hooks of a pod, with those of the user. Who deletes a pod does not ask the PodDisruptionBudget. So a pod with data stays until the
+Hooks of a pod, with those of the user. Deleting a pod bypasses the PodDisruptionBudget. So a pod with data stays until the
 others can do without it, for two minutes at most: then it ends in order all the same. Expects own, isNeeded, isTls and graceSeconds.
 */}}
 {{- define "trefoil.lifecycle" -}}

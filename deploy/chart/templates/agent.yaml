@@ -3,6 +3,8 @@
 {{- $agent := .Values.agent }}
 {{- $name := include "trefoil.agent.name" . }}
 {{- $hasHost := include "trefoil.agent.hasHost" . }}
+{{- $hasHostMetrics := eq "true" (include "trefoil.agent.value" (list . "hostMetrics.enabled")) }}
+{{- $bufferPath := include "trefoil.agent.value" (list . "diskBuffer.hostPath") }}
 {{- $config := include "trefoil.agent.config" . }}
 {{- $tokens := dict "token" (include "trefoil.agent.tokenSecret" .) "metrics-token" (include "trefoil.tokenSecret" (list . "metrics")) }}
 {{- /* Folders of the node that are read, by the name of their volume: where they are, and where the agent sees them. */}}
@@ -10,8 +12,8 @@
 {{- if $hasHost }}
 {{- if $agent.logs.enabled }}{{ $_ := set $folders "logs" (list "/var/log/pods" "/var/log/pods") }}{{ end }}
 {{- with and $agent.logs.enabled $agent.logs.dockerDirectory }}{{ $_ := set $folders "docker-logs" (list . .) }}{{ end }}
-{{- if $agent.machine.enabled }}{{ $_ := set $folders "root" (list "/" "/host/root") }}{{ end }}
-{{- if or $agent.machine.enabled $agent.containers.enabled }}
+{{- if $hasHostMetrics }}{{ $_ := set $folders "root" (list "/" "/host/root") }}{{ end }}
+{{- if or $hasHostMetrics $agent.containers.enabled }}
 {{- $_ := set $folders "proc" (list "/proc" "/host/proc") }}
 {{- $_ := set $folders "sys" (list "/sys" "/host/sys") }}
 {{- end }}
@@ -108,7 +110,7 @@ spec:
           configMap: {name: {{ $name }}}
         - name: data
           {{- if $hasHost }}
-          hostPath: {path: {{ $agent.outbox.hostPath }}/{{ include "trefoil.agent.clusterName" . }}, type: DirectoryOrCreate}
+          hostPath: {path: {{ $bufferPath }}/{{ include "trefoil.agent.clusterName" . }}, type: DirectoryOrCreate}
           {{- else }}
           emptyDir: {}
           {{- end }}

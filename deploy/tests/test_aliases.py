@@ -1,0 +1,54 @@
+"""Values that have a standard name and an alias."""
+
+from __future__ import annotations
+
+import re
+
+import helm_python as helm
+import pytest
+
+from chart import Object
+from test_agent import with_agent
+from test_defaults import file
+
+
+def agent(values: dict[str, object]) -> Object:
+    """Values of the chart with `values` at their dotted paths below `agent`."""
+    tree: Object = {}
+    for path, value in values.items():
+        *sections, key = path.split(".")
+        section = tree
+        for name in sections:
+            section = section.setdefault(name, {})
+        section[key] = value
+    return {"agent": tree}
+
+
+@pytest.mark.parametrize(
+    ("standard", "alias", "value", "other"),
+    [
+        ("diskBuffer.sizeMiB", "outbox.sizeMiB", 2_000_000, 1024),
+        ("diskBuffer.hostPath", "outbox.hostPath", "/mnt/agent", "/var/lib/trefoil-agent"),
+        ("hostMetrics.enabled", "machine.enabled", False, True),
+        ("operator.crds", "operator.definitions", True, "auto"),
+        ("config.disk_buffer.max_size", "config.outbox.max_size", "5GB", "1024MiB"),
+    ],
+)
+def test_both_names(standard: str, alias: str, value: object, other: object) -> None:
+    """`other` is the default, which conflicts like any value if the user sets it."""
+
+    def objects(values: dict[str, object]) -> list[Object]:
+        return with_agent(agent({"hostAccess": True} | values))
+
+    expected = objects({standard: value})
+    assert expected != objects({}) == objects({standard: other})
+    assert expected == objects({alias: value}) == objects({standard: value, alias: value})
+    for conflict in ({standard: value, alias: other}, {standard: other, alias: value}):
+        with pytest.raises(helm.HelmError, match=re.escape(f"agent.{alias} is an alias of agent.{standard}")):
+            objects(conflict)
+
+
+def test_agents_of_earlier_releases_know_the_keys() -> None:
+    config = file(agent({"diskBuffer.sizeMiB": 2_000_000, "config.disk_buffer.when_full": "wait"}), "agent.yaml")
+    assert config["outbox"] == {"directory": "/data", "max_size": "2000000MiB", "when_full": "wait"}
+    assert "disk_buffer" not in config
