@@ -37,7 +37,7 @@ trefoil query '{job=\"varlogs\"} |= \"error\"'      search the logs of the last 
 trefoil query 'sum by (job) (up)'               plot a metric\n  \
 trefoil query '{ status = error }'              find traces\n  \
 trefoil tail '{job=\"varlogs\"}'                  print new lines as they arrive\n  \
-trefoil load app.log --label app=shop           load a log file with the times of its lines\n  \
+trefoil load app.log --label app=shop           load a log file with its original timestamps\n  \
 trefoil check loki.yaml                         show which keys of a Loki configuration have an effect\n  \
 trefoil agent --server http://logs:3100         collect the logs and metrics of this host\n\n\
 Loki's flags work as well: -config.file=loki.yaml -target=all -server.http-listen-port=3200",
@@ -70,19 +70,19 @@ pub enum Command {
     Trace(TraceOptions),
     /// List traces that a TraceQL query finds: `trefoil traces '{ status = error }'`
     Traces(TracesOptions),
-    /// Print the lines around a time: `trefoil context '{app="shop"}' --time 2026-03-01T10:00:00.5Z`
+    /// Print the log lines before and after a timestamp: `trefoil context '{app="shop"}' --time 2026-03-01T10:00:00.5Z`
     Context(ContextOptions),
     /// Evaluate a metric query at one time: `trefoil instant 'sum by (app) (rate({app=~".+"}[5m]))'`
     Instant(InstantOptions),
     /// Show the plan of a query and how much data it reads, to find out why it is slow
     Explain(ExplainOptions),
-    /// Show the content of a block and the space it takes
+    /// Show the contents of a block and the size of its parts
     Inspect(InspectOptions),
     /// Show which data is older than its retention period: `trefoil retention --dry-run`
     Retention(RetentionOptions),
     /// Back up all stored data to a folder; later runs are incremental: `trefoil backup /mnt/backup`
     Backup(BackupOptions),
-    /// Copy a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
+    /// Restore a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
     Restore(BackupOptions),
     /// Save all log lines, samples or spans of a query as a Parquet file: `trefoil export '{app="shop"}' --since 24h`
     Export(ExportOptions),
@@ -108,7 +108,7 @@ pub enum Command {
     Import(ImportOptions),
     /// Push log lines with the current time, from a pipe or files: `tail -F app.log | trefoil push - --label app=shop`
     Push(PushOptions),
-    /// Write test lines and read them back; fails when lines are missing, duplicated or out of order
+    /// Push test log lines and query them; fails when lines are missing, duplicated or out of order
     Canary(CanaryOptions),
     /// Print the effective configuration, or a reference of all keys
     Config(ConfigOptions),
@@ -206,12 +206,12 @@ pub enum AgentCommand {
 /// Options of the agent.
 #[derive(Clone, Debug, Default, ClapArgs)]
 pub struct AgentRunOptions {
-    /// Files, folders and patterns to follow; `-` reads standard input [default: everything that is found on this host]
+    /// Files, directories and glob patterns to tail; `-` reads standard input [default: all logs found on this host]
     pub paths: Vec<String>,
     /// Server that receives all data, such as `http://logs:3100`; can be repeated [default: http://127.0.0.1:3100]
     #[arg(long, short, env = "TREFOIL_SERVER")]
     pub server: Vec<String>,
-    /// Configuration file of the agent, of Promtail, Alloy or the OpenTelemetry Collector, a folder with several, or a URL
+    /// Configuration of the agent, Promtail, Alloy or the OpenTelemetry Collector: a file, a directory of files, or a URL
     #[arg(long = "config.file", alias = "config", value_name = "FILE")]
     pub config_file: Option<PathBuf>,
     /// Replace ${VAR} and ${VAR:-default} in the configuration file by environment variables
@@ -223,10 +223,10 @@ pub struct AgentRunOptions {
     /// Tenant, sent as X-Scope-OrgID
     #[arg(long, env = "LOKI_ORG_ID")]
     pub org_id: Option<String>,
-    /// Token that `trefoil token create --write` printed
+    /// Token with the permission to push, from `trefoil token create --push`
     #[arg(long, env = "TREFOIL_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
-    /// Directory for the disk buffer and the read positions of files
+    /// Directory for the disk buffer and the read positions, unless the configuration sets `disk_buffer.directory` or `positions.filename`
     #[arg(long, value_name = "DIR", default_value = "data/agent")]
     pub data: PathBuf,
     /// Check the configuration and exit
@@ -288,7 +288,7 @@ impl AgentRunOptions {
 /// `trefoil agent status`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct AgentStatusOptions {
-    /// Address of the agent
+    /// Address of the agent: a URL, host and port, or a port of this host
     #[arg(long, default_value = "http://127.0.0.1:9080")]
     pub addr: String,
     /// Print JSON
@@ -375,7 +375,7 @@ pub enum OutputFormat {
 /// Format of a printed trace.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum TraceFormat {
-    /// A row for each span, with its time as a bar
+    /// One line per span, with its duration as a bar
     #[default]
     Waterfall,
     /// OTLP as JSON
@@ -396,7 +396,7 @@ pub struct QueryOptions {
     /// Language of the query [default: detected]
     #[arg(long, value_enum)]
     pub lang: Option<Language>,
-    /// Maximum number of lines, traces or rows of a table; 0 prints all
+    /// Maximum number of log lines, traces or table entries; 0 prints all
     #[arg(long, short = 'n', default_value_t = 30)]
     pub limit: usize,
     /// Number of lines per request
@@ -428,7 +428,7 @@ pub struct QueryOptions {
 /// `trefoil trace`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct TraceOptions {
-    /// Id of the trace in hexadecimal digits
+    /// Trace ID, in hexadecimal
     pub id: String,
     #[command(flatten)]
     #[allow(missing_docs)]
@@ -481,7 +481,7 @@ pub struct ContextOptions {
     /// Number of lines from this time on
     #[arg(long, short = 'A', default_value_t = 10)]
     pub after: usize,
-    /// Maximum distance of lines from this time
+    /// Maximum time before and after --time that is searched
     #[arg(long, default_value = "1h")]
     pub since: String,
     /// Output format
@@ -645,7 +645,7 @@ pub struct VolumeOptions {
     /// Labels to group by, separated by commas
     #[arg(long, alias = "targetLabels")]
     pub by: Option<String>,
-    /// Maximum number of rows
+    /// Maximum number of table entries
     #[arg(long, short = 'n', default_value_t = 30)]
     pub limit: usize,
 }
@@ -716,7 +716,7 @@ pub struct PushOptions {
     /// Encoding of the text, such as `windows-1252` [default: detected]
     #[arg(long)]
     pub encoding: Option<String>,
-    /// Size of a request
+    /// Size of each push request
     #[arg(long, default_value = "1MB")]
     pub batch: ByteSize,
     /// Print neither progress nor summary
@@ -764,7 +764,7 @@ pub struct ConfigOptions {
 pub struct CheckOptions {
     /// Configuration file, runtime file with overrides, or values for a Helm chart of Loki, Mimir or Tempo
     pub file: PathBuf,
-    /// Print only the values for the chart of Trefoil, or the configuration of the agent: `trefoil check values.yaml --translate >
+    /// Print only the translation to Trefoil's Helm values or agent configuration: `trefoil check values.yaml --translate >
     /// trefoil.yaml`
     #[arg(long)]
     pub translate: bool,

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Server of an agent that is told none.
+/// Server of an agent whose options name none.
 const DEFAULT_SERVER: &str = "http://127.0.0.1:3100";
 /// Folders with the journal of systemd.
 const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
@@ -148,7 +148,7 @@ fn read_stdin_only(config: &mut AgentConfig) {
         clients: old.clients,
         client: old.client,
         positions: old.positions,
-        outbox: old.outbox,
+        disk_buffer: old.disk_buffer,
         detail: old.detail,
         processors: old.processors,
         limits_config: old.limits_config,

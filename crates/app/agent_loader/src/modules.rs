@@ -1,4 +1,4 @@
-//! Loads the modules that files of Alloy import from other hosts. With their copies, the agent starts while these are away.
+//! Loads the modules that files of Alloy import from other hosts. With their copies, the agent starts while those hosts are down.
 
 use crate::ConfigSource;
 use agent::Programs;

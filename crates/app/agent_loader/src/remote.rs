@@ -14,7 +14,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// Largest configuration.
 const BYTES_MAX: usize = 4 << 20;
 
-/// A configuration at a URL. The newest valid text is in a file, with which the agent starts while the server is away.
+/// A configuration at a URL. The newest valid text is in a file, with which the agent starts while the server is down.
 pub struct RemoteConfig {
     url: String,
     file: PathBuf,
@@ -82,7 +82,7 @@ impl RemoteConfig {
         let options = ConfigSource { config_file: Some(new.clone()), ..self.options.clone() };
         let file = load(&options).with_context(|| format!("{} is not valid", self.shown_url()))?;
         agent::runtime::check(&file.config).with_context(|| format!("{} is not valid", self.shown_url()))?;
-        // Synced: after a power failure, the agent starts with it while the server is away.
+        // Synced: after a power failure, the agent starts with it while the server is down.
         base::replace_file(&self.file, &text)?;
         fs::remove_file(&new).with_context(|| format!("cannot remove {}", new.display()))
     }

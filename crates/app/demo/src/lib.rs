@@ -100,7 +100,7 @@ impl DemoAgent {
 /// Starts to push to this process's own server at `url`, which may require `token`.
 ///
 /// # Errors
-/// Errors of the agent, whose outbox is below `data`.
+/// Errors of the agent, whose disk buffer is below `data`.
 pub async fn start(
     data: &Path,
     url: &str,

@@ -195,7 +195,7 @@ impl DemoSender {
                 Err(_) if attempt < ATTEMPTS_MAX => return Attempt::Again(None),
                 Err(error) => error.to_string(),
             };
-            tracing::warn!(path, reason, "the server rejects rows of the demo");
+            tracing::warn!(path, reason, "the server rejects data of the demo");
             Attempt::Last(())
         });
         sent.await;

@@ -17,7 +17,7 @@ pub use remote::RemoteModule;
 
 use crate::effect::{self, Effects};
 use crate::walk::{OWN_KEYS, Translation, Walk};
-use crate::{read_yaml, tree, variables};
+use crate::{aliases, read_yaml, tree, variables};
 use agent_config::{AgentConfig, ITEMS};
 use anyhow::{Context as _, Result, bail};
 use base::setting::Setting;
@@ -51,7 +51,7 @@ impl fmt::Display for Collector {
 impl Collector {
     /// The collector that `file` is written for. Prometheus has `scrape_configs`, too, so only jobs about logs count.
     pub fn of(file: &Value) -> Option<Self> {
-        const KEYS: [&str; 4] = ["clients", "client", "positions", "outbox"];
+        const KEYS: [&str; 5] = ["clients", "client", "positions", "disk_buffer", "outbox"];
         const SOURCES: [&str; 6] =
             ["pipeline_stages", "journal", "syslog", "loki_push_api", "command", "stdin"];
         let mut jobs = file.get("scrape_configs").and_then(Value::as_array).into_iter().flatten();
@@ -390,8 +390,10 @@ fn translate_keys(file: &Value) -> Translation {
     schema["prometheus"] = Value::Null;
     let walk =
         Walk { table: OWN_KEYS, schema: &schema, others: promtail::OTHER_KEYS, unknown: promtail::UNKNOWN };
-    let mut translation = walk.translate_with(file, &promtail::review);
-    translation.effects.extend(promtail::unknown_keys_of_stages(file));
+    let (file, of_aliases) = aliases::resolve(aliases::AGENT, file);
+    let mut translation = walk.translate_with(&file, &promtail::review);
+    translation.effects.splice(..0, of_aliases);
+    translation.effects.extend(promtail::unknown_keys_of_stages(&file));
     translation
 }
 

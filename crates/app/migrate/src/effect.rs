@@ -56,12 +56,12 @@ pub fn of_agent_keys(keys: &Keys) -> Effects {
 pub struct RefusedKey {
     /// Dotted path of the key.
     pub key: String,
-    /// Fault of the key, and what to do.
+    /// The problem with the key, and how to fix it.
     pub reason: String,
 }
 
 impl RefusedKey {
-    /// The refusal as an error of loading a configuration.
+    /// The rejection as an error of loading a configuration.
     pub fn error(key: impl Into<String>, reason: impl Into<String>) -> anyhow::Error {
         Self { key: key.into(), reason: reason.into() }.into()
     }

@@ -35,7 +35,7 @@ pub struct Alerting {
 pub struct Report {
     /// Parts that work in a slightly different way.
     pub changed: Vec<String>,
-    /// Parts that are missing, so that somebody would not be told of an alert.
+    /// Parts that are missing, so that somebody would not be notified of an alert.
     pub left_out: Vec<String>,
 }
 

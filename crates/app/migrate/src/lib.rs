@@ -1,12 +1,13 @@
 //! Configuration files: those of Trefoil, and those of other products in its keys.
 //!
-//! Every file goes the same way: [`mod@walk`] looks up each key in the tables of the product, which say what becomes of it. A key without
-//! effect is reported, and the program does not start with one that it would have to ignore at somebody's cost.
+//! For every file, [`mod@walk`] looks up the effect of each key in the tables of the product. A key without effect is reported. The
+//! program refuses to start if it cannot honour a key that affects security, retention or storage.
 //!
 //! | module | holds |
 //! |---|---|
 //! | `kind` | kinds of files, by their keys |
 //! | `walk` | the walk over keys, and tables |
+//! | `aliases` | second names of Trefoil's own settings |
 //! | `effect` | effects of keys |
 //! | `protective` | the keys that protect the server and its data |
 //! | `review` | misspelt and misplaced keys |
@@ -30,6 +31,7 @@
 
 mod access_values;
 pub mod agent;
+mod aliases;
 pub mod chart;
 pub mod effect;
 pub mod environment;

@@ -14,6 +14,7 @@ pub(crate) use prometheus::lift_limits as lift_prometheus_limits;
 
 pub use prometheus::{DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, keep_by_size_only, named_file};
 
+use crate::aliases;
 use crate::effect::{KeyEffect, ignored};
 use crate::protective;
 use crate::review::Review;
@@ -128,7 +129,9 @@ pub fn translate(product: Product, file: &Value) -> Translation {
 /// Like [`translate`], for a file to which the keys in `flags` were added.
 pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value) -> Translation {
     static SCHEMA: LazyLock<Value> = LazyLock::new(Config::default_keys);
-    let (table, unknown) = (product.table(), product.unknown());
+    let (file, of_aliases) =
+        aliases::resolve(if product.has_own_keys() { aliases::SERVER } else { &[] }, file);
+    let (file, table, unknown) = (&file, product.table(), product.unknown());
     let walk = Walk { table: &table, schema: &SCHEMA, others: loki::OTHER_KEYS, unknown };
     let reviewer =
         |path: &str, value: &Value, effect: &KeyEffect| product.review().key(path, value, effect, flags);
@@ -155,6 +158,7 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
         Product::Prometheus => prometheus::complete(file, &mut translation.file),
         Product::Alertmanager => {}
     }
+    translation.effects.splice(..0, of_aliases);
     translation
 }
 

@@ -160,7 +160,7 @@ pub fn own_paths() -> Vec<String> {
     paths
 }
 
-/// The keys of Trefoil that must not be null, because their defaults do not protect, each with the advice for its refusal.
+/// The keys of Trefoil that must not be null, because their defaults do not protect, each with the advice for its rejection.
 pub fn keys_that_need_values() -> Vec<(String, &'static str)> {
     let defaults = Config::default_keys();
     let is_open_by_default = |path: &String| {

@@ -56,7 +56,7 @@ pub struct Review {
     known: Vec<(String, Spelling)>,
     /// Paths of the keys that keep or select data.
     keeping: Vec<(String, Spelling)>,
-    /// Paths of the keys that must not be null, each with the advice for its refusal.
+    /// Paths of the keys that must not be null, each with the advice for its rejection.
     need_values: Vec<(String, &'static str)>,
     /// Effect of keys that are in no table.
     unknown: KeyEffect,
@@ -172,8 +172,8 @@ impl Review {
         (!tree::is_empty(value)).then(|| (path.to_owned(), meant.as_str()))
     }
 
-    /// The first key at or below `path` that stands for a protective one, with the question that names this. `depth` counts the sections
-    /// above it that have no effect either.
+    /// The first key at or below `path` that stands for a protective one, with the hint that names the protective key. `depth` counts the
+    /// sections above it that have no effect either.
     fn find(&self, path: &str, value: &Value, depth: usize, place: Place<'_>) -> Option<(String, String)> {
         // Without the colon or the space in `key: value`, YAML takes both for the key. The value may be a secret.
         if let (Some((path, value)), Value::Null) = (path.split_once(tree::KEY_ENDS), value) {
@@ -190,7 +190,7 @@ impl Review {
         keys.find_map(|(key, value)| self.find(&tree::joined(path, key), value, depth + 1, place))
     }
 
-    /// The question that names the protective key which the one at `path` stands for.
+    /// The hint that names the protective key which the one at `path` stands for.
     fn meant(&self, path: &str, value: &Value, depth: usize, place: Place<'_>) -> Option<String> {
         if tree::is_empty(value) {
             return None;
@@ -277,7 +277,7 @@ pub fn is_unset(value: &Value) -> bool {
     }
 }
 
-/// The question that names the key which was meant, for an error of serde about an unknown key in a list; empty for other errors.
+/// The hint that names the key which was meant, for an error of serde about an unknown key in a list; empty for other errors.
 pub fn suggestion_for(message: &str) -> String {
     let mut names = message.strip_prefix("unknown field ").unwrap_or_default().split('`').skip(1).step_by(2);
     let meant = names.next().and_then(|written| spelling::nearest(tree::without_value(written), names));

@@ -76,7 +76,7 @@ pub fn apply(path: &str, file: &mut Value) -> Result<()> {
     Ok(())
 }
 
-/// Adds the key that was meant to the refusal of an unknown one.
+/// Adds the key that was meant to the rejection of an unknown key.
 fn suggest(path: &str, value: &Value, effect: &KeyEffect) -> Option<(String, KeyEffect)> {
     let KeyEffect::Refused(reason) = effect else { return None };
     let paths: Vec<String> = KEYS.iter().flat_map(|(entry, _)| walk::paths_of(entry)).collect();

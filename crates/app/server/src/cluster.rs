@@ -160,7 +160,9 @@ impl ClusterNode {
         let kvstore = &config.common.ring.kvstore;
         check_name(&name)?;
         if copies == 0 {
-            bail!("common.replication_factor is 0, so no ingester would keep a row; set it to 1, 2, 3 or 5");
+            bail!(
+                "common.replication_factor is 0, so no ingester would keep any data; set it to 1, 2, 3 or 5"
+            );
         }
         // The nodes write to the same catalogues.
         crate::storage::check_bucket(bucket, bucket.check_concurrent_creates()).await?;
@@ -284,7 +286,7 @@ impl ClusterNode {
         metrics
     }
 
-    /// Tells which blocks this process merges and deletes: each signal has one compactor.
+    /// Tells which blocks this process compacts and deletes: each signal has one compactor.
     pub fn maintenance(&self) -> Maintains {
         let members = self.members.clone();
         match self.network {
@@ -399,7 +401,9 @@ impl ClusterNode {
         if !self.members.own().roles.contains(&Role::Ingester) {
             return;
         }
-        self.readiness.send_replace(Some("waiting until rows of other nodes are safe; see /cluster/status"));
+        self.readiness.send_replace(Some(
+            "waiting until the unflushed data of other nodes is safe; see /cluster/status",
+        ));
         let mut health = handoff.watch_health();
         while handoff.delays_readiness() && self.is_served_by_others() {
             let _ = tokio::time::timeout(HEALTH_INTERVAL, health.changed()).await;
@@ -434,7 +438,7 @@ impl ClusterNode {
         if !view.is_alone() && ingesters < copies {
             tracing::warn!(
                 ingesters,
-                "common.replication_factor is {copies}, but there are fewer ingesters, and each has every row; start more, or \
+                "common.replication_factor is {copies}, but there are fewer ingesters, so each holds all data; start more ingesters, or \
                  reduce the factor"
             );
         }
@@ -453,8 +457,10 @@ impl ClusterNode {
             if self.members.own().read_only != reason.is_some() {
                 self.members.update_own(|own| own.read_only = reason.is_some());
                 match reason {
-                    Some(reason) => tracing::warn!(reason, "this node takes no new rows; others take them"),
-                    None => tracing::info!("this node takes new rows again"),
+                    Some(reason) => {
+                        tracing::warn!(reason, "this node accepts no new data; other nodes ingest it")
+                    }
+                    None => tracing::info!("this node accepts new data again"),
                 }
             }
         }
@@ -480,11 +486,11 @@ impl ClusterNode {
         };
         tokio::select! {
             left = tokio::time::timeout(LEAVE_TIMEOUT, leaving) => if left.is_err() {
-                tracing::warn!(timeout = ?LEAVE_TIMEOUT, "some rows are in no block yet; they are safe on this disk and in the copies of others");
+                tracing::warn!(timeout = ?LEAVE_TIMEOUT, "some data is not flushed yet; it is safe on this disk and in the replicas on other nodes");
             },
             // The others must hear of this node until it has written its rows.
             _ = self.gossip() => {}
-            () = crate::stop_signal::os_signal() => tracing::warn!("stopping at once; some rows are in no block yet"),
+            () = crate::stop_signal::os_signal() => tracing::warn!("stopping at once; some data is not flushed yet"),
         }
     }
 
@@ -514,10 +520,10 @@ async fn find_missing(disks: &DiskList, members: &Members) {
         // The stores of this node read the catalogue later.
         Ok(Ok(found)) => found.removed.iter().for_each(|(node, disk)| members.release(node, disk)),
         Ok(Err(error)) => {
-            tracing::warn!(%error, "cannot read which ingesters may have rows in no block; will try again")
+            tracing::warn!(%error, "cannot read which ingesters may have unflushed data; will try again")
         }
         Err(_) => tracing::warn!(
-            "the bucket does not tell yet which ingesters may have rows in no block; will ask again"
+            "the bucket has not returned the list of ingesters with unflushed data yet; will try again"
         ),
     }
 }

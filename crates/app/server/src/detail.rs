@@ -1,4 +1,4 @@
-//! Alerts that begin to fire ask agents for their detail.
+//! Requests detail from agents when an alert begins to fire.
 
 use base::unit::MS_NS;
 use base::{Clock, ErrorKind};
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use wire::agents::DetailOrigin;
 
-/// Evaluations whose alerts wait for the bucket. Those of others ask when they are sent again.
+/// Maximum number of evaluations whose alerts wait for the bucket. Further alerts request detail when they are sent again.
 const WAITING_MAX: usize = 256;
 
 /// Passes alerts on to `next`, and asks for the detail of new ones.
@@ -60,7 +60,7 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
                     continue;
                 };
                 if error.kind() != ErrorKind::Missing {
-                    tracing::warn!(%tenant, %selector, %error, "cannot ask for the detail of an alert");
+                    tracing::warn!(%tenant, %selector, %error, "cannot request the detail of an alert from agents");
                 }
                 if error.kind() != ErrorKind::Invalid {
                     break;

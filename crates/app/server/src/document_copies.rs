@@ -58,7 +58,7 @@ pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>)
 /// Adds the requests to delete rows, and applies all of them again: restored blocks may have their rows.
 pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<()> {
     let backup = DeleteRequests::new(folder, Clock::System)?;
-    backup.refresh().await.context("the backup's requests to delete rows cannot be read")?;
+    backup.refresh().await.context("the delete requests in the backup cannot be read")?;
     let requests = DeleteRequests::new(storage, Clock::System)?;
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();

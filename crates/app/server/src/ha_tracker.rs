@@ -28,8 +28,8 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
         let first = exchange(&admission, &documents, interval);
         match tokio::time::timeout(START_TIMEOUT, first).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(%error, "cannot read which Prometheus servers were chosen"),
-            Err(_) => tracing::warn!("the bucket does not tell in time which Prometheus servers were chosen"),
+            Ok(Err(error)) => tracing::warn!(%error, "cannot read the elected HA replicas"),
+            Err(_) => tracing::warn!("reading the elected HA replicas from the bucket timed out"),
         }
         let shared = admission.clone();
         task::spawn_restarting("ha_tracker", move || {
@@ -52,7 +52,7 @@ async fn synchronize(admission: Arc<AdmissionState>, documents: Documents, inter
             Err(error) => {
                 let error = error.to_string();
                 if last_error.as_ref() != Some(&error) {
-                    tracing::warn!(%error, "cannot share which Prometheus servers were chosen");
+                    tracing::warn!(%error, "cannot share the elected HA replicas");
                     last_error = Some(error);
                 }
             }

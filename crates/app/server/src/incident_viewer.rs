@@ -108,7 +108,7 @@ async fn load(path: &Path, bucket: &Bucket) -> Result<Manifest> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > FILE_BYTES_MAX {
-        bail!("it has more than {} MiB, which no file of an incident has", FILE_BYTES_MAX >> 20);
+        bail!("it has more than {} MiB, which is too large for an incident file", FILE_BYTES_MAX >> 20);
     }
     let IncidentFile { mut manifest, blocks, documents } = IncidentFile::decode(&Bytes::from(bytes))?;
     let tenant = Tenant::single();

@@ -70,7 +70,7 @@ impl ClusterObjects {
         }))
     }
 
-    /// Gives the groups of PrometheusRule objects to `ruler` whenever they change, if they are asked for.
+    /// Gives the groups of PrometheusRule objects to `ruler` whenever they change, if the configuration enables that.
     pub async fn follow_rules(self, ruler: Arc<Ruler>) {
         if !self.config.rules.enabled {
             return;
@@ -96,7 +96,7 @@ impl ClusterObjects {
         .await;
     }
 
-    /// Gives the dashboards in ConfigMaps to `boards` whenever they change, if they are asked for.
+    /// Gives the dashboards in ConfigMaps to `boards` whenever they change, if the configuration enables that.
     async fn follow_dashboards(self, boards: ProvisionedDashboards) {
         if !self.config.dashboards.enabled {
             return;
@@ -167,7 +167,7 @@ impl ClusterObjects {
         *known = errors;
     }
 
-    /// Gives `provisioned` the dashboards in ConfigMaps from now on, if they are asked for.
+    /// Gives `provisioned` the dashboards in ConfigMaps from now on, if the configuration enables that.
     pub fn provision_dashboards(&self, provisioned: ProvisionedDashboards) {
         let objects = self.clone();
         task::spawn_restarting("kubernetes_dashboards", move || {
@@ -175,7 +175,7 @@ impl ClusterObjects {
         });
     }
 
-    /// Gives the tenant's Alertmanager the AlertmanagerConfig objects from now on, if they are asked for.
+    /// Gives the tenant's Alertmanager the AlertmanagerConfig objects from now on, if the configuration enables that.
     ///
     /// # Errors
     /// An invalid `matcher_strategy`.

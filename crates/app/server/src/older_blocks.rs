@@ -29,7 +29,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 /// Time between two messages about the progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
-/// Time after which other nodes are told what is still missing.
+/// Interval at which other nodes learn which blocks are still missing.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Where the blocks of a local storage go.
@@ -54,7 +54,7 @@ pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     bail!(
         "the blocks in {folder} were copied to {target}, which has the newer ones: configure that object store again. To go back to \
          a folder, make one of all blocks with `trefoil backup FOLDER` and set common.storage.filesystem.chunks_directory to it; to \
-         go on with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
+          continue with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
     )
 }
 
@@ -87,7 +87,7 @@ pub async fn start(
                 tracing::warn!(%error, "cannot copy rules and other documents yet; will try again")
             }
             Err(_) => {
-                tracing::warn!("copying rules and other documents takes long; it goes on in the background")
+                tracing::warn!("copying rules and other documents takes long; it continues in the background")
             }
         }
         task::spawn("older_blocks", older.copy(missing.clone()));
@@ -98,7 +98,7 @@ pub async fn start(
             tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks")
         }
         Err(_) => {
-            tracing::warn!("the bucket does not tell in time whether nodes have older blocks that it lacks")
+            tracing::warn!("checking whether nodes have older blocks that the bucket lacks timed out")
         }
     }
     let watched = missing.clone();
@@ -143,7 +143,7 @@ impl OlderBlocks {
     /// Copies everything, and tries again until it is done.
     async fn copy(self, missing: Arc<MissingRows>) {
         let (folder, target) = (self.folder.display(), self.bucket.address());
-        tracing::info!(%folder, target, "copying the blocks of the earlier local storage; older rows are missing until then");
+        tracing::info!(%folder, target, "copying the blocks of the earlier local storage; older data is missing until the copy is complete");
         while let Err(error) = self.try_copy(&missing).await {
             tracing::warn!(error = %format!("{error:#}"), retry_after = ?RETRY_PAUSE, "cannot copy older blocks");
             tokio::time::sleep(RETRY_PAUSE).await;

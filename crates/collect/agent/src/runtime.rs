@@ -120,13 +120,13 @@ impl Agent {
             let directory = outbox_directory(&config, &options.directory);
             let (outbox, intake) = Outbox::open(OutboxOptions {
                 directory,
-                bytes_max: config.outbox.max_size.0.max(1 << 20),
-                drops_when_full: match config.outbox.when_full.as_str() {
+                bytes_max: config.disk_buffer.max_size.0.max(1 << 20),
+                drops_when_full: match config.disk_buffer.when_full.as_str() {
                     "drop" => true,
                     "wait" => false,
                     other => {
                         return Err(Error::invalid(format!(
-                            "outbox.when_full must be drop or wait, not {other:?}"
+                            "disk_buffer.when_full must be drop or wait, not {other:?}"
                         )));
                     }
                 },
@@ -417,8 +417,8 @@ fn client_names(clients: &[(ClientConfig, OutboxPart)]) -> Result<Vec<String>> {
 /// Directory of the outbox: the configured one, or one beside the positions file of Promtail, which is on a disk that stays.
 fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
     let positions = Path::new(&config.positions.filename);
-    if !config.outbox.directory.is_empty() {
-        return PathBuf::from(&config.outbox.directory);
+    if !config.disk_buffer.directory.is_empty() {
+        return PathBuf::from(&config.disk_buffer.directory);
     }
     match positions.parent() {
         Some(parent) if !positions.as_os_str().is_empty() => parent.join("trefoil-agent"),

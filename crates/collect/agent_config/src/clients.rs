@@ -21,7 +21,7 @@ client_settings! {
         tenant_id: String = String::new(),
         /// Maximum time for which log lines wait for their batch to fill.
         batchwait: Period = Period::seconds(1),
-        /// Size of a request, in bytes of text.
+        /// Size of each push request, in bytes of text.
         batchsize: ByteSize = ByteSize(1 << 20),
         /// Backoff between retries. Retries never end; the data waits in the disk buffer.
         backoff_config: BackoffConfig = BackoffConfig::default(),

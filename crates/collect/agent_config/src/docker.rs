@@ -14,7 +14,7 @@ client_settings! {
         host: String = String::new(),
         /// Labels of all log lines. They replace labels of the targets that have the same name.
         labels: TextMap = TextMap::default(),
-        /// Containers to read. One that is found several times is read once.
+        /// Containers to read. A container that is discovered several times is read once.
         container_groups: Vec<ContainerGroupConfig> = Vec::new(),
     }
 }

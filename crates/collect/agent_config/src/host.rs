@@ -20,7 +20,7 @@ const OTHER_CGROUPS: &str = r"/|.*/(kubelet-)?kubepods(.(burstable|besteffort))?
 settings! {
     /// Metrics of this host, under the names of node exporter.
     pub struct HostMetricsConfig {
-        /// Send them.
+        /// Collect and send these metrics.
         enabled: bool = false,
         /// Interval between samples.
         interval: Period = Period::seconds(15),
@@ -59,7 +59,7 @@ settings! {
 client_settings! {
     /// Metrics of the containers on this host, under the names of cAdvisor. Credentials are those of the API server.
     pub struct ContainerMetricsConfig {
-        /// Send them.
+        /// Collect and send these metrics.
         enabled: bool = false,
         /// Interval between samples.
         interval: Period = Period::seconds(15),
@@ -76,7 +76,7 @@ client_settings! {
         sys_path: String = String::new(),
         /// Root of the cgroups that are searched for containers.
         cgroup_root: String = "/".to_owned(),
-        /// Regular expression for the paths of cgroups that are measured although they are no pods or containers. By default the host, the
+        /// Regular expression for the paths of cgroups that are measured although they are not pods or containers. By default the host, the
         /// groups of pods, and the services of the kubelet and of container runtimes.
         other_cgroups: String = OTHER_CGROUPS.to_owned(),
         /// Folder in which Docker keeps the names, images and labels of its containers, below `root_path`.

@@ -1,4 +1,4 @@
-//! Configuration of the agent. Keys and defaults are those of Promtail, so that its files work as they are; the outbox and some
+//! Configuration of the agent. Keys and defaults are those of Promtail, so that its files work as they are; the disk buffer and some
 //! sources have keys of their own.
 //!
 //! Sections in lists are described by [`ITEMS`], because the macro for settings only knows sections that stand once.
@@ -51,15 +51,15 @@ settings! {
         server: AgentServerConfig,
         /// Additional ports for liveness probes, as the Collector's extension `health_check` has them.
         health_checks: Vec<HealthCheckConfig> = Vec::new(),
-        /// Servers to which the agent sends data, each at its own pace.
+        /// Servers to which the agent sends data. Each has its own position in the disk buffer.
         clients: Vec<ClientConfig> = Vec::new(),
         /// Legacy form of `clients` for a single server.
         client: Option<ClientConfig> = None,
         /// Positions file of Promtail.
         positions: PositionsConfig,
-        /// Lines on the disk that wait for a server.
-        outbox: OutboxConfig,
-        /// Debug lines and unsampled spans, which stay on this host until a server asks for them.
+        /// Queue on disk for data that a server has not accepted yet.
+        disk_buffer: DiskBufferConfig,
+        /// Debug lines and unsampled spans, which stay on this host until a server requests them.
         detail: DetailConfig,
         /// Log sources.
         scrape_configs: Vec<LogSourceConfig> = Vec::new(),
@@ -135,9 +135,10 @@ settings! {
 }
 
 settings! {
-    /// Lines on the disk that wait for a server.
-    pub struct OutboxConfig {
-        /// Directory of the disk buffer. Empty: `trefoil-agent` beside the positions file, or `data/agent`.
+    /// Queue on disk for data that a server has not accepted yet.
+    pub struct DiskBufferConfig {
+        /// Directory of the disk buffer. Empty: `trefoil-agent` beside the positions file, or `data/agent`. `outbox` is an alias of the
+        /// section `disk_buffer`.
         directory: String = String::new(),
         /// Maximum size of the disk buffer. `when_full` applies at this size.
         max_size: ByteSize = ByteSize(2 << 30),
@@ -148,7 +149,7 @@ settings! {
 }
 
 settings! {
-    /// Debug lines and unsampled spans, which stay on this host until a server asks for them. Changes need a restart.
+    /// Debug lines and unsampled spans, which stay on this host until a server requests them. Changes need a restart.
     pub struct DetailConfig {
         /// Keep debug logs and unsampled spans on this host until a server requests them, in the folder `detail` of the disk buffer.
         enabled: bool = false,
@@ -178,8 +179,8 @@ settings! {
         max_line_size: ByteSize = ByteSize(0),
         /// Cut lines that are longer than `max_line_size`. Otherwise they are dropped.
         max_line_size_truncate: bool = false,
-        /// Memory that the pushes of all ports may take together, as sent, decompressed and decoded. 0: half of the memory of the
-        /// container or host, at most 256 MiB; a single push that needs more may then take that half.
+        /// Maximum memory for the pushes in progress on all ports, counted as sent, decompressed and decoded. 0: half of the memory of the
+        /// container or host, at most 256 MiB; a single push that needs more can then use up to half of the memory.
         max_inflight_bytes: ByteSize = ByteSize(0),
         /// Memory limit for pushes in percent of the memory of the container or host, if `max_inflight_bytes` is 0.
         max_inflight_percent: u32 = 0,
@@ -220,9 +221,9 @@ settings! {
         global: GlobalConfig = GlobalConfig::default(),
         /// Jobs, as in Prometheus.
         scrape_configs: Vec<ScrapeConfig> = Vec::new(),
-        /// Names of the clients and processors that get the samples of a job, by its `job_name`. Those of other jobs go to all clients.
+        /// Names of the clients and processors that get the samples of a job, by its `job_name`. Samples of other jobs go to all clients.
         send_to: BTreeMap<String, SendTo> = BTreeMap::new(),
-        /// Names of the jobs whose targets are divided among the members of `kubernetes_group`, which must all have these jobs.
+        /// Names of the jobs whose targets are sharded among the members of `kubernetes_group`, which must all have these jobs.
         divided_jobs: Vec<String> = Vec::new(),
     }
 }

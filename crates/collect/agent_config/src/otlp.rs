@@ -78,7 +78,7 @@ settings! {
         /// Time after the decision in which a dropped trace is still sent if an error line or an exemplar in this agent points to it.
         /// 0 turns this off.
         reference_wait: Period = Period::seconds(90),
-        /// Maximum compressed size of the dropped spans that are held for `reference_wait`. At the limit the oldest are given up.
+        /// Maximum compressed size of the dropped spans that are held for `reference_wait`. At the limit the oldest spans are discarded.
         reference_memory: ByteSize = ByteSize(32 << 20),
     }
 }
@@ -106,7 +106,7 @@ settings! {
     pub struct HealthCheckConfig {
         /// Host and port to listen on.
         endpoint: String = "localhost:13133".to_owned(),
-        /// Path that is answered. One that ends with a slash stands for all paths below it.
+        /// Path of the health check. A path that ends with a slash matches all paths below it.
         path: String = "/".to_owned(),
         /// Body of the response. By default it is JSON with the status and the uptime.
         response_body: Option<String> = None,

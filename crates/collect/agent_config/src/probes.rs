@@ -16,7 +16,7 @@ settings! {
         modules: BTreeMap<String, ProbeModuleConfig> = BTreeMap::new(),
         /// A `blackbox.yml` with further modules. It is read at the start and at each reload.
         config_file: String = String::new(),
-        /// Answer `/probe?module=…&target=…` on the port of the agent. Whoever reaches the port can then have the agent connect to
+        /// Answer `/probe?module=…&target=…` on the port of the agent. Anyone who can reach the port can then make the agent connect to
         /// other addresses, with the credentials of the modules.
         serve: bool = false,
         /// Regular expressions, one of which must match the whole target of `/probe`, and each URL to which it redirects. Empty: all
@@ -198,7 +198,7 @@ settings! {
 
 with_address_choice! {
     settings:
-    /// A question to a DNS server, which is the target.
+    /// A query to a DNS server, which is the target.
     pub struct DnsProbeConfig {
         /// Source address of the DNS query.
         source_ip_address: String = String::new(),

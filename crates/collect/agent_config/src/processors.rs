@@ -11,12 +11,12 @@ settings! {
         name: String = String::new(),
         /// `stages` for lines, with the stages of `pipeline_stages`; `relabel` and `pod_labels` for series; `attributes`, `filter`,
         /// `groupbyattrs`, `k8sattributes`, `probabilistic_sampler`, `redaction`, `resource`, `resourcedetection`, `tail_sampling` and `transform` for
-        /// data in OTLP, with the keys of the OpenTelemetry Collector; or `loki`, `prometheus`, `otlp` and `host_info`, which make data of
-        /// another form.
+        /// data in OTLP, with the keys of the OpenTelemetry Collector; or `loki`, `prometheus`, `otlp` and `host_info`, which convert data
+        /// to another format or signal.
         r#type: String = String::new(),
-        /// Settings of the step.
+        /// Settings of the processor.
         settings: Value = Value::Null,
-        /// Clients and further steps, as in `scrape_configs`.
+        /// Names of the clients and processors that get the output, as in `scrape_configs`.
         send_to: Option<SendTo> = None,
     }
 }

@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 settings! {
     /// `json`: extracts fields of a JSON object.
     pub struct JsonStageConfig {
-        /// JMESPath expressions by the names of the extracted values. An empty one stands for the field of the same name.
+        /// JMESPath expressions by the names of the extracted values. An empty value selects the field of the same name.
         expressions: TextMap = TextMap::default(),
         /// Extracted value to parse. Empty: the line.
         source: String = String::new(),
         /// Regular expression for further fields, which are extracted under their own names.
         regex: String = String::new(),
-        /// Drop lines that are no JSON object.
+        /// Drop lines that are not JSON objects.
         drop_malformed: bool = false,
     }
 }
@@ -24,7 +24,7 @@ settings! {
 settings! {
     /// `logfmt`: extracts fields of `name=value` pairs.
     pub struct LogfmtStageConfig {
-        /// Fields by the names of the extracted values. An empty one stands for the field of the same name.
+        /// Fields by the names of the extracted values. An empty value selects the field of the same name.
         mapping: TextMap = TextMap::default(),
         /// Regular expression for further fields, which are extracted under their own names.
         regex: String = String::new(),
@@ -136,7 +136,7 @@ settings! {
     /// `transform`: runs statements of OTTL on the line, which is `log.body`. `log.attributes` are its metadata, and `resource.attributes`
     /// its labels.
     pub struct TransformStageConfig {
-        /// Statements. One that fails on a line has no effect on it.
+        /// OTTL statements. If a statement fails on a log line, that statement leaves the line unchanged.
         statements: Vec<String> = Vec::new(),
     }
 }
@@ -229,7 +229,7 @@ settings! {
         older_than: Option<Period> = None,
         /// Drop lines longer than this.
         longer_than: Option<ByteSize> = None,
-        /// Reason in `logentry_dropped_lines_total`.
+        /// Value of the label `reason` in `logentry_dropped_lines_total`.
         drop_counter_reason: String = "drop_stage".to_owned(),
     }
 }
@@ -243,7 +243,7 @@ settings! {
         pipeline_name: String = String::new(),
         /// `keep` or `drop`.
         action: String = "keep".to_owned(),
-        /// Reason in `logentry_dropped_lines_total`.
+        /// Value of the label `reason` in `logentry_dropped_lines_total`.
         drop_counter_reason: String = "match_stage".to_owned(),
         /// Stages for these lines.
         stages: Vec<Value> = Vec::new(),
@@ -279,9 +279,9 @@ settings! {
 settings! {
     /// `sampling`: keeps a share of the lines.
     pub struct SamplingStageConfig {
-        /// Share from 0 to 1.
+        /// Fraction of the log lines to keep, from 0 to 1.
         rate: f64 = 1.0,
-        /// Reason in `logentry_dropped_lines_total`.
+        /// Value of the label `reason` in `logentry_dropped_lines_total`.
         drop_counter_reason: String = "sampling_stage".to_owned(),
     }
 }
@@ -293,7 +293,7 @@ settings! {
         label: String = String::new(),
         /// Extracted value with the tenant.
         source: String = String::new(),
-        /// The tenant itself.
+        /// Fixed tenant.
         value: String = String::new(),
     }
 }

@@ -20,8 +20,7 @@ settings! {
 settings! {
     /// Alertmanager of this server: it groups alerts and notifies receivers.
     pub struct AlertmanagerConfig {
-        /// URL that gets every group of alerts as JSON, in the format of Alertmanager's webhooks. The shortest way to a first
-        /// notification.
+        /// URL that gets every group of alerts as JSON, in the format of Alertmanager's webhooks. It needs no routes or receivers.
         webhook_url: Secret = Secret::default(),
         /// Configuration file of Alertmanager with routes and receivers, instead of `webhook_url`. It is read again within 10 seconds
         /// after a change.

@@ -48,8 +48,7 @@ settings! {
 settings! {
     /// Store of keys and values that has the addresses of all nodes.
     pub struct KvStoreConfig {
-        /// `etcd` or `consul`, beside or instead of `memberlist.join_members`. With `memberlist` or `inmemory` there is no such
-        /// store.
+        /// `etcd` or `consul`, beside or instead of `memberlist.join_members`. With `memberlist` or `inmemory`, no external store is used.
         store: String = "memberlist".to_owned(),
         /// Prefix of all keys.
         prefix: String = "collectors/".to_owned(),

@@ -71,7 +71,7 @@ settings! {
         heartbeat_interval: Period = Period::seconds(1),
         /// Maximum size of a fetch response. A larger record batch is still read.
         max_fetch_size: ByteSize = ByteSize(4 << 20),
-        /// Time for which a broker holds a request back while there are no new records.
+        /// Maximum time for which a broker delays a fetch response while there are no new records.
         max_fetch_wait: Period = Period(250 * MS_NS),
         /// Tenant of all records. Empty: the one in their header `X-Scope-OrgID`.
         tenant_id: String = String::new(),
@@ -112,7 +112,7 @@ settings! {
         compression: String = "snappy".to_owned(),
         /// Size of a batch of records before compression.
         max_message_bytes: ByteSize = ByteSize(1_000_000),
-        /// Ask the brokers to create topics that do not exist.
+        /// Let the brokers create topics that do not exist.
         allow_auto_topic_creation: bool = true,
         /// Topic for lines.
         logs: KafkaTopicConfig,
@@ -126,7 +126,7 @@ settings! {
 settings! {
     /// The topic that a signal is written to.
     pub struct KafkaTopicConfig {
-        /// Name. Empty: `otlp_logs`, `otlp_metrics` or `otlp_spans`.
+        /// Name of the topic. Empty: `otlp_logs`, `otlp_metrics` or `otlp_spans`.
         topic: String = String::new(),
         /// `otlp_proto` or `otlp_json`; for logs also `loki`, `loki_json` and `raw`. Empty: the protobuf of Loki, Prometheus or OTLP,
         /// whichever the data are in.

@@ -183,7 +183,7 @@ impl Keys {
         findings
     }
 
-    /// Fails if a key is refused or unknown.
+    /// Fails if a key is rejected or unknown.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with one line for each such key.

@@ -34,7 +34,7 @@ pub struct MemoryPlan {
     pub filter_cache_bytes: u64,
     /// Counts of earlier queries.
     pub result_cache_bytes: u64,
-    /// Blocks that one merge reads.
+    /// Blocks that one compaction reads.
     pub merge_bytes: u64,
 }
 

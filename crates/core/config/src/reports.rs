@@ -1,10 +1,10 @@
-//! Dashboards that are sent by mail.
+//! Dashboards that are sent by email.
 
 use crate::storage::Secret;
 use base::setting::settings;
 
 settings! {
-    /// Dashboards that are sent by mail, as a picture and as PDF.
+    /// Dashboards that are sent by email, as an image and as a PDF.
     pub struct ReportsConfig {
         /// Path of Chromium or Chrome, which renders the dashboards. Reports require it.
         chromium: String = String::new(),
@@ -14,7 +14,7 @@ settings! {
         token_file: String = String::new(),
         /// Dashboards with their receivers and times. Each has the keys `dashboard`, `receiver` and `at`, and may have `weekdays`, `location`,
         /// `parameters` and `tenant`.
-        /// Aliases: `boards` and `board`.
+        /// `boards` is an alias of `dashboards`, and `board` of `dashboard`.
         dashboards: Vec<ReportConfig> = Vec::new(),
     }
 }
@@ -22,10 +22,8 @@ settings! {
 settings! {
     /// A dashboard that is sent at certain times.
     pub struct ReportConfig {
-        /// Name of the dashboard, as in the address of its page.
+        /// Name of the dashboard, as in its URL.
         dashboard: String = String::new(),
-        /// Alias of `dashboard`.
-        board: String = String::new(),
         /// Receiver of the Alertmanager with `email_configs`.
         receiver: String = String::new(),
         /// Time of the day, such as `08:00`.
@@ -34,9 +32,9 @@ settings! {
         weekdays: Vec<String> = Vec::new(),
         /// Time zone of `at` and of the times on the dashboard, such as `Europe/Berlin`. Empty: UTC.
         location: String = String::new(),
-        /// More of the address of the page, such as `from=now-7d&var-job=shop`. Without a range the dashboard has its own.
+        /// Additional URL parameters, such as `from=now-7d&var-job=shop`. Without a time range, the dashboard's own range applies.
         parameters: String = String::new(),
-        /// Owner of the dashboard and of the receiver.
+        /// Tenant of the dashboard and of the receiver.
         tenant: String = "fake".to_owned(),
     }
 }

@@ -67,7 +67,7 @@ settings! {
     pub struct RulerRemoteWriteConfig {
         /// Send the results also to `clients`.
         enabled: bool = false,
-        /// Servers by names of your choice, each with the keys of `remote_write`.
+        /// Map from a name of your choice to a server, with the keys of `remote_write`.
         clients: BTreeMap<String, RemoteWriteConfig> = BTreeMap::new(),
         /// Name the tenant in the header `X-Scope-OrgID`.
         add_org_id_header: bool = true,

@@ -55,7 +55,7 @@ with_scrape_limits! {
         /// Escaping that is requested: `allow-utf-8`, `underscores`, `dots` or `values`. Empty: `allow-utf-8`, or `underscores` with the
         /// scheme `legacy`.
         metric_name_escaping_scheme: String = String::new(),
-        /// Ask for protobuf and store native histograms.
+        /// Request the protobuf format and store native histograms.
         scrape_native_histograms: bool = false,
         /// Store the buckets of a histogram as series, too, if it is also a native one.
         always_scrape_classic_histograms: bool = false,
@@ -63,13 +63,13 @@ with_scrape_limits! {
         convert_classic_histograms_to_nhcb: bool = false,
         /// Write the series `scrape_timeout_seconds`, `scrape_sample_limit` and `scrape_body_size_bytes`.
         extra_scrape_metrics: bool = false,
-        /// Fewer scrapes and samples for series that do not change.
+        /// Adaptive scraping, which takes fewer scrapes and samples of series that do not change.
         adaptive_scrape: AdaptiveScrapeConfig,
     }
 }
 
 settings! {
-    /// Fewer scrapes and samples for series that do not change.
+    /// Adaptive scraping, which takes fewer scrapes and samples of series that do not change.
     pub struct AdaptiveScrapeConfig {
         /// Scrape unchanging targets less often, and skip samples that repeat the previous value.
         enabled: bool = false,
@@ -111,7 +111,7 @@ with_scrape_limits! {
         honor_timestamps: bool = true,
         /// Mark the end of series with times of their own, too.
         track_timestamps_staleness: bool = false,
-        /// Ask for compressed answers.
+        /// Request compressed responses.
         enable_compression: bool = true,
         /// Maximum number of buckets of a native histogram. More are merged.
         native_histogram_bucket_limit: u64 = 0,
@@ -121,7 +121,7 @@ with_scrape_limits! {
         metric_name_validation_scheme: String = String::new(),
         /// Escaping that is requested.
         metric_name_escaping_scheme: String = String::new(),
-        /// Ask for protobuf and store native histograms.
+        /// Request the protobuf format and store native histograms.
         scrape_native_histograms: Option<bool> = None,
         /// Store the buckets of a histogram as series, too, if it is also a native one.
         always_scrape_classic_histograms: Option<bool> = None,
@@ -202,7 +202,7 @@ settings! {
 settings! {
     /// Sending of type, help and unit of metrics.
     pub struct MetadataConfig {
-        /// Send them.
+        /// Send the metadata.
         send: bool = true,
         /// Interval between requests.
         send_interval: Period = Period(MINUTE_NS),

@@ -186,7 +186,8 @@ settings! {
         /// Storage of blocks. The first of `s3`, `azure` and `gcs` that names a bucket is used, otherwise a
         /// local directory.
         storage: StorageConfig,
-        /// Host name or IP address at which other nodes reach this one. Empty: the address from which this host reaches them.
+        /// Host name or IP address at which other nodes reach this one. Empty: the source address of this host's connections to other
+        /// nodes.
         instance_addr: String = String::new(),
         /// Identity of this node in the ring.
         ring: RingConfig,
@@ -282,8 +283,8 @@ settings! {
     pub struct CompactorConfig {
         /// Interval between compactions of small blocks; 0 disables compaction.
         compaction_interval: Period = Period(10 * MINUTE_NS),
-        /// Blocks of logs are rewritten once in a denser encoding when their last data was received this long ago; 0 disables that.
-        /// Costs CPU time, and requires compaction.
+        /// Age of their newest data, counted from its ingestion, at which log blocks are rewritten once in a denser encoding; 0 disables
+        /// the rewrite. Costs CPU time, and requires compaction.
         dense_encoding_after: Period = Period(24 * HOUR_NS),
         /// A removed block is deleted from storage after this delay, so that running queries can finish.
         retention_delete_delay: Period = Period(15 * MINUTE_NS),
@@ -330,9 +331,10 @@ settings! {
         /// the loopback interface, because a malicious web page could use them to read data (DNS rebinding).
         allowed_hosts: Vec<String> = Vec::new(),
         /// Sites whose pages may send traces, metrics and logs from browsers (CORS), such as `https://shop.example`; `*` stands for any
-        /// text. They can only send data, in OTLP and in the formats of Zipkin and Jaeger. Pages of other sites may do nothing.
+        /// text. These pages can only send data, in OTLP and in the formats of Zipkin and Jaeger. Pages of other sites can neither read nor
+        /// change data.
         allowed_origins: Vec<String> = Vec::new(),
-        /// Answer only requests with a token. `trefoil token create` makes tokens for reading or writing the data of tenants, and
+        /// Reject requests without a token. `trefoil token create` makes tokens for reading or writing the data of tenants, and
         /// for administration. The token names the tenant, whatever `auth_enabled` says.
         require_token: bool = false,
         /// File with token hashes, in addition to the tokens that all nodes share in the bucket. A change takes effect within a second.
@@ -345,8 +347,8 @@ settings! {
         audit_queries: bool = false,
         /// Record which selectors queries, dashboards and rules use, so that usage reports can show what nobody reads.
         usage_record_reads: bool = true,
-        /// Time between two saves of recorded reads and monthly usage to the bucket, at least `1s`. Other nodes see a read after this
-        /// time, and a crash loses the reads of this time.
+        /// Interval at which recorded reads and monthly usage are saved to the bucket, at least `1s`. Other nodes see a read after the next
+        /// save, and a crash loses the reads since the last save.
         usage_save_interval: Period = Period(10 * MINUTE_NS),
         /// Daily export of all data as Parquet files.
         daily_export: DailyExportConfig,
@@ -355,10 +357,11 @@ settings! {
         /// Roles of the people who sign in. Each entry has a `role` and `groups` or `users`, and may have `tenants`, `folders`,
         /// `selectors` and `hide`.
         role_bindings: Vec<RoleBindingConfig> = Vec::new(),
-        /// Rules by name that hide values from the roles and tokens that name them. Each may have `fields`, `values` and `patterns`.
+        /// Named rules that hide values. Role bindings and tokens refer to them in `hide`. Each rule may have `fields`, `values` and
+        /// `patterns`.
         hidden_fields: BTreeMap<String, HiddenFieldsConfig> = BTreeMap::new(),
-        /// Passwords by user, as bcrypt hashes (`htpasswd -nB`). Each user can do everything in a server without tenants. Tokens are
-        /// required from all others, as with `require_token`.
+        /// Passwords by user, as bcrypt hashes (`htpasswd -nB`). Each user can do everything in a server without tenants. All other clients
+        /// need a token, as with `require_token`.
         basic_auth_users: BTreeMap<String, Secret> = BTreeMap::new(),
         /// Allow `POST /-/reload` and `POST /-/quit`, as Prometheus does with `--web.enable-lifecycle`. The signal `SIGHUP` reloads the
         /// configuration in any case.
@@ -367,14 +370,14 @@ settings! {
         enable_admin_api: bool = true,
         /// Additional headers of each response, such as `X-Frame-Options`.
         response_headers: BTreeMap<String, String> = BTreeMap::new(),
-        /// Secret that all nodes of a cluster share: it encrypts their requests and keeps others out. At least 16 characters. Empty:
+        /// Secret that all nodes of a cluster share: it encrypts and authenticates their requests. At least 16 characters. Empty:
         /// the environment variable `TREFOIL_CLUSTER_SECRET`.
         cluster_secret: Secret = Secret::default(),
         /// Former `cluster_secret`, which stays valid during a rolling rotation. `none` admits nodes that have no secret yet. Empty: the
         /// environment variable `TREFOIL_PREVIOUS_CLUSTER_SECRET`.
         previous_cluster_secret: Secret = Secret::default(),
-        /// Time at which the write-ahead log is synced to disk. `always`: before a push is acknowledged. `interval`: at
-        /// most `wal_sync_interval` later, so that a power failure can lose this much. `off`: left to the operating system.
+        /// Policy for syncing the write-ahead log to disk (fsync). `always`: before a push is acknowledged. `interval`: at most
+        /// `wal_sync_interval` later, so a power failure can lose the data of this interval. `off`: the operating system decides.
         wal_sync: String = "always".to_owned(),
         /// Maximum time between acknowledgement and sync with `wal_sync: interval`.
         wal_sync_interval: Period = Period(200_000_000),
@@ -405,7 +408,7 @@ settings! {
         /// Rules and dashboards from Kubernetes objects.
         kubernetes: KubernetesObjectsConfig,
         /// Directory with configurations for agents as `.yaml` files, which `trefoil agent -config.file=URL` loads from this server. A
-        /// tenant gets those in the folder with its name and in `@all`. Files at the top level belong to the tenant `fake`.
+        /// tenant gets the files in the folder with its name and in `@all`. Files at the top level belong to the tenant `fake`.
         agents_directory: String = String::new(),
         /// Number of compute threads for storage, and for the queries of each tenant; 0 means one for each core.
         threads: usize = 0,

@@ -191,7 +191,7 @@ settings! {
 }
 
 settings! {
-    /// Fault injection for tests. Half of the faults strike before the request is sent, half after it was
+    /// Fault injection for tests. Half of the failures occur before the request is sent, half after it was
     /// executed, as when the response is lost.
     pub struct FaultInjectionConfig {
         /// Percentage of requests that fail.

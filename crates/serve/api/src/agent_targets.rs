@@ -126,7 +126,8 @@ pub async fn of_tenant(
     }
     let answer =
         tokio::time::timeout(OWNER_TIMEOUT, ask_owner(context, tenants, tenant, headers, query)).await;
-    let answer = answer.unwrap_or_else(|_| Err(Error::unavailable("the node that has them does not answer")));
+    let answer =
+        answer.unwrap_or_else(|_| Err(Error::unavailable("the node that stores them does not answer")));
     let missing = |error| TargetList {
         warnings: vec![format!("the targets of agents are missing: {error}")],
         ..TargetList::default()

@@ -74,10 +74,10 @@ pub trait Cluster: Send + Sync {
     /// Addresses at which other members are searched for.
     fn join_addresses(&self) -> Vec<JoinAddressInfo>;
 
-    /// Drops the member called `name`, which comes back if it is alive.
+    /// Drops the member called `name`, which rejoins if it is alive.
     fn forget(&self, name: &str);
 
-    /// Asks all ingesters whether each acknowledged row survives the loss of one more node.
+    /// Asks all ingesters whether all acknowledged data survives the loss of one more node.
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
         Box::pin(std::future::ready(ClusterHealth::default()))
     }

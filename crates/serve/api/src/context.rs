@@ -32,7 +32,7 @@ use std::sync::Arc;
 /// Error for a query that finds the memory used up by others.
 const BUSY: Refusal = Refusal {
     kind: ErrorKind::Unavailable,
-    advice: "ask again when other queries have ended; trefoil.query_memory sets the limit",
+    advice: "retry when other queries have ended; trefoil.query_memory sets the limit",
 };
 
 /// The store of one signal, by its interfaces. Handlers get it as a [`GuardedStore`].

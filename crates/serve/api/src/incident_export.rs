@@ -34,7 +34,7 @@ const VALUE_TREE_BYTES: u64 = 64;
 
 /// Answers with the file.
 pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult {
-    let unable = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server makes no files of incidents");
+    let unable = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server cannot create incident files");
     let encoder = request.context.services().incidents.encoder.ok_or_else(unable)?;
     let tenant = request.tenants.single()?.clone();
     let mut manifest = manifest(&request)?;
@@ -56,7 +56,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         })?,
         redactor: redactor(&request)?,
         documents: documents(&request, &mut dashboard_memory).await?,
-        has_chosen_dashboards: request.params.all("board").next().is_some(),
+        has_chosen_dashboards: !chosen_dashboards(&request)?.is_empty(),
         rules: rules(&caller, &mut manifest).await,
         manifest,
         stores: PerSignal::new(|signal| request.store(signal)),
@@ -119,7 +119,7 @@ async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpR
     let refusal = async |query: &str| match engine.check(query, range, request.tenants.all(), &limits).await {
         Ok(()) => Ok(None),
         Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
-            Ok(Some(format!("the query {query} is refused: {}", error.message())))
+            Ok(Some(format!("the query {query} is rejected: {}", error.message())))
         }
         Err(error) => Err(error),
     };
@@ -174,7 +174,7 @@ fn selectors(
     let selectors = choices(request, name)?;
     if !selectors.is_empty() && request.params.get("service").is_empty() {
         let text = format!(
-            "{name} adds to the rows of services, and without a service the file has all rows; name one"
+            "{name} adds to the data of the chosen services, but without a service the file has all data; name a service"
         );
         return Err(HttpError::bad_request(text));
     }
@@ -198,17 +198,34 @@ fn redactor(request: &QueryRequest) -> HttpResult<Option<Arc<Redactor>>> {
     }
 }
 
-/// The dashboards that `board` names, or all, and all folders; each with the name of the folder above it.
+/// The names in the repeatable parameter `dashboard` and in its alias `board`.
+fn chosen_dashboards(request: &QueryRequest) -> HttpResult<Vec<&str>> {
+    Ok([choices(request, "dashboard")?, choices(request, "board")?].concat())
+}
+
+/// The flag `no_dashboards`, or its alias `no_boards`.
+fn omits_dashboards(request: &QueryRequest) -> HttpResult<bool> {
+    let (standard, alias) = (flag(request, "no_dashboards")?, flag(request, "no_boards")?);
+    let is_set = |name| !request.params.get(name).is_empty();
+    if standard != alias && is_set("no_dashboards") && is_set("no_boards") {
+        return Err(HttpError::bad_request(
+            "no_boards is an alias of no_dashboards, which has a different value; set only one of them",
+        ));
+    }
+    Ok(standard || alias)
+}
+
+/// The chosen dashboards, or all dashboards, and all folders. Each comes with the name of its parent folder.
 async fn documents(
     request: &QueryRequest,
     memory: &mut Lease,
 ) -> HttpResult<Vec<(Document, Option<String>)>> {
-    if flag(request, "no_boards")? || request.context.services().dashboards.is_none() {
+    if omits_dashboards(request)? || request.context.services().dashboards.is_none() {
         return Ok(Vec::new());
     }
     let store = request.context.dashboards_of(&request.tenants)?;
     let (mut dashboards, folders) = (store.list(Kind::Dashboard).await?, store.list(Kind::Folder).await?);
-    let chosen = choices(request, "board")?;
+    let chosen = chosen_dashboards(request)?;
     let is_called = |entry: &Entry, name: &str| {
         [&entry.name, &entry.summary.uid, &entry.summary.title].iter().any(|own| *own == name)
     };
@@ -225,7 +242,8 @@ async fn documents(
     by_uid.remove("");
     let (mut documents, mut names, mut tree_bytes) = (Vec::new(), HashSet::new(), 0);
     let advice = |error: base::Error| {
-        let text = format!("{error}; choose dashboards with board, or leave them out with no_boards=true");
+        let text =
+            format!("{error}; choose some with the parameter dashboard, or omit all with no_dashboards=true");
         HttpError::new(status_of(error.kind()), text)
     };
     let entries = dashboards.iter().map(|dashboard| (Kind::Dashboard, dashboard));

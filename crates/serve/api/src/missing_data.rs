@@ -1,5 +1,5 @@
 //! Answers that may lack data. A handler reads incomplete data only through the [`MissingData`] of its request, and [`answer`], which
-//! stands before every handler, lets its answer leave only if it has told all reasons.
+//! stands before every handler, lets its answer leave only if it has reported all reasons.
 
 use crate::error::HttpError;
 use axum::extract::{FromRequestParts, Request};
@@ -20,7 +20,7 @@ pub struct MissingData(Option<Arc<Reasons>>);
 #[derive(Default)]
 struct Reasons {
     partial: PartialResponse,
-    /// Number of reasons that the handler has told. Reasons are only ever added.
+    /// Number of reasons that the handler has reported. Reasons are only ever added.
     told: AtomicUsize,
 }
 
@@ -76,7 +76,7 @@ fn refusal(reasons: &[String]) -> Error {
 }
 
 /// Answers `request` with `handler`. An answer that may lack data gets the header with the reasons. It becomes a 503 if the handler
-/// has not told them all, and so does a 404, because the thing may exist.
+/// has not reported them all, and so does a 404, because the thing may exist.
 pub fn answer(
     mut request: Request,
     handler: impl FnOnce(Request) -> BoxFuture<'static, Response>,

@@ -28,7 +28,7 @@ pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Pol
     let Some(principal) = tenants.principal() else { return Ok(of_request.clone()) };
     let Some(granted) = principal.policy_in_folder(tenants.single()?, Permission::Rules, namespace) else {
         let text = format!(
-            "your role does not hold in the namespace {namespace:?}; use one of the folders of your role"
+            "your role does not apply to the namespace {namespace:?}; use one of the folders of your role"
         );
         return Err(HttpError::new(StatusCode::FORBIDDEN, text));
     };

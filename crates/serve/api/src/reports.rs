@@ -54,9 +54,6 @@ fn parse(config: &Config) -> Result<Vec<Report>> {
         if own.dashboard.is_empty() || own.receiver.is_empty() || own.at.is_empty() {
             return Err(Error::invalid("it needs dashboard, receiver and at"));
         }
-        if !own.board.is_empty() {
-            return Err(Error::invalid("`board` is an alias of `dashboard`; set only one of them"));
-        }
         if settings.chromium.is_empty() {
             return Err(Error::invalid("set reports.chromium to the path of Chromium, which draws it"));
         }
@@ -73,11 +70,7 @@ fn parse(config: &Config) -> Result<Vec<Report>> {
         Ok(Report { config: own.clone(), tenant: Tenant::new(&own.tenant)?, times: times.try_into()? })
     };
     let named = |own: &ReportConfig| {
-        let mut own = own.clone();
-        if own.dashboard.is_empty() {
-            own.dashboard = std::mem::take(&mut own.board);
-        }
-        report(&own)
+        report(own)
             .map_err(|error| Error::invalid(format!("reports: dashboard {:?}: {error}", own.dashboard)))
     };
     settings.dashboards.iter().map(named).collect()
@@ -175,7 +168,7 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
         let (context, report) = (&context, &report);
         let attempts = retry(Backoff::new(RETRY_PAUSE, RETRY_PAUSE), |attempt| async move {
             let Err(error) = send(context, report).await else { return Attempt::Last(()) };
-            tracing::error!(board = report.config.dashboard, attempt, %error, "a dashboard was not sent by mail");
+            tracing::error!(board = report.config.dashboard, attempt, %error, "a dashboard report was not sent by email");
             if attempt < ATTEMPTS { Attempt::Again(None) } else { Attempt::Last(()) }
         });
         attempts.await;
@@ -255,18 +248,18 @@ async fn send(context: &Context, report: &Report) -> Result<String> {
     alertmanager.send_letter(&own.receiver, &letter).await
 }
 
-/// `POST /trefoil/api/v1/reports/{board}`: sends the reports of a dashboard now.
+/// `POST /trefoil/api/v1/reports/{dashboard}`: sends the reports of a dashboard now.
 pub(crate) async fn send_now(
     State(context): State<Context>,
     tenants: Tenants,
-    Path(board): Path<String>,
+    Path(dashboard): Path<String>,
 ) -> HttpResult {
     let tenant = tenants.single()?;
     let mut reports = Vec::new();
     for report in parse(context.config())? {
         if report.tenant == *tenant
-            && report.config.dashboard == board
-            && is_in_own_folder(&context, &tenants, &board).await?
+            && report.config.dashboard == dashboard
+            && is_in_own_folder(&context, &tenants, &dashboard).await?
             && may_send(&context, &tenants, &report).await
         {
             reports.push(report);
@@ -275,7 +268,7 @@ pub(crate) async fn send_now(
     if reports.is_empty() {
         return Err(HttpError::new(
             StatusCode::NOT_FOUND,
-            format!("reports.dashboards has no entry for the dashboard {board:?}"),
+            format!("reports.dashboards has no entry for the dashboard {dashboard:?}"),
         ));
     }
     let turn = take_turn(&context, tenant)?;
@@ -301,7 +294,7 @@ fn take_turn(context: &Context, tenant: &Tenant) -> Result<OwnedSemaphorePermit>
     turns.clone().try_acquire_owned().map_err(|_| {
         let text = format!(
             "{REQUESTS_MAX} requests of this tenant are sending reports already, which is the limit; \
-             ask again when they have ended"
+             retry when they have ended"
         );
         Error::new(ErrorKind::Rate, text)
     })
@@ -331,18 +324,23 @@ mod tests {
         let error = |change: fn(&mut Config)| {
             let mut config = Config::for_tests();
             config.reports.chromium = "chromium".to_owned();
-            let (board, receiver, at) = ("shop".to_owned(), "anna".to_owned(), "08:00".to_owned());
-            config.reports.dashboards.push(ReportConfig { board, receiver, at, ..ReportConfig::default() });
+            let (dashboard, receiver, at) = ("shop".to_owned(), "anna".to_owned(), "08:00".to_owned());
+            config.reports.dashboards.push(ReportConfig {
+                dashboard,
+                receiver,
+                at,
+                ..ReportConfig::default()
+            });
             change(&mut config);
             check(&config).err().map(|error| error.to_string()).unwrap_or_default()
         };
         assert_eq!(error(|_| {}), "");
         assert!(
-            error(|config| config.reports.chromium.clear()).contains("board \"shop\": set reports.chromium")
+            error(|config| config.reports.chromium.clear())
+                .contains("dashboard \"shop\": set reports.chromium")
         );
         assert!(error(|config| config.trefoil.require_token = true).contains("reports.token_file"));
         assert!(error(|config| config.reports.dashboards[0].at = "noon".to_owned()).contains("noon"));
-        assert!(error(|config| config.reports.dashboards[0].dashboard = "a".to_owned()).contains("alias"));
         let with_team = error(|config| {
             let (role, hide) = ("editor".to_owned(), vec!["mail".to_owned()]);
             config.trefoil.role_bindings.push(RoleBindingConfig { role, hide, ..Default::default() });

@@ -12,7 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 const TENANT_IS_BUSY: Refusal = Refusal {
     kind: ErrorKind::Unavailable,
-    advice: "ask again when other requests of the tenant have ended; trefoil.query_memory sets the limit",
+    advice: "retry when other requests of the tenant have ended; trefoil.query_memory sets the limit",
 };
 
 /// Tenants that are kept before those without a request are removed.

@@ -205,7 +205,7 @@ fn routing_endpoints() -> Table {
         )
         .route("/trefoil/api/v1/alertmanager", on(PUT, routing::set, Stores(AlertmanagerConfig)))
         .admit(Admins)
-        .route("/trefoil/api/v1/reports/{board}", post(reports::send_now, Tries(Permission::Rules)))
+        .route("/trefoil/api/v1/reports/{dashboard}", post(reports::send_now, Tries(Permission::Rules)))
         .route("/trefoil/api/v1/notifications", get(history::list))
         .admit(AnyPolicy)
         .route("/trefoil/api/v1/alertmanager", get(routing::get))
@@ -216,6 +216,14 @@ fn routing_endpoints() -> Table {
 fn on_call_endpoints() -> Table {
     Table::new()
         .route("/trefoil/api/v1/on-call", get(on_call::list))
+        .route(
+            "/trefoil/api/v1/on-call/{schedule}/overrides",
+            post(on_call::add_override, Stores(OnCallOverride)),
+        )
+        .route(
+            "/trefoil/api/v1/on-call/{schedule}/overrides/{id}",
+            on(DELETE, on_call::delete_override, Removes(OnCallOverride)),
+        )
         .route(
             "/trefoil/api/v1/on-call/{schedule}/covers",
             post(on_call::add_override, Stores(OnCallOverride)),
@@ -473,6 +481,8 @@ fn web_endpoints() -> Table {
         .route("/trefoil/api/v1/slow-queries", get(trefoil::slow_queries::list))
         .route("/trefoil/api/v1/agents/configurations/{name}", get(trefoil::agents::configuration))
         .route("/trefoil/api/v1/documents/{kind}", get(documents::list))
+        .route("/trefoil/api/v1/versions/dashboard/{name}", get(documents::versions))
+        .route("/trefoil/api/v1/versions/dashboard/{name}/{version}", get(documents::version))
         .route("/trefoil/api/v1/versions/board/{name}", get(documents::versions))
         .route("/trefoil/api/v1/versions/board/{name}/{version}", get(documents::version))
         .merge(document_endpoints())

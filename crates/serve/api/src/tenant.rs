@@ -67,7 +67,7 @@ pub struct TokenHolder;
 fn resolve(request: &Parts, context: &Context) -> HttpResult<Tenants> {
     let needed = needed_permission(request);
     if context.services().incidents.opened.is_some() && needed != Permission::Read {
-        return Err(forbidden("this is the file of an incident, which cannot be changed".to_owned()));
+        return Err(forbidden("this is an incident file, which cannot be changed".to_owned()));
     }
     let tenants = permitted(request, context, needed)?;
     // Only pushes and the query queue, which precedes a row, come without an audience.

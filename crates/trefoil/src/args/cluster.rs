@@ -20,7 +20,7 @@ pub struct ClusterStatusOptions {
     /// Wait until the cluster is healthy
     #[arg(long)]
     pub wait: bool,
-    /// Longest time to wait
+    /// Maximum time to wait
     #[arg(long, value_name = "DURATION", default_value = "10m", requires = "wait")]
     pub timeout: String,
     #[command(flatten)]
@@ -45,7 +45,8 @@ pub struct ConfirmLossOptions {
 pub struct CreateSecretOptions {
     /// Name of the Secret in the namespace of the pod
     pub name: String,
-    /// Write this token file, given without hashes, into the Secret instead; each token gets a Secret of its name
+    /// Create tokens instead of the cluster secret. JSON is a token file without hashes; it is stored with the hashes in the Secret NAME,
+    /// and each token in a Secret with the token's name
     #[arg(long, value_name = "JSON")]
     pub tokens: Option<String>,
 }

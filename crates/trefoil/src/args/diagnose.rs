@@ -16,13 +16,13 @@ pub enum FindingsFormat {
 /// `trefoil diagnose`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct DiagnoseOptions {
-    /// Only findings in which this service is the cause, a candidate or affected
+    /// Show only findings in which this service is the cause, a candidate or affected
     #[arg(long)]
     pub service: Option<String>,
-    /// Only services of this environment
+    /// Diagnose only the services of this environment
     #[arg(long)]
     pub environment: Option<String>,
-    /// Only services of this namespace
+    /// Diagnose only the services of this namespace
     #[arg(long)]
     pub namespace: Option<String>,
     /// Output format

@@ -17,7 +17,7 @@ pub struct ImportOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
-    /// Label of all series of metrics, as `name=value`; can be repeated
+    /// Label to add to all metric series, as `name=value`; can be repeated
     #[arg(long, short, conflicts_with_all = ["loki", "tempo"])]
     pub label: Vec<String>,
     /// Skip data before this time: `-30d`, `2026-12-01` or Unix time [default: the start of the server's retention period]
@@ -50,7 +50,7 @@ pub struct ImportOptions {
     /// Number of workers that decode and send
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=64), conflicts_with = "paths", help_heading = BUCKETS)]
     pub parallel: u8,
-    /// Also import data that the server's delete requests match, such as that of an earlier import that you have deleted
+    /// Also import data that the server's delete requests match, for example to repeat an import that you have deleted
     #[arg(long, conflicts_with = "paths", help_heading = BUCKETS)]
     pub restore_deleted: bool,
     /// Replace `${VARIABLE}` in the configuration file
@@ -59,16 +59,18 @@ pub struct ImportOptions {
     /// Directory for the progress and for temporary files [default: ~/.local/state/trefoil]
     #[arg(long, value_name = "DIR", conflicts_with = "paths", help_heading = BUCKETS)]
     pub state_dir: Option<PathBuf>,
-    /// Also import chunks without a TSDB index entry: for boltdb-shipper and lost indexes. This can bring back deleted logs
+    /// Also import chunks without a TSDB index entry: for boltdb-shipper and lost indexes. This can import logs that Loki has deleted
     #[arg(long, conflicts_with_all = ["paths", "tempo"], help_heading = LOKI)]
     pub list_chunks: bool,
-    /// Read delete requests from the URL of Loki's compactor or from a file, or apply `none` [default: those in the bucket]
+    /// Read delete requests from the URL of Loki's compactor or from a file, or ignore them with `none` [default: the requests in the
+    /// bucket]
     #[arg(long, value_name = "URL|FILE|none", conflicts_with_all = ["paths", "tempo"], help_heading = LOKI)]
     pub delete_requests: Option<String>,
-    /// Folder of the index in the bucket [default: that of the configuration file, or `index`]
+    /// Prefix of the index in the bucket [default: the prefix in the configuration file, or `index`]
     #[arg(long, value_name = "PREFIX", conflicts_with_all = ["paths", "tempo"], help_heading = LOKI)]
     pub index_prefix: Option<String>,
-    /// Detect `service_name` and `detected_level` where they are missing, never (`off`), or also replace Loki's levels (`again`)
+    /// Detection of `service_name` and `detected_level`: `missing` adds them where they are missing, `off` never adds them, and `again`
+    /// also replaces Loki's levels
     #[arg(long, default_value = "missing", value_parser = ["missing", "off", "again"], conflicts_with_all = ["paths", "tempo"], help_heading = LOKI)]
     pub detection: String,
 }

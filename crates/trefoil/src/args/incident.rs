@@ -13,7 +13,7 @@ pub struct IncidentOptions {
     /// File to write; it must not exist [default: incident-DATE-TIME.trefoil]
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// A few words about what happened
+    /// Title of the incident
     #[arg(long)]
     pub title: Option<String>,
     /// Also save the logs of these streams, such as `{job="ingress"}`; can be repeated
@@ -24,10 +24,10 @@ pub struct IncidentOptions {
     pub metrics: Vec<String>,
     /// Name, uid or title of a dashboard; can be repeated [default: dashboards that name the services or their metrics]
     #[arg(long = "dashboard", alias = "board", value_name = "DASHBOARD")]
-    pub board: Vec<String>,
+    pub dashboards: Vec<String>,
     /// Save no dashboards
-    #[arg(long = "no-dashboards", alias = "no-boards", conflicts_with = "board")]
-    pub no_boards: bool,
+    #[arg(long = "no-dashboards", alias = "no-boards", conflicts_with = "dashboards")]
+    pub no_dashboards: bool,
     /// Also redact matches of this regular expression, such as email addresses; can be repeated
     #[arg(long, value_name = "REGEX")]
     pub redact: Vec<String>,

@@ -11,7 +11,7 @@ pub enum RulesCommand {
     Check(RuleFilesOptions),
     /// Run unit tests of rules, in the format of `promtool test rules`
     Test(RulesTestOptions),
-    /// Show which alerts and series the rules of a file would have had over stored history
+    /// Evaluate a rule file against stored data, and show the alerts and series that it would have produced
     Eval(Box<RulesEvalOptions>),
     /// Backfill the recording rules of a file from stored data: `trefoil rules backfill rules.yaml --since 30d`
     Backfill(Box<RulesBackfillOptions>),
@@ -64,7 +64,7 @@ pub struct RulesEvalOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub time_range: TimeRangeOptions,
-    /// Name of the only alert or recorded metric to show
+    /// Show only the alert or recorded metric with this name
     #[arg(long)]
     pub rule: Option<String>,
     /// Treat expressions that are valid in both LogQL and PromQL as PromQL, as a server with a Prometheus configuration does
@@ -78,7 +78,7 @@ pub struct RulesNoiseOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
-    /// Length of the time before now, such as `7d`
+    /// Length of the time range, which ends now, such as `7d`
     #[arg(long, default_value = "30d")]
     pub since: String,
 }
@@ -91,7 +91,7 @@ pub struct RulesReplayOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
-    /// Length of the time before now, such as `7d`
+    /// Length of the time range, which ends now, such as `7d`
     #[arg(long, default_value = "30d")]
     pub since: String,
     /// Name of the rule group, if several groups have a rule of this name
@@ -119,7 +119,7 @@ pub struct RulesBackfillOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub time_range: TimeRangeOptions,
-    /// Name of the only recorded metric to write
+    /// Backfill only the recorded metric with this name
     #[arg(long)]
     pub rule: Option<String>,
     /// Treat expressions that are valid in both LogQL and PromQL as PromQL, as a server with a Prometheus configuration does

@@ -21,7 +21,8 @@ pub enum TokenCommand {
     .default_value("")
     .hide_default_value(true)
     .env(None::<&'static str>)
-    .help("Change the tokens of the running server at this address, for all its nodes [default: change the file of a configuration]")))]
+    .help("Change the tokens of the running server at this address, for all its nodes [default: change the token file that the \
+     configuration names]")))]
 pub struct TokenStoreOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
@@ -46,7 +47,7 @@ pub struct CreateTokenOptions {
     /// Permit only ingestion
     #[arg(long)]
     pub push: bool,
-    /// Permit pushes and all changes: what --push, --deletes, --rules, --silences and --dashboards permit
+    /// Permit pushes and all changes; includes --push, --deletes, --rules, --silences and --dashboards
     #[arg(long)]
     pub write: bool,
     /// Permit delete requests
@@ -59,24 +60,25 @@ pub struct CreateTokenOptions {
     #[arg(long)]
     pub silences: bool,
     /// Permit changes of dashboards and saved views
-    #[arg(long, visible_alias = "boards")]
+    #[arg(long, alias = "boards")]
     pub dashboards: bool,
     /// Permit requests that concern all tenants, such as `/metrics`, `/config` and `/flush`
     #[arg(long)]
     pub admin: bool,
-    /// Permit to scrape `/metrics` of the server, which --admin includes
+    /// Permit scrapes of the server's `/metrics`; --admin includes this permission
     #[arg(long)]
     pub metrics: bool,
-    /// Permit only data that match this selector, such as '{namespace="shop"}'; if repeated, data must match one
+    /// Restrict the token to data that matches this selector, such as '{namespace="shop"}'; if repeated, data must match at least one
+    /// selector
     #[arg(long)]
     pub selector: Vec<String>,
-    /// Hide values by this rule of `trefoil.hidden_fields`, can be repeated
+    /// Hide values by this rule of `trefoil.hidden_fields`; can be repeated
     #[arg(long, value_name = "RULE", value_delimiter = ',')]
     pub hide: Vec<String>,
     /// Time after which the token expires, such as `90d`
     #[arg(long, value_name = "DURATION")]
     pub expires: Option<String>,
-    /// Name for the list of tokens, such as the client that gets it
+    /// Name of the token, such as the name of the client that uses it
     #[arg(long)]
     pub name: Option<String>,
     #[command(flatten)]

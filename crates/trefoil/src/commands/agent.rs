@@ -15,12 +15,8 @@ use wire::targets::{ScrapePool, TargetList};
 
 /// Runs `trefoil agent status`.
 pub async fn status(options: AgentStatusOptions) -> Result<()> {
-    let address = options.addr.trim_end_matches('/');
-    let url = match address.contains("://") {
-        true => format!("{address}{}", agent::server::STATUS_PATH),
-        false => format!("http://{address}{}", agent::server::STATUS_PATH),
-    };
-    let response = reqwest::get(&url)
+    let address = super::client::base_url(&options.addr)?;
+    let response = reqwest::get(format!("{address}{}", agent::server::STATUS_PATH))
         .await
         .with_context(|| format!("there is no agent at {address}; name it with --addr"))?;
     let text = response.error_for_status()?.text().await?;
@@ -45,7 +41,7 @@ fn print_status(status: &AgentStatus, now_ns: i64) {
             println!("  {}", colors.error(problem));
         }
     }
-    println!("outbox: {} on the disk", bytes_text(status.outbox_bytes));
+    println!("disk buffer: {} on the disk", bytes_text(status.outbox_bytes));
     if let Some(error) = &status.reload_error {
         println!("{}", colors.error(&format!("the last reload has failed: {error}")));
     }
@@ -105,7 +101,7 @@ fn client_text(client: &ClientStatus, now_ns: i64) -> String {
     // Metrics and traces have no lines.
     let sent = match client.sent_lines + client.rejected_lines {
         0 if client.sent_requests > 0 => format!("{} requests sent", client.sent_requests),
-        _ => format!("{} lines sent, {} refused", client.sent_lines, client.rejected_lines),
+        _ => format!("{} lines sent, {} rejected", client.sent_lines, client.rejected_lines),
     };
     format!("{}: {sent}, {waiting}", client.url)
 }
@@ -135,6 +131,6 @@ mod tests {
         };
         assert_eq!(source_row(&source, 90 * SECOND_NS), ["files", "/a.log", "12", "30s ago", "2.0 kB", ""]);
         let client = ClientStatus { url: "http://a".to_owned(), sent_lines: 3, ..ClientStatus::default() };
-        assert_eq!(client_text(&client, 0), "http://a: 3 lines sent, 0 refused, nothing waits");
+        assert_eq!(client_text(&client, 0), "http://a: 3 lines sent, 0 rejected, nothing waits");
     }
 }

@@ -25,14 +25,13 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     nodes.dedup();
     if !nodes.is_empty() {
         eprintln!(
-            "The newest rows of {} are in the backup only if `POST /flush` was answered without an error before, and \
-             `trefoil cluster status` names no lost rows.",
+            "The newest data of {} is in the backup only if `POST /flush` succeeded before, and `trefoil cluster status` reports no lost data.",
             nodes.join(", ")
         );
     }
     if !losses.is_empty() {
         bail!(
-            "the backup is incomplete: {}. Keep older backups, and bring the blocks back with `trefoil restore`, or give them up with \
+            "the backup is incomplete: {}. Keep older backups, and restore the blocks with `trefoil restore`, or accept their loss with \
              `trefoil cluster confirm-loss --all`",
             losses.join("; ")
         );
@@ -63,7 +62,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     }
     if let Err(error) = storage.finish_announcements().await {
         let text = format!(
-            "Running servers could not be told of this: {error}\nThey find it within an hour, or when they are started again."
+            "Running servers could not be notified: {error}\nThey find the restored data within an hour, or after a restart."
         );
         eprintln!("{}", Colors::stderr().warning(&text));
     }
@@ -103,7 +102,7 @@ async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> Result<(Co
         && losses.is_empty()
     {
         bail!(
-            "{} has no blocks of the tenant {tenant}; rows that are only in memory are written to blocks by POST /flush",
+            "{} has no blocks of the tenant {tenant}; POST /flush writes the data in memory to blocks",
             from.address()
         );
     }

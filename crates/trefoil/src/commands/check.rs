@@ -224,7 +224,7 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
     Ok(())
 }
 
-/// Shows a refusal that depends on several keys at the one that it names.
+/// Shows a rejection that depends on several keys at the one that it names.
 fn mark_refused(effects: &mut Effects, refused: &RefusedKey) {
     let effect = KeyEffect::Refused(refused.reason.clone().into());
     match effects.iter_mut().find(|(key, _)| *key == refused.key) {

@@ -258,7 +258,7 @@ impl Client {
     fn unreachable(&self, error: &reqwest::Error) -> anyhow::Error {
         let cause = cause(error);
         let advice = if cause.contains("certificaterequired") {
-            "it wants a certificate of this client: add --cert and --key"
+            "the server requires a client certificate: add --cert and --key"
         } else if cause.contains("certificate") {
             "name the CA that signed its certificate with --ca-cert"
         } else {
@@ -317,7 +317,7 @@ fn cause(error: &dyn std::error::Error) -> String {
 pub fn refusal(status: u16, text: &str, path: &str) -> String {
     match (status, text.trim()) {
         (401, "no org id") => {
-            "the server keeps tenants apart and needs to know yours: add --org-id NAME, or set LOKI_ORG_ID, \
+            "the server is multi-tenant and requires a tenant: add --org-id NAME, or set LOKI_ORG_ID, \
              for example `trefoil labels --org-id team-a`"
                 .to_owned()
         }
@@ -336,7 +336,7 @@ pub fn refusal(status: u16, text: &str, path: &str) -> String {
 }
 
 /// The URL of the server that `--addr` names: a URL, or host and port, or a port of this host.
-fn base_url(addr: &str) -> Result<String> {
+pub fn base_url(addr: &str) -> Result<String> {
     let addr = addr.trim();
     let url = match addr.split_once("://") {
         Some(("http" | "https", _)) => addr.to_owned(),

@@ -1,4 +1,4 @@
-//! `trefoil cluster`: tells whether the rows of a cluster are safe, and makes its secret.
+//! `trefoil cluster`: reports whether the data of a cluster is safe, and creates the cluster secret.
 
 mod secret;
 
@@ -15,7 +15,7 @@ const WAIT_S: u64 = 10;
 /// Pause after a request that failed: the node may be starting.
 const PAUSE: Duration = Duration::from_secs(1);
 
-const SAFE: &str = "healthy: each acknowledged row survives the loss of one more node";
+const SAFE: &str = "healthy: all acknowledged data survives the loss of one more node";
 
 #[derive(Deserialize)]
 struct Status {
@@ -83,7 +83,7 @@ fn print(status: &Status) -> Result<()> {
     }
     let colors = Colors::stdout();
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    bail!("the cluster is not healthy: the loss of one more node may lose rows")
+    bail!("the cluster is not healthy: the loss of one more node may lose data")
 }
 
 async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {

@@ -113,7 +113,7 @@ impl Report {
         let count = |name: &str| number(&estimate[name]);
         self.row("streams", &grouped(count("streams")));
         let rows_text = |rows: &Value| {
-            format!("{}, {}", count_text(number(&rows["rows"]), "row"), bytes_text(number(&rows["bytes"])))
+            format!("{}, {}", count_text(number(&rows["rows"]), "line"), bytes_text(number(&rows["bytes"])))
         };
         self.row("in memory", &rows_text(&estimate["heads"]));
         let pages = count("pages");
@@ -134,7 +134,7 @@ impl Report {
         self.row("filters", &filters);
         if count("pagesCounted") > 0 {
             let pages = count_text(count("pagesCounted"), "page");
-            self.row("counts", &format!("{pages} answered from stored counts, without reading rows"));
+            self.row("counts", &format!("{pages} answered from stored counts, without reading log lines"));
         }
         self.row("to search", &rows_text(&estimate["rows"]));
         self.add_sections(items(&estimate["sections"]));
@@ -189,7 +189,7 @@ impl Report {
             ),
         );
         self.row(
-            "rows",
+            "lines",
             &format!(
                 "{} read from blocks, {} from memory; {} passed the store, {} the pipeline",
                 grouped(count("blockRows")),

@@ -80,7 +80,7 @@ pub async fn run(options: ImportOptions) -> Result<()> {
     print_summary(&options, &sent, &read, started.elapsed());
     if sent.doubtful_samples > 0 || !read.errors.is_empty() {
         bail!(
-            "not everything was imported. Run the command again when this is solved; it goes on where it stopped"
+            "not everything was imported. Run the command again after you have fixed the cause; the import resumes where it stopped"
         );
     }
     Ok(())
@@ -137,7 +137,7 @@ async fn send_all(
             },
             () = &mut stop => {
                 positions.save();
-                bail!("stopped; the same command goes on from here");
+                bail!("stopped; the same command resumes the import");
             }
         };
         match refusal {
@@ -184,7 +184,7 @@ fn print_summary(options: &ImportOptions, sent: &SentSummary, read: &ReadSummary
         if read.samples_outside > 0 && options.from.is_none() {
             let samples = count_text(read.samples_outside, "sample");
             let text = format!(
-                "left out {samples} that are older than the server keeps them; with a longer retention, run the command again"
+                "left out {samples} that are older than the server's retention period; with a longer retention, run the command again"
             );
             eprintln!("{}", colors.warning(&text));
         }

@@ -13,18 +13,19 @@ use std::path::{Path, PathBuf};
 /// Runs `trefoil incident`.
 pub async fn run(options: IncidentOptions) -> Result<()> {
     let (start_ns, end_ns) = options.range.resolve(Clock::System.now_ns())?;
+    // Servers of earlier releases know only `board` and `no_boards`, and would ignore the standard names.
     let mut params = vec![
         ("start", model::time::rfc3339(start_ns)),
         ("end", model::time::rfc3339(end_ns)),
         ("title", options.title.unwrap_or_default()),
-        ("no_boards", options.no_boards.to_string()),
+        ("no_boards", options.no_dashboards.to_string()),
         ("keep_secrets", options.keep_secrets.to_string()),
     ];
     for (name, values) in [
         ("service", options.services),
         ("logs", options.logs),
         ("metrics", options.metrics),
-        ("board", options.board),
+        ("board", options.dashboards),
         ("redact", options.redact),
     ] {
         params.extend(values.into_iter().map(|value| (name, value)));
@@ -34,9 +35,7 @@ pub async fn run(options: IncidentOptions) -> Result<()> {
     let manifest = IncidentFile::decode(&bytes).context("the answer of the server cannot be used")?.manifest;
     if manifest.lines + manifest.samples + manifest.spans == 0 {
         client.require_complete("nothing was found and no file was written")?;
-        bail!(
-            "there are no rows of these services in this range; `trefoil labels service_name` lists services"
-        );
+        bail!("these services have no data in this time range; `trefoil labels service_name` lists services");
     }
     let path = options.output.unwrap_or_else(|| PathBuf::from(manifest.file_name()));
     write_new(&path, &bytes)

@@ -66,7 +66,7 @@ pub async fn run(options: LoadOptions) -> Result<()> {
     summary::print(&options, &read, &sent, started.elapsed());
     if sent.doubtful_lines > 0 || !read.errors.is_empty() {
         bail!(
-            "not everything was loaded. Run the command again when this is solved: lines that are stored count once"
+            "not everything was loaded. Run the command again after you have fixed the cause; stored lines are not duplicated"
         );
     }
     Ok(())

@@ -34,7 +34,7 @@ pub async fn query(options: QueryOptions) -> Result<()> {
         (_, false) => lines(&client, &options, range_ns).await,
     };
     result.map_err(|error| language::with_example(error, language, &options.query))?;
-    // Whoever asks for all results exports them, and a script sees only the exit code.
+    // A user who requests all results is exporting them, and a script sees only the exit code.
     if options.limit == 0 && !options.partial {
         client.require_complete("the output may be incomplete; --partial accepts that")?;
     }

@@ -12,7 +12,7 @@ use server::RuntimeLimits;
 /// Runs `trefoil retention`.
 pub async fn run(options: RetentionOptions) -> Result<()> {
     if !options.dry_run {
-        bail!("the server deletes old rows by itself; --dry-run shows which ones");
+        bail!("the server applies retention by itself; --dry-run shows which data it will delete");
     }
     let config = options.run.source().load()?.config;
     let bucket = Bucket::open(&config, &Registry::default())?;
@@ -35,8 +35,8 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
         }
     }
     match rows.is_empty() {
-        true => println!("no rows in {} are older than their retention period", bucket.address()),
-        false => print_table(&["tenant", "signal", "rows", "text", "oldest", "newest"], rows),
+        true => println!("no data in {} is older than its retention period", bucket.address()),
+        false => print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows),
     }
     if !config.compactor.retention_enabled {
         eprintln!("nothing is deleted: compactor.retention_enabled is false");

@@ -1,4 +1,4 @@
-//! `trefoil tail`: prints new lines as they arrive over a websocket, and goes on when the server was away.
+//! `trefoil tail`: prints new lines as they arrive over a websocket, and resumes after the server was down.
 
 mod catch_up;
 mod printed_lines;
@@ -71,7 +71,7 @@ pub async fn run(options: TailOptions) -> Result<()> {
     }
 }
 
-/// Connects again, however long the server is away.
+/// Connects again, however long the server is down.
 async fn reconnect(client: &Client, options: &TailOptions, printed: &PrintedLines) -> Result<Socket> {
     let mut is_noted = false;
     loop {
@@ -81,7 +81,7 @@ async fn reconnect(client: &Client, options: &TailOptions, printed: &PrintedLine
             Err(ConnectError::Unreachable(_)) => {}
         }
         if !std::mem::replace(&mut is_noted, true) {
-            eprintln!("{}", Colors::stderr().dim("the server is away; going on when it is back"));
+            eprintln!("{}", Colors::stderr().dim("the server is down; the tail resumes when it is back"));
         }
         sleep(RETRY_PAUSE).await;
     }

@@ -19,6 +19,9 @@ use std::path::Path;
 /// Path of the API for tokens.
 const PATH: &str = "/trefoil/api/v1/tokens";
 
+/// Index of the permissions in a row of the list.
+const PERMISSIONS_COLUMN: usize = 2;
+
 /// Configuration of the service that packages install.
 const SERVICE_CONFIG: &str = "/etc/trefoil/trefoil.yaml";
 
@@ -142,6 +145,12 @@ async fn list(options: &TokenStoreOptions) -> Result<()> {
     if rows.is_empty() {
         eprintln!("no tokens in {}", place.name());
         return Ok(());
+    }
+    for row in &mut rows {
+        // The permission `dashboards` is stored and sent as `boards`, which every release knows.
+        let words = row[PERMISSIONS_COLUMN].split(", ");
+        let words: Vec<_> = words.map(|word| if word == "boards" { "dashboards" } else { word }).collect();
+        row[PERMISSIONS_COLUMN] = words.join(", ");
     }
     let mut columns = vec!["name", "tenant", "permits", "created", "expires"];
     if rows.iter().flat_map(|row| &row[columns.len()..]).any(|cell| !cell.is_empty()) {

@@ -112,13 +112,13 @@ pub struct UploadOptions {
 /// Lines that the server has stored, and its reasons for rejecting others.
 #[derive(Debug, Default)]
 pub struct UploadSummary {
-    /// Number of lines in pushes without a refusal.
+    /// Number of lines in pushes without a rejection.
     pub lines: u64,
     /// Size of their text.
     pub bytes: u64,
     /// Number of lines in pushes of which the server rejected a part.
     pub doubtful_lines: u64,
-    /// Different reasons for refusals.
+    /// Different reasons for rejections.
     pub refusals: Vec<String>,
     /// Whether the user ended the command before all lines were read.
     pub is_stopped: bool,

@@ -1,4 +1,4 @@
-//! Looks for machines in Amazon EC2. The stand-in (moto) checks the signatures of all requests.
+//! Discovers instances in Amazon EC2. The stand-in (moto) checks the signatures of all requests.
 
 use crate::server::Server;
 use serde_json::Value;

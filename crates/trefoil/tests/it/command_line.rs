@@ -354,7 +354,7 @@ async fn explain_prints_plan_estimate_and_actual_costs() {
         report.contains("| status>=500  engine label filter after json: the label comes from the line\n"),
         "{report}"
     );
-    assert_eq!((row(&report, "streams"), row(&report, "in memory")), ("1", "10 rows, 300 B"));
+    assert_eq!((row(&report, "streams"), row(&report, "in memory")), ("1", "10 lines, 300 B"));
     assert_eq!(row(&report, "in blocks"), "0 of 0 in the time range, 0 pages");
     assert!(report.ends_with("Use --run to see its actual costs.\n"), "{report}");
 
@@ -362,12 +362,12 @@ async fn explain_prints_plan_estimate_and_actual_costs() {
     let count = "sum by (app) (count_over_time({app=~\".+\"}[1h])) > 1";
     let report = run_on(&server, &["explain", count, "--run"]);
     assert!(report.contains("\n  >\n  ├─ leaf 1\n  └─ 1\n\nleaf 1  count_over_time("), "{report}");
-    assert_eq!((row(&report, "streams"), row(&report, "in memory")), ("2", "0 rows, 0 B"));
+    assert_eq!((row(&report, "streams"), row(&report, "in memory")), ("2", "0 lines, 0 B"));
     assert_eq!(row(&report, "in blocks"), "1 of 1 in the time range, 1 page");
     assert!(row(&report, "filters").starts_with("not used: "), "{report}");
     assert!(row(&report, "to fetch").starts_with("directory "), "{report}");
     assert_eq!(row(&report, "pages"), "1 of 1 read, 0 skipped by filters");
-    assert!(row(&report, "rows").starts_with("20 read from blocks, 0 from memory; "), "{report}");
+    assert!(row(&report, "lines").starts_with("20 read from blocks, 0 from memory; "), "{report}");
     let json: serde_json::Value =
         serde_json::from_str(&run_on(&server, &["explain", count, "--json"])).unwrap();
     assert_eq!(json["leaves"][0]["estimate"]["pages"], 1);

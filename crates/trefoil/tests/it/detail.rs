@@ -147,7 +147,10 @@ async fn a_click_a_query_and_an_alert_fetch_detail_through_any_node() {
     // One of the two nodes does not take the reports of the tenant.
     for node in [&first, &second] {
         let answer = query(node, "a", r#"{app="queried"} | detected_level="debug""#).await;
-        assert!(answer["warnings"][0].as_str().unwrap().contains("agents are asked"), "{answer}");
+        assert!(
+            answer["warnings"][0].as_str().unwrap().contains("are being requested from agents"),
+            "{answer}"
+        );
     }
     wait_for_debug(&second, "a", &["DEBUG clicked", "DEBUG queried"]).await;
 

@@ -96,7 +96,8 @@ async fn a_file_shows_an_incident_without_its_server() {
     run(&mut save(&whole, &["--keep-secrets"]));
     for (file, more, expected) in [
         (&clean, ["cart", "web"], "File exists"),
-        (&damaged, ["no", "such"], "no rows"),
+        (&damaged, ["no", "such"], "have no data"),
+        (&damaged, ["--dashboard", "none"], "no dashboard has"),
         (&damaged, ["--board", "none"], "no dashboard has"),
         (&damaged, ["--from", "-3d"], "exceeds the limit"),
     ] {

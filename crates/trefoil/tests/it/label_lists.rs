@@ -56,7 +56,7 @@ async fn check(server: &Server) {
     }
 }
 
-/// A server that writes no lines of its own, and merges only when it is asked to.
+/// A server that writes no lines of its own, and compacts only on request.
 async fn quiet_server() -> Server {
     let mut server = Server::with_limits("reject_old_samples: false");
     server.add_config("compactor: {compaction_interval: 0s}\ntrefoil: {audit_tenant: ''}\n");

@@ -144,7 +144,7 @@ async fn problems_are_named_and_the_rest_is_loaded() {
     let done = trefoil(&["load", "--addr", &server.url()]).args([&cut, &good]).output().unwrap();
     let err = String::from_utf8(done.stderr).unwrap();
     assert_eq!(done.status.code(), Some(1));
-    assert!(err.contains("cut.log") && err.contains("lines that are stored count once"), "{err}");
+    assert!(err.contains("cut.log") && err.contains("stored lines are not duplicated"), "{err}");
     assert_eq!(rows(&server, "{filename=~\".*good.log\"}").len(), 1);
     let program = file("program", b"\x7fELF\x02\x01\x01");
     let done = trefoil(&["load", "--addr", &server.url()]).arg(&program).output().unwrap();

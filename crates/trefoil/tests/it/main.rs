@@ -14,6 +14,7 @@ mod alert_noise;
 mod alert_routing;
 mod alertmanager_objects;
 mod alerts;
+mod aliases;
 mod amazon;
 mod chaos;
 mod clients;

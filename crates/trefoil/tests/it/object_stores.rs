@@ -111,7 +111,7 @@ async fn an_idle_server_does_not_list_its_bucket_and_sees_a_restore() {
     }
 }
 
-/// Setting for objects apart from those of other tests and runs: a server that merges theirs reads more than its own.
+/// Setting for objects apart from those of other tests and runs: a server that compacts theirs reads more than its own.
 fn own_prefix(name: &str) -> String {
     format!("object_store: {{storage_prefix: {name}-{}}}", base::Clock::System.now_ns())
 }

@@ -149,7 +149,7 @@ async fn wait_for_stored_rows(folder: &Path, wanted: [u64; 3]) {
 async fn fire(client: &Client) -> (Value, Value) {
     let started = Instant::now();
     let alert = wait_for("an alert with evidence", async || {
-        // On a busy machine an alert is sent without evidence. Another label makes a new alert.
+        // On a busy host an alert is sent without evidence. Another label makes a new alert.
         let labels = json!({"attempt": (started.elapsed().as_secs() / 10).to_string()});
         let rule = json!({"alert": "Busy", "expr": r#"load{job="shop"} > 0"#, "labels": labels});
         post(

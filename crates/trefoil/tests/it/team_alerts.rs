@@ -207,7 +207,7 @@ async fn work_as(caller: &Caller, team: &str, silenced: &str) -> String {
         .await;
     caller.expect(204, Method::PUT, "/trefoil/api/v1/findings/expected/slow", json!({"comment": team})).await;
     caller
-        .expect(200, Method::POST, &format!("/trefoil/api/v1/on-call/{team}/covers"), on_call_override())
+        .expect(200, Method::POST, &format!("/trefoil/api/v1/on-call/{team}/overrides"), on_call_override())
         .await;
     caller.silence("alertname", silenced).await
 }
@@ -279,7 +279,9 @@ async fn check_changes_of_others(shop: &Caller, bank: &Caller, silence_path: &st
         (404, Method::DELETE, ACKNOWLEDGEMENTS, acknowledgement),
         (404, Method::GET, "/trefoil/api/v1/on-call/bank/calendar", Value::Null),
         (404, Method::DELETE, &cover, Value::Null),
+        (404, Method::DELETE, &cover.replace("/covers/", "/overrides/"), Value::Null),
         (403, Method::POST, "/trefoil/api/v1/on-call/bank/covers", on_call_override()),
+        (403, Method::POST, "/trefoil/api/v1/on-call/bank/overrides", on_call_override()),
         (403, Method::GET, "/trefoil/api/v1/alertmanager", Value::Null),
     ] {
         shop.expect(status, method, path, body).await;

@@ -36,7 +36,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("client.stream_lag_labels", OWN_SERVER),
     ("client.backoff_config.max_retries", BUFFERED),
     ("tracing", not_needed("the agent sends no traces of its own")),
-    ("positions.ignore_invalid_yaml", not_needed("a damaged file is never an obstacle")),
+    ("positions.ignore_invalid_yaml", not_needed("a damaged positions file never stops the agent")),
     ("clients.backoff_config.max_retries", BUFFERED),
     ("scrape_configs.windows_events", ignored("the agent does not run on Windows")),
     ("scrape_configs.kafka.version", not_needed("the agent asks the brokers for their versions")),

@@ -102,7 +102,7 @@ impl Endpoint {
     }
 
     /// The address for remote write, which servers that have OTLP below `/otlp` have beside it. Only samples that an earlier
-    /// version has left in the outbox go there.
+    /// version has left in the disk buffer go there.
     fn remote_write(&self) -> Option<String> {
         let server = self.url.strip_suffix("/otlp").filter(|_| self.key == "otlp_url")?;
         (!server.ends_with("/api/v1")).then(|| format!("{server}/api/v1/push"))
@@ -259,7 +259,7 @@ impl Translation {
                 other.to_owned()
             }
         };
-        // In older outboxes, each exporter with a variable has a client of its own, and that of `loki` has the name of its step.
+        // In older disk buffers, each exporter with a variable has a client of its own, and that of `loki` has the name of its step.
         if let Some(exporter) = other.strip_suffix(" (server)")
             && (name == other || self.servers_with_variables.contains(other))
         {
@@ -276,7 +276,7 @@ impl Translation {
         let clients = self.settings.get_mut("clients").and_then(Value::as_array_mut);
         let (mut urls, mut former_urls) = (BTreeSet::new(), BTreeSet::new());
         let clients = clients.into_iter().flatten().filter_map(Value::as_object_mut);
-        // The outbox knows clients by these numbers, so a new file or port must not shift them.
+        // The disk buffer knows clients by these numbers, so a new file or port must not shift them.
         let clients = clients.filter(|client| {
             !client.contains_key("file_exporter") && !client.contains_key("prometheus_exporter")
         });
@@ -310,7 +310,7 @@ impl Translation {
     }
 }
 
-/// Returns the place that each client has in older outboxes. There, OTLP exporters of different signals share a client if they differ
+/// Returns the place that each client has in older disk buffers. There, OTLP exporters of different signals share a client if they differ
 /// only in their transport. URLs from variables are compared as they were written, so they need `has_literal_urls`.
 fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) -> Vec<usize> {
     const ACCESS: [&str; 7] =
@@ -337,7 +337,7 @@ fn former_places(clients: &[&mut Map<String, Value>], has_literal_urls: bool) ->
     places
 }
 
-/// The URL under which the outboxes of earlier versions know a server of gRPC.
+/// The URL under which the disk buffers of earlier versions know a server of gRPC.
 fn former_grpc_url(url: &str) -> String {
     // The colon of the scheme or in a variable begins no port.
     let host = url.rsplit_once(':').filter(|(_, port)| !port.contains('}') && !port.starts_with("//"));

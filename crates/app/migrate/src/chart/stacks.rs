@@ -39,7 +39,7 @@ const NO_PROTECTION: KeyEffect = refused(
 const PROMETHEUS_STACK: &Table<'_> = &[
     ("nameOverride|fullnameOverride|namespaceOverride|kubeVersionOverride", OWN_NAMES),
     ("commonLabels", used_as("commonLabels")),
-    ("crds", not_needed("the chart defines the kinds that the cluster lacks")),
+    ("crds", not_needed("the chart installs the CRDs that the cluster lacks")),
     ("global.imageRegistry", used_as("global.imageRegistry")),
     ("global.imagePullSecrets", used_as("image.pullSecrets")),
     ("global.rbac.create", used_as("agent.rbac.create")),
@@ -84,7 +84,7 @@ const PROMETHEUS_STACK: &Table<'_> = &[
         ),
     ),
     ("alertmanager.alertmanagerSpec.secrets|configMaps", ignored("mount them with extraVolumes")),
-    ("grafana", not_needed("the UI shows dashboards; a Grafana of your own can ask the server")),
+    ("grafana", not_needed("the UI shows dashboards; your own Grafana can query the server")),
     (
         "grafana.dashboards",
         refused(
@@ -113,7 +113,7 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("kubelet.enabled", used_as("agent.kubelet.enabled")),
     ("kubelet.serviceMonitor.cAdvisor", used_as("agent.containers.enabled")),
     ("kubeStateMetrics.enabled", used_as("agent.state.enabled")),
-    ("nodeExporter.enabled", used_as("agent.machine.enabled")),
+    ("nodeExporter.enabled", used_as("agent.hostMetrics.enabled")),
     (
         "kube-state-metrics",
         ignored("an agent makes the default series; agent.config.kubernetes_state has its settings"),
@@ -219,7 +219,7 @@ const PROMETHEUS_STACK: &Table<'_> = &[
             "these servers would get no samples; write them into config.remote_write with the keys of Prometheus, and remove the key",
         ),
     ),
-    ("prometheus.prometheusSpec.enableRemoteWriteReceiver", not_needed("the server always takes pushes")),
+    ("prometheus.prometheusSpec.enableRemoteWriteReceiver", not_needed("the server always accepts pushes")),
     (
         "prometheus.prometheusSpec.storageSpec.volumeClaimTemplate.spec.storageClassName",
         used_as("persistence.storageClass"),
@@ -264,8 +264,8 @@ const K8S_MONITORING: &Table<'_> = &[
     ("clusterMetrics.apiServer.enabled", used_as("agent.apiServer.enabled")),
     ("clusterMetrics.controlPlane.enabled", used_as("agent.apiServer.enabled")),
     ("clusterMetrics.kube-state-metrics.enabled", used_as("agent.state.enabled")),
-    ("clusterMetrics.node-exporter.enabled", used_as("agent.machine.enabled")),
-    ("hostMetrics.enabled", used_as("agent.machine.enabled")),
+    ("clusterMetrics.node-exporter.enabled", used_as("agent.hostMetrics.enabled")),
+    ("hostMetrics.enabled", used_as("agent.hostMetrics.enabled")),
     ("clusterEvents.enabled", used_as("agent.events.enabled")),
     ("clusterEvents.namespaces", used_as("agent.events.namespaces")),
     ("clusterEvents.excludeNamespaces|extraProcessingStages|extraLogProcessingStages", OWN_RULES),
@@ -534,7 +534,7 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
         let path = format!("agent.{part}.enabled");
         tree::set(values, &path, (has_metrics && !at(values, &path).is_some_and(tree::is_off)).into());
     }
-    tree::set_default(values, "agent.machine.enabled", has_metrics.into());
+    tree::set_default(values, "agent.hostMetrics.enabled", has_metrics.into());
     for part in ["logs", "events", "otlp", "operator", "apiServer"] {
         tree::set_default(values, &format!("agent.{part}.enabled"), false.into());
     }

@@ -172,7 +172,10 @@ pub const POD: &Table<'_> = &[
     ("extraVolumeMounts", used_as("extraVolumeMounts")),
     ("initContainers", used_as("initContainers")),
     ("extraContainers", used_as("extraContainers")),
-    ("zoneAwareReplication", not_needed("from Kubernetes 1.35 on, copies of a row are in different zones")),
+    (
+        "zoneAwareReplication",
+        not_needed("from Kubernetes 1.35 on, the replicas of data are in different zones"),
+    ),
     ("extraArgs", ignored("set the keys in config")),
     ("ingress", ignored("set ingress.enabled and ingress.host")),
     ("basicAuth", not_needed("tokens take the place of passwords")),
@@ -275,7 +278,7 @@ pub const COMMON: &Table<'_> = &[
     ("sidecar.rules.labelValue", used_as("sidecar.rules.labelValue")),
     ("sidecar.rules.searchNamespace", used_as("sidecar.rules.searchNamespace")),
     ("sidecar", not_needed("Trefoil's chart decides it")),
-    ("kafka", not_needed("the write-ahead logs of the ingesters keep new rows")),
+    ("kafka", not_needed("the write-ahead logs of the ingesters keep recent data")),
     (
         "enterprise.enabled",
         refused(

@@ -4,7 +4,7 @@ use crate::effect::{KeyEffect, not_needed};
 use crate::walk::Table;
 
 const STAYS: KeyEffect = not_needed(
-    "Alertmanager goes on to use it, or Trefoil does if alertmanager.fallback_config_file names this file",
+    "Alertmanager keeps using it, or Trefoil does if alertmanager.fallback_config_file names this file",
 );
 
 /// Effect of each key.

@@ -46,8 +46,6 @@ const OWN_LOG: KeyEffect = not_needed("the log names each query, and with log_le
 /// Effects of the keys by their places.
 pub const OTHER_KEYS: &Table<'_> = &[
     ("schema_config", KeyEffect::Used),
-    ("trefoil.boards_directory", used_as("trefoil.dashboards_directory")),
-    ("reports.boards", used_as("reports.dashboards")),
     ("ballast_bytes", not_needed("there is no garbage collector")),
     ("no_auth_tenant", not_needed("without tenants, data belongs to the tenant `fake`")),
     ("metrics_namespace", not_needed("metrics have Loki's default names")),
@@ -84,7 +82,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("ingester.chunk_encoding", not_needed("encodings are chosen automatically")),
     ("ingester.chunk_target_size", not_needed("set trefoil.flush_bytes for the size of blocks")),
     ("ingester.chunk_block_size", not_needed("pages have a fixed size")),
-    ("ingester.flush_check_period", not_needed("rows in memory are checked every second")),
+    ("ingester.flush_check_period", not_needed("data in memory is checked every second")),
     ("ingester.sync_period", not_needed("blocks contain many streams and need no synchronization")),
     ("ingester.concurrent_flushes", not_needed("a flush writes all streams of a tenant")),
     (
@@ -351,7 +349,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ),
     (
         "querier.engine|extra_query_delay|query_ingester_only|query_ingesters_within|query_partition_ingesters|query_store_only",
-        not_needed("all blocks and recent rows are queried"),
+        not_needed("all blocks and recent data are queried"),
     ),
     ("ruler.datasource_uid|disable_rule_group_label|query_stats_enabled", OWN_METRICS),
     ("ruler.flush_period|ruler_client|search_pending_for|sharding_algo|sharding_strategy", NOT_NEEDED),

@@ -86,7 +86,10 @@ pub const KEYS: &Table<'_> = &[
         "distributor.ha_tracker.ha_tracker_failover_timeout",
         used_as("distributor.ha_tracker.ha_tracker_failover_timeout"),
     ),
-    ("distributor.ha_tracker", not_needed("the choices are kept in the bucket, which all nodes share")),
+    (
+        "distributor.ha_tracker",
+        not_needed("the elected replicas are stored in the bucket, which all nodes share"),
+    ),
     ("distributor", NOT_NEEDED),
     ("querier.max_concurrent", used_as("querier.max_concurrent")),
     ("querier.lookback_delta", used_as("querier.lookback_delta")),

@@ -201,7 +201,7 @@ fn aliases_of_the_dashboard_settings_have_an_effect() {
     let file = parse("{trefoil: {boards_directory: a}, reports: {boards: [{board: b}]}}");
     let config = Config::from_value(translate(Product::Trefoil, &file).file).unwrap();
     assert_eq!(config.trefoil.dashboards_directory, "a");
-    assert_eq!(config.reports.dashboards[0].board, "b");
+    assert_eq!(config.reports.dashboards[0].dashboard, "b");
 }
 
 #[test]

@@ -61,7 +61,7 @@ impl HttpCluster {
             match forwarder.forward(&member.address, request).await {
                 Ok(response) => return response,
                 Err(unsent) => {
-                    tracing::debug!(member = %member.name, error = %unsent.error, "cannot pass a request on");
+                    tracing::debug!(member = %member.name, error = %unsent.error, "cannot forward a request");
                     if is_refused(&unsent.error) {
                         self.members.suspect(&member.name);
                     }
@@ -163,7 +163,7 @@ impl Cluster for HttpCluster {
             let view = self.members.view();
             let mut notes = notices.notes();
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
-                notes.push("rows that are in no block yet are on the disk of a single ingester".to_owned());
+                notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }
             if self.network.is_none() {
                 notes.extend(LostRows::of(&view).map(|lost| lost.to_string()));

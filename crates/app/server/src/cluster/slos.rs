@@ -1,4 +1,4 @@
-//! Distributors ask the rulers for their SLOs, because only rulers need to have the rule files.
+//! Distributors fetch the SLOs from the rulers, because only rulers need to have the rule files.
 
 use base::{Error, Result};
 use bytes::Bytes;

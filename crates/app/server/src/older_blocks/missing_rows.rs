@@ -59,7 +59,7 @@ impl Ranges {
 pub async fn publish(bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()> {
     let (documents, name) = (Documents::new(bucket.with_prefix(FOLDER)?), document_name(node));
     let content = serde_json::to_vec(ranges)
-        .map_err(|error| Error::bug("cannot write the times of missing rows").with_source(error))?;
+        .map_err(|error| Error::bug("cannot write the time ranges of missing data").with_source(error))?;
     loop {
         let version = documents.read(&name).await?.map_or(0, |document| document.version);
         // `trefoil restore` may write it at the same time.
@@ -192,7 +192,7 @@ impl MissingRows {
 
     fn text(&self, node: &str) -> String {
         let address = self.bucket.address();
-        format!("older rows may be missing: {node} has not copied all of its blocks to {address} yet")
+        format!("older data may be missing: {node} has not copied all of its blocks to {address} yet")
     }
 }
 

@@ -89,7 +89,7 @@ async fn an_agent_ends_although_its_outbox_is_full() {
     std::fs::write(&log, (0..1500).map(|_| line()).collect::<String>()).unwrap();
     let config = config(json!({
         "clients": [{"url": "http://127.0.0.1:9"}],
-        "outbox": {"max_size": "1MB", "when_full": "wait"},
+        "disk_buffer": {"max_size": "1MB", "when_full": "wait"},
         "scrape_configs": [{"static_configs": [{"labels": {"__path__": log}}]}],
     }));
     let agent = Agent::start(config, options(dir.path())).await.unwrap();

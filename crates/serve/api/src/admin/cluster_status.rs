@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 /// Longest time that a request waits for a healthy cluster.
 const WAIT_MAX: Duration = Duration::from_secs(300);
-/// Time between two questions while a request waits.
+/// Interval between health checks while a request waits.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Serialize)]
@@ -76,17 +76,17 @@ pub async fn confirm_loss(_: Administrator, State(context): State<Context>, para
         ("", "true") => None,
         ("", _) => {
             return Err(HttpError::bad_request(
-                "the parameter node is missing: name the ingester whose rows are lost, or give up all lost rows with all=true",
+                "the parameter node is missing: name the ingester whose data is lost, or confirm all losses with all=true",
             ));
         }
         (node, _) => Some(node.to_owned()),
     };
     match context.cluster().confirm_loss(node.clone()).await? {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
-        false if node.is_none() => Err(HttpError::bad_request("no rows are lost")),
+        false if node.is_none() => Err(HttpError::bad_request("no data is lost")),
         // A status of 404 would mean that the server has no such call.
         false => Err(HttpError::bad_request(format!(
-            "no rows of an ingester called {:?} are missing; `trefoil cluster status` names those whose rows are",
+            "no data of an ingester called {:?} is missing; `trefoil cluster status` lists the ingesters with missing data",
             node.unwrap_or_default()
         ))),
     }

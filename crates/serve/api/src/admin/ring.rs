@@ -99,12 +99,12 @@ fn is_json_wanted(headers: &HeaderMap) -> bool {
 fn health_text(health: &ClusterHealth) -> String {
     if health.problems.is_empty() {
         return match health.notes.is_empty() {
-            true => "<p>Healthy: each acknowledged row survives the loss of one more node.</p>".to_owned(),
+            true => "<p>Healthy: all acknowledged data survives the loss of one more node.</p>".to_owned(),
             false => format!("<p>Healthy, but {}.</p>", escape(&health.notes.join(", "))),
         };
     }
     let problems: String = health.problems.iter().map(|text| format!("<li>{}", escape(text))).collect();
-    format!("<p>The loss of one more node could lose rows:</p><ul>{problems}</ul>")
+    format!("<p>The loss of one more node could lose data:</p><ul>{problems}</ul>")
 }
 
 fn shard(member: &MemberInfo, role: Role) -> ShardJson<'_> {

@@ -26,7 +26,7 @@ async fn flush_stores(context: &Context, tenant: Option<&Tenant>) -> HttpResult 
     Ok(no_content())
 }
 
-/// `POST /compact`: merges small blocks until none are left.
+/// `POST /compact`: compacts small blocks until none are left.
 pub async fn compact(_: Administrator, State(context): State<Context>) -> HttpResult {
     for signal in Signal::ALL {
         context.stores()[signal].operate.compact().await?;

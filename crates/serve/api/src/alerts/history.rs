@@ -1,4 +1,4 @@
-//! `GET /trefoil/api/v1/notifications`: who was told of which alerts, when, and what came back.
+//! `GET /trefoil/api/v1/notifications`: the history of notifications, with receivers, alerts, times and responses.
 
 use super::active::matchers;
 use super::alertmanager;
@@ -19,7 +19,7 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
     let limit = params.limit()?;
     if limit > HISTORY_LIMIT_MAX {
         let text = format!(
-            "limit is {limit}, but an answer has {HISTORY_LIMIT_MAX} notifications at most; ask with end for older ones"
+            "limit is {limit}, but an answer has {HISTORY_LIMIT_MAX} notifications at most; set end to list older ones"
         );
         return Err(HttpError::bad_request(text));
     }

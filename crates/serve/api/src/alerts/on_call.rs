@@ -1,4 +1,4 @@
-//! `/trefoil/api/v1/on-call`: who is on call, who stands in, and the same as a calendar.
+//! `/trefoil/api/v1/on-call`: on-call schedules with their overrides, also as calendars. `covers` is an alias of `overrides` in paths.
 
 use super::{alertmanager, json_response, write_json};
 use crate::context::Context;
@@ -29,7 +29,7 @@ const CALENDAR_AFTER_NS: i64 = 180 * DAY_NS;
 /// Most bytes in a line of a calendar (RFC 5545).
 const CALENDAR_LINE_BYTES_MAX: usize = 75;
 
-/// A person who stands in.
+/// An override of a schedule.
 #[derive(Deserialize)]
 struct OverrideBody {
     person: String,
@@ -98,7 +98,7 @@ async fn for_change(context: &Context, tenants: &Tenants, schedule: &str) -> Htt
     let alertmanager = alertmanager(context, tenants).await?;
     if !ReceiverAccess::new(&alertmanager.setup(), policy_of(tenants)?).may_change(schedule) {
         let text = format!(
-            "{schedule:?} is no schedule that gets only alerts within your access policy; ask an admin"
+            "{schedule:?} is not a schedule whose alerts are all within your access policy; ask an admin"
         );
         return Err(HttpError::new(StatusCode::FORBIDDEN, text));
     }
@@ -127,7 +127,7 @@ fn check_person(
     Err(HttpError::new(StatusCode::FORBIDDEN, text))
 }
 
-/// `POST /trefoil/api/v1/on-call/{schedule}/covers`: adds an override.
+/// `POST /trefoil/api/v1/on-call/{schedule}/overrides`: adds an override.
 pub async fn add_override(
     State(context): State<Context>,
     tenants: Tenants,
@@ -144,7 +144,7 @@ pub async fn add_override(
     Ok(json_response(&json!({ "id": id })))
 }
 
-/// `DELETE /trefoil/api/v1/on-call/{schedule}/covers/{id}`
+/// `DELETE /trefoil/api/v1/on-call/{schedule}/overrides/{id}`
 pub async fn delete_override(
     State(context): State<Context>,
     tenants: Tenants,

@@ -38,7 +38,7 @@ impl EditedConfig {
     }
 }
 
-/// Question for a preview. Without a configuration it is about that in force.
+/// Request for a preview. Without a configuration, the active configuration is previewed.
 #[derive(Deserialize)]
 struct PreviewBody {
     config: Option<EditedConfig>,

@@ -181,7 +181,7 @@ pub async fn read(context: &Context, mut body: Body) -> Result<PushBody, PushErr
 }
 
 fn read_error(error: &axum::Error) -> PushError {
-    // A slow network is no fault of the push, so the client shall repeat it.
+    // A slow network does not make the push invalid, so the client should retry it.
     let status = if is_timeout(error) { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::BAD_REQUEST };
     PushError::new(status, error.to_string())
 }

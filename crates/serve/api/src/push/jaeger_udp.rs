@@ -1,4 +1,4 @@
-//! Spans that Jaeger's older clients send in packets over UDP, which its agent received. Nobody reads a response, so refused
+//! Spans that Jaeger's older clients send in packets over UDP, which its agent received. Nobody reads a response, so rejected
 //! packets are counted and logged. Packets name no tenant: they belong to the only one.
 
 use crate::context::Context;

@@ -49,7 +49,7 @@ impl Handler for KafkaReceiver {
             let body = body::complete(context, bytes.clone())?;
             let outcome =
                 store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
-            // An agent sends old lines again as a backfill, but no refusal reaches it through Kafka.
+            // An agent sends old lines again as a backfill, but no rejection reaches it through Kafka.
             let is_old = |error: &PushError| error.message().contains("has timestamp too old");
             let has_old_lines = delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
             if is_backfill

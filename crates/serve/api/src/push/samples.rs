@@ -153,7 +153,7 @@ fn fill_gap<'a>(context: &'a Context, push: &'a Push, replica: &'a RequestReplic
         for body in standby.take(&push.tenant, replica, silent_since_ns) {
             if let Err(error) = store(body).await {
                 let error = error.message();
-                tracing::warn!(%error, "samples are missing since the last change to another Prometheus server");
+                tracing::warn!(%error, "samples are missing since the last failover to another HA replica");
             }
         }
     })

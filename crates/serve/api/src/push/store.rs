@@ -208,7 +208,7 @@ fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> b
         true => tracing::info!("the clock of this server agrees with those of the senders again"),
         false => tracing::error!(
             %behind,
-            "the clock of this server is behind those of all senders; rows are accepted with their times, correct the clock"
+            "the clock of this server is behind those of all senders; data is accepted with its timestamps; correct the clock"
         ),
     }
     !behind.is_zero()
@@ -253,7 +253,7 @@ fn decode_with_rules<R: AdmittedRows>(
     Ok(DecodedPush { rows, after_rules })
 }
 
-/// Appends the rows that the ingest rules have left. The client is told that dropped rows were accepted.
+/// Appends the rows that the ingest rules have left. The response reports dropped rows as accepted.
 ///
 /// # Errors
 /// Nothing was stored: the rate limit is exceeded, or the store failed.

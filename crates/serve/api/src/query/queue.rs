@@ -25,7 +25,7 @@ use tenant_queue::{Slots, TenantQueue};
 use tokio::sync::oneshot;
 
 /// Text of the response, 503, to queries that end because the process does.
-const STOPPING_TEXT: &str = "the server is stopping; ask again when it has started";
+const STOPPING_TEXT: &str = "the server is stopping; retry when it has started";
 
 /// Running queries, and requests that wait until they may run. Clones share them.
 #[derive(Clone)]

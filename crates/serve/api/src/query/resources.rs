@@ -14,19 +14,19 @@ use tokio::sync::Semaphore;
 /// Error for a query that takes more than its own share.
 const TOO_LARGE: Refusal = Refusal {
     kind: ErrorKind::Limit,
-    advice: "ask for a shorter time, or for fewer streams, series or lines; max_query_memory sets the limit",
+    advice: "query a shorter time range, or fewer streams, series or lines; max_query_memory sets the limit",
 };
 
 /// Error for a query that takes all memory that one tenant can use, where that is less than `max_query_memory`.
 const TOO_LARGE_FOR_SERVER: Refusal = Refusal {
     kind: ErrorKind::Limit,
-    advice: "ask for a shorter time, or for fewer streams, series or lines; trefoil.query_memory sets the limit",
+    advice: "query a shorter time range, or fewer streams, series or lines; trefoil.query_memory sets the limit",
 };
 
 /// Error for a query that finds the memory of its tenant used up by other queries.
 const TENANT_IS_BUSY: Refusal = Refusal {
     kind: ErrorKind::Unavailable,
-    advice: "ask again when other queries of the tenant have ended; trefoil.query_memory sets the limit",
+    advice: "retry when other queries of the tenant have ended; trefoil.query_memory sets the limit",
 };
 
 /// Bytes of a result that is encoded without another thread.

@@ -53,7 +53,7 @@ impl Effect {
                 // An ingest rule destroys data, as a delete request does.
                 ObjectKind::IngestRule => Permission::Deletes,
                 ObjectKind::Token => Permission::Admin,
-                // A query asks for detail as well, so who may read may ask.
+                // A query can request detail as well, so the permission to read is enough.
                 ObjectKind::DetailRequest | ObjectKind::Preview => Permission::Read,
             },
         }

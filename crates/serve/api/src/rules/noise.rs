@@ -25,10 +25,10 @@ use serde_json::{Value, json};
 /// Time that answers cover without another range.
 const SINCE_DEFAULT_NS: i64 = 30 * DAY_NS;
 
-/// Most groups in a question.
+/// Maximum number of groups in a replay request.
 const GROUPS_MAX: usize = 10;
 
-/// Question for a replay.
+/// Request for a replay.
 #[derive(Deserialize)]
 struct ReplayBody {
     /// Groups to compare, as they are written in files. Each is replayed on its own.

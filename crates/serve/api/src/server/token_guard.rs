@@ -72,7 +72,7 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
     }
 }
 
-/// The parts of a request that tell in which format its client reads a refusal.
+/// The parts of a request that tell in which format its client reads a rejection.
 struct ClientFormat {
     uri: Uri,
     headers: HeaderMap,

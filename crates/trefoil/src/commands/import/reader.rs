@@ -6,7 +6,7 @@ use model::{Labels, LabelsBuilder};
 use tokio::sync::mpsc::Sender;
 use wire::series::Series;
 
-/// Size of a request before compression. Larger ones cost the server less for each sample.
+/// Size of each push request before compression. Larger ones cost the server less for each sample.
 const REQUEST_BYTES: usize = 1 << 20;
 
 /// Most samples of a series in a request.

@@ -47,7 +47,7 @@ fn print_range(options: &LoadOptions, read: &ReadSummary) {
 fn print_notes(read: &ReadSummary) {
     let note = |text: String| eprintln!("{}", Colors::stderr().warning(&text));
     if !read.untimed.is_empty() {
-        note(format!("no times in {}: the lines have that of the file", list(&read.untimed)));
+        note(format!("no times in {}: the lines get the modification time of the file", list(&read.untimed)));
     }
     for (assumption, names) in &read.assumptions {
         note(format!("{}: {assumption}", list(names)));

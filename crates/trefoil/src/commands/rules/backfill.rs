@@ -19,7 +19,7 @@ use rules::group::ParsedRule;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::series::Series;
 
-/// Most evaluations that are asked for at once.
+/// Maximum number of evaluations in one query.
 const STEPS_MAX: usize = 1000;
 
 /// Most samples in a push.

@@ -142,7 +142,7 @@ async fn find_losses(cluster: &Cluster, load: &Load, history: &History, first: u
 async fn confirm_loss(cluster: &Cluster, node: &str) {
     let began = ProcessorTime::now();
     while let Err(error) = cluster.server.post(&format!("/cluster/confirm-loss?node={node}")).await {
-        if error.contains("no rows of an ingester") {
+        if error.contains("of an ingester called") {
             return;
         }
         check_time(began, HEALTHY_LIMIT, || error);

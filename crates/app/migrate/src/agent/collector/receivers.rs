@@ -97,7 +97,7 @@ fn prometheus(file: &File, keys: &Keys, translation: &mut Translation) -> Vec<Va
     if keys.take("target_allocator").is_some_and(|allocator| !tree::is_empty(&allocator)) {
         keys.refuse(
             "target_allocator",
-            "the agent does not ask a target allocator; write the jobs into `config`",
+            "the agent does not query a target allocator; write the jobs into `config`",
         );
     }
     let config = keys.section("config");

@@ -24,7 +24,7 @@ fn prometheus_becomes_agents_and_a_server() {
     let values = translate(&read("tests/values/kube-prometheus-stack.yaml")).values;
     for (path, expected) in [
         ("agent.cluster", json!("eu")),
-        ("agent.machine.enabled", json!(false)),
+        ("agent.hostMetrics.enabled", json!(false)),
         ("agent.config.prometheus.global.external_labels", json!({"env": "prod"})),
         (
             "agent.config.prometheus_operator.service_monitors.selector",
@@ -54,9 +54,9 @@ fn features_that_nobody_has_asked_for_stay_off() {
     let translated = translate(&read("tests/values/k8s-monitoring.yaml"));
     let agent = &translated.values["agent"];
     let parts =
-        ["logs", "events", "otlp", "operator", "apiServer", "kubelet", "containers", "state", "machine"];
+        ["logs", "events", "otlp", "operator", "apiServer", "kubelet", "containers", "state", "hostMetrics"];
     let on: Vec<_> = parts.into_iter().filter(|part| agent[part]["enabled"] != false).collect();
-    assert_eq!(on, ["logs", "otlp", "kubelet", "state", "machine"]);
+    assert_eq!(on, ["logs", "otlp", "kubelet", "state", "hostMetrics"]);
     assert_eq!(
         (&agent["hostAccess"], &agent["logs"]["excludeNamespaces"]),
         (&json!(false), &json!(["vault"]))

@@ -60,7 +60,7 @@ pub fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
 
-/// Returns the progress of reading the log at the start. Whoever can ask finds it read.
+/// Returns the progress of the WAL replay. The replay is always complete by the time a client can call this.
 pub async fn wal_replay(_: Administrator) -> Response {
     success(&json!({"min": 0, "max": 0, "current": 0}))
 }

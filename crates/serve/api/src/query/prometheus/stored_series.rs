@@ -57,7 +57,8 @@ pub async fn select(
         let count = run.rows.as_ref().len() as u64;
         samples += count;
         if samples > SAMPLES_MAX {
-            let text = format!("the query selects more than {SAMPLES_MAX} samples; ask for a shorter time");
+            let text =
+                format!("the query selects more than {SAMPLES_MAX} samples; query a shorter time range");
             return Err(Error::limit(text));
         }
         lease.grow(count * SAMPLE_BYTES + run.stream.labels.bytes().len() as u64)?;

@@ -24,7 +24,7 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         Signal::ALL.into_iter().flat_map(of_signal).filter(|(_, query)| !query.is_empty()).collect();
     if queries.is_empty() {
         return Err(HttpError::bad_request(
-            "set logs, metrics or traces to a query for the rows, such as logs={app=\"shop\"} |= \"user=7\"",
+            "set logs, metrics or traces to a query for the data to delete, such as logs={app=\"shop\"} |= \"user=7\"",
         ));
     }
     let now_ns = context.clock().now_ns();

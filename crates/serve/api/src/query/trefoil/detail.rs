@@ -57,7 +57,7 @@ async fn narrowed(tenants: &Tenants, tenant: &Tenant, selector: String) -> base:
             [] => canonical(&selector),
             [selector] => canonical(selector),
             _ => Err(Error::invalid(format!(
-                "agents are asked for detail with one selector; add the matchers of {}",
+                "a request for detail takes one selector; add the matchers of {}",
                 policy.selectors().join(" or ")
             ))),
         }
@@ -116,7 +116,7 @@ pub async fn ask_for_query(request: &QueryRequest, query: &str, range: TimeRange
                     warnings.push(match check_not_deleted(deletes, tenant, &asked.selector, range) {
                         Err(error) => error.to_string(),
                         Ok(()) => format!(
-                            "agents are asked for their debug lines from {} to {}; ask again in a minute",
+                            "the debug lines from {} to {} are being requested from agents; repeat the query in a minute",
                             rfc3339(asked.start_ms * MS_NS),
                             rfc3339(asked.end_ms * MS_NS)
                         ),
@@ -124,14 +124,14 @@ pub async fn ask_for_query(request: &QueryRequest, query: &str, range: TimeRange
                 }
                 Err(error) if error.kind() == ErrorKind::Limit => warnings.push(error.to_string()),
                 Err(error) if error.kind() != ErrorKind::Missing => {
-                    tracing::warn!(%tenant, %error, "cannot ask for detail")
+                    tracing::warn!(%tenant, %error, "cannot request detail")
                 }
                 _ => {}
             }
         }
     };
     if tokio::time::timeout(QUERY_DELAY_MAX, ask).await.is_err() {
-        tracing::warn!("cannot ask for detail: the bucket is too slow");
+        tracing::warn!("cannot request detail: the bucket is too slow");
     }
     warnings.dedup();
     warnings

@@ -1,5 +1,5 @@
 //! `/trefoil/api/v1/documents/{kind}` and `/trefoil/api/v1/documents/{kind}/{name}`: dashboards with their folders, and saved views
-//! of the UI, as JSON objects with a `title`. `/trefoil/api/v1/versions/board/{name}` has the versions of a dashboard.
+//! of the UI, as JSON objects with a `title`. `/trefoil/api/v1/versions/dashboard/{name}` has the versions of a dashboard.
 
 use crate::context::Context;
 use crate::dashboard_access::author_of;
@@ -70,9 +70,20 @@ pub fn list_reply(context: &Context, tenants: &Tenants, entries: usize) -> HttpR
     ListReply::new(context, tenants.single()?, entries as u64 * LISTED_BYTES)
 }
 
+/// Parses the kind in a path. Dashboards are stored as `board`, which stays valid as an alias of `dashboard`.
+fn parse_kind(name: &str) -> HttpResult<Kind> {
+    if name == "dashboard" {
+        return Ok(Kind::Dashboard);
+    }
+    Kind::parse(name).map_err(|_| {
+        let text = format!("there are no documents of the kind {name:?}; use dashboard, folder or view");
+        HttpError::new(StatusCode::NOT_FOUND, text)
+    })
+}
+
 /// Returns names and titles, sorted by title.
 pub async fn list(State(context): State<Context>, tenants: Tenants, Path(kind): Path<String>) -> HttpResult {
-    let entries = context.dashboards_of(&tenants)?.list(Kind::parse(&kind)?).await?;
+    let entries = context.dashboards_of(&tenants)?.list(parse_kind(&kind)?).await?;
     let reply = list_reply(&context, &tenants, entries.len())?;
     reply.json(r#"{"documents":["#, entries.into_iter().map(DocumentEntry::from), "]}").await
 }
@@ -83,8 +94,9 @@ pub async fn read(
     tenants: Tenants,
     Path((kind, name)): Path<(String, String)>,
 ) -> HttpResult {
-    let Some(document) = context.dashboards_of(&tenants)?.read(Kind::parse(&kind)?, &name).await? else {
-        return Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no {kind} {name:?}")));
+    let (documents, kind) = (context.dashboards_of(&tenants)?, parse_kind(&kind)?);
+    let Some(document) = documents.read(kind, &name).await? else {
+        return Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no {} {name:?}", kind.noun())));
     };
     let mut response = json_response(document.content);
     // Files of the operator cannot be changed, so they have no version.
@@ -171,7 +183,7 @@ async fn replace(
     let expected = headers.get(header::IF_MATCH).map(version);
     let author = author_of(tenants, "");
     let documents = context.dashboards_of(tenants)?;
-    Ok(documents.write(Kind::parse(kind)?, name, expected, &content, author).await?)
+    Ok(documents.write(parse_kind(kind)?, name, expected, &content, author).await?)
 }
 
 fn etag(version: u64) -> HeaderValue {

@@ -26,6 +26,7 @@ const NOT_ASKED: &[(&str, &[&str])] = &[
             "/{schedule}/calendar",
             "/configurations/{name}",
             "/documents/{kind}/{name}",
+            "/dashboard/{name}/{version}",
             "/board/{name}/{version}",
             "/uid/{uid}",
             "/uid/{uid}/versions",

@@ -66,7 +66,23 @@ async fn documents_are_written_changed_listed_and_deleted() {
 }
 
 #[tokio::test]
-async fn boards_of_the_operator_are_files() {
+async fn both_names_of_the_kind_reach_the_same_dashboards() {
+    let context = with_dashboards(&Bucket::memory(), "");
+    assert_eq!(call(&context, "PUT", "dashboard/shop", "", r#"{"title":"One"}"#).await.1, "\"1\"");
+    assert_eq!(call(&context, "PUT", "board/shop", "\"1\"", r#"{"title":"Two"}"#).await.1, "\"2\"");
+    for kind in ["dashboard", "board"] {
+        let list = call(&context, "GET", kind, "", "").await.2;
+        assert_eq!(list, r#"{"documents":[{"name":"shop","title":"Two"}]}"#);
+        let request = Request::get(format!("/trefoil/api/v1/versions/{kind}/shop/1")).body(Body::empty());
+        let response = crate::router::http(&context, "").oneshot(request.unwrap()).await.unwrap();
+        assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), r#"{"title":"One"}"#);
+    }
+    assert_eq!(call(&context, "DELETE", "dashboard/shop", "", "").await.0, 204);
+    assert_eq!(call(&context, "GET", "board/shop", "", "").await.0, 404);
+}
+
+#[tokio::test]
+async fn dashboards_of_the_operator_are_files() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("node.json"), r#"{"title":"Node"}"#).unwrap();
     std::fs::write(directory.path().join("notes.txt"), "no board").unwrap();
@@ -83,7 +99,7 @@ async fn boards_of_the_operator_are_files() {
 }
 
 #[tokio::test]
-async fn a_file_hides_the_stored_board_of_its_name() {
+async fn a_file_hides_the_stored_dashboard_of_its_name() {
     let directory = tempfile::tempdir().unwrap();
     let bucket = Bucket::memory();
     let context = with_dashboards(&bucket, "");
@@ -95,7 +111,7 @@ async fn a_file_hides_the_stored_board_of_its_name() {
 }
 
 #[tokio::test]
-async fn versions_of_boards_are_kept() {
+async fn versions_of_dashboards_are_kept() {
     let bucket = Bucket::memory();
     let context = with_dashboards(&bucket, "");
     let context = context.with(|parts| parts.core.clock = base::Clock::manual(5_000_000_000));

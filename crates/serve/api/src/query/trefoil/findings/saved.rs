@@ -80,7 +80,7 @@ pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, an
     answer.services.retain(|row| manifest.services.is_empty() || manifest.services.contains(&row.name));
     let Some(SavedFindings { findings, notes }) = decode(&manifest.diagnosis) else {
         answer.findings.retain(|finding| concerns_any(finding, &manifest.services));
-        let text = "This file has no saved findings. These are made of its rows alone, so the cause may lie outside them.";
+        let text = "This file has no saved findings. These findings use only the data in the file, so the cause may be outside it.";
         return answer.notes.push(text.to_owned());
     };
     answer.findings = findings.into_iter().filter(|finding| overlaps(finding, range)).collect();
@@ -89,9 +89,7 @@ pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, an
     let text = "The findings were saved with this file. Their states are those at the end of its range.";
     answer.notes.push(text.to_owned());
     if is_filtered {
-        answer
-            .notes
-            .push("SavedFindings findings cannot be filtered by environment or namespace.".to_owned());
+        answer.notes.push("Saved findings cannot be filtered by environment or namespace.".to_owned());
     }
 }
 
