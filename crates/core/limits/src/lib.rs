@@ -110,7 +110,8 @@ limits! {
         /// Maximum age of a log line. Lines can arrive in any order.
         reject_old_samples_max_age: Period = Period(7 * DAY_NS) => first,
         /// Accept pushes with the header `X-Trefoil-Backfill: true` at any age and rate, as `trefoil load` and `trefoil import`
-        /// send them: `always`, `never`, or `single-tenant`, only while `auth_enabled` is `false`. They are limited by memory alone.
+        /// send them: `always`, `never`, or `single-tenant`, only while `auth_enabled` is `false`. Only the server's memory limits these
+        /// pushes.
         backfill: String = "single-tenant".to_owned() => first,
         /// Maximum time that a log line or sample can be in the future.
         creation_grace_period: Period = Period(10 * MINUTE_NS) => first,
@@ -166,7 +167,7 @@ limits! {
         policy_stream_mapping: BTreeMap<String, Vec<PolicySelector>> = BTreeMap::new() => first,
         /// Selectors that are added to `policy_stream_mapping`, unless the same policy has the same selector there.
         default_policy_stream_mappings: BTreeMap<String, Vec<PolicySelector>> = BTreeMap::new() => first,
-        /// Labels that the log streams of each ingestion policy must have. Those of `*` apply to all streams.
+        /// Labels that the log streams of each ingestion policy must have. The labels under `*` apply to all streams.
         policy_enforced_labels: BTreeMap<String, Vec<String>> = BTreeMap::new() => first,
         /// Time (RFC 3339) until which the log streams of each ingestion policy are rejected. `*` stands for streams without a policy.
         block_ingestion_policy_until: BTreeMap<String, String> = BTreeMap::new() => first,
@@ -200,7 +201,7 @@ limits! {
         metrics_generator_max_active_series: usize = 30_000 => first shared,
         /// Label of exemplars with the id of the trace.
         metrics_generator_trace_id_label_name: String = "traceID".to_owned() => first,
-        /// Labels of span metrics that are on or off: `service`, `span_name`, `span_kind`, `status_code` (on) and
+        /// Switches for the built-in labels of span metrics: `service`, `span_name`, `span_kind`, `status_code` (on) and
         /// `status_message` (off).
         metrics_generator_processor_span_metrics_intrinsic_dimensions: BTreeMap<String, bool> = BTreeMap::new() => first,
         /// Attributes of resources and spans that become labels of span metrics.
@@ -225,7 +226,7 @@ limits! {
         metrics_generator_processor_service_graphs_span_multiplier_key: String = String::new() => first,
         /// Attributes of resources and spans that become labels of the service graph.
         metrics_generator_processor_service_graphs_dimensions: Vec<String> = Vec::new() => first,
-        /// Filter policies like those of span metrics. The service graph leaves out a request if they reject one of its spans.
+        /// Filter policies like those of span metrics. The service graph omits a request if the policies exclude one of its spans.
         metrics_generator_processor_service_graphs_filter_policies: Vec<FilterPolicy> = Vec::new() => first,
         /// Prefix the dimensions of the service graph with `client_` and `server_`.
         metrics_generator_processor_service_graphs_enable_client_server_prefix: bool = false => first,
@@ -263,7 +264,7 @@ limits! {
         max_streams_matchers_per_query: usize = 1000 => smallest,
         /// Maximum number of live tails that a tenant can have open.
         max_concurrent_tail_requests: usize = 10 => smallest,
-        /// Maximum number of streams or series that a query can read; 0 disables the limit. The default allows to count all series
+        /// Maximum number of streams or series that a query can read; 0 disables the limit. With the default, a query can count all series
         /// that a tenant may have.
         cardinality_limit: usize = 150_000 => smallest,
         /// Maximum size of data that a query can read, as estimated before it starts; 0 disables the limit.
@@ -319,15 +320,15 @@ limits! {
         ruler_max_alert_size_bytes: ByteSize = ByteSize(256 << 10) => first,
         /// Offset into the past at which rules query and record, to allow for late data. A group's `query_offset` overrides it.
         ruler_evaluation_delay_duration: Period = Period(0) => first,
-        /// Evaluate the tenant's recording rules. Without it, their series end.
+        /// Evaluate the tenant's recording rules. If `false`, their series end.
         ruler_recording_rules_evaluation_enabled: bool = true => first,
-        /// Evaluate the tenant's alerting rules. Without it, their alerts are resolved.
+        /// Evaluate the tenant's alerting rules. If `false`, their alerts are resolved.
         ruler_alerting_rules_evaluation_enabled: bool = true => first,
         /// Report rules whose selectors have stopped matching, in the rules API and with the alert `RuleBlind`.
         ruler_blind_rule_detection_enabled: bool = true => first,
         /// Networks that the receivers of a tenant cannot reach, such as `10.0.0.0/8,fd00::/8`.
         alertmanager_receivers_firewall_block_cidr_networks: Networks = Networks::default() => first,
-        /// Keep the receivers of a tenant from private, loopback and link-local addresses.
+        /// Block connections from the receivers of a tenant to private, loopback and link-local addresses.
         alertmanager_receivers_firewall_block_private_addresses: bool = false => first,
         /// Maximum number of notifications per second, for each kind of integration. 0 disables the limit; a negative value allows none.
         alertmanager_notification_rate_limit: f64 = 0.0 => first,
@@ -339,7 +340,7 @@ limits! {
         alertmanager_max_templates_count: usize = 1000 => first,
         /// Maximum size of one template file; 0 disables the limit.
         alertmanager_max_template_size_bytes: ByteSize = ByteSize(1 << 20) => first,
-        /// Maximum number of silences, with those that have expired in the last five days; 0 disables the limit.
+        /// Maximum number of silences, including silences that expired in the last five days; 0 disables the limit.
         alertmanager_max_silences_count: usize = 20_000 => first,
         /// Maximum size of a silence.
         alertmanager_max_silence_size_bytes: ByteSize = ByteSize(256 << 10) => first,
@@ -367,7 +368,7 @@ limits! {
         /// Time after its last push at which a Pushgateway group is deleted; 0 keeps groups until a client deletes them.
         pushgateway_group_expiry: Period = Period(0) => first,
         /// Maximum number of requests per second that create or change rule groups, silences, dashboards or other objects, for each kind of
-        /// object and each node; 0 disables the limit. A burst can have the requests of a minute.
+        /// object and each node; 0 disables the limit. The burst size is the number of requests allowed in one minute.
         object_change_rate: f64 = 200.0 => first,
         /// Rate limit like `object_change_rate` for posted alerts and for reports of agents.
         object_report_rate: f64 = 2000.0 => first,
@@ -385,21 +386,22 @@ limits! {
         retention_stream: Vec<StreamRetention> = Vec::new() => first,
         /// Retention period of metrics; 0 keeps them forever. Requires `compactor.retention_enabled`.
         compactor_blocks_retention_period: Period = Period(0) => first,
-        /// Rules that downsample old metrics. Each rule has an age `after`, an `interval` for each of which a few samples remain, and a
-        /// `selector`; a rule without a selector applies to all series. If several rules match a series, the longest interval applies.
+        /// Rules that downsample old metrics. Each rule has an age `after`, an `interval` and a `selector`. A few samples remain for each
+        /// interval. A rule without a selector applies to all series. If several rules match a series, the longest interval applies.
         downsampling: Vec<DownsamplingRule> = Vec::new() => first,
         /// Rules that replace old series of metrics by their sums. Each rule has a `selector`, an age `after`, the labels to remove in
         /// `without`, the `interval` between the samples of a sum, and optionally a `metric_type`. This cannot be undone.
         label_aggregation: Vec<AggregationRule> = Vec::new() => first,
         /// Retention period of traces; 0 keeps them forever. Requires `compactor.retention_enabled`.
         block_retention: Period = Period(0) => first,
-        /// Maximum uncompressed size of the data that pins keep beyond retention; 0 disables new pins. Alerts can use half of it.
+        /// Maximum uncompressed size of the data that pins keep beyond retention; 0 disables new pins. Pins of alerts can use half of this
+        /// size.
         max_pinned_size_bytes: ByteSize = ByteSize(0) => first,
         /// Maximum time for which a new pin keeps data, counted from the start of its time range.
         max_pin_age: Period = Period(365 * DAY_NS) => first,
-        /// Maximum number of pins; 0 disables the limit. Alerts can use half of them.
+        /// Maximum number of pins; 0 disables the limit. Alerts can create half of this number.
         max_pins_count: usize = 2000 => first,
-        /// Time before and after the start of a firing alert that is pinned; 0 lets alerts pin nothing. Requires
+        /// Time before and after the start of a firing alert that is pinned; 0 disables pins for alerts. Requires
         /// `max_pinned_size_bytes`.
         alert_pin_window: Period = Period(15 * MINUTE_NS) => first,
     }
