@@ -203,6 +203,9 @@ pub enum AgentCommand {
     Reference,
 }
 
+/// Default of `trefoil agent --data`.
+pub const AGENT_DATA_DIRECTORY: &str = "data/agent";
+
 /// Options of the agent.
 #[derive(Clone, Debug, Default, ClapArgs)]
 pub struct AgentRunOptions {
@@ -220,14 +223,15 @@ pub struct AgentRunOptions {
     /// Label of all log lines, as `name=value`; can be repeated. `host` and `filename` are added
     #[arg(long, short)]
     pub label: Vec<String>,
-    /// Tenant, sent as X-Scope-OrgID
+    /// Tenant for --server and for a configuration at a URL; the `clients` of a configuration have their own `tenant_id`
     #[arg(long, env = "LOKI_ORG_ID")]
     pub org_id: Option<String>,
-    /// Token with the permission to push, from `trefoil token create --push`
+    /// Token from `trefoil token create --push`, for --server and for a configuration at a URL; the `clients` of a configuration have
+    /// their own credentials
     #[arg(long, env = "TREFOIL_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
     /// Directory for the disk buffer and the read positions, unless the configuration sets `disk_buffer.directory` or `positions.filename`
-    #[arg(long, value_name = "DIR", default_value = "data/agent")]
+    #[arg(long, value_name = "DIR", default_value = AGENT_DATA_DIRECTORY)]
     pub data: PathBuf,
     /// Check the configuration and exit
     #[arg(long = "verify-config", alias = "check-syntax", num_args = 0..=1, default_missing_value = "true", default_value_t = false)]

@@ -14,11 +14,16 @@ use store::{BlockCopy, CopyStats};
 
 /// Copies blocks and documents from the configured storage to a folder.
 pub async fn backup(options: BackupOptions) -> Result<()> {
-    let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
+    let config = options.run.source().load()?.config;
+    let storage = Bucket::open(&config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     let (blocks, losses) = copy(&storage, &folder, tenant.as_ref()).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
     println!("{} to {}", summary(blocks, &documents), options.folder.display());
+    let token_file = config.token_file();
+    if token_file.exists() {
+        eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
+    }
     let mut nodes: Vec<_> =
         DiskList::new(storage, Clock::System).read().await?.into_iter().map(|disk| disk.node).collect();
     nodes.sort();

@@ -96,7 +96,10 @@ async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {
         None => "/cluster/confirm-loss?all=true".to_owned(),
     };
     match client.push(&path, Vec::new(), false).await? {
-        (200..=299, _) => Ok(()),
+        (200..=299, _) => {
+            println!("confirmed the loss; queries will stop warning about the lost data");
+            Ok(())
+        }
         (status, text) => bail!(super::client::refusal(status, &text, "/cluster/confirm-loss")),
     }
 }

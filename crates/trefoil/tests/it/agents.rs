@@ -1,5 +1,6 @@
 //! Agents and their servers: one that configures and lists them, and one of OTLP that rejects spans.
 
+use crate::command_line::{run, trefoil};
 use crate::process::{free_ports, program};
 use crate::server::Server;
 use rustix::process::{Pid, Signal, kill_process};
@@ -135,4 +136,19 @@ async fn an_agent_tells_what_an_otlp_server_has_refused() {
         assert!(started.elapsed() < TIMEOUT, "{}", status().await);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
+}
+
+#[test]
+fn the_agent_warns_if_its_configuration_overrides_the_data_flag() {
+    let log = |args: &[&str]| run(trefoil(&["agent", "--verify-config"]).args(args)).err;
+    for key in ["positions.filename", "disk_buffer.directory"] {
+        let set = format!("--set={key}=/elsewhere/name");
+        let warning = log(&["--data=/chosen", &set]);
+        assert!(
+            warning.contains(&format!("--data /chosen, because the configuration sets {key}")),
+            "{warning}"
+        );
+        assert!(!log(&[&set]).contains("--data"));
+    }
+    assert!(!log(&["--data=/chosen"]).contains("--data"));
 }

@@ -1,6 +1,6 @@
 //! Runs the agent, and reloads its configuration without a gap.
 
-use crate::args::AgentRunOptions;
+use crate::args::{AGENT_DATA_DIRECTORY, AgentRunOptions};
 use crate::server_log;
 use agent::{Agent, AgentOptions, Configuration};
 use agent_loader::{ConfigSource, RemoteConfig, load_in_cluster, modules};
@@ -11,7 +11,7 @@ use base::metrics::Registry;
 use migrate::KeyEffect;
 use migrate::agent::AgentFile;
 use model::time::rfc3339;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -37,6 +37,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         eprint!("{}", migrate::to_public_yaml(&file.config)?);
     }
     agent::runtime::check(&file.config).map_err(|error| file.explain(error))?;
+    warn_if_data_is_overridden(&options.data, &file);
     if options.verify_config {
         println!("config is valid");
         return Ok(());
@@ -94,6 +95,22 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     task::check()?;
     // A blocked read of standard input would keep the process alive.
     std::process::exit(0)
+}
+
+/// The configuration wins over `--data`, because moving the disk buffer of an existing agent would strand its unsent data.
+fn warn_if_data_is_overridden(data: &Path, file: &AgentFile) {
+    let config = &file.config;
+    let key = match (config.disk_buffer.directory.is_empty(), config.positions.filename.is_empty()) {
+        (false, _) => "disk_buffer.directory",
+        (true, false) => "positions.filename",
+        (true, true) => return,
+    };
+    if data != Path::new(AGENT_DATA_DIRECTORY) {
+        tracing::warn!(
+            "the disk buffer is not in --data {}, because the configuration sets {key}; disk_buffer.directory chooses its place",
+            data.display()
+        );
+    }
 }
 
 /// Logs keys without effect.
