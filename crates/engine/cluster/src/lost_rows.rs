@@ -1,6 +1,6 @@
 //! Rows that a server without a cluster has lost with its disk.
 //!
-//! Nobody else has copies of them, and no other node can rejoin with them. So the server tells of them once
+//! Nobody else has copies of them, and no other node can bring them back. So the server tells of them once
 //! in its log, in its status, and in answers about the time before its start, until somebody confirms the
 //! loss.
 

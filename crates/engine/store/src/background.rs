@@ -258,7 +258,7 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     }
 }
 
-/// Separate from the compaction loop because compacting large indexes can take hours.
+/// Separate from the compaction loop because merging large indexes can take hours.
 async fn run_key_index_loop(engine: &Engine) {
     let mut indexing = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     loop {

@@ -7,7 +7,7 @@ pub enum SyncPoint {
     HeadFrozen,
     /// A block is in the bucket but not in the catalogue.
     BlockPut,
-    /// The catalogue lists the new blocks. The flushed head or the compacted blocks still exist.
+    /// The catalogue lists the new blocks. The flushed head or the compaction's inputs still exist.
     Committed,
     /// The flushed head is dropped. The WAL is not truncated yet.
     HeadDropped,

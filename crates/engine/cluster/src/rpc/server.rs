@@ -159,7 +159,7 @@ impl Server {
                 _ = futures_util::future::join_all(accepting) => {}
             }
             drop(self.sockets);
-            // A sender that is cut off queries another node.
+            // A sender that is cut off tries another node.
             let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, graceful.shutdown()).await;
         })
     }

@@ -34,7 +34,7 @@ fn key_of(key: &NotificationKey) -> Key {
     [hash(&key.receiver), hash(&key.group), hash(&key.integration)]
 }
 
-/// Key of the entry with the alerts that fire in `group`, at whatever receiver.
+/// Key of the entry with the alerts that fire unsuppressed in `group`, at whatever receiver.
 fn ringing_key(group: &str) -> Key {
     [0, hash(group), 0]
 }
@@ -231,8 +231,9 @@ impl NotificationLog {
         told
     }
 
-    /// Notes that exactly `alerts` fire in `group` at `now_ns`, whether or not messages arrive. Returns the
-    /// time since which each alert fires.
+    /// Notes that exactly `alerts` fire unsuppressed in `group` at `now_ns`, whether or not messages arrive.
+    /// Returns the time since which each alert does. That is later than its start if it was silenced,
+    /// inhibited or muted.
     pub fn ring(&mut self, group: &str, alerts: &[&Alert], now_ns: i64) -> Vec<i64> {
         let key = ringing_key(group);
         let mut firing: Box<[u64]> = alerts.iter().map(|alert| alert.fingerprint()).collect();

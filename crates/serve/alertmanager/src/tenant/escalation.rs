@@ -12,9 +12,9 @@ use model::Labels;
 const ACKNOWLEDGE_URL: &str = "acknowledge_url";
 
 impl State {
-    /// The receivers that are notified of `alerts`, all that fire in `group` at `now_ns`: its own, whoever is
-    /// on call, and the steps of the escalation that are reached. Lets the group be due when the next step
-    /// is.
+    /// The receivers that are notified of `alerts`, all that are not suppressed in `group` at `now_ns`: its
+    /// own, whoever is on call, and the steps of the escalation that are reached. Lets the group be due when
+    /// the next step is.
     pub(super) fn receivers_to_tell(
         &mut self,
         setup: &Setup,

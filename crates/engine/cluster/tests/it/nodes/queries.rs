@@ -250,7 +250,7 @@ async fn tails_and_flushes_reach_all_nodes() {
     let cluster = Cluster::start(3, 1).await;
     let process = cluster.process(0);
     let mut events = process.joined.follow(Signal::Line).follow(&Tenant::single());
-    // Other nodes subscribe with the first query, so rows are pushed until all of them have arrived.
+    // Other nodes subscribe with the first poll, so rows are pushed until all of them have arrived.
     let mut apps = std::collections::BTreeSet::new();
     while apps.len() < 3 {
         for (node, app) in ["a", "b", "c"].into_iter().enumerate() {
