@@ -43,6 +43,9 @@ def test_both_names(standard: str, alias: str, value: object, other: object) -> 
     expected = objects({standard: value})
     assert expected != objects({}) == objects({standard: other})
     assert expected == objects({alias: value}) == objects({standard: value, alias: value})
+    # Within `config`, null removes the chart's setting instead of restoring it.
+    if not alias.startswith("config."):
+        assert objects({alias: None}) == objects({}) and objects({standard: value, alias: None}) == expected
     for conflict in ({standard: value, alias: other}, {standard: other, alias: value}):
         with pytest.raises(helm.HelmError, match=re.escape(f"agent.{alias} is an alias of agent.{standard}")):
             objects(conflict)

@@ -21,9 +21,10 @@ operator.crds: {alias: operator.definitions, default: auto}
 {{- if hasKey $section (last $keys) }}{{ $_ := set $texts $path (get $section (last $keys) | toJson | trimAll "\"") }}{{ end }}
 {{- end }}
 {{- $standard := dig $name "null" $texts }}
+{{- $alias := dig $entry.alias "null" $texts }}
 {{- if eq $standard "null" }}
-{{- dig $entry.alias $entry.default $texts }}
-{{- else if has (dig $entry.alias "null" $texts) (list "null" $standard) }}
+{{- ternary $entry.default $alias (eq $alias "null") }}
+{{- else if has $alias (list "null" $standard) }}
 {{- $standard }}
 {{- else }}
 {{- fail (printf "agent.%s is an alias of agent.%s, which has a different value: set only one of them; with --reuse-values, set the alias to null" $entry.alias $name) }}
