@@ -20,8 +20,8 @@ EXPORT = re.compile(r"(?:export )?(\w+)=(\"[^\"]*\"|'[^']*'|\$\(.*\)|\S*)")
 # These commands print nothing when they succeed.
 SILENT = re.compile(r"(sudo )?(cat >|mkdir|cp|mv|chmod|tar) |curl -X POST|trefoil token revoke|.* > \S+$")
 NO_ANSWER = re.compile(r"no lines found|no results|there is no metric|panicked")
-# `trefoil check` prints these for Helm values, rule files and parts of a file.
-NO_CONFIGURATION = re.compile(r"is no configuration|must contain a map|is a file of rules")
+# `trefoil check` prints these for lists and rule files. An example with only unknown keys may be misspelt, so it fails.
+NO_CONFIGURATION = re.compile(r"must contain a map|is a file of rules")
 UNKNOWN_KEY = re.compile(r"unknown key|correct or remove")
 # The deadlines are generous, because the debug program may share its CPU with a build.
 COMMAND_SECONDS = 120
