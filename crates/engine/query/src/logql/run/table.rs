@@ -151,6 +151,8 @@ impl TableSink {
             if count == 0 {
                 continue;
             }
+            // After the deadline of a partial answer, the job that makes the rows waits for this thread.
+            check_cancelled()?;
             if let Some(sample) = pipeline.sample(scratch, rows.row(at), rows.body_len(at)) {
                 batch.add(&self.layout, &sample, count);
             }
