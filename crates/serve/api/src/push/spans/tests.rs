@@ -91,7 +91,7 @@ async fn rejected_spans_are_reported_as_partial_success() {
     let store = MemoryStore::new();
     let context = context(&store);
     let (status, _, answer) = post_to(&context, "/v1/traces", &[PROTO], export_of(&[0, 7])).await;
-    let reason = "span \"n\" of trace 01010101010101010101010101010101 refused: it has no span id, which is 8 \
+    let reason = "span \"n\" of trace 01010101010101010101010101010101 rejected: it has no span id, which is 8 \
                bytes that are not all zero";
     let expected = export_response(1, reason.as_bytes());
     assert_eq!((status, answer), (200, expected));
