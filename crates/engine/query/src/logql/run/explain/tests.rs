@@ -99,8 +99,8 @@ async fn reads_and_estimates() {
     let counted = explain(r#"sum(count_over_time({app=~".+"}[1m]))"#).await;
     assert_eq!(
         counted.leaves[0].reads,
-        "times; texts and metadata only where they are searched; rows of one series are counted from \
-         their times"
+        "times; texts and metadata only where they are searched; lines of one series are counted from \
+         their timestamps"
     );
     assert_eq!((counted.leaves[0].estimate.streams, counted.leaves[0].estimate.heads.rows), (2, 20));
     // Streams with the label and streams without it are selected separately.
